@@ -40,7 +40,6 @@ pub(crate) mod public_names;
 pub(crate) mod quorum;
 pub(crate) mod reader_news;
 pub(crate) mod report;
-pub(crate) mod request;
 pub(crate) mod review;
 pub(crate) mod seats;
 pub(crate) mod sentence;

@@ -33,15 +33,13 @@ mod verified;
 pub(crate) mod web_address;
 
 pub use code::{Code, CodeRefusal, Short};
-pub(crate) use invitation::INVITATION_PREFIX as INVITATION_HEAD;
-pub use invitation::{Invitation, InvitationRefusal};
-pub use pages::{
-    beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, texts_of_record,
-};
+pub(crate) use invitation::{INVITATION_PREFIX as INVITATION_HEAD, Invitation, InvitationRefusal};
+pub use pages::texts_of_record;
 pub(crate) use pages::{
-    find_host_names, find_web_addresses, join_link_strings, split_into_link_strings,
+    beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, find_host_names,
+    find_web_addresses, join_link_strings, split_into_link_strings,
 };
-pub use verified::Verified;
+pub(crate) use verified::BeaconCache;
 
 /// A well-formed beacon with a valid signature: its node claims that it can be reached at these
 /// addresses. Cheap to clone.
@@ -137,7 +135,7 @@ impl Beacon {
     /// # Errors
     /// [`BeaconRefusal::NoAddress`] when none is left, [`BeaconRefusal::TooLong`] when not even one
     /// fits.
-    pub fn sign_within(
+    pub(crate) fn sign_within(
         key: &SecretKey,
         addresses: &[SocketAddr],
         expires: u64,
@@ -176,7 +174,7 @@ impl Beacon {
     ///
     /// # Errors
     /// [`BeaconRefusal::Expired`], or [`BeaconRefusal::TooFarAhead`] past [`BEACON_LIFE_MAX`].
-    pub fn check_time(&self, now: u64) -> Result<(), BeaconRefusal> {
+    pub(crate) fn check_time(&self, now: u64) -> Result<(), BeaconRefusal> {
         if self.is_expired(now) {
             return Err(BeaconRefusal::Expired(self.expires()));
         }

@@ -79,6 +79,7 @@ pub(crate) mod grants;
 pub(crate) mod hooks;
 pub(crate) mod inbox;
 pub(crate) mod input;
+pub(crate) mod interactive_command;
 pub(crate) mod json;
 pub(crate) mod key_prefix;
 pub(crate) mod keys;
@@ -212,7 +213,6 @@ pub use crate::api::names::Scope;
 
 #[doc(inline)]
 pub use crate::api::lookup::{AnswerRecord, AnswerStatus, ResponseCode};
-pub use crate::compat::paths::client::*;
 pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
 pub use autostart::StartedDaemon;
 pub use beacon::{Beacon, DecodedBeacon};
@@ -249,4 +249,59 @@ pub use crate::{
     key::PublicKey,
     page::{name::Name, record::RecordType},
     time::Timestamp,
+};
+
+// The types of the features.
+#[doc(inline)]
+pub use crate::features::{
+    agents::client::{
+        Agent, AgentOffer, AgentOptions, AgentProgram,
+        messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
+        permissions::AgentPermissions,
+        tasks::{Task, TaskInput, TaskOptions, TaskStatus},
+    },
+    gateway::api::{https::HttpsProblem, public::GatewayProblem},
+    music::{api::MusicProblem, client as music},
+    services::{
+        client::{
+            PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService, forward::Forwarding,
+        },
+        share::{AdmittedGateway, Proxy, Share},
+        url::{InvalidUrl, ServiceUrl},
+        visit::{KnownApplication, Rejection, ServiceFault, Visit},
+    },
+    sites::{
+        api::MissingPart,
+        client::{LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList},
+    },
+    system::{
+        api::{ChangedFile, FileState, HttpsStatus, ServiceStatus, SystemState, SystemStatus},
+        client::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, https::HttpsOptions},
+    },
+    updates::api::{NewSecret, UpdateSecret},
+};
+
+// The types that documented fields and methods name.
+#[doc(inline)]
+pub use crate::{
+    api::{
+        draft::PageSelector,
+        failure::{Failure, FailureKind},
+        quorum::{QuorumObstacle, SealProgress},
+    },
+    dns::transfer::secondary::Refusal as TransferRefusal,
+    features::sites::SiteRefusal,
+    governance::attestations::Stale as UnconfirmedReason,
+    id::Kind as IdKind,
+    key::{KeyRefusal, KnownKeys, RawKey, Signature, SignerRefusal, WrongSignature},
+    os::{confinement::ConfinementGap, port_owner::Holder as PortHolder},
+    page::{
+        genesis::ParameterRefusal,
+        name::{NameRefusal, Owner},
+    },
+    store::{
+        LogFault, Notice as LogNotice,
+        files::{FileLossKind, FileNotice},
+    },
+    sync::light_copy::Staleness,
 };

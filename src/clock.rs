@@ -23,7 +23,7 @@ pub(crate) fn wall_clock_now() -> Timestamp {
 }
 
 /// Milliseconds since 1970 (UTC), or 0 if the clock is before that.
-pub fn milliseconds() -> u64 {
+pub(crate) fn milliseconds() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 
@@ -54,7 +54,7 @@ fn elapsed_since_first_use() -> Duration {
 }
 
 /// Microseconds of CLOCK_MONOTONIC, which service managers use to order events (sd_notify(3)).
-pub fn monotonic_microseconds() -> u64 {
+pub(crate) fn monotonic_microseconds() -> u64 {
     clock::monotonic().as_micros() as u64
 }
 
@@ -67,7 +67,7 @@ pub(crate) fn boot_clock_now() -> Tick {
 ///
 /// # Errors
 /// A sentence for the operator.
-pub fn check_clock() -> anyhow::Result<()> {
+pub(crate) fn check_clock() -> anyhow::Result<()> {
     check_time(SystemTime::now())
 }
 

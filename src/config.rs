@@ -19,44 +19,44 @@ use toml::{
 
 pub(crate) mod connections;
 mod contact;
-pub mod content;
-pub mod dht;
+pub(crate) mod content;
+pub(crate) mod dht;
 pub(crate) mod directories;
 pub(crate) mod dnssec;
-pub mod door;
+pub(crate) mod door;
 pub(crate) mod draft;
 pub(crate) mod edit;
-pub mod errors;
-pub mod file;
+pub(crate) mod errors;
+pub(crate) mod file;
 pub(crate) mod home_network;
 pub(crate) mod hooks;
-pub mod hosts;
+pub(crate) mod hosts;
 pub(crate) mod http_names;
 pub(crate) mod in_use;
 pub(crate) mod last_good;
 pub(crate) mod paths;
 pub(crate) mod patterns;
-pub mod peers;
+pub(crate) mod peers;
 pub(crate) mod public;
 pub(crate) mod public_address;
 pub(crate) mod relay;
-pub mod resolv_conf;
+pub(crate) mod resolv_conf;
 mod resolvconf_records;
-pub mod resolved_conf;
-pub mod settings;
-pub mod size;
+pub(crate) mod resolved_conf;
+pub(crate) mod settings;
+pub(crate) mod size;
 mod source;
 pub(crate) mod streams;
-pub mod system_dns;
+pub(crate) mod system_dns;
 mod system_files;
 pub(crate) mod time_servers;
-pub mod tls;
-pub mod transfer;
+pub(crate) mod tls;
+pub(crate) mod transfer;
 pub(crate) mod unused;
-pub mod upstream;
-pub mod validate;
+pub(crate) mod upstream;
+pub(crate) mod validate;
 pub(crate) mod variables;
-pub mod watch;
+pub(crate) mod watch;
 
 use self::hooks::ConfigHooks;
 use crate::{
@@ -78,13 +78,13 @@ use transfer::Transfer;
 use upstream::{Addresses, Domain, OneName, Servers, TopLevel};
 
 /// An example file that explains every setting. Its active lines are the defaults.
-pub const EXAMPLE: &str = include_str!("config/example.toml");
+pub(crate) const EXAMPLE: &str = include_str!("config/example.toml");
 
 /// Reads an environment variable.
-pub type Environment<'e> = &'e dyn Fn(&str) -> Option<OsString>;
+pub(crate) type Environment<'e> = &'e dyn Fn(&str) -> Option<OsString>;
 
 /// The configuration for users without a file of their own, on Linux.
-pub const SYSTEM_FILE: &str = "/etc/djdns/djdns.toml";
+pub(crate) const SYSTEM_FILE: &str = "/etc/djdns/djdns.toml";
 
 /// The settings of a configuration file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -212,7 +212,7 @@ impl Config {
     ///
     /// # Errors
     /// Any [`TransferError`](transfer::TransferError).
-    pub fn transfer_rules(&self) -> Result<Option<Rules>, transfer::TransferError> {
+    pub(crate) fn transfer_rules(&self) -> Result<Option<Rules>, transfer::TransferError> {
         let public = || self.public.keys().map(|zone| (zone.0.clone(), self.nameservers(&zone.0)));
         let rules = self.transfer.rules()?;
         Ok(rules.map(|rules| {
@@ -234,7 +234,7 @@ impl Config {
     }
 
     /// The configured certificate and its key.
-    pub fn tls_files(&self) -> Option<CertificateFiles> {
+    pub(crate) fn tls_files(&self) -> Option<CertificateFiles> {
         let certificate = self.tls_cert.clone()?;
         let key = self.tls_key.clone()?;
         Some(CertificateFiles { certificate, key })
@@ -390,7 +390,7 @@ fn line_number_at(text: &str, at: usize) -> usize {
 ///
 /// # Errors
 /// [`ConfigError::NoHome`].
-pub fn default_data_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
+pub(crate) fn default_data_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
     let prepared = non_empty_var(env, "STATE_DIRECTORY").and_then(|dirs| {
         // systemd separates several directories by colons.
         let dirs = dirs.into_string().ok()?;
@@ -407,7 +407,7 @@ pub fn default_data_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
 ///
 /// # Errors
 /// [`ConfigError::NoHome`].
-pub fn key_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
+pub(crate) fn key_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
     match non_empty_var(env, "DJDNS_KEYS") {
         Some(dir) => Ok(paths::resolve(Path::new(""), Path::new(&dir), env)),
         None => config_dir(env)
@@ -420,7 +420,7 @@ pub fn key_dir(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
 ///
 /// # Errors
 /// [`ConfigError::NoHome`].
-pub fn own_file(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
+pub(crate) fn own_file(env: Environment<'_>) -> Result<PathBuf, ConfigError> {
     Ok(config_dir(env)?.join(directories::CONFIG_FILE_NAME))
 }
 

@@ -7,12 +7,9 @@
 pub(crate) mod budget;
 pub(crate) mod claims;
 pub(crate) mod digest;
-pub mod fetch;
-pub mod message;
-pub mod pieces;
-pub mod replicas;
-pub mod tree;
-pub mod uploads;
-
-#[doc(hidden)]
-pub use crate::compat::paths::content::*;
+pub(crate) mod fetch;
+pub(crate) mod message;
+pub(crate) mod pieces;
+pub(crate) mod replicas;
+pub(crate) mod tree;
+pub(crate) mod uploads;

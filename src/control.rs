@@ -4,16 +4,13 @@
 //! MessagePack with a length prefix. A client sends one request at a time and reads replies until the final one. The first
 //! request of a connection is the [`greeting`]. All others are [`call`]s, which a [`server::Session`] executes.
 
-pub mod call;
-pub mod calls;
-pub mod client;
+pub(crate) mod call;
+pub(crate) mod calls;
+pub(crate) mod client;
 #[cfg(test)]
 pub(crate) mod fake_daemon;
-pub mod greeting;
-pub mod server;
-
-#[doc(hidden)]
-pub use crate::compat::paths::control::*;
+pub(crate) mod greeting;
+pub(crate) mod server;
 
 use std::{
     io::{self, Read, Write},
@@ -24,7 +21,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_bytes::ByteBuf;
 
 use self::greeting::Greeting;
-use crate::{api::request::Failure, limits::CONTROL_MESSAGE_BYTES_MAX, page::codec};
+use crate::{api::failure::Failure, limits::CONTROL_MESSAGE_BYTES_MAX, page::codec};
 
 /// A message of the client.
 #[derive(Debug, Serialize, Deserialize)]
@@ -61,7 +58,7 @@ enum Reply {
 }
 
 /// The path of the control socket in a data directory.
-pub fn socket_path(data_dir: &Path) -> PathBuf {
+pub(crate) fn socket_path(data_dir: &Path) -> PathBuf {
     data_dir.join("control.sock")
 }
 

@@ -33,7 +33,7 @@ use crate::{
         streams::StreamSettings,
     },
     control::server::{self, Session},
-    dns::{Cookies, Encrypted, Listeners, Places, Service, Upstream},
+    dns::{Cookies, EncryptedListeners, Listeners, Places, Service, Upstream},
     hooks::Features,
     limits::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
@@ -59,16 +59,16 @@ use crate::{
     util::{mutex::lock, plural::join_displayed},
 };
 
-pub mod certificate;
+pub(crate) mod certificate;
 mod follower;
-pub mod handle;
+pub(crate) mod handle;
 pub(crate) mod handlers;
 pub(crate) mod hooks;
 mod hourly_counts;
 mod hours;
 pub(crate) mod http;
 pub(crate) mod live_config;
-pub mod log_buffer;
+pub(crate) mod log_buffer;
 mod log_file;
 pub(crate) mod log_output;
 mod output_queue;
@@ -76,14 +76,12 @@ pub(crate) mod ports;
 pub(crate) mod probe;
 mod routes;
 mod secondaries;
-pub mod sockets;
+pub(crate) mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;
 
-pub use self::handlers::{session::NodeSession, status};
+pub(crate) use self::handlers::{session::NodeSession, status};
 use self::{handlers::Api, hooks::DaemonHooks};
-#[doc(hidden)]
-pub use crate::compat::paths::daemon::*;
 use certificate::Certificate;
 use handle::DaemonHandle;
 use live_config::LiveConfig;
@@ -93,7 +91,7 @@ use systemd::notify;
 
 /// The arguments and settings of `djdns serve`.
 #[derive(Clone, Debug)]
-pub struct ServeOptions {
+pub(crate) struct ServeOptions {
     /// Addresses for plain DNS. If empty: port 53 of both loopback addresses, or 127.0.0.1:5300.
     pub dns: Vec<SocketAddr>,
     /// Addresses for DNS over TLS, HTTPS and QUIC.
@@ -122,7 +120,7 @@ pub struct ServeOptions {
 
 /// The DNS runtime and the SIGHUP handler, created before pages are loaded. Loading takes seconds
 /// for large pages.
-pub struct Startup {
+pub(crate) struct Startup {
     runtime: Runtime,
     hangup: HangupHandler,
     pub(crate) daemon: DaemonSlot,
@@ -364,7 +362,7 @@ fn load_in_background(
 fn add_certificate(
     node: &Node,
     listeners: Listeners,
-    encrypted: Encrypted,
+    encrypted: EncryptedListeners,
     options: &ServeOptions,
 ) -> anyhow::Result<(Listeners, Option<Arc<Certificate>>)> {
     let places = encrypted.places();

@@ -5,28 +5,15 @@
 
 use std::sync::LazyLock;
 
-use anyhow::Context;
-
 use crate::{
-    id::{Id, Kind},
+    id::Id,
     key::{PublicKey, SecretKey},
-    page::{
-        Page, RawPage, bundle,
-        entry::{Rdata, RecordSets},
-        genesis::{Genesis, Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-        roster_rows, zonefile,
-    },
+    page::{bundle, genesis::Genesis},
 };
 
 /// The names of the participants.
 pub const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
 
-/// Creation time of the pages: 2026-11-20, in seconds since 1970 (UTC).
-const FOUNDING_TIME: u64 = 1_795_132_800;
-/// TTL of the links between the pages, in seconds.
-const LINK_TTL: u32 = 3600;
 /// The id of the root that versions before 0.5 stored. It differs only in that `hello.` has no site.
 const LEGACY_ROOT_ID: &str = "6597787c7d31d0b25da811441571b71e440017e74185115f5054cbe42fe046b8";
 
@@ -54,7 +41,7 @@ pub(crate) fn participants() -> impl Iterator<Item = (&'static str, PublicKey)> 
 }
 
 /// The embedded bundles. Subpages come before the page that links to them, and the root page is last.
-pub fn bundles() -> impl Iterator<Item = &'static [u8]> {
+pub(crate) fn bundles() -> impl Iterator<Item = &'static [u8]> {
     PAGES.iter().map(|(_, _, bundle)| *bundle)
 }
 
@@ -75,60 +62,75 @@ pub(crate) fn is_root(page: &Id) -> bool {
     PAGE_IDS.last() == Some(page)
 }
 
-/// Builds the pages from their sources. Returns names and bundles.
-///
-/// # Errors
-/// If a source is not a valid zone file.
-pub fn found_from_sources() -> anyhow::Result<Vec<(String, Vec<u8>)>> {
-    let mut founded: Vec<(Name, Id)> = Vec::new();
-    let mut bundles = Vec::new();
-    for (name, source, _) in PAGES {
-        let name = Name::parse(name)?;
-        let mut contents = zonefile::read(source.as_bytes(), &name, &mut |_| {})?.entries;
-        contents.extend(build_subpage_links(&name, &founded)?);
-        let (page, raw) = Page::found(build_genesis(&name), contents)?;
-        founded.push((name.clone(), page.id()));
-        bundles.push((name.to_string(), encode_bundle(raw)?));
-    }
-    Ok(bundles)
-}
-
-/// The PAGE entries of `name` for its direct subpages.
-fn build_subpage_links(
-    name: &Name,
-    founded: &[(Name, Id)],
-) -> anyhow::Result<Vec<(Owner, RecordSets)>> {
-    let below = founded.iter().filter(|(page, _)| page.parent().as_ref() == Some(name));
-    below
-        .map(|(page, id)| {
-            let owner = page.relative_to(name)?;
-            let link = PageLink { page: *id, beacons: Vec::new() };
-            let rdata = link.to_rdata().context("a link without beacons fits")?;
-            let sets = RecordSets::gather([(RecordType::PAGE, LINK_TTL, rdata)], &owner, name)?;
-            Ok((owner, sets))
-        })
-        .collect()
-}
-
-fn build_genesis(name: &Name) -> RawGenesis {
-    let keys = NAMES.iter().filter_map(|name| key(name));
-    let roster = roster_rows(keys.map(|key| (key.public(), 1)));
-    let salt = Id::hash(&[b"djdns/demo/salt/", name.wire()]);
-    let raw = RawGenesis::new(name.clone(), roster, Parameters::default(), FOUNDING_TIME, salt);
-    RawGenesis { demonstration: true, ..raw }
-}
-
-fn encode_bundle(raw: RawPage) -> anyhow::Result<Vec<u8>> {
-    let mut entries: Vec<Rdata> = raw.entries.into_iter().map(Rdata).collect();
-    entries.sort_unstable();
-    let entries = bundle::write_entries(&entries);
-    let genesis = (Kind::Genesis as u8, raw.genesis.as_slice());
-    Ok(bundle::write([genesis, (bundle::ENTRIES, &entries)])?)
-}
-
 #[cfg(test)]
 mod tests {
+    use anyhow::Context;
+
     use super::*;
+    use crate::{
+        id::Kind,
+        page::{
+            Page, RawPage,
+            entry::{Rdata, RecordSets},
+            genesis::{Parameters, RawGenesis},
+            name::{Name, Owner},
+            record::{PageLink, RecordType},
+            roster_rows, zonefile,
+        },
+    };
+
+    /// Creation time of the pages: 2026-11-20, in seconds since 1970 (UTC).
+    const FOUNDING_TIME: u64 = 1_795_132_800;
+    /// TTL of the links between the pages, in seconds.
+    const LINK_TTL: u32 = 3600;
+
+    /// Builds the pages from their sources. Returns names and bundles.
+    fn found_from_sources() -> anyhow::Result<Vec<(String, Vec<u8>)>> {
+        let mut founded: Vec<(Name, Id)> = Vec::new();
+        let mut bundles = Vec::new();
+        for (name, source, _) in PAGES {
+            let name = Name::parse(name)?;
+            let mut contents = zonefile::read(source.as_bytes(), &name, &mut |_| {})?.entries;
+            contents.extend(build_subpage_links(&name, &founded)?);
+            let (page, raw) = Page::found(build_genesis(&name), contents)?;
+            founded.push((name.clone(), page.id()));
+            bundles.push((name.to_string(), encode_bundle(raw)?));
+        }
+        Ok(bundles)
+    }
+
+    /// The PAGE entries of `name` for its direct subpages.
+    fn build_subpage_links(
+        name: &Name,
+        founded: &[(Name, Id)],
+    ) -> anyhow::Result<Vec<(Owner, RecordSets)>> {
+        let below = founded.iter().filter(|(page, _)| page.parent().as_ref() == Some(name));
+        below
+            .map(|(page, id)| {
+                let owner = page.relative_to(name)?;
+                let link = PageLink { page: *id, beacons: Vec::new() };
+                let rdata = link.to_rdata().context("a link without beacons fits")?;
+                let sets = RecordSets::gather([(RecordType::PAGE, LINK_TTL, rdata)], &owner, name)?;
+                Ok((owner, sets))
+            })
+            .collect()
+    }
+
+    fn build_genesis(name: &Name) -> RawGenesis {
+        let keys = NAMES.iter().filter_map(|name| key(name));
+        let roster = roster_rows(keys.map(|key| (key.public(), 1)));
+        let salt = Id::hash(&[b"djdns/demo/salt/", name.wire()]);
+        let raw = RawGenesis::new(name.clone(), roster, Parameters::default(), FOUNDING_TIME, salt);
+        RawGenesis { demonstration: true, ..raw }
+    }
+
+    fn encode_bundle(raw: RawPage) -> anyhow::Result<Vec<u8>> {
+        let mut entries: Vec<Rdata> = raw.entries.into_iter().map(Rdata).collect();
+        entries.sort_unstable();
+        let entries = bundle::write_entries(&entries);
+        let genesis = (Kind::Genesis as u8, raw.genesis.as_slice());
+        Ok(bundle::write([genesis, (bundle::ENTRIES, &entries)])?)
+    }
 
     #[test]
     fn demonstration_keys_are_public() {

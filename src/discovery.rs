@@ -5,7 +5,7 @@
 //! caller supplies the clocks, and decides about connections.
 
 mod broadcast;
-pub mod dht;
+pub(crate) mod dht;
 mod intake;
 mod interfaces;
 mod lan;
@@ -22,7 +22,7 @@ pub(crate) use interfaces::{
 };
 
 /// The parser of broadcast datagrams, for tests and fuzzing.
-pub use broadcast::packet::{Packet, PacketRefusal};
+pub use broadcast::packet::Packet;
 
 /// The settings of [`Discovery`].
 pub struct Options {
@@ -53,7 +53,7 @@ pub struct Sighting {
 }
 
 /// The callback for new nodes, changed beacons, and again for known nodes from time to time. It must not block.
-pub type SightingCallback = Arc<dyn Fn(Sighting) + Send + Sync>;
+pub(crate) type SightingCallback = Arc<dyn Fn(Sighting) + Send + Sync>;
 
 /// Why one of the two methods does not work. The other one continues.
 #[derive(Debug, thiserror::Error)]

@@ -2,7 +2,7 @@
 //!
 //! Each layer declares what it needs from features as a small trait in its own `hooks` module, and calls that trait on
 //! [`Features`]. The top of the program implements the traits in `crate::wiring`. They are bound when the program is compiled,
-//! so released constructors such as `Store::open` and `Config::parse` have all features, and a query pays for no dynamic call.
+//! so a query pays for no dynamic call.
 //!
 //! A feature keeps its state in the [`Extensions`] of the node, the network, the peers or the daemon.
 

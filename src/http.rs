@@ -32,7 +32,7 @@ use tokio::{sync::Semaphore, task::AbortHandle, time::timeout};
 
 pub(crate) mod accept;
 pub(crate) mod departure;
-pub mod metrics;
+pub(crate) mod metrics;
 pub(crate) mod proxy;
 pub(crate) mod range;
 pub(crate) mod upload_socket;
@@ -52,7 +52,7 @@ use proxy::ReverseProxyMarker;
 pub(crate) use proxy::{ProxyNames, request_host};
 
 /// The content of the HTTP server, built on request.
-pub trait StatusProvider: Send + Sync {
+pub(crate) trait StatusProvider: Send + Sync {
     /// Whether the program that has connected from `peer` to `local` may send commands to the daemon.
     fn is_operator(&self, peer: SocketAddr, local: SocketAddr) -> bool;
     /// All metrics.
@@ -60,12 +60,12 @@ pub trait StatusProvider: Send + Sync {
     /// The health of the node.
     fn health(&self, audience: Audience) -> Health;
     /// A page of the console. `None`: the server has none at this path.
-    fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>>;
+    fn console(&self, request: &PageRequest<'_>) -> Option<Response<Full<Bytes>>>;
 }
 
 /// Who gets a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Audience {
+pub(crate) enum Audience {
     /// An account that may use the control socket, which gives it every page id anyway.
     Operator,
     /// Another account, another machine, or the visitor of a reverse proxy.
@@ -81,7 +81,7 @@ struct ConnectionEnds {
 
 /// A request for a page.
 #[derive(Clone, Copy, Debug)]
-pub struct Asked<'r> {
+pub(crate) struct PageRequest<'r> {
     /// Without the first slash.
     pub path: &'r str,
     pub query: &'r str,
@@ -110,7 +110,7 @@ impl SiteHandler for StatusSite {
 
 /// The health of the node, with remedies for problems.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Health {
+pub(crate) struct Health {
     /// Whether the node works. A health check may restart it otherwise.
     pub serves: bool,
     /// A summary, followed by what needs attention.
@@ -118,10 +118,10 @@ pub struct Health {
 }
 
 /// Decides whether a client may connect.
-pub type Admits = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
+pub(crate) type Admits = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 
 /// A bound socket that is not served yet.
-pub struct Http {
+pub(crate) struct Http {
     pub(crate) listener: TcpListener,
     pub(crate) routes: PreSiteRoutes,
 }
@@ -148,7 +148,7 @@ pub(crate) trait FeatureEndpoint: Send + Sync {
 pub(crate) type EndpointFuture<'a> = BoxFuture<'a, Response<Full<Bytes>>>;
 
 /// A running HTTP server, which stops when this is dropped.
-pub struct Serving {
+pub(crate) struct RunningServer {
     address: SocketAddr,
     accepting: AbortHandle,
     /// The runtime of a server that runs outside of a daemon.
@@ -160,7 +160,7 @@ impl Http {
     ///
     /// # Errors
     /// If the address is not available.
-    pub fn bind(address: SocketAddr) -> io::Result<Http> {
+    pub(crate) fn bind(address: SocketAddr) -> io::Result<Http> {
         let socket = for_listening(address)?;
         allow_absent_address(&socket, address)?;
         socket.set_nonblocking(true)?;
@@ -187,7 +187,7 @@ impl Http {
         runtime: &Spawner,
         shown: Arc<dyn StatusProvider>,
         admits: Admits,
-    ) -> io::Result<Serving> {
+    ) -> io::Result<RunningServer> {
         self.serve_site(runtime, Arc::new(StatusSite(shown)), admits, HTTP_CONNECTION_TIME)
     }
 
@@ -201,7 +201,7 @@ impl Http {
         site: Arc<dyn SiteHandler>,
         admits: Admits,
         patience: Duration,
-    ) -> io::Result<Serving> {
+    ) -> io::Result<RunningServer> {
         let Http { listener, routes } = self;
         let server = HttpAcceptor {
             name: "the HTTP server",
@@ -215,11 +215,11 @@ impl Http {
     }
 }
 
-impl Serving {
+impl RunningServer {
     /// Starts a server on a runtime that ends with it.
     pub(crate) fn start_on_own_runtime(
-        start: impl FnOnce(&Spawner) -> io::Result<Serving>,
-    ) -> io::Result<Serving> {
+        start: impl FnOnce(&Spawner) -> io::Result<RunningServer>,
+    ) -> io::Result<RunningServer> {
         let runtime = SharedRuntime::start()?;
         let mut serving = start(runtime.spawner())?;
         serving.runtime = Some(runtime);
@@ -227,12 +227,12 @@ impl Serving {
     }
 
     /// The address of the server.
-    pub fn address(&self) -> SocketAddr {
+    pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
 }
 
-impl Drop for Serving {
+impl Drop for RunningServer {
     fn drop(&mut self) {
         self.accepting.abort();
     }
@@ -335,7 +335,7 @@ fn answer_status_request<B>(
                 let words = "Other web sites may link to this page, but not load it.\n";
                 return plain_text_response(StatusCode::FORBIDDEN, words.to_owned());
             }
-            let asked = Asked {
+            let asked = PageRequest {
                 path: path.strip_prefix('/').unwrap_or(path),
                 query: request.uri().query().unwrap_or_default(),
                 host: request_host(request).unwrap_or_default(),
@@ -471,7 +471,7 @@ mod tests {
             Health { serves: self.0, words }
         }
 
-        fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
+        fn console(&self, request: &PageRequest<'_>) -> Option<Response<Full<Bytes>>> {
             request.path.is_empty().then(|| plain_text_response(StatusCode::OK, String::new()))
         }
     }
@@ -574,11 +574,11 @@ mod tests {
         assert_eq!(request(&["localhost", "evil.example"]), 400);
     }
 
-    fn serve(http: Http) -> Serving {
+    fn serve(http: Http) -> RunningServer {
         let start = |runtime: &Spawner| {
             http.serve_status(runtime, Arc::new(Sample(true)), Arc::new(|_| true))
         };
-        Serving::start_on_own_runtime(start).unwrap()
+        RunningServer::start_on_own_runtime(start).unwrap()
     }
 
     #[test]

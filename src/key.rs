@@ -90,7 +90,7 @@ const MEMBERSHIP_MANDATE_KIND: &str = "membership";
 
 /// Characters shown of a shortened key (choice: the first four are the same for all keys, the other
 /// eight are 46 bits of its own).
-pub const STUB_CHARS: usize = 12;
+pub(crate) const STUB_CHARS: usize = 12;
 /// The longest did:key that is decoded (choice: an RSA key of 8192 bits is still named as another kind of key).
 const DID_CHARS_MAX: usize = 2048;
 
@@ -316,7 +316,7 @@ impl SecretKey {
     }
 
     /// Signs a mutable item of the DHT (BEP 44). The signed bytes begin with `4:salt`, so they are never a statement.
-    pub fn sign_item(&self, salt: &[u8], sequence: i64, value: &[u8]) -> Signature {
+    pub(crate) fn sign_item(&self, salt: &[u8], sequence: i64, value: &[u8]) -> Signature {
         let head = format!("4:salt{}:", salt.len());
         let middle = format!("3:seqi{sequence}e1:v{}:", value.len());
         let bytes = [head.as_bytes(), salt, middle.as_bytes(), value].concat();
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_ids_and_names_are_text_in_json_and_bytes_in_messagepack() {
+    fn keys_ids_and_names_are_text_only_in_json() {
         let name = crate::page::name::Name::parse("ct").unwrap();
         let values = (alice().public(), Id::ZERO, name);
 

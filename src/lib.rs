@@ -36,79 +36,58 @@
 //! - [`protocol`] defines pages, votes and seals.
 //! - For contributors, `docs/internals` in the repository describes the source.
 //!
-//! The other public modules are hidden from this documentation. Their released items keep working, but new programs need only
-//! [`client`].
+//! The other public modules are hidden from this documentation. `dns` and `node` have what `examples/hickory_server.rs` uses, and the
+//! rest serves only the `djdns` program and its tests.
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
 #![warn(clippy::unwrap_used)]
 // `pub` shows what is promised to other crates.
 #![warn(unreachable_pub)]
 
-pub(crate) mod api;
-#[doc(hidden)]
-pub mod beacon;
+mod api;
+mod beacon;
 #[doc(hidden)]
 pub mod cli;
 pub mod client;
-pub(crate) mod clock;
-pub(crate) mod compat;
-#[doc(hidden)]
-pub mod config;
-pub(crate) mod console;
-#[doc(hidden)]
-pub mod content;
-#[doc(hidden)]
-pub mod control;
-#[doc(hidden)]
-pub mod daemon;
-#[doc(hidden)]
-pub mod demo;
-#[doc(hidden)]
-pub mod discovery;
+mod clock;
+mod config;
+mod console;
+mod content;
+mod control;
+mod daemon;
+mod demo;
+mod discovery;
 #[doc(hidden)]
 pub mod dns;
-pub(crate) mod features;
+mod features;
 mod hooks;
-pub(crate) mod random;
+mod random;
 mod wiring;
 
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
-#[doc(hidden)]
-pub mod governance;
-#[doc(hidden)]
-pub mod http;
-#[doc(hidden)]
-pub mod id;
-#[doc(hidden)]
-pub mod key;
-#[doc(hidden)]
-pub mod limits;
-pub(crate) mod mcp;
-#[doc(hidden)]
-pub mod network;
+mod governance;
+mod http;
+mod id;
+mod key;
+mod limits;
+mod mcp;
+mod network;
 #[doc(hidden)]
 pub mod node;
-pub(crate) mod os;
-#[doc(hidden)]
-pub mod page;
-pub(crate) mod peers;
-pub(crate) mod runtime;
-#[doc(hidden)]
-pub mod simulation;
-#[doc(hidden)]
-pub mod store;
-#[doc(hidden)]
-pub mod sync;
+mod os;
+mod page;
+mod peers;
+mod runtime;
+mod simulation;
+mod store;
+mod sync;
 #[doc(hidden)]
 pub mod testing;
-pub(crate) mod text;
-#[doc(hidden)]
-pub mod time;
+mod text;
+mod time;
 mod util;
-#[doc(hidden)]
-pub use compat::paths::root::*;
 
 #[doc = include_str!("protocol.md")]
 pub mod protocol {}

@@ -24,10 +24,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 pub use self::{
     bounds::Bounds,
-    fault::{
-        AskError, CloseReason, ConnectError, Misbehaviour, NetworkError, PUSHED_OFF, REPLACED,
-    },
-    sockets::ListenError,
+    fault::{AskError, CloseReason, ConnectError, Misbehaviour, NetworkError},
 };
 use self::{
     connection_limits::ConnectionLimits, fault::CloseCode, hooks::NetworkHooks,
@@ -70,10 +67,10 @@ pub(crate) mod stream;
 mod table;
 #[cfg(test)]
 mod tests;
-pub mod tls;
+pub(crate) mod tls;
 mod transfer;
-pub mod upnp;
-pub mod wire;
+pub(crate) mod upnp;
+pub(crate) mod wire;
 
 /// Takes how much of an answer has arrived.
 pub(crate) type ProgressCallback<'a> = &'a (dyn Fn(ResponseProgress) + Sync);

@@ -37,10 +37,10 @@ use self::hooks::NodeHooks;
 use crate::{
     api::{
         error::seal::SealError,
+        failure::Failure,
         problem::{Problem, StorageProblem},
-        request::Failure,
     },
-    beacon::Verified,
+    beacon::BeaconCache,
     clock,
     dns::{Trouble, View},
     governance::{Governance, statement::Statement},
@@ -67,16 +67,16 @@ pub(crate) mod dht_memory;
 pub(crate) mod directory;
 pub(crate) mod doubts;
 mod entry_index;
-pub mod env;
+pub(crate) mod env;
 pub(crate) mod export_snapshot;
 pub(crate) mod flow;
-pub mod follow_policy;
+pub(crate) mod follow_policy;
 pub(crate) mod follower;
-pub mod freshness;
+pub(crate) mod freshness;
 pub(crate) mod history;
 pub(crate) mod hooks;
 pub(crate) mod import;
-pub mod install_snapshot;
+pub(crate) mod install_snapshot;
 pub(crate) mod key;
 pub(crate) mod known_seals;
 mod last_heard;
@@ -86,7 +86,7 @@ pub(crate) mod links;
 mod listened;
 pub(crate) mod liveness;
 pub(crate) mod load;
-pub mod log;
+pub(crate) mod log;
 pub(crate) mod memory;
 pub(crate) mod name_keys;
 pub(crate) mod name_path;
@@ -94,9 +94,9 @@ mod name_source;
 pub(crate) mod open;
 mod own_nodes;
 mod partial_state;
-pub mod petitions;
+pub(crate) mod petitions;
 pub(crate) mod predecessors;
-pub mod publish;
+pub(crate) mod publish;
 pub(crate) mod recovery;
 pub(crate) mod remote;
 pub(crate) mod remove_page;
@@ -120,18 +120,16 @@ pub(crate) mod verify;
 pub(crate) mod visit;
 mod watchlists;
 
-#[doc(hidden)]
-pub use crate::compat::paths::node::*;
 pub(super) use add_page::check_no_demonstration;
 pub(super) use name_path::pages_towards;
-pub use open::Reopening;
+pub(crate) use open::ReopenError;
 
 /// Reports progress of long work: a label, the amount done, the total.
-pub type Progress<'a> = &'a mut dyn FnMut(&str, u64, u64);
+pub(crate) type Progress<'a> = &'a mut dyn FnMut(&str, u64, u64);
 
 /// Whether there is no data directory, or one without a node's files. An unreadable one counts as
 /// used.
-pub fn is_new(data_dir: &Path) -> bool {
+pub(crate) fn is_new(data_dir: &Path) -> bool {
     matches!(data_dir.join("pages").try_exists(), Ok(false))
 }
 
@@ -200,7 +198,7 @@ pub struct Node {
     /// When each page that was fetched for queries was queried last.
     last_queried: Mutex<LastQueryTimes>,
     /// Verified beacons of pages. Lock nothing else while this is locked.
-    verified: Mutex<Verified>,
+    verified: Mutex<BeaconCache>,
     /// The results of lookups in the logs. Lock nothing else while this is locked.
     log_lookups: OpaqueBox<Mutex<log::lookups::LogLookupCache>>,
     /// When the node was opened, in milliseconds of the monotonic clock.
@@ -217,7 +215,7 @@ pub(crate) enum LoadMode {
 }
 
 /// Receives the id of a changed page. The node is locked meanwhile, so it must not call the node.
-pub type Listener = Box<dyn Fn(&Id) + Send + Sync>;
+pub(crate) type Listener = Box<dyn Fn(&Id) + Send + Sync>;
 
 /// Something that the node has found in its data directory.
 pub(crate) struct NodeNotice {
@@ -258,7 +256,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::open`].
-    pub fn open_to_serve(
+    pub(crate) fn open_to_serve(
         data_dir: &Path,
         holder: &str,
         progress: Progress,
@@ -466,7 +464,7 @@ impl Node {
 
     /// Calls `listener` for every page with new statements, a new seal or a fork; false if there is
     /// a listener already.
-    pub fn on_change(&self, listener: Listener) -> bool {
+    pub(crate) fn on_change(&self, listener: Listener) -> bool {
         self.listener.set(listener).is_ok()
     }
 
@@ -491,7 +489,7 @@ impl Node {
     }
 
     /// Beacons of pages whose signatures were checked before.
-    pub(crate) fn verified_beacons(&self) -> MutexGuard<'_, Verified> {
+    pub(crate) fn verified_beacons(&self) -> MutexGuard<'_, BeaconCache> {
         let mut verified = lock(&self.verified);
         verified.set_time(self.now());
         verified
@@ -588,7 +586,7 @@ impl Node {
     }
 
     /// The key that participants name for their seats; none if the node's key is unusable.
-    pub fn nameable_key(&self) -> Option<PublicKey> {
+    pub(crate) fn nameable_key(&self) -> Option<PublicKey> {
         self.has_key.then(|| self.key.public())
     }
 
@@ -614,7 +612,7 @@ impl Node {
     }
 
     /// Keys of participants whose statements were admitted before.
-    pub fn known_keys(&self) -> Arc<KnownKeys> {
+    pub(crate) fn known_keys(&self) -> Arc<KnownKeys> {
         lock(&self.known_keys).clone()
     }
 
@@ -670,6 +668,6 @@ pub(crate) fn statement_to_record(statement: &Statement) -> Record {
 }
 
 /// An error of the store with its causes, as one sentence.
-pub fn sentence(error: StoreError) -> Failure {
+pub(crate) fn sentence(error: StoreError) -> Failure {
     Failure::refused(format!("{:#}", anyhow::Error::from(error)))
 }

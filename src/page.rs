@@ -14,29 +14,29 @@ use crate::{
     limits::{ENTRY_BYTES_MAX, FOUNDING_ENTRIES_MAX},
 };
 
-pub mod apex;
-pub mod bundle;
+pub(crate) mod apex;
+pub(crate) mod bundle;
 pub(crate) mod change;
-pub mod codec;
+pub(crate) mod codec;
 pub(crate) mod credential;
 pub(crate) mod delta;
-pub mod entry;
+pub(crate) mod entry;
 pub(crate) mod excerpt_parts;
-pub mod genesis;
-pub mod icann;
-pub mod name;
+pub(crate) mod genesis;
+pub(crate) mod icann;
+pub(crate) mod name;
 pub(crate) mod outside_use;
-pub mod rdata;
-pub mod record;
+pub(crate) mod rdata;
+pub(crate) mod record;
 pub(crate) mod relations;
 pub(crate) mod renaming;
 pub(crate) mod reverse_name;
 mod state;
-pub mod trie;
-pub mod trie_codec;
-pub mod zonefile;
+pub(crate) mod trie;
+pub(crate) mod trie_codec;
+pub(crate) mod zonefile;
 
-pub use state::{LeafRefusal, StateRefusal};
+pub(crate) use state::StateRefusal;
 
 use entry::{Entry, EntryError, EntryRef, Rdata, RecordSets};
 use genesis::{Genesis, GenesisRefusal, Parameters, RawGenesis, Roster};
@@ -92,11 +92,11 @@ pub struct Page {
 }
 
 /// A sealed entry that is not decoded yet.
-pub struct Encoded(trie::Shared);
+pub(crate) struct EncodedEntry(trie::SharedValue);
 
-impl Encoded {
+impl EncodedEntry {
     /// The record sets.
-    pub fn sets(&self) -> RecordSets {
+    pub(crate) fn sets(&self) -> RecordSets {
         Page::entry_of(self.0.value())
             .map_or(RecordSets::NONE, |entry| Entry::decode_validated(entry).sets)
     }
@@ -125,7 +125,7 @@ pub struct Changes {
 
 /// Participants and parameters of a page, read from an excerpt of its state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Roll {
+pub(crate) struct Roll {
     /// The participants in the excerpt: there may be others.
     pub seats: BTreeMap<PublicKey, Seat>,
     pub parameters: Parameters,
@@ -212,7 +212,7 @@ impl Page {
     ///
     /// # Errors
     /// The first [`PageRefusal`] found.
-    pub fn found_raw(
+    pub(crate) fn found_raw(
         raw: RawPage,
         progress: &mut dyn FnMut(usize),
     ) -> Result<(Page, RawPage), PageRefusal> {
@@ -257,7 +257,10 @@ impl Page {
     ///
     /// # Errors
     /// As for [`Page::reopen`].
-    pub fn reopen_founding(genesis: &[u8], founding: Founding) -> Result<Page, PageRefusal> {
+    pub(crate) fn reopen_founding(
+        genesis: &[u8],
+        founding: FoundingEntries,
+    ) -> Result<Page, PageRefusal> {
         let genesis = Genesis::decode(genesis)?;
         check_entry_count(founding.leaves.len())?;
         if let Some(n) = founding.broken {
@@ -407,7 +410,7 @@ impl Page {
     }
 
     /// The signed presence in a participant's leaf of a state.
-    pub fn presence_in(value: &[u8]) -> Option<Box<[u8]>> {
+    pub(crate) fn presence_in(value: &[u8]) -> Option<Box<[u8]>> {
         read_seat(value).ok()?.1.presence
     }
 
@@ -427,7 +430,7 @@ impl Page {
     }
 
     /// An excerpt with the parameters and those of `keys` that take part, for [`Roll::read`].
-    pub fn roll<'k>(&self, keys: impl IntoIterator<Item = &'k PublicKey>) -> Excerpt {
+    pub(crate) fn roll<'k>(&self, keys: impl IntoIterator<Item = &'k PublicKey>) -> Excerpt {
         self.state.excerpt(keys.into_iter().map(participant_key).chain([parameters_key()]))
     }
 
@@ -472,15 +475,15 @@ impl Page {
     }
 
     /// All sealed entries, in no meaningful order: owner, record types, and the rest to be decoded later.
-    pub fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, Encoded)> {
+    pub(crate) fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, EncodedEntry)> {
         self.state.shared().filter_map(|value| {
             let (owner, types) = Entry::decode_owner_and_types(Page::entry_of(value.value())?);
-            (!types.is_empty()).then_some((owner, types, Encoded(value)))
+            (!types.is_empty()).then_some((owner, types, EncodedEntry(value)))
         })
     }
 
     /// The entry in a leaf of a state, if it has a record of one of these types.
-    pub fn entry_with(value: &[u8], types: &[RecordType]) -> Option<(Owner, RecordSets)> {
+    pub(crate) fn entry_with(value: &[u8], types: &[RecordType]) -> Option<(Owner, RecordSets)> {
         let entry = Page::entry_of(value)?;
         EntryRef::read(entry)?.sets().any(|set| types.contains(&set.rtype)).then(|| {
             let Entry { owner, sets, .. } = Entry::decode_validated(entry);
@@ -489,7 +492,7 @@ impl Page {
     }
 
     /// How many sealed entries there are.
-    pub fn entry_count(&self) -> usize {
+    pub(crate) fn entry_count(&self) -> usize {
         self.state.len() - self.deleted - self.roster.len() - 1
     }
 
@@ -502,7 +505,7 @@ impl Page {
     }
 
     /// The operation that wrote roster and parameters; [`Id::ZERO`] stands for the origin.
-    pub fn stored_roster_version(&self) -> Id {
+    pub(crate) fn stored_roster_version(&self) -> Id {
         self.roster_version
     }
 
@@ -531,7 +534,7 @@ impl Roll {
     ///
     /// # Errors
     /// The first [`RollRefusal`] found.
-    pub fn read(excerpt: &Excerpt, state_root: &Id) -> Result<Roll, RollRefusal> {
+    pub(crate) fn read(excerpt: &Excerpt, state_root: &Id) -> Result<Roll, RollRefusal> {
         Roll::from_leaves(excerpt.read(state_root)?)
     }
 
@@ -576,7 +579,7 @@ pub fn origin_version(page: &Id, owner: &Owner) -> Id {
 }
 
 /// The version of a roster that no operation has written (G4).
-pub fn origin_roster_version(page: &Id) -> Id {
+pub(crate) fn origin_roster_version(page: &Id) -> Id {
     Id::hash(&[b"djdns/1/origin-roster", page.as_bytes()])
 }
 
@@ -601,14 +604,14 @@ fn push_owner_key(batch: &mut BatchHasher, wire: &[u8]) {
 }
 
 /// The state's key for a participant (P9).
-pub fn participant_key(key: &PublicKey) -> Id {
+pub(crate) fn participant_key(key: &PublicKey) -> Id {
     Id::hash(&[PARTICIPANT_KEY_PREFIX, key.as_bytes()])
 }
 
 const PARTICIPANT_KEY_PREFIX: &[u8] = b"djdns/1/state/participant/";
 
 /// The state's key for the parameters (P9).
-pub fn parameters_key() -> Id {
+pub(crate) fn parameters_key() -> Id {
     Id::hash(&[b"djdns/1/state/parameters/"])
 }
 
@@ -668,26 +671,26 @@ fn check_entries_decode(entries: &[Box<[u8]>]) -> Result<(), PageRefusal> {
 /// The state of a genesis and of entries with readable owners. Of two entries with one owner the
 /// later counts.
 fn build_state_trie(genesis: &Genesis, entries: &[Box<[u8]>]) -> Trie {
-    let mut founding = Founding::default();
+    let mut founding = FoundingEntries::default();
     founding.push_all(entries);
     founding.into_state_trie(genesis)
 }
 
 /// The initial entries of a page on their way into its state.
 #[derive(Default)]
-pub struct Founding {
+pub struct FoundingEntries {
     leaves: trie::Builder,
     /// The first one that does not begin with an owner.
     broken: Option<usize>,
 }
 
-impl Founding {
+impl FoundingEntries {
     /// Adds an encoded entry. Of two with one owner the later counts.
     pub fn push(&mut self, entry: &[u8]) {
         self.push_with_key(owner_key(Entry::owner_wire(entry).unwrap_or_default()), entry);
     }
 
-    /// [`Founding::push`] for each entry. Their keys are hashed together.
+    /// [`FoundingEntries::push`] for each entry. Their keys are hashed together.
     pub(crate) fn push_all(&mut self, entries: &[impl AsRef<[u8]>]) {
         let mut batch = BatchHasher::default();
         let mut keys = Vec::new();

@@ -25,7 +25,7 @@ use crate::{
         connections::ConnectionSettings,
         peers::{Contact, Lan},
     },
-    dns::{Lacking, View},
+    dns::{MissingPage, View},
     hooks::{Extensions, Features},
     id::Id,
     key::PublicKey,
@@ -34,7 +34,7 @@ use crate::{
     node::{Node, retention::policy},
     os::interfaces::NetworkChanges,
     runtime::Spawner,
-    sync::{Book, Event, Handed, Input, Moment, SyncEngine},
+    sync::{Book, Event, Input, Moment, SharedPeerData, SyncEngine},
     util::{mutex::lock, opaque::OpaqueBox},
 };
 
@@ -114,7 +114,7 @@ pub(crate) struct PeersOptions {
 }
 
 /// The running sync engine, network and discovery. Their tasks end with the runtime, after [`PeersService::stop`].
-pub struct PeersService {
+pub(crate) struct PeersService {
     pub(crate) shared: Arc<PeersContext>,
     engine: Mutex<Option<(JoinHandle<()>, mpsc::Receiver<()>)>>,
 }
@@ -148,7 +148,7 @@ pub(crate) struct PeersContext {
     failed_calls: Mutex<DisconnectTimes>,
     contacts: Mutex<Vec<Contact>>,
     /// Data of the sync engine that answers to peers need.
-    handed: ArcSwap<Handed>,
+    handed: ArcSwap<SharedPeerData>,
     /// Peers that lied provably. Their connections are refused.
     liars: Mutex<BTreeSet<PublicKey>>,
     pub(crate) transfers: OpaqueBox<content::ContentTransfers>,
@@ -292,7 +292,7 @@ impl PeersService {
     }
 
     /// Closes all connections and saves the known peers. Takes a few seconds at most.
-    pub fn stop(&self) {
+    pub(crate) fn stop(&self) {
         let shared = &self.shared;
         drop(lock(&shared.discovery).take());
         shared.queue.stop();
@@ -312,12 +312,12 @@ impl PeersService {
     }
 
     /// This node's beacon, if it has one.
-    pub fn beacon(&self) -> Option<Beacon> {
+    pub(crate) fn beacon(&self) -> Option<Beacon> {
         self.shared.own_beacon()
     }
 
     /// Replaces the configured peers and connects to them. Connections that exist stay open.
-    pub fn set_contacts(&self, contacts: Vec<Contact>) {
+    pub(crate) fn set_contacts(&self, contacts: Vec<Contact>) {
         self.shared.set_contacts(contacts);
     }
 }
@@ -365,12 +365,12 @@ impl PeersContext {
         {
             self.request_page_urgently(
                 FetchReason::Chosen,
-                Lacking { page: copy.id(), name: copy.name },
+                MissingPage { page: copy.id(), name: copy.name },
             );
         }
         for (name, page) in self.node.anchors() {
             if self.node.page(&page).is_none() && !self.node.is_damaged(&page) {
-                self.request_page_urgently(FetchReason::Chosen, Lacking { page, name });
+                self.request_page_urgently(FetchReason::Chosen, MissingPage { page, name });
             }
         }
     }
@@ -413,7 +413,7 @@ impl PeersContext {
     }
 
     /// Wants a page for a person.
-    fn request_page_urgently(&self, reason: FetchReason, page: Lacking) {
+    fn request_page_urgently(&self, reason: FetchReason, page: MissingPage) {
         self.update_wanted_pages(|wanted| {
             wanted.request_urgently(reason, reason.demand_for_page(page), clock::monotonic_now());
         });

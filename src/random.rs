@@ -8,7 +8,7 @@ use std::cell::RefCell;
 ///
 /// # Panics
 /// If the system has none. Keys and signatures would not be safe.
-pub fn bytes<const N: usize>() -> [u8; N] {
+pub(crate) fn bytes<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).expect("the system has random numbers");
     bytes

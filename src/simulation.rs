@@ -40,8 +40,8 @@ mod people;
 mod replacing;
 mod reports;
 mod rng;
-pub mod scale;
-pub mod scenario;
+pub(crate) mod scale;
+pub(crate) mod scenario;
 
 use invariants::{
     SealsByHeight, check_page_invariants, invariant_a_restart_changes_nothing,

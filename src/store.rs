@@ -15,13 +15,13 @@
 
 mod anchors;
 pub(crate) mod atomic_file;
-pub mod backup;
+pub(crate) mod backup;
 mod backward;
 mod checkpoint;
-pub mod content;
-pub mod disk;
+pub(crate) mod content;
+pub(crate) mod disk;
 mod extents;
-pub mod fake;
+pub(crate) mod fake;
 pub(crate) mod files;
 pub(crate) mod frame;
 pub(crate) mod hooks;
@@ -61,10 +61,10 @@ use log::{RecordLocation, WriteAheadLog};
 use pinned_dir::PinnedDir;
 use scan::{LogScanner, POINT_READ_BYTES, SEQUENTIAL_READ_BYTES, ScanStep};
 
-pub use frame::FileHeadFault;
-pub use image::Mark;
+pub(crate) use frame::FileHeadFault;
+pub(crate) use image::Mark;
 pub use journal::Vote;
-pub use petition_box::{Letters, PetitionBox};
+pub use petition_box::PetitionBox;
 use report::io_error_context;
 pub(crate) use report::serialize_path_lossy;
 pub use report::{FaultKind, LogFault, Notice, StoreError};
@@ -129,7 +129,7 @@ pub struct Progress {
 
 /// The data that [`Store::verify`] has read without finding a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct Verified {
+pub struct VerifiedLog {
     pub changes: u64,
     pub records: u64,
     pub bytes: u64,
@@ -356,7 +356,7 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::read`], also if there is no change at `from`.
-    pub fn read_change(
+    pub(crate) fn read_change(
         &self,
         page: &Id,
         from: Cursor,
@@ -371,7 +371,7 @@ impl Store {
 
     /// The first record of a page's log without a check of its checksum. It holds the genesis, which callers
     /// can verify on their own.
-    pub fn first_unchecked(&self, page: &Id) -> Option<Record> {
+    pub(crate) fn first_unchecked(&self, page: &Id) -> Option<Record> {
         let path = self.log_path(page);
         LogScanner::open(&*self.disk, &path, page, SEQUENTIAL_READ_BYTES)
             .ok()?
@@ -382,12 +382,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::Damaged`] with the first fault, or [`StoreError::NoSuchPage`].
-    pub fn verify(&self, page: &Id) -> Result<Verified, StoreError> {
+    pub fn verify(&self, page: &Id) -> Result<VerifiedLog, StoreError> {
         let mut scan = self.open_scan(page, SEQUENTIAL_READ_BYTES)?;
         let mut records = 0;
         read_records(&mut scan, |_, _| records += 1)?;
         let place = scan.position();
-        Ok(Verified { changes: place.sequence, records, bytes: place.offset })
+        Ok(VerifiedLog { changes: place.sequence, records, bytes: place.offset })
     }
 
     /// Finds a record by id and checks it against its log. If several have the id, returns one of them.

@@ -33,7 +33,7 @@ use crate::{
     page::{
         entry::Rdata,
         name::Name,
-        trie::{Fetched, Trie},
+        trie::{FetchedLeaves, Trie},
     },
     time::{Tick, Timestamp},
 };
@@ -45,7 +45,7 @@ mod book;
 mod catch_up;
 mod context;
 mod deferred;
-pub mod delta_codec;
+pub(crate) mod delta_codec;
 mod dialling;
 pub(crate) mod endorsements;
 mod engine;
@@ -64,7 +64,7 @@ mod link_hosts;
 mod long_responses;
 mod masking;
 pub(crate) mod membership;
-pub mod message;
+pub(crate) mod message;
 mod named_nodes;
 mod page;
 mod page_lookup;
@@ -90,7 +90,7 @@ mod timers;
 pub(crate) mod transfer_timeout;
 mod want_list;
 
-pub use book::{BeaconOutcome, Book, BookRefusal, Candidate, Known, Lie, Link, Source};
+pub use book::{Book, Candidate, KnownNode, Source};
 pub(crate) use book::{NetworkGroup, WebAddressBook, WebAddressSource};
 pub(crate) use dialling::{NetworkFacts, SourceReport};
 pub use engine::SyncEngine;
@@ -103,9 +103,9 @@ pub(crate) use link_hosts::{HostlessPage, LinkedPageHosts, SealSigners};
 pub(crate) use masking::Direction;
 pub use page_lookup::LookupTerms;
 pub(crate) use peer_state::is_seal_due;
-pub use reconcile::{open_set, open_set_with};
+pub(crate) use reconcile::{open_set, open_set_with};
 pub(crate) use response_meter::ResponseProgress;
-pub use serve::{Handed, answer};
+pub use serve::{SharedPeerData, answer};
 #[cfg(test)]
 pub(crate) use small_page::SmallPage;
 pub(crate) use small_page::{
@@ -113,7 +113,7 @@ pub(crate) use small_page::{
 };
 pub(crate) use stall::Stall;
 
-pub mod outbox;
+pub(crate) mod outbox;
 pub(crate) mod petition_stages;
 
 use message::PetitionAnswer;
@@ -138,7 +138,7 @@ impl Moment {
 }
 
 /// Identifies a request that is under way.
-pub type AskId = u64;
+pub(crate) type AskId = u64;
 
 /// An event for the [`SyncEngine`].
 #[derive(Clone, Debug)]
@@ -308,7 +308,7 @@ pub struct LocalPage {
 
 /// A seal, with statements that it lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sealed {
+pub struct FetchedSeal {
     pub record: Vec<u8>,
     /// The listed statements that were missing here.
     pub statements: Vec<Vec<u8>>,
@@ -318,7 +318,7 @@ pub struct Sealed {
 #[derive(Clone, Default)]
 pub struct FetchedParts {
     /// Their leaves.
-    pub leaves: Fetched,
+    pub leaves: FetchedLeaves,
     /// The same parts as peers sent them ([`trie_codec`](crate::page::trie_codec)).
     pub encoded: Vec<Rdata>,
 }
@@ -333,7 +333,7 @@ impl FetchedParts {
 
 /// The stored parts of a page that is being fetched.
 #[derive(Clone, Default)]
-pub struct Stashed {
+pub struct StashedParts {
     pub genesis: Option<Vec<u8>>,
     pub leaves: Trie,
 }
@@ -368,7 +368,7 @@ pub struct PeerReport {
 
 /// A seal that is held back until it is due (T7).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Postponed {
+pub struct HeldSeal {
     pub height: u64,
     /// The time of the seal, in seconds since 1970 (UTC).
     pub time: u64,
@@ -392,7 +392,7 @@ pub struct Progress {
     /// Announced statements that are missing here.
     pub lacking: usize,
     /// The seal that keeps it out of sync, because it is not due.
-    pub postponed: Option<Postponed>,
+    pub postponed: Option<HeldSeal>,
 }
 
 /// The last known standing of a peer on a page.
@@ -421,7 +421,7 @@ pub enum Verdict {
 
 /// Why seals or a snapshot were refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Refused {
+pub enum HistoryRefusal {
     /// They do not fit the current state, because the page has changed or another fork is held. No fault of the peer.
     NotNow(String),
     /// They are invalid. A fault of the peer.
@@ -462,14 +462,19 @@ pub trait Replica {
     /// Applies the next seals in order, up to the first that is refused. Returns their number.
     ///
     /// # Errors
-    /// [`Refused`], if the first one was refused.
-    fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused>;
+    /// [`HistoryRefusal`], if the first one was refused.
+    fn follow(
+        &self,
+        page: &Id,
+        from: &PublicKey,
+        seals: Vec<FetchedSeal>,
+    ) -> Result<usize, HistoryRefusal>;
 
     /// Installs a snapshot, of a page that is new here or far behind (N5). Without proofs it is the page at height 0.
     ///
     /// # Errors
-    /// [`Refused`].
-    fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused>;
+    /// [`HistoryRefusal`].
+    fn adopt(&self, snapshot: Snapshot) -> Result<(), HistoryRefusal>;
 
     /// Stores verified parts of a page that is being fetched: its genesis, and leaves of its state.
     ///
@@ -498,7 +503,7 @@ pub trait Replica {
     }
 
     /// The parts stored by [`Replica::stash`].
-    fn stashed(&self, page: &Id) -> Stashed;
+    fn stashed(&self, page: &Id) -> StashedParts;
 
     /// Adds evidence of a fork (T4). Returns one verdict for each record.
     fn forks(&self, page: &Id, from: &PublicKey, evidence: Vec<SealRecord>) -> Vec<Verdict>;

@@ -82,11 +82,34 @@ pub mod discovery {
 
 pub mod dns {
     pub use crate::dns::{
-        Access, Answer, Client, Cookies, Encrypted, Face, Fetch, Forward, Lacking, ListenError,
-        Listeners, Overrides, PageMeta, PageView, Places, Query, QueryObserver, Rcode, Reply,
-        Resolver, Seeking, Service, Serving, Source, Special, Tls, Transport, Trouble, Upstream,
-        Upstreams, View, Wanted, is_present, respond, respond_at_once,
+        access::Access,
+        answer::{Answer, Rcode},
+        bind::is_present,
+        cookie::Cookies,
+        encrypted::{EncryptedListeners, Places, Tls},
+        face::Face,
+        fetch::{Fetch, MissingPage},
+        forward::Forward,
+        listeners::{ListenError, Listeners, RunningListeners},
+        options::Client,
+        query::Query,
+        query_observer::QueryObserver,
+        respond::respond,
+        service::{LookupFuture, OutsideQuery, Reply, Resolver, Service},
+        source::Source,
+        special::Special,
+        upstream::{Overrides, Upstream, Upstreams},
+        view::{PageMeta, PageView, Trouble, View},
+        wire::Transport,
     };
+
+    /// Answers a common UDP query as a listener does, by the fast path. `None` for any other query.
+    pub fn respond_at_once(view: &View, query: &[u8]) -> Option<Vec<u8>> {
+        let mut name = query_name::QueryName::ROOT;
+        let mut buffer = [0; crate::limits::UDP_ANSWER_BYTES_MAX as usize];
+        let written = fast_path::answer(view, query, false, &mut name, &mut buffer)?;
+        Some(buffer[..written.len].to_vec())
+    }
 
     pub mod answer {
         pub use crate::dns::answer::Part;
@@ -101,7 +124,7 @@ pub mod dns {
     }
 
     pub mod fetch {
-        pub use crate::dns::fetch::Waiting;
+        pub use crate::dns::fetch::FetchFuture;
     }
 
     pub mod forward {
@@ -112,7 +135,7 @@ pub mod dns {
         }
 
         pub mod reply {
-            pub use crate::dns::forward::reply::{Asked, Response, read};
+            pub use crate::dns::forward::reply::{Response, SentQuestion, read};
         }
 
         pub mod secure {
@@ -131,12 +154,12 @@ pub mod dns {
     }
 
     pub mod service {
-        pub use crate::dns::service::{Seeking, Wanted};
+        pub use crate::dns::service::{LookupFuture, OutsideQuery};
     }
 
     pub mod transfer {
         pub use crate::dns::transfer::{
-            Algorithm, Key, Notifier, NotifyOutcome, Rules, Sealed, Transfers,
+            Algorithm, Key, Notifier, NotifyOutcome, Rules, SealedZone, Transfers,
         };
 
         pub mod tsig {
@@ -150,6 +173,36 @@ pub mod dns {
 }
 
 pub mod features {
+    pub mod gateway {
+        pub mod calls {
+            pub use crate::features::gateway::calls::*;
+        }
+    }
+
+    pub mod music {
+        pub mod calls {
+            pub use crate::features::music::calls::*;
+        }
+    }
+
+    pub mod services {
+        pub mod calls {
+            pub use crate::features::services::calls::*;
+        }
+    }
+
+    pub mod sites {
+        pub mod calls {
+            pub use crate::features::sites::calls::*;
+        }
+    }
+
+    pub mod updates {
+        pub mod calls {
+            pub use crate::features::updates::calls::*;
+        }
+    }
+
     pub mod agents {
         pub mod calls {
             pub use crate::features::agents::calls::*;
@@ -197,7 +250,7 @@ pub mod governance {
 
     pub mod petition {
         pub use crate::governance::petition::{
-            Asking, Petition, PetitionRefusal, Refusal, Refusing,
+            Petition, PetitionBody, PetitionRefusal, Refusal, RefusalBody,
         };
 
         pub mod inbox {
@@ -301,8 +354,8 @@ pub mod page {
 
     pub mod bundle {
         pub use crate::page::bundle::{
-            ENTRIES, JUMP, LEAVES, Landing, PASSAGE, is_bundle, read, read_landing, read_leaves,
-            write, write_entries, write_landing, write_leaves,
+            ENTRIES, JUMP, LEAVES, PASSAGE, SnapshotLanding, is_bundle, read, read_landing,
+            read_leaves, write, write_entries, write_landing, write_leaves,
         };
     }
 
@@ -365,7 +418,8 @@ pub mod simulation {
 
 pub mod store {
     pub use crate::store::{
-        Cursor, FaultKind, LogFault, Notice, PetitionBox, Record, Store, StoreError, Verified, Vote,
+        Cursor, FaultKind, LogFault, Notice, PetitionBox, Record, Store, StoreError, VerifiedLog,
+        Vote,
     };
 
     pub mod disk {
@@ -395,10 +449,14 @@ pub mod sync {
     }
 
     pub mod outbox {
-        pub use crate::sync::outbox::{Outbox, Sent};
+        pub use crate::sync::outbox::{Outbox, SentPetition};
     }
 }
 
 pub mod time {
     pub use crate::time::MonotonicClock;
+}
+
+pub mod util {
+    pub use crate::util::crypto_provider::crypto_provider;
 }

@@ -1,6 +1,6 @@
 //! The types of time, and functions that read and write times for people. Callers pass the current time.
 //!
-//! A point in time is a `Tick` or a `Timestamp`, and a span is a `Duration`. Released items and the signed statements of
+//! A point in time is a `Tick` or a `Timestamp`, and a span is a `Duration`. Documented fields and the signed statements of
 //! `governance` keep plain numbers, whose unit their documentation names.
 
 mod tick;
@@ -8,13 +8,12 @@ mod timestamp;
 
 use time::{Date, Month, Time, UtcDateTime};
 
-pub use self::tick::MonotonicClock;
 pub(crate) use self::tick::Tick;
-pub use self::timestamp::Timestamp;
+pub use self::{tick::MonotonicClock, timestamp::Timestamp};
 use crate::util::plural::format_count;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.
-pub fn date(seconds: u64) -> String {
+pub(crate) fn date(seconds: u64) -> String {
     let time = to_calendar(seconds);
     let (year, month, day) = time.to_calendar_date();
     let (hour, minute, second) = time.as_hms();
@@ -24,7 +23,7 @@ pub fn date(seconds: u64) -> String {
 }
 
 /// The start of a state, for people: `19:27 UTC, 3 minutes ago`, with the day if that was long ago.
-pub fn since(seconds: u64, now: u64) -> String {
+pub(crate) fn since(seconds: u64, now: u64) -> String {
     let ago = now.saturating_sub(seconds);
     let date = date(seconds);
     let day = &date[..10];
@@ -34,7 +33,7 @@ pub fn since(seconds: u64, now: u64) -> String {
 }
 
 /// A duration in its largest unit.
-pub fn lasted(seconds: u64) -> String {
+pub(crate) fn lasted(seconds: u64) -> String {
     let units = [(DAY_SECONDS, "day"), (3600, "hour"), (60, "minute")];
     let unit = units.into_iter().find(|(unit, _)| seconds >= *unit).unwrap_or((1, "second"));
     format_count(seconds / unit.0, unit.1)
@@ -48,7 +47,7 @@ const DAY_SECONDS: u64 = 86_400;
 ///
 /// # Errors
 /// A message for the user.
-pub fn when(text: &str, now: u64) -> Result<u64, String> {
+pub(crate) fn when(text: &str, now: u64) -> Result<u64, String> {
     let wrong = || {
         format!(
             "`{text}` is not a time: expected 2027-01-15, 2027-01-15T08:30:00Z, or a span like 14d, \
@@ -63,12 +62,12 @@ pub fn when(text: &str, now: u64) -> Result<u64, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub fn past(text: &str, now: u64) -> Result<u64, String> {
+pub(crate) fn past(text: &str, now: u64) -> Result<u64, String> {
     span(text).map_or_else(|| when(text, now), |span| Ok(now.saturating_sub(span)))
 }
 
 /// Seconds of a span as `14d`, `36h`, `90m`, `5s` or `2 weeks`.
-pub fn span(text: &str) -> Option<u64> {
+pub(crate) fn span(text: &str) -> Option<u64> {
     let (number, unit) = text.split_at(text.find(|letter: char| !letter.is_ascii_digit())?);
     let seconds = match unit.trim_start() {
         "w" | "week" | "weeks" => 7 * 86_400,
@@ -117,7 +116,7 @@ pub(crate) fn from_calendar(
 }
 
 /// The time until something expires, rounded: a second after 14 days began, 14 are left.
-pub fn left(seconds: u64) -> String {
+pub(crate) fn left(seconds: u64) -> String {
     match seconds {
         0..3600 => format!("{} min", seconds.div_ceil(60)),
         3600..172_800 => format!("{} h", (seconds + 1800) / 3600),

@@ -11,7 +11,7 @@ use djdns::testing::{
     key::RawKey,
     limits::{JOURNAL_KEYS_MAX, LOG_FRAME_BYTES_MAX},
     store::{
-        Cursor, FaultKind, LogFault, Notice, Record, Store, StoreError, Verified, Vote,
+        Cursor, FaultKind, LogFault, Notice, Record, Store, StoreError, VerifiedLog, Vote,
         disk::RealDisk, fake::FakeDisk,
     },
 };
@@ -74,7 +74,7 @@ fn records_are_read_in_order_and_found_by_id() {
         assert_eq!(store.ids_with_prefix("not hex").expect("it looks"), []);
         let verified = store.verify(&ct).expect("it is sound");
         let length = fs::metadata(log_path(dir.path(), &ct)).expect("the log is there").len();
-        assert_eq!(verified, Verified { changes: 2, records: 5, bytes: length });
+        assert_eq!(verified, VerifiedLog { changes: 2, records: 5, bytes: length });
     }
 }
 

@@ -7,7 +7,7 @@ use super::{
     petition::Petition,
     proposal::{self, Batch, Proposal},
     quorum::QuorumObstacle,
-    report::{Removed, peers::OfferedPage},
+    report::{RemovalReport, peers::OfferedPage},
 };
 use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
@@ -23,7 +23,7 @@ pub struct Inbox {
     pub unhosted: Vec<String>,
     /// Why changes do not become final, on the pages for which the key has named no node.
     pub(crate) obstacles: Vec<QuorumObstacle>,
-    pub(crate) removed: Vec<Removed>,
+    pub(crate) removed: Vec<RemovalReport>,
     /// Pages of peers that the key takes part in and this node lacks. The client adds them.
     pub(crate) offered: Vec<OfferedPage>,
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::report::{Following, PageSummary};
+use super::report::{FollowReport, PageSummary};
 use crate::{id::Id, sync::light_copy::Staleness, time::Timestamp, util::serde_text};
 
 /// A light copy.
@@ -11,7 +11,7 @@ pub struct LightCopyReport {
     /// Its `entries` are the stored entries. Participants and proposals are unknown, and 0.
     pub summary: PageSummary,
     pub light: LightCopyDetails,
-    pub following: Following,
+    pub following: FollowReport,
 }
 
 /// The facts that only a light copy reports.

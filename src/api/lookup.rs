@@ -72,7 +72,7 @@ pub enum AnswerStatus {
     NotFound,
     /// The name is outside the pages, so upstream resolvers answer it.
     OutsidePages,
-    /// A status that only a newer daemon knows.
+    /// This version reports no such status.
     Unknown,
 }
 

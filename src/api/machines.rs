@@ -1,6 +1,6 @@
 //! A member's machines in one club, as plain data.
 
-use super::request::Draft;
+use super::draft::Draft;
 use crate::{
     governance::machines::{ListedMachine, MachineList},
     id::Id,

@@ -24,7 +24,7 @@ pub struct PageEntriesChunk {
 }
 
 /// Log records with their kinds, and the start of the next part.
-pub type BundlePart = (Vec<(u8, Rdata)>, Option<u64>);
+pub(crate) type BundlePart = (Vec<(u8, Rdata)>, Option<u64>);
 
 /// The changes to how a page is followed (N8). `None` keeps a setting.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

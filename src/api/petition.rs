@@ -201,7 +201,7 @@ impl PetitionState {
 }
 
 /// A petition, and the statement of its author.
-pub type SignedPetition = (Petition, Rdata);
+pub(crate) type SignedPetition = (Petition, Rdata);
 
 impl Petition {
     pub(crate) fn replaces_key(&self) -> bool {

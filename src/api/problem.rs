@@ -103,7 +103,7 @@ pub enum ProblemKind {
     ///
     /// Remedy: Run `djdns serve`, or `djdns autostart` to start it at each login.
     NoDaemon,
-    /// The daemon runs an older version, which counts as an error if names do not resolve. `summary` is its own report of its health.
+    /// The daemon runs an older version. This version reports that as an error of each command instead.
     ///
     /// Remedy: Run `djdns serve --restart`.
     OlderDaemon { summary: String },
@@ -397,11 +397,11 @@ pub enum ProblemKind {
     ///
     /// Remedy: Run `djdns host PAGE` on your machine.
     KeyNotHosted { selector: String },
-    /// An older daemon, or a program that embeds a node, reports a problem of any area in its own words.
+    /// A problem of any area that exists only as a message. This version reports none.
     ///
     /// Remedy: Follow the message.
     Foreign { area: ProblemArea, message: String },
-    /// Any problem that is newer than version 0.4.
+    /// A problem whose data is private. Its message, area and severity are public.
     Other(OtherProblem),
 }
 
@@ -489,7 +489,7 @@ pub enum Remedy {
     ShowInbox,
     /// Start the daemon and its notices, now and at each login.
     StartAtLogin,
-    /// Any remedy that is newer than version 0.4.
+    /// A remedy whose data is private.
     Other(OtherRemedy),
 }
 

@@ -36,15 +36,16 @@ use crate::{
     util::serde_text,
 };
 
-pub use self::{
+pub use self::votes::Power;
+pub(crate) use self::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
-    people::Removed,
-    votes::{Away, Power},
+    people::RemovalReport,
+    votes::Away,
 };
 
 /// A number of items on a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Counted {
+pub struct PageCount {
     /// The page's name for commands. Where the name leads to another page, this is the first digits of the page's id.
     pub page: String,
     pub count: usize,
@@ -79,7 +80,7 @@ pub struct PageSummary {
     /// Its state compared with peers, if a daemon runs and peers follow the page.
     pub alongside: Option<Alongside>,
     /// Why it is stored. `None` if it is damaged.
-    pub kept: Option<Kept>,
+    pub kept: Option<StorageReason>,
 }
 
 impl PageSummary {
@@ -134,7 +135,7 @@ fn serialize_page_name<S: Serializer>(name: &Name, serializer: S) -> Result<S::O
 /// Why a page is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Kept {
+pub enum StorageReason {
     /// It is part of the program.
     Demonstration,
     /// The operator trusts it for a name (T2).
@@ -153,15 +154,21 @@ pub enum Kept {
     Asked,
 }
 
-impl Kept {
+impl StorageReason {
     /// Whether a user of this machine chose the page itself, so that it belongs in the user's lists.
     pub(crate) fn is_users_choice(self) -> bool {
-        matches!(self, Kept::Trusted | Kept::Used | Kept::Wished | Kept::Brought)
+        matches!(
+            self,
+            StorageReason::Trusted
+                | StorageReason::Used
+                | StorageReason::Wished
+                | StorageReason::Brought
+        )
     }
 }
 
 /// Replaces the name of a page whose log is too damaged to contain it.
-pub const UNKNOWN_NAME: &str = "?";
+pub(crate) const UNKNOWN_NAME: &str = "?";
 
 /// The answer to `djdns page show` and `djdns page participants`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -194,9 +201,9 @@ pub struct PageReport {
     #[serde(serialize_with = "serialize_parameters")]
     pub parameters: Parameters,
     /// How this copy follows the others (N8).
-    pub following: Following,
+    pub following: FollowReport,
     /// Seals that the operator chose in forks, lowest height first (T4).
-    pub decided: Vec<Decided>,
+    pub decided: Vec<SealChoice>,
     /// All members, or in an excerpt the most powerful members. `participants` in the summary is the number of all.
     pub roster: Vec<Member>,
 }
@@ -230,14 +237,14 @@ fn serialize_parameters<S: Serializer>(
 
 /// The seal that the operator chose at a height (T4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Decided {
+pub struct SealChoice {
     pub height: u64,
     pub seal: Id,
 }
 
 /// How a page is followed (N8).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Following {
+pub struct FollowReport {
     /// `None` if the page is not stored yet.
     pub name: Option<Name>,
     pub page_id: Id,
@@ -250,10 +257,15 @@ pub struct Following {
     pub announced: bool,
 }
 
-impl Following {
-    pub(crate) fn new(name: Option<Name>, page_id: Id, policy: Wish, announced: bool) -> Following {
+impl FollowReport {
+    pub(crate) fn new(
+        name: Option<Name>,
+        page_id: Id,
+        policy: Wish,
+        announced: bool,
+    ) -> FollowReport {
         let Wish { pace, bytes_max, bytes_per_second_max } = policy;
-        Following { name, page_id, pace, bytes_max, bytes_per_second_max, announced }
+        FollowReport { name, page_id, pace, bytes_max, bytes_per_second_max, announced }
     }
 }
 
@@ -353,7 +365,7 @@ fn serialize_delegates<S: Serializer>(
 
 /// The answer to `djdns page carry`: the result of importing a bundle.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Carried {
+pub struct ImportReport {
     #[serde(flatten)]
     pub page: PageSummary,
     pub outcome: ImportOutcome,
@@ -366,18 +378,18 @@ pub struct Carried {
 
 /// The answer to `djdns page choose`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Chosen {
+pub struct ForkChoiceReport {
     #[serde(flatten)]
     pub page: PageSummary,
     /// The chosen seal.
-    pub at: Decided,
+    pub at: SealChoice,
     /// Number of stored seals that were dropped. 0 if the chosen seal was stored here.
     pub gone: u64,
 }
 
 /// The answer to `djdns page forget`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Forgotten {
+pub struct ForgetReport {
     /// Whether it is a demonstration page, which no bundle can restore (P6).
     pub demonstration: bool,
     pub page_id: Id,
@@ -393,7 +405,7 @@ pub struct Forgotten {
 
 /// The answer to `djdns page verify`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Verified {
+pub struct VerifyReport {
     /// The unacknowledged end that was removed from the log when it was opened.
     #[serde(serialize_with = "serde_text::optional")]
     pub cut: Option<Notice>,

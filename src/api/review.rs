@@ -4,22 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{change::ChangeDetails, sentence::ChangeReview};
 use crate::{governance::ballot::Choice, key::PublicKey, time::Timestamp};
-
-/// Reviews as data, or in sentences if the data is too large for a message.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ReviewPayload {
-    Data(Vec<ChangeDetails>),
-    Sentences(Vec<ChangeReview>),
-}
-
-/// The same for a timeline.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum TimelinePayload {
-    Data(Timeline<ChangeDetails>),
-    Sentences(Timeline<ChangeReview>),
-}
 
 /// The votes on a proposal. For a batch, the votes on its operation that is furthest from being accepted.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

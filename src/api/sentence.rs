@@ -3,10 +3,24 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{ChangeDiff, ChangeTense},
-    review::VoteSummary,
+    change::{ChangeDetails, ChangeDiff, ChangeTense},
+    review::{Timeline, VoteSummary},
 };
 use crate::{features::music::api::review::ProposedAlbum, id::Id, key::PublicKey};
+
+/// Reviews as data, or in sentences if the data is too large for a message.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReviewPayload {
+    Data(Vec<ChangeDetails>),
+    Sentences(Vec<ChangeReview>),
+}
+
+/// The same for a timeline.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum TimelinePayload {
+    Data(Timeline<ChangeDetails>),
+    Sentences(Timeline<ChangeReview>),
+}
 
 /// A piece of a sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,6 @@
 //! The state of a node.
 
-use std::collections::HashSet;
-use std::net::SocketAddr;
+use std::{collections::HashSet, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +10,7 @@ use super::{
     problem::{Problem, ProblemKind},
     proposal::ProposalStateCause,
     report::{
-        Away, Counted,
+        Away, PageCount,
         running::{EncryptedDoors, Rule, UpstreamReport},
     },
     upstream::LeftOut,
@@ -53,9 +52,9 @@ pub struct NodeStatus {
     /// The operations that wait for votes: the first [`WAITING_PROPOSALS_MAX`] of each page, and one of each of its first proposals.
     pub waiting: Vec<WaitingProposal>,
     /// The number of each page's waiting operations beyond the first [`WAITING_PROPOSALS_MAX`].
-    pub waiting_more: Vec<Counted>,
+    pub waiting_more: Vec<PageCount>,
     /// The number of waiting petitions of each page.
-    pub petitions: Vec<Counted>,
+    pub petitions: Vec<PageCount>,
     /// Sorted by area.
     pub problems: Vec<Problem>,
 }

@@ -9,7 +9,7 @@ use super::{
     petition::Petition,
     proposal::{ProposalList, ProposalState},
     report::machines::PageMachines,
-    review::ReviewPayload,
+    sentence::ReviewPayload,
 };
 use crate::{
     api::people::ChosenNames, governance::owners::direct::OwnerRecordChange, id::Id, key::PublicKey,

@@ -19,7 +19,7 @@ use crate::{
 
 /// An invitation to a page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Invitation {
+pub(crate) struct Invitation {
     pub name: Name,
     pub page: Id,
     /// A node that has the page.
@@ -28,7 +28,7 @@ pub struct Invitation {
 
 /// Why a text is not an invitation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum InvitationRefusal {
+pub(crate) enum InvitationRefusal {
     Foreign,
     Damaged,
     Name(#[from] NameRefusal),

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Beacon, Short, Verified, web_address::WebAddress};
+use super::{Beacon, BeaconCache, Short, web_address::WebAddress};
 use crate::{
     governance::{Governance, host_addresses::HOST_ENTRY_PREFIX, statement::Statement},
     key::PublicKey,
@@ -24,7 +24,7 @@ use crate::{
 /// most [`BEACONS_OF_PAGE_MAX`]. Those of presences come first, then those of the page's own name,
 /// then those of other entries and of links. Expired ones are included: the node may still be
 /// there. Only the first [`BEACON_ENTRIES_READ_MAX`] entries of a page are searched.
-pub fn beacons_of(page: &Governance, verified: &mut Verified) -> Vec<Beacon> {
+pub(crate) fn beacons_of(page: &Governance, verified: &mut BeaconCache) -> Vec<Beacon> {
     let presences = page.presences().filter_map(Statement::as_presence);
     let of_presences = presences.flat_map(|presence| presence.beacons.clone());
     let of_apex = extract_beacon_texts(&page.ratified(&Owner::default()).0);
@@ -38,12 +38,16 @@ pub fn beacons_of(page: &Governance, verified: &mut Verified) -> Vec<Beacon> {
 }
 
 /// The beacons at one name of a page, as ratified: they allow to connect to a node by name.
-pub fn beacons_at(page: &Governance, owner: &Owner, verified: &mut Verified) -> Vec<Beacon> {
+pub(crate) fn beacons_at(
+    page: &Governance,
+    owner: &Owner,
+    verified: &mut BeaconCache,
+) -> Vec<Beacon> {
     beacons_among(extract_beacon_texts(&page.ratified(owner).0), verified)
 }
 
 /// The beacons of a link, which name hosts of the linked page.
-pub fn beacons_of_link(link: &PageLink, verified: &mut Verified) -> Vec<Beacon> {
+pub(crate) fn beacons_of_link(link: &PageLink, verified: &mut BeaconCache) -> Vec<Beacon> {
     beacons_among(join_link_strings(&link.beacons), verified)
 }
 
@@ -77,9 +81,9 @@ pub(crate) fn join_link_strings(strings: &[String]) -> Vec<String> {
 /// The long beacons among these texts, for each node the one with the latest expiry, in the order
 /// in which their nodes first appear. At most [`BEACON_TEXTS_READ_MAX`] candidates are read: each
 /// costs a signature check the first time.
-pub fn beacons_among(
+pub(crate) fn beacons_among(
     texts: impl IntoIterator<Item = String>,
-    verified: &mut Verified,
+    verified: &mut BeaconCache,
 ) -> Vec<Beacon> {
     let long = texts.into_iter().filter(|text| text.contains('/'));
     let mut found: Vec<Beacon> = Vec::new();
@@ -102,10 +106,10 @@ pub fn beacons_among(
 
 /// The beacons of one node in the records of a page, with their names: for each name the one with
 /// the latest expiry. Searches the same entries as [`beacons_of`].
-pub fn beacons_of_node(
+pub(crate) fn beacons_of_node(
     page: &Governance,
     key: &PublicKey,
-    verified: &mut Verified,
+    verified: &mut BeaconCache,
 ) -> BTreeMap<Owner, Beacon> {
     let mut found: BTreeMap<Owner, Beacon> = BTreeMap::new();
     for owner in owners_with_beacons(page) {

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Whether nodes of other networks can have this address as their own: it is neither private (RFC 1918), shared (RFC
 /// 6598), link-local nor loopback.
-pub fn is_public(ip: Ipv4Addr) -> bool {
+pub(crate) fn is_public(ip: Ipv4Addr) -> bool {
     let is_near =
         ip.is_private() || ip.is_loopback() || ip.is_link_local() || is_carrier_grade_nat(ip);
     !is_near && ip.octets()[0] != 0 && !ip.is_multicast() && !ip.is_broadcast()

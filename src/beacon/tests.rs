@@ -278,7 +278,7 @@ fn beacons_are_found_in_presences_records_and_links() {
     let mut page = page(records, vec![code(3, EXPIRES)]);
     let keys = |beacons: &[Beacon]| -> Vec<PublicKey> { beacons.iter().map(Beacon::key).collect() };
     let [two, three, five] = [2, 3, 5].map(|n| key(n).public());
-    let verified = &mut Verified::default();
+    let verified = &mut BeaconCache::default();
     let found = beacons_of(&page, verified);
     assert_eq!(keys(&found), [two, three]);
     assert_eq!(found[0].expires(), EXPIRES + 1);
@@ -300,7 +300,7 @@ fn so_many_texts_of_a_page_are_read_and_no_more() {
     let texts = |before: usize| {
         let rubbish = std::iter::repeat_n("DMCT:/".to_owned(), before);
         let texts = rubbish.chain([beacon(1, EXPIRES).to_string()]);
-        beacons_among(texts, &mut Verified::default()).len()
+        beacons_among(texts, &mut BeaconCache::default()).len()
     };
     assert_eq!(texts(BEACON_TEXTS_READ_MAX - 1), 1);
     assert_eq!(texts(BEACON_TEXTS_READ_MAX), 0);

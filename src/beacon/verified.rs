@@ -9,7 +9,7 @@ use crate::limits::{BEACON_TEXTS_KEPT_MAX, PRESENCE_BEACON_BYTES_MAX};
 
 /// The results for the last texts read, at most [`BEACON_TEXTS_KEPT_MAX`].
 #[derive(Debug, Default)]
-pub struct Verified {
+pub(crate) struct BeaconCache {
     /// Texts read since the last turn, and those from before it, which the next turn removes.
     recent: HashMap<Box<str>, Option<Beacon>>,
     earlier: HashMap<Box<str>, Option<Beacon>>,
@@ -18,8 +18,8 @@ pub struct Verified {
     now: Option<u64>,
 }
 
-impl Verified {
-    /// Sets the time by which [`Verified::rank_beacon`] judges.
+impl BeaconCache {
+    /// Sets the time by which [`BeaconCache::rank_beacon`] judges.
     pub(crate) fn set_time(&mut self, now: u64) {
         self.now = Some(now);
     }
@@ -30,7 +30,7 @@ impl Verified {
     }
 
     /// The long beacon in a text; `None` when it is not one.
-    pub fn read(&mut self, text: &str) -> Option<Beacon> {
+    pub(crate) fn read(&mut self, text: &str) -> Option<Beacon> {
         let text = text.trim();
         if !text.contains('/') || text.len() > PRESENCE_BEACON_BYTES_MAX {
             return None;
@@ -57,12 +57,14 @@ impl Verified {
     }
 
     /// The number of texts read, each of which may have cost a signature check.
-    pub fn read_count(&self) -> u64 {
+    #[cfg(test)]
+    pub(crate) fn read_count(&self) -> u64 {
         self.read
     }
 
     /// The number of cached texts.
-    pub fn kept(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn kept(&self) -> usize {
         self.recent.len() + self.earlier.len()
     }
 }
@@ -79,7 +81,7 @@ mod tests {
 
     #[test]
     fn a_beacon_of_a_wrong_clock_ranks_last() {
-        let mut verified = Verified::default();
+        let mut verified = BeaconCache::default();
         verified.set_time(1000);
         let [expired, valid, ahead] =
             [9, 2000, 1 << 32].map(|at| verified.read(&code(at)).unwrap());
@@ -88,7 +90,7 @@ mod tests {
 
     #[test]
     fn a_text_is_read_once_whatever_it_is() {
-        let mut verified = Verified::default();
+        let mut verified = BeaconCache::default();
         let good = code(9);
         let forged = code(9).replace("/", "/A");
         for _ in 0..3 {
@@ -103,7 +105,7 @@ mod tests {
 
     #[test]
     fn the_cache_is_bounded_and_keeps_texts_in_use() {
-        let mut verified = Verified::default();
+        let mut verified = BeaconCache::default();
         let often = code(9);
         for n in 0..3 * BEACON_TEXTS_KEPT_MAX {
             assert!(verified.read(&often).is_some());

@@ -12,7 +12,7 @@ use super::{
     output::{self, sanitize},
 };
 use crate::{
-    api::request::PageSelector,
+    api::draft::PageSelector,
     client::{
         AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
         PublicKey, QuestionKind, Result, Risk, key_prefix,

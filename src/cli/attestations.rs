@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     api::{
+        draft::PageSelector,
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
-        request::PageSelector,
     },
     client::{Result, signing::KeyNames},
     id::Id,

@@ -5,12 +5,12 @@ use std::{ops::Range, path::PathBuf};
 use clap::{Args, ValueEnum};
 
 use crate::{
-    api::{history::HistoryRow, request::PageSelector},
+    api::{draft::PageSelector, history::HistoryRow},
     cli::{
         args,
         context::CommandContext,
-        input,
-        output::{self, TerminalStyle},
+        input, output,
+        output::TerminalStyle,
         table::{TextTable, number_cell, text_cell},
     },
     client::{

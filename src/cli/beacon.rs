@@ -12,7 +12,7 @@ use super::{
     table::{TextTable, label_cell, text_cell},
 };
 use crate::{
-    api::{report::peers::PEERS_OFF_MESSAGE, request::PageSelector},
+    api::{draft::PageSelector, report::peers::PEERS_OFF_MESSAGE},
     client::{ClientError, DecodedBeacon, Result},
     time,
 };

@@ -21,7 +21,7 @@ use crate::{
     api::{
         item::VotableItem,
         proposal::vote_target_ids,
-        report::{Removed, peers::OfferedPage},
+        report::{RemovalReport, peers::OfferedPage},
     },
     client::{
         self, Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
@@ -420,7 +420,11 @@ fn suggest_bulk_commands(page: &PageInbox) -> Vec<String> {
 }
 
 /// A sentence about a page that a key was removed from. `has_left`: that key proposed its own removal.
-pub(crate) fn describe_key_removal(one: &Removed, has_left: bool, known: &KeyNames) -> String {
+pub(crate) fn describe_key_removal(
+    one: &RemovalReport,
+    has_left: bool,
+    known: &KeyNames,
+) -> String {
     let reason = if one.reason.is_empty() { "" } else { ": " };
     let page = display_domain(&one.page);
     let time = one.time;

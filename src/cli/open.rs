@@ -11,7 +11,7 @@ use crate::{
     clock,
     console::server::ConsoleSite,
     hooks::Features,
-    http::{Admits, Http, Serving},
+    http::{Admits, Http, RunningServer},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
     os::{
         browser::{self, LocalhostSupport},
@@ -72,7 +72,7 @@ impl OpenCommand {
         context.disconnect();
         let http = self.bind_console_socket()?;
         let site = Arc::new(ConsoleSite::new(context.options()));
-        let serving = Serving::start_on_own_runtime(|runtime| {
+        let serving = RunningServer::start_on_own_runtime(|runtime| {
             let admits: Admits = Arc::new(|client| client.is_loopback());
             http.serve_site(runtime, site.clone(), admits, CONSOLE_REQUEST_TIME)
         });

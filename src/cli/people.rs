@@ -21,7 +21,7 @@ use super::{
     table::{TextTable, text_cell},
 };
 use crate::{
-    api::{change::OperationSubject, request::PageSelector},
+    api::{change::OperationSubject, draft::PageSelector},
     client::{ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames},
     clock,
     text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},

@@ -9,7 +9,7 @@ use super::{
     output, seats,
 };
 use crate::{
-    api::request::PageSelector,
+    api::draft::PageSelector,
     client::{
         ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
         presence::parse_person_name, seats::SeatControl,

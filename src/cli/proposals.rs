@@ -14,12 +14,11 @@ use super::{
     table::{TextTable, number_cell, text_cell},
 };
 use crate::{
-    api::report::machines::PageMachines,
     api::{
         change::{DiffLine, OperationSubject},
+        draft::PageSelector,
         proposal::{RivalProposal, vote_target_ids},
-        report::{Away, Power},
-        request::PageSelector,
+        report::{Away, Power, machines::PageMachines},
         review::VoteSummary,
         sentence::ChangeReview,
     },

@@ -24,7 +24,7 @@ use super::{
 use crate::{
     api::{
         change::{DiffLine, SiteChange},
-        request::PageSelector,
+        draft::PageSelector,
     },
     client::{
         Change, ClientError, KeyRef, Proposal, ProposalState, ProposeOptions, Result, Reverted,
@@ -32,8 +32,8 @@ use crate::{
     },
     governance::operation::write_acceptance,
     key::Signature,
+    text,
     text::{
-        self,
         change::diff,
         people::{DisplayNames, DisplayWithNames},
     },

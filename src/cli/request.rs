@@ -16,7 +16,7 @@ use super::{
     zone,
 };
 use crate::{
-    api::{petition::PetitionOrigin, request::PageSelector},
+    api::{draft::PageSelector, petition::PetitionOrigin},
     client::{
         Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
         petition::{RequestedChange, parse_page_id, zone::request_zone},

@@ -17,20 +17,18 @@ use super::{
 };
 use crate::{
     api::{
+        draft::PageSelector,
         petition::{HostResponse, mark::TriageMark},
-        request::PageSelector,
         sentence::ChangeReview,
     },
     client::{
         Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
-        moderation::RequestFilter,
-        propose::entry,
-        review::ReviewsById,
-        signing::{self, KeyNames},
+        moderation::RequestFilter, propose::entry, review::ReviewsById, signing, signing::KeyNames,
     },
     clock,
-    text::request::{self, RequestProgress},
-    time::{self, Timestamp, left as time_left},
+    text::{request, request::RequestProgress},
+    time,
+    time::{Timestamp, left as time_left},
     util::plural::format_count,
 };
 

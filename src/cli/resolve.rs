@@ -13,10 +13,10 @@ use super::{
 };
 use crate::{
     api::{
+        failure::Failure,
         lookup::{
             AnswerNote, AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult,
         },
-        request::Failure,
     },
     client::{ClientError, ResponseCode, Result},
     page::{name::Name, outside_use::allows_https, record::RecordType},

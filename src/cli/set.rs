@@ -9,7 +9,7 @@ use super::{
     request,
 };
 use crate::{
-    api::{plan::PageToChange, request::PageSelector},
+    api::{draft::PageSelector, plan::PageToChange},
     client::{
         ProposeOptions, Result, SetOptions, Submitted, participant,
         propose::{everyday::EditAction, plan::EditPlan},

@@ -12,7 +12,7 @@ use super::{
 pub(super) use crate::util::plural::size;
 use crate::{
     api::report::running::{
-        ContentStats, Forwarded, MirrorStats, PeerStats, Queries, Stats as Report, Times,
+        ContentStats, ForwardingCounts, MirrorStats, PeerStats, Queries, Stats as Report, Times,
         UpstreamReport,
     },
     client::Result,
@@ -172,7 +172,7 @@ fn render_forwarding(stats: &Report, style: TerminalStyle) -> String {
 }
 
 /// The hit rate of the cache.
-fn format_cache_hit_rate(numbers: &Forwarded) -> String {
+fn format_cache_hit_rate(numbers: &ForwardingCounts) -> String {
     let asked = numbers.cache_hits.saturating_add(numbers.cache_misses);
     let percent = numbers.cache_hits.saturating_mul(100).checked_div(asked);
     percent.map_or_else(String::new, |percent| format!("; {percent} % were in the cache"))
@@ -310,7 +310,7 @@ mod tests {
                 cache: Times::default(),
                 upstream: Times::default(),
             },
-            forwarding: Forwarded {
+            forwarding: ForwardingCounts {
                 cache_hits: 2,
                 cache_misses: 1,
                 stale: 0,

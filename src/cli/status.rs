@@ -491,7 +491,7 @@ fn render_summary_and_problems(
         let sentence = inbox::describe_key_removal(one, left.contains(&one.id), known);
         out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
     }
-    for report::Counted { page, count } in &status.petitions {
+    for report::PageCount { page, count } in &status.petitions {
         let requests = singular_or_plural(*count, "request waits", "requests wait");
         let see = if context.details {
             format!("djdns requests {}", quote_page_name(page))

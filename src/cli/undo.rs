@@ -12,7 +12,7 @@ use super::{
     proposals::cards::TerminalCardRenderer,
 };
 use crate::{
-    api::{request::PageSelector, sentence::ChangeReview},
+    api::{draft::PageSelector, sentence::ChangeReview},
     client::{
         ClientError, Id, Result, Risk,
         signing::KeyNames,

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     api::{
-        request::PageSelector,
+        draft::PageSelector,
         vote::{NameScope, TallyOverview},
     },
     client::{

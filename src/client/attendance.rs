@@ -4,7 +4,7 @@ use super::{error::Result, keys::ring::Keyring, session::Client, signing::KeyNam
 use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject},
-        report::{Kept, Member, PageReport, PageSummary, connections::ConnectionsReport},
+        report::{Member, PageReport, PageSummary, StorageReason, connections::ConnectionsReport},
     },
     control::calls,
     id::Id,
@@ -174,7 +174,7 @@ pub(crate) enum MemberListLength {
 
 /// Whether a page is stored for the user, and not only because of queries.
 pub(super) fn is_users_page(page: &PageSummary) -> bool {
-    !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
+    !page.demonstration && page.kept.is_none_or(StorageReason::is_users_choice)
 }
 
 /// This machine's view of keys and nodes.
@@ -292,7 +292,13 @@ mod tests {
     #[test]
     fn pages_fetched_for_queries_are_not_listed() {
         let page = |kept| PageSummary { kept: Some(kept), ..PageSummary::example("club.") };
-        assert!(is_users_page(&page(Kept::Trusted)) && !is_users_page(&page(Kept::Hosted)));
-        assert!(!is_users_page(&page(Kept::Asked)) && !is_users_page(&page(Kept::Way)));
+        assert!(
+            is_users_page(&page(StorageReason::Trusted))
+                && !is_users_page(&page(StorageReason::Hosted))
+        );
+        assert!(
+            !is_users_page(&page(StorageReason::Asked))
+                && !is_users_page(&page(StorageReason::Way))
+        );
     }
 }

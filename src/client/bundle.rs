@@ -7,7 +7,7 @@ use crate::{
         increment::IncrementReport,
         page::ImportOutcome,
         problem::InternalProblem,
-        report::Carried,
+        report::ImportReport,
         trust::{HistoryGapCause, TrustFault},
     },
     control::calls::{self, transfer},
@@ -66,7 +66,7 @@ impl Client {
         &mut self,
         bundle: &[u8],
         page: Option<&str>,
-    ) -> Result<Carried> {
+    ) -> Result<ImportReport> {
         self.allow_creating_data_dir();
         import_bundle(self, bundle, |genesis| {
             page.map_or(Ok(()), |page| check_page_matches(page, genesis))
@@ -82,7 +82,7 @@ pub(crate) fn import_bundle(
     client: &mut Client,
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Result<()>,
-) -> Result<Carried> {
+) -> Result<ImportReport> {
     let parts = BundleParts::from_records(
         bundle::verify_and_iter_records(bytes).map_err(ClientError::refused)?,
     )?;

@@ -24,9 +24,6 @@ pub(crate) trait ClientHooks {
     /// The problems of a node that only a command can find, because the search may take seconds.
     fn machine_problems(data_dir: &Path) -> Option<Problem>;
 
-    /// The problems of files that pages list, but that no machine is known to keep.
-    fn content_problems(client: &mut Client) -> Vec<Problem>;
-
     /// Whether `djdns system enable` has set up the node of this directory, on whichever port.
     fn is_nameserver(data_dir: &Path) -> bool;
 

@@ -2,7 +2,7 @@
 
 use super::{Result, signing};
 use crate::{
-    api::{error::action::ActionError, machines::MemberMachine, request::Draft},
+    api::{draft::Draft, error::action::ActionError, machines::MemberMachine},
     governance::{
         machines::{ListedMachine, MachineLane, MachineList},
         presence::Presence,

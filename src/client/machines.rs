@@ -8,7 +8,7 @@ use super::{
     signing,
 };
 use crate::{
-    api::{machines::LEGACY_MACHINE_NAME, request::Draft},
+    api::{draft::Draft, machines::LEGACY_MACHINE_NAME},
     governance::{
         machines::{MACHINES_MAX, MachineList, is_same_name},
         presence::{Presence, is_name},
@@ -99,7 +99,7 @@ impl Client {
     ) -> Result<MemberMachines> {
         update_sealing_node(self, page, key, &mut |draft, presence| {
             let node = own_node_key(draft)?;
-            // Version 0.3 lists no machine. Its sealing machine must stay the member's when the sealing moves.
+            // A presence that version 0.3 has signed lists no machine. Its sealing machine must stay the member's when the sealing moves.
             if let Some(old) = draft.presence.as_ref().filter(|old| !old.has_stamps())
                 && let Some(first) = old.node.first()
             {

@@ -13,6 +13,7 @@ use crate::{
     id::Id,
     page::{
         name::{Name, Owner},
+        rdata,
         record::RecordType,
     },
     text::{
@@ -170,9 +171,12 @@ impl Client {
         };
         for record in &row.records {
             let rtype = record.rtype;
-            let text = format_rdata(rtype, &record.data.0);
             if let Some(description) = record_kinds::describe(rtype, &record.data.0) {
-                name.records.push(ListedRecord { rtype, data: text.clone(), description });
+                name.records.push(ListedRecord {
+                    rtype,
+                    data: format_rdata(rtype, &record.data.0),
+                    description,
+                });
             }
             if rtype == RecordType::TRACK {
                 name.more = 0;
@@ -180,7 +184,7 @@ impl Client {
 
             name.fault = name.fault.or_else(|| match rtype {
                 RecordType::CNAME | RecordType::MX | RecordType::SRV => {
-                    self.describe_dangling_target(&text)
+                    self.describe_dangling_target(rtype, &record.data.0)
                 }
                 RecordType::SITE | RecordType::SERVICE => {
                     self.find_web_target(&row.owner.at(origin).ok()?).ok()??.trouble()
@@ -206,8 +210,8 @@ impl Client {
     }
 
     /// Why the name at the end of a record's data leads nowhere. Only stored pages are asked.
-    fn describe_dangling_target(&mut self, data: &str) -> Option<String> {
-        let target = Name::parse(data.rsplit(' ').next()?).ok()?;
+    fn describe_dangling_target(&mut self, rtype: RecordType, data: &[u8]) -> Option<String> {
+        let target = Name::from_wire(rdata::target(rtype, data)?).ok()?;
         let lookup = self
             .look_up(&target, RecordType::A, true)
             .ok()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::{
-    api::request::PageSelector,
+    api::draft::PageSelector,
     limits::{BASIS_POINTS, TOTAL_POWER_MAX},
     page::name::{Name, NameRefusal, to_ascii},
     time,

@@ -110,7 +110,7 @@ impl Client {
     /// # Errors
     /// If `to` is malformed, no daemon runs, or the node cannot be reached.
     pub fn connect(&mut self, to: &str) -> Result<Connected> {
-        let report::Connected { key, address, before } = self.connect_with_report(to)?;
+        let report::ConnectReport { key, address, before } = self.connect_with_report(to)?;
         let address = match address {
             DialledAddress::Socket(address) => direct_address(address),
             DialledAddress::Web(_) => None,
@@ -139,7 +139,7 @@ impl Client {
         self.unsent_checked_until = clock::monotonic_now() + Duration::from_secs(5);
     }
 
-    pub(crate) fn connect_with_report(&mut self, to: &str) -> Result<report::Connected> {
+    pub(crate) fn connect_with_report(&mut self, to: &str) -> Result<report::ConnectReport> {
         let named = pasted::key(to);
         if let Some(too_short) = key_prefix::prefix_too_short_error(&named) {
             return Err(too_short);

@@ -20,18 +20,17 @@ use super::{
 use crate::{
     api::{
         error::{action::ActionError, plan::PlanError, proposal::ProposalError},
+        failure::Failure,
         links::NewLink,
         page::FetchState,
         petition::{PetitionOrigin, RequestDraft},
-        request::Failure,
     },
     clock,
     control::calls,
     governance::{
         owners::owner_record_name,
         petition::{
-            Petition as SignedPetition, Refusal, Refusing,
-            request::{self, RequestedEntry},
+            Petition as SignedPetition, Refusal, RefusalBody, request, request::RequestedEntry,
         },
     },
     id::Id,
@@ -271,7 +270,7 @@ impl Client {
         for part in std::mem::take(&mut report.parts) {
             let participant = key.public().raw();
             let words = reason.to_owned();
-            let refusing = Refusing { participant, petition: part.id, words };
+            let refusing = RefusalBody { participant, petition: part.id, words };
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
                 ClientError::refused(format!("the request cannot be refused: {refusal}"))
             })?;

@@ -13,12 +13,12 @@ use super::{
 };
 use crate::{
     api::{
+        draft::Draft,
         error::{
             action::ActionError,
             note::{ActionNote, HostingRemedy},
         },
         report::PageReport,
-        request::Draft,
         shares::PowerShares,
     },
     clock,
@@ -33,7 +33,8 @@ use crate::{
     key::{PublicKey, RawKey, SecretKey},
     limits::PERSON_NAME_CHARS_MAX,
     page::name::Name,
-    text::{self, display_domain, omissions, plain_text::sanitize, truncate_with_length},
+    text,
+    text::{display_domain, omissions, plain_text::sanitize, truncate_with_length},
     time,
 };
 
@@ -143,7 +144,7 @@ impl Client {
             Some(self.preferred_name_spelling(&key.public(), key_name))
         });
         let loan = self.prepare_first_loan(page, key.public(), named.is_some())?;
-        let addresses = self.call_if_possible(calls::transfer::ListHostAddresses).flatten();
+        let addresses = self.call(calls::transfer::ListHostAddresses)?;
         let mut lost = None;
         let mut admitted_to = None;
         let mut previous_node = None;

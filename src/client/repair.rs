@@ -14,9 +14,7 @@ use super::{
     restore::add_key,
 };
 use crate::{
-    api::{
-        files::FilesReport, missing_key::MissingKey, request::PageSelector, user_files::UserFile,
-    },
+    api::{draft::PageSelector, files::FilesReport, missing_key::MissingKey, user_files::UserFile},
     control::calls,
     limits::{BACKUP_KEYS_MAX, REPAIRED_FILE_BYTES_MAX},
     os::privileges,

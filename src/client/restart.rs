@@ -7,7 +7,10 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::{Client, ClientError, Result, autostart::to_absolute_path, hooks::ClientHooks};
+use super::{
+    Client, ClientError, Result, autostart::to_absolute_path, hooks::ClientHooks,
+    interactive_command::run_interactive_command,
+};
 use crate::{
     api::error::restart::RestartError,
     config::Config,
@@ -41,7 +44,7 @@ impl Client {
             return Err(RestartError::NotResponding.into());
         }
         if let Err(error) = self.replace_outdated_watcher(program) {
-            self.warn(format!("{error}\nTo restart the watcher for notices: `djdns autostart`"));
+            self.warn(RestartError::WatcherNotReplaced { cause: error.to_string() }.to_string());
         }
 
         match self.connect_to_current_version() {
@@ -127,19 +130,6 @@ fn check_config(invocation: &Invocation) -> Result<()> {
         Ok(_) => Ok(()),
         Err(error) => Err(RestartError::Failed { cause: error.to_string() }.into()),
     }
-}
-
-/// Runs a command that may ask for a password at the terminal.
-pub(crate) fn run_interactive_command(words: &[&str]) -> Result<()> {
-    let command = words.iter().map(|word| (*word).to_owned()).collect();
-    let Some((program, arguments)) = words.split_first() else { return Ok(()) };
-
-    let cause = match Command::new(program).args(arguments).stdin(Stdio::inherit()).output() {
-        Ok(output) if output.status.success() => return Ok(()),
-        Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
-        Err(error) => error.to_string(),
-    };
-    Err(RestartError::CommandFailed { command, cause }.into())
 }
 
 /// Starts the daemon in the background, and waits until it is ready.

@@ -52,7 +52,7 @@ use crate::{
     random,
     store::{
         self, StoreError,
-        backup::{Part, RestoreError, Restoring, SavedFile, hand_over},
+        backup::{Part, RestoreError, RestoreSession, SavedFile, hand_over},
         content::{ContentError, ContentStore},
     },
     text::{
@@ -231,7 +231,7 @@ struct PartialRestore<'a> {
 /// The data directory that takes the files.
 struct RestoreDestination {
     dir: PathBuf,
-    restoring: Restoring,
+    restoring: RestoreSession,
     content: ContentStore,
 }
 
@@ -360,12 +360,13 @@ impl PartialRestore<'_> {
     fn open_destination(&mut self) -> Result<&RestoreDestination> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
-            let restoring = Restoring::begin_over(&dir, has_only_pristine_demo).map_err(
-                |error| match error {
-                    RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
-                    RestoreError::Store(error) => store_write_error(&dir, error),
-                },
-            )?;
+            let restoring =
+                RestoreSession::begin_over(&dir, has_only_pristine_demo).map_err(|error| {
+                    match error {
+                        RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
+                        RestoreError::Store(error) => store_write_error(&dir, error),
+                    }
+                })?;
             let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
             self.destination = Some(RestoreDestination { dir, restoring, content });

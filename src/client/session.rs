@@ -21,8 +21,8 @@ use super::{
 use crate::{
     api::{
         error::action::ActionError,
+        failure::{Failure, FailureKind},
         files::SERVICE_DATA_DIR,
-        request::{Failure, FailureKind},
     },
     clock, config,
     config::Config,

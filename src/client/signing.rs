@@ -16,14 +16,15 @@ use super::{
 };
 use crate::{
     api::{
+        draft::Draft,
         error::{
             action::{ActionError, ExhaustedSlots, FinalityEstimate, SlotIncreaseProposal},
             submit::SubmitError,
         },
         excerpt::{ExcerptQuery, ExcerptSubject},
+        failure::{Failure, FailureKind},
         proposal::ProposalState,
         report::PageReport,
-        request::{Draft, Failure, FailureKind},
         review::ReplacedKey,
         shares::PowerShares,
     },
@@ -41,7 +42,8 @@ use crate::{
     key::{KeyRefusal, PublicKey, SecretKey},
     limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
     page::{entry::Rdata, name::Owner},
-    text::{self, sentence::ReaderContext, shell_word::shell_quote},
+    text,
+    text::{sentence::ReaderContext, shell_word::shell_quote},
     util::pasted,
 };
 

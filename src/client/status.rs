@@ -20,7 +20,7 @@ use crate::{
             DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
             SettingProblem,
         },
-        report::{Removed, connections::ConnectionsReport},
+        report::{RemovalReport, connections::ConnectionsReport},
         status::NodeStatus,
     },
     config::paths,
@@ -76,7 +76,7 @@ pub(crate) struct UserStatus {
     /// The user's proposals that other changes have replaced. Only for JSON: people read the setbacks.
     pub superseded: Vec<SupersededProposal>,
     /// The pages in which a key of the user no longer takes part.
-    pub removed: Vec<Removed>,
+    pub removed: Vec<RemovalReport>,
     /// The ids of the removals that the removed key has proposed itself.
     pub left: Vec<Id>,
     pub setbacks: Vec<ProposalWithSetback>,
@@ -201,11 +201,11 @@ impl Client {
         node.problems.retain(|problem| match &problem.kind {
             ProblemKind::VotesAwaited { selector, .. }
             | ProblemKind::RequestsWaiting { selector, .. } => {
-                removed.iter().all(|removal: &Removed| removal.page.to_string() != *selector)
+                removed.iter().all(|removal: &RemovalReport| removal.page.to_string() != *selector)
             }
             _ => true,
         });
-        let news = removed.iter().map(|removal: &Removed| ProblemKind::KeyRemoved {
+        let news = removed.iter().map(|removal: &RemovalReport| ProblemKind::KeyRemoved {
             selector: removal.page.to_string(),
         });
         let news = news.chain(setbacks.iter().map(setback_problem));
@@ -220,7 +220,6 @@ impl Client {
         node.problems.extend(unused.into_iter().map(Problem::from));
         if node.daemon.is_some() {
             node.problems.extend(self.notice_problems());
-            node.problems.extend(Features::content_problems(self));
         }
         node.problems.extend(Features::machine_problems(node.data_dir.as_ref()));
         node.problems.sort_by_key(Problem::area);

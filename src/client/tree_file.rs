@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::{Client, ClientError, Result};
 use crate::{
-    api::{page::ImportOutcome, report::Carried},
+    api::{page::ImportOutcome, report::ImportReport},
     client::{ExportFormat, ExportOptions, pages::export::ExportWriter},
     control::calls::transfer,
     id::{Id, Kind},
@@ -29,7 +29,7 @@ const PROBLEMS_MAX: usize = 10;
 /// The result of an import.
 #[derive(Default, Serialize)]
 pub(crate) struct TreeImportReport {
-    pub pages: Vec<Carried>,
+    pub pages: Vec<ImportReport>,
     /// The pages that no taken page links to. The file may be older than their parents here.
     pub unlinked: usize,
     /// Why parts of the file were not taken.
@@ -60,7 +60,7 @@ pub(crate) fn export(
         attestations.push(codec::encode(&(page, signed)));
         if !links.is_empty() {
             let call = transfer::ListUnprovedSubpages { parent: page, as_snapshots };
-            unproved.extend(client.call_if_possible(call).unwrap_or_default());
+            unproved.extend(client.call(call)?);
         }
         for (link, is_stored) in links {
             queue.extend(is_stored.then_some(link));
@@ -144,8 +144,7 @@ fn import_tree_bundle(
     }
 
     // The import makes any page a chosen page, so this is asked first.
-    let follows_link =
-        !is_top && client.call_if_possible(transfer::IsDecidedByLink { page }) == Some(true);
+    let follows_link = !is_top && client.call(transfer::IsDecidedByLink { page })?;
     let carried = client.import_with_report(part, None)?;
     if follows_link {
         client.call(transfer::MarkImportedWithTree { page })?;

@@ -15,7 +15,7 @@ use crate::{
 
 /// A peer that the user names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Contact {
+pub(crate) enum Contact {
     /// The node at an address, with any key.
     Address(SocketAddr),
     /// A host name and port. BEACON records of the name have priority.

@@ -36,7 +36,7 @@ pub struct DhtArguments {
 }
 
 /// The address without a setting.
-pub const USUAL: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, DHT_PORT);
+pub(crate) const USUAL: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, DHT_PORT);
 
 impl FromStr for DhtListen {
     type Err = String;

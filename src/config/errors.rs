@@ -82,7 +82,7 @@ pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
 ///
 /// # Errors
 /// A sentence that says what to write.
-pub fn address(text: &str) -> Result<SocketAddr, String> {
+pub(crate) fn address(text: &str) -> Result<SocketAddr, String> {
     address_with(text, 53)
 }
 
@@ -90,7 +90,7 @@ pub fn address(text: &str) -> Result<SocketAddr, String> {
 ///
 /// # Errors
 /// As [`address`].
-pub fn address_with(text: &str, port: u16) -> Result<SocketAddr, String> {
+pub(crate) fn address_with(text: &str, port: u16) -> Result<SocketAddr, String> {
     if let Ok(address) = text.parse() {
         return Ok(address);
     }
@@ -108,7 +108,7 @@ pub fn address_with(text: &str, port: u16) -> Result<SocketAddr, String> {
 ///
 /// # Errors
 /// As [`address`].
-pub fn tls_address(text: &str) -> Result<SocketAddr, String> {
+pub(crate) fn tls_address(text: &str) -> Result<SocketAddr, String> {
     address_with(text, 853)
 }
 
@@ -116,7 +116,7 @@ pub fn tls_address(text: &str) -> Result<SocketAddr, String> {
 ///
 /// # Errors
 /// As [`address`].
-pub fn https_address(text: &str) -> Result<SocketAddr, String> {
+pub(crate) fn https_address(text: &str) -> Result<SocketAddr, String> {
     address_with(text, 443)
 }
 
@@ -144,7 +144,9 @@ where
 ///
 /// # Errors
 /// As [`address`].
-pub fn tls_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
+pub(crate) fn tls_addresses<'de, D: Deserializer<'de>>(
+    reader: D,
+) -> Result<Vec<SocketAddr>, D::Error> {
     deserialize_address_list::<_, 853>(reader)
 }
 
@@ -152,7 +154,9 @@ pub fn tls_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketA
 ///
 /// # Errors
 /// As [`address`].
-pub fn https_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
+pub(crate) fn https_addresses<'de, D: Deserializer<'de>>(
+    reader: D,
+) -> Result<Vec<SocketAddr>, D::Error> {
     deserialize_address_list::<_, 443>(reader)
 }
 
@@ -160,14 +164,14 @@ pub fn https_addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<Socke
 ///
 /// # Errors
 /// As [`address`].
-pub fn addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
+pub(crate) fn addresses<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<SocketAddr>, D::Error> {
     deserialize_address_list::<_, 53>(reader)
 }
 
 /// The first setting below a section header, with its line. There it would be a domain name, or invalid.
 ///
 /// Keys in quotes are domain names and are not reported.
-pub fn misplaced(text: &str) -> Option<(usize, String)> {
+pub(crate) fn misplaced(text: &str) -> Option<(usize, String)> {
     let mut section = None;
     for (n, line) in text.lines().enumerate() {
         section = parse_section_header(line).or(section);
@@ -222,7 +226,7 @@ pub(super) fn redact_credentials(message: String) -> String {
 }
 
 /// Rewrites a message of the TOML parser about a line, counted from 1, so that it says what to write.
-pub fn plain(message: &str, text: &str, line: usize) -> String {
+pub(crate) fn plain(message: &str, text: &str, line: usize) -> String {
     let written = text.lines().nth(line - 1).unwrap_or_default();
     let section = text.lines().take(line).filter_map(parse_section_header).last();
     let key = parse_line_key(written).unwrap_or_default();

@@ -19,7 +19,7 @@ use crate::{
 ///
 /// # Errors
 /// The system's error; or when it is not a regular file, or too long.
-pub fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_regular_file(path, bytes_max).map_err(|error| path_error::explained(path, error))
 }
 
@@ -58,7 +58,7 @@ fn read_open_file(file: std::fs::File, bytes_max: u64) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// As [`read`]; or any [`TextFault`](text_file::TextFault).
-pub fn read_text(path: &Path) -> io::Result<String> {
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     text_file::read(&read(path, CONFIG_BYTES_MAX)?)
         .map_err(|fault| io::Error::new(io::ErrorKind::InvalidData, fault))
 }

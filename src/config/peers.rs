@@ -10,7 +10,7 @@ use std::{
 
 use serde::{Deserialize, Deserializer, de};
 
-pub use super::contact::Contact;
+pub(crate) use super::contact::Contact;
 use super::{
     connections::{ConnectionSettings, InboundLimit},
     dht::{DhtArguments, DhtListen, DhtNode},
@@ -131,12 +131,12 @@ impl Peers {
     }
 
     /// The address for the DHT, if one is set.
-    pub fn dht_door(&self) -> Option<DhtListen> {
+    pub(crate) fn dht_door(&self) -> Option<DhtListen> {
         self.dht_arguments.door.or(self.dht)
     }
 
     /// The nodes of the DHT that are asked first.
-    pub fn dht_nodes(&self) -> Vec<DhtNode> {
+    pub(crate) fn dht_nodes(&self) -> Vec<DhtNode> {
         self.dht_arguments.nodes.iter().chain(&self.dht_bootstrap).cloned().collect()
     }
 }
@@ -175,11 +175,11 @@ impl PeerListen {
 }
 
 impl Lan {
-    pub fn has_dns_sd(self) -> bool {
+    pub(crate) fn has_dns_sd(self) -> bool {
         matches!(self, Lan::Both | Lan::DnsSd)
     }
 
-    pub fn has_broadcast(self) -> bool {
+    pub(crate) fn has_broadcast(self) -> bool {
         matches!(self, Lan::Both | Lan::Broadcast)
     }
 }

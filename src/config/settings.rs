@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The hosts file (hosts(5)).
-pub const HOSTS_FILE: &str = system_files::HOSTS_FILE;
+pub(crate) const HOSTS_FILE: &str = system_files::HOSTS_FILE;
 
 /// The source of a setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl fmt::Display for Origin {
 
 /// The settings of forwarding.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Settings {
+pub(crate) struct Settings {
     pub upstreams: Upstreams,
     /// The source of the default upstreams.
     pub upstreams_from: Origin,
@@ -72,7 +72,7 @@ pub struct Settings {
 
 impl Settings {
     /// Reads the settings. `arguments` are the values of `--upstream`, `own` the addresses of djdns.
-    pub fn read(
+    pub(crate) fn read(
         config: &Config,
         arguments: &[Upstream],
         root: &Path,

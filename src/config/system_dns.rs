@@ -10,8 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub(crate) use super::system_files::hosts_file;
-pub use super::system_files::{place, read};
+pub(crate) use super::system_files::{hosts_file, place, read};
 use super::{
     file,
     resolv_conf::{Nameserver, ResolvConf},
@@ -19,7 +18,7 @@ use super::{
     resolved_conf::{self, ResolvedConf},
     system_files::is_windows,
 };
-pub use crate::api::upstream::{LeftOut, Reason};
+pub(crate) use crate::api::upstream::{LeftOut, Reason};
 use crate::{
     api::{problem::SettingProblem, upstream::CONTAINER_NAMESERVER},
     dns::Upstream,
@@ -30,7 +29,7 @@ use crate::{
 
 /// The upstream resolvers of this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SystemUpstreams {
+pub(crate) struct SystemUpstreams {
     pub upstreams: Vec<Upstream>,
     /// Servers that are not used, from all files that were read.
     pub left_out: Vec<LeftOut>,
@@ -43,7 +42,7 @@ pub struct SystemUpstreams {
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
 #[error("{}", describe_no_upstream(.left_out))]
-pub struct NothingFound {
+pub(crate) struct NothingFound {
     pub left_out: Vec<LeftOut>,
 }
 
@@ -115,7 +114,7 @@ const MANAGER_SOURCES: [NameserverSource; 5] = [
 ];
 
 /// Every file and directory that [`find`] reads, for [`watch`](super::watch).
-pub fn places() -> impl Iterator<Item = &'static str> {
+pub(crate) fn places() -> impl Iterator<Item = &'static str> {
     let files = [RESOLV_CONF, SAVED_RESOLV_CONF, RESOLVED_LINKS, RESOLVED_UPLINKS_FILE];
     files
         .into_iter()
@@ -201,7 +200,7 @@ pub(crate) fn nsswitch_uses_resolved(text: &str) -> bool {
 ///
 /// # Errors
 /// [`NothingFound`].
-pub fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingFound> {
+pub(crate) fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingFound> {
     let mut left_out = Vec::new();
     for place in &sources_in_query_order(root) {
         let from = PathBuf::from(place.path);
@@ -376,7 +375,7 @@ fn classify_nameserver(
 }
 
 /// Why `address` cannot be an upstream of a djdns that answers on `own`.
-pub fn refusal(address: SocketAddr, own: &[SocketAddr]) -> Option<Reason> {
+pub(crate) fn refusal(address: SocketAddr, own: &[SocketAddr]) -> Option<Reason> {
     let itself = own.iter().any(|own| {
         let any = own.ip().is_unspecified() && address.ip().to_canonical().is_loopback();
         let same = own.ip().to_canonical() == address.ip().to_canonical();

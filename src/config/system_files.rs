@@ -34,7 +34,7 @@ pub(crate) fn hosts_file() -> PathBuf {
 }
 
 /// The text of a file below the root. Bytes that are not valid UTF-8 are replaced.
-pub fn read(root: &Path, path: &Path) -> Option<String> {
+pub(crate) fn read(root: &Path, path: &Path) -> Option<String> {
     let bytes = file::read(&place(root, path)?, CONFIG_BYTES_MAX).ok()?;
     let text = text_file::decode(&bytes).unwrap_or(Cow::Borrowed(&bytes));
     Some(String::from_utf8_lossy(&text).into_owned())
@@ -63,7 +63,7 @@ pub(super) fn concatenate_files(root: &Path, directory: &Path, names: &[String])
 }
 
 /// Resolves an absolute path below `root`, including its symbolic links, which never lead out of `root`.
-pub fn place(root: &Path, path: &Path) -> Option<PathBuf> {
+pub(crate) fn place(root: &Path, path: &Path) -> Option<PathBuf> {
     // Of these files, Windows has only the hosts file. Every user could create the rest, such as `C:\etc\resolv.conf`.
     if is_windows(root) {
         return (path == Path::new(HOSTS_FILE)).then(hosts_file);

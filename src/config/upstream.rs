@@ -40,7 +40,7 @@ impl TryFrom<String> for Domain {
 
 /// The public nameservers of a page, each once.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PublicServers(pub Vec<Name>);
+pub(crate) struct PublicServers(pub Vec<Name>);
 
 impl TryFrom<Vec<String>> for PublicServers {
     type Error = String;
@@ -120,10 +120,10 @@ impl<T> TryFrom<Vec<T>> for AtLeastOne<T> {
 }
 
 /// The resolvers of one rule.
-pub type Servers = AtLeastOne<Upstream>;
+pub(crate) type Servers = AtLeastOne<Upstream>;
 
 /// The addresses of one override.
-pub type Addresses = AtLeastOne<Address>;
+pub(crate) type Addresses = AtLeastOne<Address>;
 
 /// An IP address with a clear error message, or [`Address::ONLY`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

@@ -11,7 +11,7 @@ impl Config {
     ///
     /// # Errors
     /// An error with the line or variable that has the address.
-    pub fn check_reach(&self) -> Result<(), ConfigError> {
+    pub(crate) fn check_reach(&self) -> Result<(), ConfigError> {
         let access = Access::new(self.allow.clone());
         let check = |setting: &str, addresses: &[SocketAddr]| {
             let checked = access.check(addresses);

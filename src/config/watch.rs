@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The polling interval (choice: a person hardly notices the delay on a new network).
-pub const EVERY: Duration = Duration::from_secs(3);
+pub(crate) const EVERY: Duration = Duration::from_secs(3);
 
 /// The polling interval where the system reports changes (choice). It reports none on network file systems, or for an
 /// intermediate symbolic link.
@@ -41,7 +41,7 @@ const SLEEP_TICK_DELAY_MIN: Duration = Duration::from_secs(15);
 
 /// Watched files with their last metadata.
 #[derive(Clone, Debug)]
-pub struct Watch {
+pub(crate) struct Watch {
     root: PathBuf,
     paths: Vec<PathBuf>,
     seen: Vec<(PathBuf, Option<FileVersion>)>,
@@ -49,7 +49,7 @@ pub struct Watch {
 
 impl Watch {
     /// Watches these paths below `root`. They need not exist.
-    pub fn new(root: &Path, paths: impl IntoIterator<Item = PathBuf>) -> Watch {
+    pub(crate) fn new(root: &Path, paths: impl IntoIterator<Item = PathBuf>) -> Watch {
         let mut watch =
             Watch { root: root.to_owned(), paths: paths.into_iter().collect(), seen: Vec::new() };
         watch.seen = watch.read_file_versions();
@@ -57,13 +57,13 @@ impl Watch {
     }
 
     /// Watches the files of [`system_dns`] and the hosts file.
-    pub fn of_system(root: &Path) -> Watch {
+    pub(crate) fn of_system(root: &Path) -> Watch {
         let places = system_dns::places().chain([system_files::HOSTS_FILE]);
         Watch::new(root, places.map(PathBuf::from))
     }
 
     /// Whether a file changed since the last call.
-    pub fn changed(&mut self) -> bool {
+    pub(crate) fn changed(&mut self) -> bool {
         let now = self.read_file_versions();
         let changed = now != self.seen;
         self.seen = now;
@@ -100,13 +100,13 @@ impl Watch {
 
 /// Notices a sleep between two ticks.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Ticks {
+pub(crate) struct Ticks {
     last: Option<(Duration, Duration)>,
 }
 
 impl Ticks {
     /// Whether the machine slept since the last tick. Takes the times of both clocks.
-    pub fn slept(&mut self, monotonic: Duration, wall: Duration) -> bool {
+    pub(crate) fn slept(&mut self, monotonic: Duration, wall: Duration) -> bool {
         let last = self.last.replace((monotonic, wall));
         last.is_some_and(|(before_monotonic, before_wall)| {
             let awake = monotonic.saturating_sub(before_monotonic);
@@ -134,7 +134,7 @@ impl Ticks {
 
 /// A change that [`run`] reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Change {
+pub(crate) struct Change {
     /// A watched file changed, or the DNS servers of an adapter of Windows.
     pub files: bool,
     /// The machine slept, or its clock was set. Connections are dead and measurements are old.
@@ -196,14 +196,6 @@ impl ConfigWatcher {
         {
             sleep(DEBOUNCE_DELAY).await;
         }
-    }
-}
-
-/// Polls, and calls `on_change` for every change until it returns false. Blocks the calling thread.
-pub fn run(watch: Watch, mut on_change: impl FnMut(Change) -> bool) {
-    let mut watcher = ConfigWatcher::new(watch, None);
-    while watcher.check_for_change().is_none_or(&mut on_change) {
-        clock::pause(EVERY);
     }
 }
 

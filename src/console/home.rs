@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     api::report::{Member, PageReport, PageSummary, machines::MachinesQuery},
-    client::{Result, hooks::ClientHooks, pages::lookup},
+    client::{Result, pages::lookup},
     hooks::Features,
 };
 
@@ -30,7 +30,6 @@ const CHANGES_SHOWN: usize = 5;
 
 pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let mut report = console.client.node_status()?;
-    report.problems.extend(Features::content_problems(console.client));
     let reader_news = super::reader_news::extract_successor_notices(console, &mut report.problems);
     let portal = super::portal::extract_portal_notices(console, &mut report.problems);
     let pages = lookup::list_current_pages(console.client)?;

@@ -189,7 +189,7 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
         @for why in &unsealed { (console.render_dismissible(&why.fact, render_advice(StatusTone::Notice, why))) }
         @for one in &inbox.removed {
             (console.render_dismissible(&format!("removed {}", one.id), notice(StatusTone::Dim, "", html! { p {
-                "You are no longer a member of " (render_domain_name(&one.page.to_string())) ", as " (render_untrusted_text(&people.person(&one.by))) " proposed"
+                "You are no longer a member of " (render_domain_name(&one.page)) ", as " (render_untrusted_text(&people.person(&one.by))) " proposed"
                 @if !one.reason.is_empty() { ": " (render_untrusted_text(&one.reason)) } "."
             } })))
         }
@@ -278,7 +278,7 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Html {
         }
     };
     let about = html! {
-        a href=(build_url("page", &[("id", &page)])) { (render_domain_name(&one.page.to_string())) }
+        a href=(build_url("page", &[("id", &page)])) { (render_domain_name(&one.page)) }
         @if let Some(result) = crate::text::request::describe_partial_result(one) { " · " (render_untrusted_text(&result)) }
         @if one.is_replaced() {
             " · replaced by your later change"

@@ -17,7 +17,7 @@ use crate::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject},
         light::LightCopyReport,
-        report::{Kept, PageSummary},
+        report::{PageSummary, StorageReason},
     },
     client::{Result, pages::lookup},
     id::Id,
@@ -81,7 +81,7 @@ const ROWS_WITHOUT_SEARCH: usize = 10;
 
 /// Whether a user of this machine chose the page, or participates in it.
 pub(super) fn is_own_page(page: &PageSummary) -> bool {
-    !page.demonstration && page.kept.is_none_or(Kept::is_users_choice)
+    !page.demonstration && page.kept.is_none_or(StorageReason::is_users_choice)
 }
 
 /// The everyday word for a page.

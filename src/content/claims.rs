@@ -1,6 +1,6 @@
 //! The request by which keepers learn which files a peer has promised to keep (C2, C3).
 //!
-//! Versions before 0.7 do not know it. Their inventory does not tell a kept copy from a played song.
+//! An inventory does not tell a kept copy from a played song.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -127,7 +127,7 @@ mod tests {
         };
 
         let bytes = encode_request(files(16));
-        assert!(Request::is_one(&bytes));
+        assert!(crate::sync::request_kind::RequestKind::Content.matches(&bytes));
         assert_eq!(decode_request(&bytes), Some(files(16)));
 
         assert_eq!(decode_request(&encode_request(files(9))), None);

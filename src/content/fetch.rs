@@ -28,7 +28,7 @@ const CORRUPT_PIECES_MAX: u32 = 8;
 
 /// A content that is being fetched.
 #[derive(Debug)]
-pub struct Fetch {
+pub(crate) struct Fetch {
     have: Pieces,
     /// Pieces that are neither here nor requested.
     open: BTreeSet<u32>,
@@ -52,7 +52,7 @@ struct PieceSource {
 
 /// A request for pieces that follow each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ask {
+pub(crate) struct Ask {
     pub peer: PublicKey,
     /// The first one.
     pub piece: u32,
@@ -61,7 +61,7 @@ pub struct Ask {
 
 /// The outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub(crate) enum Outcome {
     /// So many of the pieces are stored, from the first on. The others stay open.
     Stored(u32),
     /// So many are stored, and the bytes of the next are not that piece.
@@ -78,7 +78,7 @@ pub enum Outcome {
 
 impl Fetch {
     /// A content of which these pieces are here.
-    pub fn new(have: Pieces) -> Fetch {
+    pub(crate) fn new(have: Pieces) -> Fetch {
         let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect_tree();
         let asked = Default::default();
         let peers = Default::default();
@@ -86,17 +86,17 @@ impl Fetch {
     }
 
     /// The pieces that are here.
-    pub fn have(&self) -> &Pieces {
+    pub(crate) fn have(&self) -> &Pieces {
         &self.have
     }
 
     /// Requests this piece and those after it first.
-    pub fn read_from(&mut self, piece: u32) {
+    pub(crate) fn read_from(&mut self, piece: u32) {
         self.reader = piece;
     }
 
     /// Notes which pieces a peer has.
-    pub fn peer_has(&mut self, peer: PublicKey, has: Pieces) {
+    pub(crate) fn peer_has(&mut self, peer: PublicKey, has: Pieces) {
         match self.peers.get_mut(&peer) {
             Some(peer) => peer.has = has,
             None => {
@@ -111,17 +111,17 @@ impl Fetch {
     }
 
     /// Forgets a peer that left. Its requests end with [`Outcome::Failed`].
-    pub fn peer_left(&mut self, peer: &PublicKey) {
+    pub(crate) fn peer_left(&mut self, peer: &PublicKey) {
         self.peers.remove(peer);
     }
 
     /// The peers that have pieces.
-    pub fn peers(&self) -> impl Iterator<Item = &PublicKey> {
+    pub(crate) fn peers(&self) -> impl Iterator<Item = &PublicKey> {
         self.peers.iter().filter(|(_, peer)| peer.has.held() > 0).map(|(key, _)| key)
     }
 
     /// The requests to send now.
-    pub fn next(&mut self, now: u64) -> Vec<Ask> {
+    pub(crate) fn next(&mut self, now: u64) -> Vec<Ask> {
         let now = Tick(now);
         let mut asks = Vec::new();
         // A request for each peer in turn, the fastest first.
@@ -145,7 +145,7 @@ impl Fetch {
     }
 
     /// Notes the end of a request.
-    pub fn ended(&mut self, ask: Ask, outcome: Outcome, now: u64) {
+    pub(crate) fn ended(&mut self, ask: Ask, outcome: Outcome, now: u64) {
         let now = Tick(now);
         let stored = match outcome {
             Outcome::Stored(stored) | Outcome::False(stored) => stored,

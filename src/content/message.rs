@@ -15,16 +15,12 @@ use crate::{
         CONTENT_INVENTORY_MAX, CONTENT_PIECE_BYTES, CONTENT_PIECES_MAX, CONTENT_RUN_MAX,
         REQUEST_BYTES_MAX,
     },
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
-    sync::request_kind::RequestKind,
+    page::{codec, codec::tagged, entry::Rdata},
 };
 
 /// Pieces of the content with this root, one after the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PieceOf {
+pub(crate) struct PieceOf {
     pub root: Id,
     /// The first one.
     pub piece: u32,
@@ -34,7 +30,7 @@ pub struct PieceOf {
 
 /// A question what a node has of the content with this root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HoldingOf {
+pub(crate) struct HoldingOf {
     pub root: Id,
     /// Whether the hashes of its pieces are wanted too.
     pub hashes: bool,
@@ -42,7 +38,7 @@ pub struct HoldingOf {
 
 /// A question which contents of a page a node has whole.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct InventoryOf {
+pub(crate) struct InventoryOf {
     pub page: Id,
     /// The first eight octets of each root.
     pub roots: Rdata,
@@ -51,8 +47,8 @@ pub struct InventoryOf {
 tagged! {
 /// A request for content.
     #[derive(Clone, Debug, PartialEq, Eq)]
-    pub enum Request {
-/// The node's pieces of a content: a [`Holding`].
+    pub(crate) enum Request {
+/// The node's pieces of a content: a [`HeldPieces`].
         14 => Holding(HoldingOf),
 /// Some pieces: a [`PieceAnswer`].
         15 => Piece(PieceOf),
@@ -63,7 +59,7 @@ tagged! {
 
 /// A node's pieces of a content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Holding {
+pub(crate) struct HeldPieces {
     /// Bytes of the content; 0 if the node has nothing of it.
     pub size: u64,
     /// A bit for each piece.
@@ -74,7 +70,7 @@ pub struct Holding {
 
 /// Which of the requested contents a node has whole.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Inventory {
+pub(crate) struct Inventory {
     /// Whether the node keeps copies for the page to which they belong.
     pub keeps: bool,
     /// A bit for each content.
@@ -83,7 +79,7 @@ pub struct Inventory {
 
 /// The answer to a request for pieces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PieceAnswer {
+pub(crate) enum PieceAnswer {
     /// The node does not have it.
     Absent,
     /// The node sends too much already. Milliseconds until it may send this.
@@ -94,17 +90,12 @@ pub enum PieceAnswer {
 
 impl Request {
     /// Encodes the message.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    /// Whether bytes begin like a request for content.
-    pub fn is_one(bytes: &[u8]) -> bool {
-        RequestKind::Content.matches(bytes)
-    }
-
     /// Reads a request. `None` if it is not one for content.
-    pub fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
         let request = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let fits = match &request {
             Request::Inventory(InventoryOf { roots, .. }) => {
@@ -117,7 +108,7 @@ impl Request {
     }
 
     /// The maximum size of the answer.
-    pub fn answer_bytes_max(&self) -> usize {
+    pub(crate) fn answer_bytes_max(&self) -> usize {
         match self {
             Request::Holding(HoldingOf { hashes: true, .. }) => CONTENT_PIECES_MAX * 33 + 64,
             Request::Holding(_) => CONTENT_PIECES_MAX / 8 + 64,
@@ -127,16 +118,16 @@ impl Request {
     }
 }
 
-impl Holding {
+impl HeldPieces {
     /// Nothing.
-    pub fn none() -> Holding {
-        Holding { size: 0, pieces: Rdata(Box::default()), hashes: Rdata(Box::default()) }
+    pub(crate) fn none() -> HeldPieces {
+        HeldPieces { size: 0, pieces: Rdata(Box::default()), hashes: Rdata(Box::default()) }
     }
 
     /// These pieces of the content with this tree.
-    pub fn of(tree: &Tree, pieces: &Pieces, hashes: bool) -> Holding {
+    pub(crate) fn of(tree: &Tree, pieces: &Pieces, hashes: bool) -> HeldPieces {
         let hashes = tree.pieces().iter().filter(|_| hashes).flat_map(|hash| *hash.as_bytes());
-        Holding {
+        HeldPieces {
             size: tree.size(),
             pieces: Rdata(pieces.bits().into()),
             hashes: Rdata(hashes.collect()),
@@ -144,12 +135,12 @@ impl Holding {
     }
 
     /// The pieces that the node has.
-    pub fn pieces(&self) -> Option<Pieces> {
+    pub(crate) fn pieces(&self) -> Option<Pieces> {
         Pieces::read(&self.pieces.0, count(self.size))
     }
 
     /// The tree, if it is that of the content with this root and size.
-    pub fn tree(&self, root: &Id, size: u64) -> Option<Tree> {
+    pub(crate) fn tree(&self, root: &Id, size: u64) -> Option<Tree> {
         let (hashes, rest) = self.hashes.0.as_chunks();
         let hashes = hashes.iter().map(|hash| Id::from_bytes(*hash)).collect();
         let tree = Tree::new(self.size, hashes).filter(|_| rest.is_empty());
@@ -159,7 +150,7 @@ impl Holding {
 
 impl PieceAnswer {
     /// Encodes the answer.
-    pub fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(self) -> Vec<u8> {
         // The kind stands at the end, so that no long piece is moved.
         let (mut bytes, kind) = match self {
             PieceAnswer::Absent => (Vec::new(), 0),
@@ -171,7 +162,7 @@ impl PieceAnswer {
     }
 
     /// Reads an answer. `None` if it is malformed.
-    pub fn decode(mut bytes: Vec<u8>) -> Option<PieceAnswer> {
+    pub(crate) fn decode(mut bytes: Vec<u8>) -> Option<PieceAnswer> {
         match bytes.pop()? {
             0 if bytes.is_empty() => Some(PieceAnswer::Absent),
             1 => bytes.try_into().ok().map(|wait| PieceAnswer::Later(u32::from_be_bytes(wait))),
@@ -195,7 +186,7 @@ mod tests {
             Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 16].into()) }),
         ] {
             let bytes = request.encode();
-            assert!(Request::is_one(&bytes));
+            assert!(crate::sync::request_kind::RequestKind::Content.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
             assert!(crate::sync::message::Request::decode(&bytes).is_err());
         }
@@ -210,7 +201,7 @@ mod tests {
         let mut digester = Digester::default();
         digester.update(&vec![7; CONTENT_PIECE_BYTES + 1]);
         let tree = digester.finish().unwrap().tree;
-        let holding = Holding::of(&tree, &Pieces::all(2), true);
+        let holding = HeldPieces::of(&tree, &Pieces::all(2), true);
         assert_eq!(holding.tree(&tree.root(), tree.size()), Some(tree.clone()));
         assert_eq!(holding.pieces(), Some(Pieces::all(2)));
         assert_eq!(holding.tree(&tree.root(), tree.size() + 1), None);
@@ -218,7 +209,7 @@ mod tests {
         let mut cut = holding;
         cut.hashes = Rdata(cut.hashes.0[1..].into());
         assert_eq!(cut.tree(&tree.root(), tree.size()), None);
-        assert_eq!(Holding::none().tree(&tree.root(), 0), None);
+        assert_eq!(HeldPieces::none().tree(&tree.root(), 0), None);
     }
 
     #[test]

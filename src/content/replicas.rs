@@ -5,73 +5,77 @@
 
 pub(crate) mod share;
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use self::share::{ListedFile, ReplicaCapacity, ReplicaHolder};
-use super::claims::FileClaim;
-use crate::{id::Id, key::PublicKey};
-
 /// How many copies of a page's content there should be, and how much of it this node may hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Keep {
+pub(crate) struct Keep {
     pub copies: usize,
     /// Bytes on this node.
     pub bytes_max: u64,
 }
 
-/// A content of the page.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Item {
-    pub root: Id,
-    pub size: u64,
-    /// The other nodes that have all of it.
-    pub holders: BTreeSet<PublicKey>,
-    pub is_here: bool,
-}
-
-/// The contents that this node should fetch now, as far as they fit. `keepers` are the other nodes that keep copies of
-/// the page.
-pub fn missing<'i>(
-    me: &PublicKey,
-    keep: Keep,
-    items: &'i [Item],
-    keepers: &BTreeSet<PublicKey>,
-) -> Vec<&'i Item> {
-    let mut own = ReplicaHolder::new(*me, keep.copies);
-    let mut peers = BTreeMap::new();
-    for key in keepers {
-        peers.insert(
-            *key,
-            ReplicaHolder { room: u64::MAX, ..ReplicaHolder::new(*key, keep.copies) },
-        );
-    }
-
-    let mut files = Vec::new();
-    for item in items {
-        files.push(ListedFile {
-            root: item.root,
-            size: item.size,
-            is_cover: false,
-            is_shared: false,
-        });
-        own.claims.extend(item.is_here.then_some((item.root, FileClaim::Copy)));
-        for key in &item.holders {
-            let peer = peers.entry(*key).or_insert_with(|| ReplicaHolder::new(*key, 0));
-            peer.claims.insert(item.root, FileClaim::Copy);
-        }
-    }
-
-    let capacity =
-        ReplicaCapacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
-    let peers: Vec<ReplicaHolder> = peers.into_values().collect();
-    let taken = BTreeSet::from_iter(share::plan_replication(&own, capacity, &files, &peers).take);
-    items.iter().filter(|item| taken.contains(&item.root)).collect()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::key::SecretKey;
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use super::{
+        share::{ListedFile, ReplicaCapacity, ReplicaHolder},
+        *,
+    };
+    use crate::{
+        content::claims::FileClaim,
+        id::Id,
+        key::{PublicKey, SecretKey},
+    };
+
+    /// A content of the page.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    struct Item {
+        root: Id,
+        size: u64,
+        /// The other nodes that have all of it.
+        holders: BTreeSet<PublicKey>,
+        is_here: bool,
+    }
+
+    /// The contents that this node should fetch now, as far as they fit. `keepers` are the other nodes that keep copies of
+    /// the page.
+    fn missing<'i>(
+        me: &PublicKey,
+        keep: Keep,
+        items: &'i [Item],
+        keepers: &BTreeSet<PublicKey>,
+    ) -> Vec<&'i Item> {
+        let mut own = ReplicaHolder::new(*me, keep.copies);
+        let mut peers = BTreeMap::new();
+        for key in keepers {
+            peers.insert(
+                *key,
+                ReplicaHolder { room: u64::MAX, ..ReplicaHolder::new(*key, keep.copies) },
+            );
+        }
+
+        let mut files = Vec::new();
+        for item in items {
+            files.push(ListedFile {
+                root: item.root,
+                size: item.size,
+                is_cover: false,
+                is_shared: false,
+            });
+            own.claims.extend(item.is_here.then_some((item.root, FileClaim::Copy)));
+            for key in &item.holders {
+                let peer = peers.entry(*key).or_insert_with(|| ReplicaHolder::new(*key, 0));
+                peer.claims.insert(item.root, FileClaim::Copy);
+            }
+        }
+
+        let capacity =
+            ReplicaCapacity { limit: keep.bytes_max, disk: u64::MAX, disk_for_rare: u64::MAX };
+        let peers: Vec<ReplicaHolder> = peers.into_values().collect();
+        let taken =
+            BTreeSet::from_iter(share::plan_replication(&own, capacity, &files, &peers).take);
+        items.iter().filter(|item| taken.contains(&item.root)).collect()
+    }
 
     /// Lets nodes choose until nothing changes. Returns how many copies there are of each content.
     fn settle(

@@ -21,7 +21,7 @@ pub struct Tree {
 
 /// The hashes that name and prove a content.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Digested {
+pub struct ContentHashes {
     /// SHA-256 of all bytes.
     pub content: Id,
     pub tree: Tree,
@@ -29,7 +29,7 @@ pub struct Digested {
 
 /// Hashes content that arrives in order.
 #[derive(Default)]
-pub struct Digester {
+pub(crate) struct Digester {
     content: ContentHasher,
     pieces: Vec<Id>,
     /// The hashes of the blocks of the next piece.
@@ -63,7 +63,7 @@ impl Tree {
     }
 
     /// Whether these are the bytes of a piece.
-    pub fn proves(&self, piece: u32, bytes: &[u8]) -> bool {
+    pub(crate) fn proves(&self, piece: u32, bytes: &[u8]) -> bool {
         self.verify_piece_and_digest(piece, bytes, None)
     }
 
@@ -82,7 +82,7 @@ impl Tree {
 
 impl Digester {
     /// Takes the next bytes.
-    pub fn update(&mut self, mut bytes: &[u8]) {
+    pub(crate) fn update(&mut self, mut bytes: &[u8]) {
         self.size += bytes.len() as u64;
         if !self.block.is_empty() {
             let taken = bytes.len().min(CONTENT_BLOCK_BYTES - self.block.len());
@@ -99,14 +99,14 @@ impl Digester {
     }
 
     /// The hashes. `None` if there were no bytes, or too many.
-    pub fn finish(mut self) -> Option<Digested> {
+    pub(crate) fn finish(mut self) -> Option<ContentHashes> {
         let block = std::mem::take(&mut self.block);
         if !block.is_empty() {
             self.add(&block);
         }
         self.pieces.push(piece_root_from_blocks(self.leaves, self.pieces.is_empty()));
         let content = self.content.finish();
-        Some(Digested { content, tree: Tree::new(self.size, self.pieces)? })
+        Some(ContentHashes { content, tree: Tree::new(self.size, self.pieces)? })
     }
 
     fn add(&mut self, blocks: &[u8]) {
@@ -120,12 +120,12 @@ impl Digester {
 }
 
 /// The number of pieces of a content.
-pub fn count(size: u64) -> u32 {
+pub(crate) fn count(size: u64) -> u32 {
     u32::try_from(size.div_ceil(CONTENT_PIECE_BYTES as u64)).unwrap_or(u32::MAX)
 }
 
 /// Bytes of a piece; 0 if the content has no such piece.
-pub fn length(size: u64, piece: u32) -> usize {
+pub(crate) fn length(size: u64, piece: u32) -> usize {
     let before = u64::from(piece) * CONTENT_PIECE_BYTES as u64;
     size.saturating_sub(before).min(CONTENT_PIECE_BYTES as u64) as usize
 }
@@ -187,7 +187,7 @@ mod tests {
         (0..size).map(|n| (n * 7 + n / 256 + n / 65536) as u8).collect()
     }
 
-    fn digest(bytes: &[u8], step: usize) -> Digested {
+    fn digest(bytes: &[u8], step: usize) -> ContentHashes {
         let mut digester = Digester::default();
         bytes.chunks(step).for_each(|part| digester.update(part));
         digester.finish().unwrap()
@@ -207,7 +207,7 @@ mod tests {
     #[test]
     fn each_piece_proves_itself() {
         let bytes = sample(2 * CONTENT_PIECE_BYTES + 5);
-        let Digested { content, tree } = digest(&bytes, 4096);
+        let ContentHashes { content, tree } = digest(&bytes, 4096);
         assert_eq!(content, Id::hash(&[&bytes]));
         let pieces: Vec<&[u8]> = bytes.chunks(CONTENT_PIECE_BYTES).collect();
         for (n, piece) in pieces.iter().enumerate() {

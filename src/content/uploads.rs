@@ -11,7 +11,7 @@ const REFUSED_PEER_WAIT_MS: u64 = 5_000;
 ///
 /// Each piece goes to the waiting peer that got its last one first.
 #[derive(Debug, Default)]
-pub struct Uploads {
+pub(crate) struct Uploads {
     /// Bytes per second; `None` without a limit.
     rate: Option<u64>,
     /// Bytes that may be sent now, in thousandths; negative after a long piece.
@@ -31,7 +31,7 @@ struct PeerUploadTimes {
 
 impl Uploads {
     /// Sets the limit.
-    pub fn set_rate(&mut self, rate: Option<u64>) {
+    pub(crate) fn set_rate(&mut self, rate: Option<u64>) {
         self.rate = rate.map(|rate| rate.max(1));
     }
 
@@ -39,7 +39,7 @@ impl Uploads {
     ///
     /// # Errors
     /// Milliseconds until it may ask again.
-    pub fn take(&mut self, peer: &PublicKey, bytes: usize, now: u64) -> Result<(), u32> {
+    pub(crate) fn take(&mut self, peer: &PublicKey, bytes: usize, now: u64) -> Result<(), u32> {
         let Some(rate) = self.rate else { return Ok(()) };
         let passed = now.saturating_sub(self.at).min(1_000_000) as i64;
         let full = rate.max(CONTENT_PIECE_BYTES as u64) as i64 * 1000;

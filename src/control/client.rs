@@ -13,7 +13,7 @@ use super::{
     read_message, socket_path, write_message,
 };
 use crate::{
-    api::{error::daemon::DaemonError, request::Failure},
+    api::{error::daemon::DaemonError, failure::Failure},
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
     os::{control_socket, control_socket::Stream, signals},
 };
@@ -140,7 +140,7 @@ impl Client {
 }
 
 /// Whether the daemon did not respond in time.
-pub fn is_silence(error: &io::Error) -> bool {
+pub(crate) fn is_silence(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut)
 }
 
@@ -184,7 +184,7 @@ mod tests {
         let _listener = control_socket::bind(&socket_path(dir.path())).unwrap();
         let mut client = Client::connect_with_timeout(dir.path(), SHORT).unwrap().unwrap();
         let failure = client.greet().unwrap_err();
-        assert_eq!(failure.kind, crate::api::request::FailureKind::Unreachable);
+        assert_eq!(failure.kind, crate::api::failure::FailureKind::Unreachable);
         assert!(failure.message.contains("no response for 15 s, it may be stopped"), "{failure}");
     }
 

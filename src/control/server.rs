@@ -21,7 +21,7 @@ use super::{
     socket_path, write_message,
 };
 use crate::{
-    api::{error::daemon::DaemonError, request::Failure},
+    api::{error::daemon::DaemonError, failure::Failure},
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE, CONTROL_TRANSFER_IDLE},
     os::{
         control_socket,
@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// Executes the requests of one client and keeps what it staged.
-pub trait Session: Send {
+pub(crate) trait Session: Send {
     /// Notes the user of the client, by number, before the first request.
     fn set_user(&mut self, _user: u32) {}
 
@@ -64,7 +64,7 @@ pub trait Session: Send {
 }
 
 /// Work that uses a control connection from here on, in place of further requests.
-pub struct Takeover(pub(crate) Box<dyn FnOnce(Stream) -> io::Result<()> + Send>);
+pub(crate) struct Takeover(pub(crate) Box<dyn FnOnce(Stream) -> io::Result<()> + Send>);
 
 /// Binds the control socket for the same user and group.
 ///
@@ -74,7 +74,7 @@ pub struct Takeover(pub(crate) Box<dyn FnOnce(Stream) -> io::Result<()> + Send>)
 ///
 /// # Errors
 /// If the socket can be created neither in the directory nor with an abstract address.
-pub fn bind(data_dir: &Path) -> io::Result<Listener> {
+pub(crate) fn bind(data_dir: &Path) -> io::Result<Listener> {
     control_socket::bind(&socket_path(data_dir))
 }
 
@@ -303,7 +303,7 @@ fn send_final_failure(out: &Mutex<Option<Stream>>, failure: Failure) {
 ///
 /// Whole pages take seconds of work. The change is permanent (setpriority(2)), so it applies to clients that
 /// import pages. Votes come over other connections.
-pub fn step_back() {
+pub(crate) fn step_back() {
     // Failure is harmless.
     if let Err(error) = scheduling::lower_priority() {
         tracing::debug!(%error, "cannot lower the CPU priority of a page import; other work may be slower");
@@ -465,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_of_another_version_is_told_the_daemons_version() {
+    fn a_client_of_another_version_gets_the_version() {
         let (mut client, mut served) = control_socket::pair();
         write_message(&mut client, &"Pages").unwrap();
         assert!(read_request(&mut served).is_err());

@@ -60,7 +60,7 @@ const REPLACED_CERTIFICATE_FILE: &str = "dns-cert.previous.pem";
 
 /// Why there is no usable certificate.
 #[derive(Debug, thiserror::Error)]
-pub enum CertificateFault {
+pub(crate) enum CertificateFault {
     #[error("{0} cannot be read: {1}")]
     Unreadable(PathBuf, io::Error),
     #[error("{0} has no {1} in PEM (between lines of `-----BEGIN`)")]
@@ -99,7 +99,7 @@ pub enum CertificateFault {
 }
 
 /// The certificate in use.
-pub struct Certificate {
+pub(crate) struct Certificate {
     data_dir: PathBuf,
     places: Places,
     tls: Tls,
@@ -110,7 +110,7 @@ pub struct Certificate {
 
 /// The facts about a certificate that clients need.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CertificateInfo {
+pub(crate) struct CertificateInfo {
     pub file: PathBuf,
     /// SHA-256 of the public key, in base64 (RFC 7858 section 4.2).
     pub pin: String,
@@ -153,7 +153,7 @@ impl Certificate {
     ///
     /// # Errors
     /// [`CertificateFault`].
-    pub fn begin(
+    pub(crate) fn begin(
         data_dir: &Path,
         places: Places,
         files: Option<&CertificateFiles>,
@@ -176,7 +176,7 @@ impl Certificate {
     ///
     /// # Errors
     /// [`CertificateFault`]. The old certificate stays in use.
-    pub fn refresh(
+    pub(crate) fn refresh(
         &self,
         files: Option<&CertificateFiles>,
         now: u64,
@@ -197,17 +197,17 @@ impl Certificate {
         Ok(is_other)
     }
 
-    pub fn tls(&self) -> Tls {
+    pub(crate) fn tls(&self) -> Tls {
         self.tls.clone()
     }
 
     /// The addresses of the encrypted listeners.
-    pub fn places(&self) -> &Places {
+    pub(crate) fn places(&self) -> &Places {
         &self.places
     }
 
     /// Records why the renewal failed, for `djdns status`.
-    pub fn note(&self, fault: Option<&CertificateFault>, now: u64) {
+    pub(crate) fn note(&self, fault: Option<&CertificateFault>, now: u64) {
         let problem = |fault: &CertificateFault| DaemonProblem::CertificateNotRenewed {
             at: Timestamp(now),
             cause: fault.to_string(),
@@ -220,7 +220,7 @@ impl Certificate {
         fault.into_iter().chain(self.shown().validity_problem(now)).collect()
     }
 
-    pub fn shown(&self) -> CertificateInfo {
+    pub(crate) fn shown(&self) -> CertificateInfo {
         lock(&self.shown).clone()
     }
 }
@@ -260,7 +260,7 @@ fn load_or_generate_in_memory(
 ///
 /// # Errors
 /// [`CertificateFault`].
-pub fn look(files: &CertificateFiles, now: u64) -> Result<Option<String>, CertificateFault> {
+pub(crate) fn look(files: &CertificateFiles, now: u64) -> Result<Option<String>, CertificateFault> {
     let LoadedCertificate { chain, key, shown } = load_files(files)?;
     Tls::new(&chain, &key).map_err(|error| convert_tls_error(files.clone(), error))?;
     Ok(shown.validity_problem(Timestamp(now)).map(|problem| problem.to_string()))

@@ -33,7 +33,7 @@ use crate::{
         follow::{self, ServerPageFetcher},
         forward::{dnssec::TrustChain, pool::Server},
         query_name::QueryName,
-        service::Wanted,
+        service::OutsideQuery,
         transfer::secondary::SecondaryState,
     },
     hooks::{Extensions, Features},
@@ -57,7 +57,7 @@ mod portal;
 mod public_names;
 
 /// A running daemon.
-pub struct DaemonHandle {
+pub(crate) struct DaemonHandle {
     /// The runtime that answers DNS.
     dns_runtime: Handle,
     /// The runtime of all other tasks.
@@ -94,7 +94,7 @@ pub struct DaemonHandle {
 
 /// The upstream resolvers, and the file or argument that names them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct UpstreamSettings {
+pub(crate) struct UpstreamSettings {
     /// The resolvers for names without a rule.
     defaults: Vec<Upstream>,
     /// The resolvers for a domain and everything below it.
@@ -114,7 +114,7 @@ pub struct UpstreamSettings {
 impl DaemonHandle {
     /// Creates the handle of a daemon that answers DNS on these addresses. Must be called within
     /// its runtime.
-    pub fn new(
+    pub(crate) fn new(
         dns: Vec<SocketAddr>,
         forward: Forward,
         recent: LogBuffer,
@@ -163,12 +163,12 @@ impl DaemonHandle {
     }
 
     /// Records the upstream resolvers that the forwarder uses.
-    pub fn asks_by(&self, settings: &Settings) {
+    pub(crate) fn asks_by(&self, settings: &Settings) {
         self.asked.store(UpstreamSettings::from_settings(settings).into());
     }
 
     /// Checks in the background whether an upstream resolver sends queries back to djdns.
-    pub fn find_loops(&self) {
+    pub(crate) fn find_loops(&self) {
         let forward = self.forward.clone();
         self.dns_runtime.spawn(async move {
             forward.find_loops().await;
@@ -255,7 +255,7 @@ impl DaemonHandle {
     }
 
     /// Sets the notifier of secondaries.
-    pub fn set_mirrors(&self, notifier: Arc<Notifier>) {
+    pub(crate) fn set_mirrors(&self, notifier: Arc<Notifier>) {
         // This is called once, before the first request.
         let _ = self.notifier.set(notifier);
     }
@@ -269,11 +269,11 @@ impl DaemonHandle {
         self.notifier()?.secondary_states()
     }
 
-    pub fn set_http(&self, address: Option<SocketAddr>) {
+    pub(crate) fn set_http(&self, address: Option<SocketAddr>) {
         *lock(&self.http) = address;
     }
 
-    pub fn set_certificate(&self, certificate: Option<Arc<Certificate>>) {
+    pub(crate) fn set_certificate(&self, certificate: Option<Arc<Certificate>>) {
         *lock(&self.certificate) = certificate;
     }
 
@@ -282,7 +282,7 @@ impl DaemonHandle {
     }
 
     /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate for clients to trust.
-    pub fn encrypted(&self) -> Option<EncryptedDoors> {
+    pub(crate) fn encrypted(&self) -> Option<EncryptedDoors> {
         let certificate = self.certificate()?;
         let places = certificate.places();
         let shown = certificate.shown();
@@ -297,32 +297,37 @@ impl DaemonHandle {
         })
     }
 
-    pub fn http(&self) -> Option<SocketAddr> {
+    pub(crate) fn http(&self) -> Option<SocketAddr> {
         *lock(&self.http)
     }
 
-    pub fn set_content(&self, address: SocketAddr) {
+    pub(crate) fn set_content(&self, address: SocketAddr) {
         // There is one content server.
         let _ = self.content.set(address);
     }
 
     /// The address for players; none if there is no content server.
-    pub fn content(&self) -> Option<SocketAddr> {
+    pub(crate) fn content(&self) -> Option<SocketAddr> {
         self.content.get().copied()
     }
 
     /// This node's beacon, if it has one.
-    pub fn beacon(&self) -> Option<Beacon> {
+    pub(crate) fn beacon(&self) -> Option<Beacon> {
         self.peers().and_then(PeersService::beacon)
     }
 
-    pub fn forward(&self) -> &Forward {
+    pub(crate) fn forward(&self) -> &Forward {
         &self.forward
     }
 
     /// Resolves what the answer of the pages leaves to other servers. Must not be called on the thread that answers
     /// DNS.
-    pub fn follow<'v>(&self, view: &'v View, begun: Answer<'v>, wanted: Wanted) -> Answer<'v> {
+    pub(crate) fn follow<'v>(
+        &self,
+        view: &'v View,
+        begun: Answer<'v>,
+        wanted: OutsideQuery,
+    ) -> Answer<'v> {
         self.follow_and_fetch_pages(view, begun, wanted, None)
     }
 
@@ -331,7 +336,7 @@ impl DaemonHandle {
         &self,
         view: &'v View,
         begun: Answer<'v>,
-        wanted: Wanted,
+        wanted: OutsideQuery,
         pages: Option<ServerPageFetcher<'_>>,
     ) -> Answer<'v> {
         // Its timer belongs to the runtime.

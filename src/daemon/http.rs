@@ -26,7 +26,7 @@ use crate::{
     control::socket_path,
     dns::{Access, transfer::secondary::SecondaryState},
     http::{
-        Asked, Audience, Health, Http, Serving, StatusProvider,
+        Audience, Health, Http, PageRequest, RunningServer, StatusProvider,
         metrics::{Family, Histogram},
     },
     key::PublicKey,
@@ -42,7 +42,7 @@ use crate::{
 
 /// Answers a request for the console with a session of the daemon, at a time. `None` if the console has no such path.
 pub(crate) type ConsoleHook =
-    fn(NodeSession, &Asked<'_>, Timestamp) -> Option<Response<Full<Bytes>>>;
+    fn(NodeSession, &PageRequest<'_>, Timestamp) -> Option<Response<Full<Bytes>>>;
 
 /// The node and the daemon that the HTTP server reports on.
 struct StatusSource {
@@ -83,7 +83,7 @@ pub(crate) fn serve(
     http: Http,
     access: Arc<ArcSwap<Access>>,
     console: ConsoleHook,
-) -> io::Result<Serving> {
+) -> io::Result<RunningServer> {
     let admits = move |client: IpAddr| access.load().allows(client);
     let source = StatusSource { node: node.clone(), daemon: daemon.clone(), console };
     let serving = http.serve_status(daemon.runtime(), Arc::new(source), Arc::new(admits))?;
@@ -139,7 +139,7 @@ impl StatusProvider for StatusSource {
         Health { serves: report.resolves, words }
     }
 
-    fn console(&self, request: &Asked<'_>) -> Option<Response<Full<Bytes>>> {
+    fn console(&self, request: &PageRequest<'_>) -> Option<Response<Full<Bytes>>> {
         let session = NodeSession::new(self.node.clone(), Some(self.daemon.clone()));
         (self.console)(session, request, self.node.timestamp())
     }

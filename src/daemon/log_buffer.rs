@@ -25,7 +25,7 @@ use crate::{
 
 /// A ring buffer of log lines. Clones share their contents.
 #[derive(Clone, Debug, Default)]
-pub struct LogBuffer(Arc<LogBufferInner>);
+pub(crate) struct LogBuffer(Arc<LogBufferInner>);
 
 #[derive(Debug, Default)]
 struct LogBufferInner {
@@ -42,7 +42,7 @@ struct LogRing {
 
 impl LogBuffer {
     /// The lines from number `from` on. If there are none, waits for the next one up to `patience`.
-    pub fn read(&self, from: u64, patience: Duration) -> LogPart {
+    pub(crate) fn read(&self, from: u64, patience: Duration) -> LogPart {
         let kept = lock(&self.0.kept);
         let is_behind = |kept: &mut LogRing| kept.next <= from;
         let kept = self.0.more.wait_timeout_while(kept, patience, is_behind);

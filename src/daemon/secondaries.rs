@@ -18,7 +18,7 @@ use tokio::{sync::Notify, time::timeout};
 use crate::{
     dns::{
         Fetch, Transfers,
-        transfer::{Rules, Sealed},
+        transfer::{Rules, SealedZone},
     },
     governance::Governance,
     id::Id,
@@ -196,7 +196,7 @@ impl TransferService {
         let serial = serial_of(page.height());
         let stood = self.node.decisions(&page.id()).into_iter().map(|decision| decision.stood);
         let other = stood.max().filter(|stood| *stood > 0).map(serial_of);
-        let sealed = Sealed { serial, state: page.state().clone() };
+        let sealed = SealedZone { serial, state: page.state().clone() };
         if transfers.put(Transfers::zone_key(page.name()), page.name(), sealed, other) {
             self.notifier.begin(page.name(), serial);
         }

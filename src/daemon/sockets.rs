@@ -21,7 +21,7 @@ use crate::{
         problem::{BindFailure, BindReason, Problem, ProblemKind},
     },
     config::peers::PeerListen,
-    dns::{Access, Encrypted, ListenError, Listeners, is_present},
+    dns::{Access, EncryptedListeners, ListenError, Listeners, is_present},
     hooks::Features,
     http::Http,
     os::{platform::Platform, port_owner, privileges, service_manager},
@@ -30,9 +30,9 @@ use crate::{
 };
 
 /// All bound sockets, with notices about those that could not be bound.
-pub struct BoundSockets {
+pub(crate) struct BoundSockets {
     pub(super) listeners: Listeners,
-    pub(super) encrypted: Encrypted,
+    pub(super) encrypted: EncryptedListeners,
     pub(super) http: Option<Http>,
     pub(super) features: <Features as DaemonHooks>::Sockets,
     pub(super) peers: Vec<UdpSocket>,
@@ -85,7 +85,7 @@ fn peer_addresses(options: &ServeOptions) -> PeerListen {
 }
 
 /// Explains an error that occurs because root's privileges were dropped.
-pub fn about_rights(error: anyhow::Error) -> anyhow::Error {
+pub(crate) fn about_rights(error: anyhow::Error) -> anyhow::Error {
     let is_denied = |cause: &(dyn std::error::Error + 'static)| {
         let error = cause.downcast_ref::<io::Error>();
         error.is_some_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
@@ -263,10 +263,10 @@ fn bind(addresses: &[SocketAddr]) -> anyhow::Result<Listeners> {
 }
 
 /// Binds the addresses for encrypted DNS.
-fn bind_encrypted(options: &ServeOptions, access: &Access) -> anyhow::Result<Encrypted> {
+fn bind_encrypted(options: &ServeOptions, access: &Access) -> anyhow::Result<EncryptedListeners> {
     let places: Vec<SocketAddr> = options.encrypted.all().collect();
     access.check(&places)?;
-    Encrypted::bind(&options.encrypted).map_err(|error| match error {
+    EncryptedListeners::bind(&options.encrypted).map_err(|error| match error {
         ListenError::Taken { .. } => anyhow!(
             "{error}. Stop that program, or choose another address or port with --dot, --doh or \
              --doq"

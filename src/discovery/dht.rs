@@ -19,7 +19,7 @@ use crate::{
     util::{octets, sort::CompactSort as _},
 };
 
-pub mod agenda;
+pub(crate) mod agenda;
 pub(crate) mod doorbell;
 mod driver;
 mod engine;
@@ -27,10 +27,10 @@ mod engine;
 pub(crate) mod fuzz;
 pub(crate) mod krpc;
 mod lookup;
-pub mod message;
+pub(crate) mod message;
 mod routing;
 mod server;
-pub mod topic;
+pub(crate) mod topic;
 
 use driver::{EngineDriver, JobHandle};
 use engine::DhtEngine;
@@ -41,8 +41,7 @@ use lookup::RespondingNode;
 pub(crate) use routing::DhtKey;
 use topic::Topic;
 
-pub(crate) use crate::beacon::scope::is_global;
-pub use crate::beacon::scope::is_public;
+pub(crate) use crate::beacon::scope::{is_global, is_public};
 
 /// The salt of the item with a node's beacon (BEP 44).
 const BEACON_SALT: &[u8] = b"djdns/1";
@@ -183,7 +182,7 @@ impl Dht {
     }
 
     /// The newest beacon that a node has published, if it is one of this node and not expired.
-    pub async fn beacon_of(&self, key: &PublicKey, now: u64) -> Option<Beacon> {
+    pub(crate) async fn beacon_of(&self, key: &PublicKey, now: u64) -> Option<Beacon> {
         parse_beacon_item(key, &self.get_item(key, BEACON_SALT).await?, now)
     }
 

@@ -10,7 +10,7 @@ use super::{
     packed_name::{Prebuilt, Record, push_record, records},
     query::Query,
     query_name::{QueryName, name_len},
-    source::{Source, Told},
+    source::{Source, UpstreamOrigin},
 };
 use crate::{
     id::Id,
@@ -40,15 +40,15 @@ pub struct Answer<'v> {
     /// The name to forward: the queried name, or the target of an alias that leads out of the pages.
     pub outside: Option<QueryName>,
     /// The page that is authoritative for a name on the way, and is not held here.
-    pub lacking: Option<Lacking>,
+    pub lacking: Option<MissingPage>,
     pub source: Source,
     /// The upstream resolver that the answer comes from.
-    pub told: Option<Told>,
+    pub told: Option<UpstreamOrigin>,
 }
 
 /// A page that a link or an anchor leads to, and that is not held here.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Lacking {
+pub struct MissingPage {
     pub page: Id,
     /// The name that the page must have (P6).
     pub name: Name,
@@ -99,7 +99,7 @@ pub(crate) const CLASS_IN: u16 = 1;
 pub(super) const STALE_PAGE_TEXT: &str =
     "this page may be outdated: too few nodes confirm its version";
 /// Text of the extended error for a name outside the pages, by servers without a resolver.
-pub const NOT_ASKED: &str = "no page has this name, and the query is not forwarded upstream";
+pub(crate) const NOT_ASKED: &str = "no page has this name, and the query is not forwarded upstream";
 /// The pseudo-type NXNAME. It exists neither in records nor in queries (RFC 9824 section 3.5).
 pub(super) const NXNAME: RecordType = RecordType(128);
 
@@ -107,7 +107,7 @@ impl<'v> Answer<'v> {
     /// Appends the answer for `name`, to which the aliases in `self` lead. AD stays only if both parts were
     /// validated.
     #[must_use]
-    pub fn followed_by(mut self, found: Answer<'v>, name: &QueryName) -> Answer<'v> {
+    pub(crate) fn followed_by(mut self, found: Answer<'v>, name: &QueryName) -> Answer<'v> {
         let named =
             |part: Part<'v>| Part { owner: part.owner.or(Some(name.wire().into())), ..part };
         (self.rcode, self.source, self.told) = (found.rcode, found.source, found.told);
@@ -178,7 +178,7 @@ impl<'v> Part<'v> {
 }
 
 /// Offset of the target name in the data of a record, for types whose target needs addresses.
-pub fn target_at(rtype: RecordType, rdata: &[u8]) -> Option<usize> {
+pub(crate) fn target_at(rtype: RecordType, rdata: &[u8]) -> Option<usize> {
     let at = match rtype {
         RecordType::NS | RecordType::CNAME | RecordType::DNAME | RecordType::PTR => 0,
         RecordType::MX | RecordType::SVCB | RecordType::HTTPS => 2,

@@ -1,4 +1,4 @@
 //! Receives and sends many datagrams with one system call.
 
-pub use crate::os::udp_batch::{Batch, Room};
+pub(crate) use crate::os::udp_batch::{Batch, Room};
 pub(super) use crate::os::udp_batch::{Datagram, ReturnPath};

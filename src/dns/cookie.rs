@@ -12,12 +12,12 @@ use siphasher::sip::SipHasher24;
 use crate::limits::{COOKIE_AHEAD_MAX, COOKIE_LIFE, COOKIE_RENEWED_AFTER, COOKIE_SECRET_LIFE};
 
 /// The COOKIE option's code (RFC 7873 section 8).
-pub const OPTION: u16 = 10;
+pub(crate) const OPTION: u16 = 10;
 /// Octets of the client cookie, and of a server cookie made here (RFC 9018 section 4).
 const CLIENT_COOKIE_BYTES: usize = 8;
 const OWN_SERVER_COOKIE_BYTES: usize = 16;
 /// Octets of the option's data in a response.
-pub const ANSWER: usize = CLIENT_COOKIE_BYTES + OWN_SERVER_COOKIE_BYTES;
+pub(crate) const ANSWER: usize = CLIENT_COOKIE_BYTES + OWN_SERVER_COOKIE_BYTES;
 /// Octets of any server cookie (RFC 7873 section 4).
 const SERVER_COOKIE_BYTES_RANGE: std::ops::RangeInclusive<usize> = 8..=32;
 /// Version of the server cookie (RFC 9018 section 4.1).
@@ -55,7 +55,7 @@ impl Cookie {
     }
 
     /// Whether the client sent a server cookie.
-    pub fn has_server_part(&self) -> bool {
+    pub(crate) fn has_server_part(&self) -> bool {
         self.server != ReceivedServerCookie::Absent
     }
 }

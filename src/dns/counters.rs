@@ -12,7 +12,7 @@ use super::{Rcode, Source, Transport};
 
 /// The counters since the start.
 #[derive(Debug, Default)]
-pub struct Counters {
+pub(crate) struct Counters {
     transports: [AtomicU64; Transport::ALL.len()],
     rcodes: [AtomicU64; COUNTED_RCODES.len() + 1],
     sources: [AtomicU64; Source::ALL.len()],
@@ -39,7 +39,7 @@ const COUNTED_RCODES: [Rcode; 9] = [
 
 /// Properties of one answer, for counting.
 #[derive(Clone, Copy, Debug)]
-pub struct Answered {
+pub(crate) struct AnswerFacts {
     pub transport: Transport,
     pub rcode: Rcode,
     pub source: Source,
@@ -51,25 +51,25 @@ pub struct Answered {
 
 /// Answers of one UDP batch, none of them truncated.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Tally([[u64; Source::ALL.len()]; 2]);
+pub(crate) struct Tally([[u64; Source::ALL.len()]; 2]);
 
 impl Tally {
     /// Counts one answer with NOERROR or NXDOMAIN.
     #[inline]
-    pub fn add(&mut self, rcode: Rcode, source: Source) {
+    pub(crate) fn add(&mut self, rcode: Rcode, source: Source) {
         self.0[usize::from(rcode == Rcode::NXDOMAIN)][source as usize] += 1;
     }
 
     /// Number of answers from this source.
     #[inline]
-    pub fn from(&self, source: Source) -> u64 {
+    pub(crate) fn from(&self, source: Source) -> u64 {
         self.0[0][source as usize] + self.0[1][source as usize]
     }
 }
 
 /// A snapshot of the counters. No number is smaller than in an earlier snapshot.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Counted {
+pub struct CounterSnapshot {
     /// By [`Transport::word`].
     pub transports: Vec<(&'static str, u64)>,
     /// By response code; `other` is the sum of the codes without a counter of their own.
@@ -98,7 +98,7 @@ pub struct Times {
 
 /// Upper bounds of the histogram's buckets, ascending (choice: from the latency of an answer from memory to
 /// the patience of a person).
-pub const BOUNDS: [Duration; 15] = [
+pub(crate) const BOUNDS: [Duration; 15] = [
     Duration::from_micros(50),
     Duration::from_micros(100),
     Duration::from_micros(250),
@@ -125,15 +125,15 @@ struct AtomicHistogram {
 
 impl Counters {
     /// Counts an answer.
-    pub fn answered(&self, answered: Answered) {
-        let Answered { transport, rcode, source, truncated, took } = answered;
+    pub(crate) fn answered(&self, answered: AnswerFacts) {
+        let AnswerFacts { transport, rcode, source, truncated, took } = answered;
         add_to_counter(&self.truncated, truncated.into());
         self.record_responses(transport, rcode, source, took, 1);
     }
 
     /// Counts the answers of one batch, each of which took at most `took`.
     #[inline]
-    pub fn answered_together(&self, tally: Tally, took: Duration) {
+    pub(crate) fn answered_together(&self, tally: Tally, took: Duration) {
         for source in Source::ALL {
             let [found, absent] = [tally.0[0][source as usize], tally.0[1][source as usize]];
             if found > 0 {
@@ -169,21 +169,21 @@ impl Counters {
     }
 
     /// Counts a message that is not a query, and was not answered.
-    pub fn silent(&self) {
+    pub(crate) fn silent(&self) {
         add_to_counter(&self.silent, 1);
     }
 
     /// Counts a query that was refused because too many were waiting. Its answer is counted separately.
-    pub fn overloaded(&self) {
+    pub(crate) fn overloaded(&self) {
         add_to_counter(&self.overloaded, 1);
     }
 
     /// Takes a snapshot of the counters.
-    pub fn read(&self) -> Counted {
+    pub(crate) fn read(&self) -> CounterSnapshot {
         let words = Source::ALL.map(Source::word).into_iter();
         let transports = Transport::ALL.map(Transport::word).into_iter();
         let rcodes = COUNTED_RCODES.iter().map(ToString::to_string).chain(["other".to_owned()]);
-        Counted {
+        CounterSnapshot {
             transports: transports.zip(self.transports.iter().map(load_counter)).collect(),
             rcodes: rcodes.zip(self.rcodes.iter().map(load_counter)).collect(),
             sources: words.zip(self.sources.iter().map(load_counter)).collect(),
@@ -231,7 +231,7 @@ mod tests {
         let counters = Counters::default();
         let answer = |transport, rcode, source, took| {
             let took = Duration::from_micros(took);
-            counters.answered(Answered { transport, rcode, source, truncated: false, took });
+            counters.answered(AnswerFacts { transport, rcode, source, truncated: false, took });
         };
         answer(Transport::Udp, Rcode::NOERROR, Source::Page, 50);
         answer(Transport::Stream, Rcode::NXDOMAIN, Source::Cache, 51);

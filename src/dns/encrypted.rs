@@ -32,7 +32,7 @@ pub(super) mod doq;
 mod tls;
 mod write_timeout;
 
-pub use doh::PATH as DOH_PATH;
+pub(crate) use doh::PATH as DOH_PATH;
 pub use tls::{Tls, TlsError};
 
 /// Addresses of the encrypted listeners, by protocol. With port 0 the system chooses a port.
@@ -56,24 +56,24 @@ impl Places {
 
 /// Bound sockets that are not served yet.
 #[derive(Debug, Default)]
-pub struct Encrypted {
+pub struct EncryptedListeners {
     pub(super) dot: Vec<TcpListener>,
     pub(super) doh: Vec<TcpListener>,
     pub(super) doq: Vec<UdpSocket>,
 }
 
-impl Encrypted {
+impl EncryptedListeners {
     /// Binds all addresses.
     ///
     /// # Errors
     /// The first [`ListenError`]; no socket stays bound then.
-    pub fn bind(places: &Places) -> Result<Encrypted, ListenError> {
+    pub fn bind(places: &Places) -> Result<EncryptedListeners, ListenError> {
         type BindResult<T> = Result<Vec<T>, ListenError>;
         let tcp = |places: &[SocketAddr]| -> BindResult<TcpListener> {
             places.iter().map(|address| bind::bind_tcp(*address)).collect()
         };
         let udp = |address: &SocketAddr| Ok(bind::bind_one_udp(*address, false)?.0);
-        Ok(Encrypted {
+        Ok(EncryptedListeners {
             dot: tcp(&places.dot)?,
             doh: tcp(&places.doh)?,
             doq: places.doq.iter().map(udp).collect::<BindResult<_>>()?,

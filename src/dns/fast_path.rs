@@ -35,7 +35,7 @@ use crate::{
 
 /// A written answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Written {
+pub struct WrittenAnswer {
     /// Its length in octets.
     pub len: usize,
     pub rcode: Rcode,
@@ -64,7 +64,7 @@ pub(super) struct SimpleQuery<'q> {
 
 /// Result of the fast path.
 pub(super) enum FastPathOutcome {
-    Written(Written),
+    Written(WrittenAnswer),
     /// No page is authoritative for the name.
     Outside,
     /// The query is left to the general path.
@@ -104,7 +104,7 @@ pub fn answer(
     recursive: bool,
     path: &mut QueryName,
     buffer: &mut Room,
-) -> Option<Written> {
+) -> Option<WrittenAnswer> {
     let query = SimpleQuery::parse(message, path)?;
     match try_fast_path(view, &query, recursive, buffer) {
         FastPathOutcome::Written(written) => Some(written),
@@ -172,7 +172,7 @@ pub(super) fn try_fast_path_at<const CAPACITY: usize>(
     // Only the built-in page of `localhost.` has no id.
     let is_made = page.meta().id == Id::ZERO;
     let source = if is_made { Source::Special } else { Source::Page };
-    FastPathOutcome::Written(Written { len, rcode, source })
+    FastPathOutcome::Written(WrittenAnswer { len, rcode, source })
 }
 
 /// Writes the answer, if it fits.

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout_at};
 use self::recursion::RecursionContext;
 pub(crate) use self::recursion::ServerPageFetcher;
 use super::{
-    Answer, Rcode, Resolver, View, Wanted,
+    Answer, OutsideQuery, Rcode, Resolver, View,
     answer::{
         EDE_NO_REACHABLE_AUTHORITY, EDE_NOT_AUTHORITATIVE, EDE_OTHER, EDE_STALE,
         EDE_STALE_NXDOMAIN, Part,
@@ -53,7 +53,7 @@ type AnswerFuture<'a, 'v> = Pin<Box<dyn Future<Output = Answer<'v>> + Send + 'a>
 pub(crate) fn follow_aliases<'a, 'v: 'a>(
     view: &'v View,
     begun: Answer<'v>,
-    wanted: Wanted,
+    wanted: OutsideQuery,
     outside: &'a dyn Resolver,
     pages: Option<ServerPageFetcher<'a>>,
 ) -> AnswerFuture<'a, 'v> {
@@ -88,7 +88,7 @@ pub(crate) fn follow_aliases<'a, 'v: 'a>(
 fn follow_aliases_within_limits<'a, 'v: 'a>(
     view: &'v View,
     begun: Answer<'v>,
-    wanted: Wanted,
+    wanted: OutsideQuery,
     recursion: RecursionContext<'a>,
 ) -> AnswerFuture<'a, 'v> {
     let chase = AliasFollower {
@@ -105,12 +105,12 @@ fn follow_aliases_within_limits<'a, 'v: 'a>(
 pub(super) fn follow_cached_aliases<'v>(
     view: &'v View,
     begun: Answer<'v>,
-    wanted: Wanted,
+    wanted: OutsideQuery,
     outside: &dyn Resolver,
 ) -> Option<Answer<'v>> {
     let mut chase = AliasFollower { view, wanted, outside, answer: begun, passed: Vec::new() };
     while let Some((name, referral)) = chase.next_name_to_resolve() {
-        let next = Wanted { name, ..wanted };
+        let next = OutsideQuery { name, ..wanted };
         let zone = referral.as_ref().map(|referral| referral.zone.name);
         let found = match referral {
             Some(referral) => recursion::resolve_from_cache(view, &next, referral, outside)?,
@@ -130,7 +130,7 @@ pub(super) fn follow_cached_aliases<'v>(
 struct AliasFollower<'v, 'o> {
     view: &'v View,
     /// The query.
-    wanted: Wanted,
+    wanted: OutsideQuery,
     outside: &'o dyn Resolver,
     answer: Answer<'v>,
     /// Names that were asked for.
@@ -142,7 +142,7 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
     fn from_upstream_answer(
         found: Answer<'static>,
         view: &'v View,
-        wanted: Wanted,
+        wanted: OutsideQuery,
         outside: &'o dyn Resolver,
     ) -> AliasFollower<'v, 'o> {
         let answer = Default::default();
@@ -173,7 +173,7 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
     /// Takes the remaining steps, until the deadline.
     async fn run(mut self, recursion: RecursionContext<'o>) -> Answer<'v> {
         while let Some((name, referral)) = self.next_name_to_resolve() {
-            let next = Wanted { name, ..self.wanted };
+            let next = OutsideQuery { name, ..self.wanted };
             let zone = referral.as_ref().map(|referral| referral.zone.name);
             let delegation;
             let seeking = match referral {
@@ -222,7 +222,7 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
         name: &QueryName,
         zone: Option<&QueryName>,
     ) {
-        let Wanted { name: asked, qtype, .. } = &self.wanted;
+        let OutsideQuery { name: asked, qtype, .. } = &self.wanted;
         let back =
             strip_overridden_records(self.view, &mut found, name, *qtype, self.outside, zone);
         found.add_hidden_name_error(self.view, name);
@@ -298,7 +298,7 @@ fn strip_overridden_records(
 fn aliases_to_local_name(
     view: &View,
     answer: &Answer<'_>,
-    wanted: &Wanted,
+    wanted: &OutsideQuery,
 ) -> Option<Vec<QueryName>> {
     // A page wins over the overrides, also where it denies a name.
     let is_forwarded = |name: &QueryName| {

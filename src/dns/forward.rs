@@ -29,7 +29,7 @@ use super::{
     Answer, Overrides, Rcode, Resolver, Source, Upstream, Upstreams,
     answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN},
     query_name::QueryName,
-    service::{Seeking, Wanted},
+    service::{LookupFuture, OutsideQuery},
     zone_resolver::{AttemptBudget, DelegatedZone, ZoneError, ZoneResolver},
 };
 use crate::{
@@ -41,20 +41,20 @@ use crate::{
 };
 
 pub(crate) mod bailiwick;
-pub mod cache;
+pub(crate) mod cache;
 pub(crate) mod dns64;
 pub(crate) mod dnssec;
-pub mod exchange;
+pub(crate) mod exchange;
 mod flights;
 pub(crate) mod home;
 mod local;
-pub mod loops;
+pub(crate) mod loops;
 mod network;
 mod policy;
-pub mod pool;
+pub(crate) mod pool;
 mod ports;
-pub mod reply;
-pub mod secure;
+pub(crate) mod reply;
+pub(crate) mod secure;
 mod servers;
 mod signals;
 
@@ -216,7 +216,7 @@ impl Forward {
     /// Queries authoritative servers whose zone is unknown, and follows no referral.
     async fn query_authoritative_servers(
         &self,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         servers: &[SocketAddr],
     ) -> Answer<'static> {
         let scope = server_set_id(&Id::ZERO, servers);
@@ -286,7 +286,7 @@ impl Forward {
     }
 
     /// Number of cached answers, and their approximate size in bytes.
-    pub fn cache_size(&self) -> (usize, usize) {
+    pub(crate) fn cache_size(&self) -> (usize, usize) {
         self.current_network().cache_size()
     }
 
@@ -299,7 +299,7 @@ impl Forward {
         lock(&self.0.network).clone()
     }
 
-    async fn answer_query(&self, wanted: &Wanted) -> Answer<'static> {
+    async fn answer_query(&self, wanted: &OutsideQuery) -> Answer<'static> {
         let started = self.0.ambient.current_tick();
         loop {
             let elapsed = self.0.ambient.current_tick().since(started);
@@ -323,7 +323,7 @@ impl Forward {
 const CLIENT_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(Duration::from_millis(300));
 
 impl Resolver for Forward {
-    fn at_once(&self, wanted: &Wanted) -> Option<Answer<'static>> {
+    fn at_once(&self, wanted: &OutsideQuery) -> Option<Answer<'static>> {
         if self.0.dns64.applies_to(wanted) {
             return self.answer_cached_with_dns64(wanted);
         }
@@ -342,14 +342,14 @@ impl Resolver for Forward {
         self.0.counters.hits.fetch_add(count, Ordering::Relaxed);
     }
 
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         if self.0.dns64.applies_to(&wanted) {
             return Box::pin(self.answer_with_dns64(wanted));
         }
         Box::pin(async move { self.answer_query(&wanted).await })
     }
 
-    fn resolve_at(&self, wanted: Wanted, servers: Vec<SocketAddr>) -> Seeking<'_> {
+    fn resolve_at(&self, wanted: OutsideQuery, servers: Vec<SocketAddr>) -> LookupFuture<'_> {
         if self.current_network().has_rule(&wanted.name) {
             return self.resolve(wanted);
         }
@@ -366,14 +366,18 @@ impl ZoneResolver for Forward {
         self.current_network().has_rule(name)
     }
 
-    fn cached_response(&self, wanted: &Wanted, zone: &DelegatedZone) -> Option<Answer<'static>> {
+    fn cached_response(
+        &self,
+        wanted: &OutsideQuery,
+        zone: &DelegatedZone,
+    ) -> Option<Answer<'static>> {
         let hit = self.current_network().find_cached_zone_answer(wanted, zone)?;
         Some(answer_from_cache(&wanted.name, &hit))
     }
 
     fn query_servers<'a>(
         &'a self,
-        wanted: &'a Wanted,
+        wanted: &'a OutsideQuery,
         zone: &'a DelegatedZone,
         servers: &'a [SocketAddr],
         queries: &'a AttemptBudget,

@@ -24,7 +24,7 @@ use super::{
     Service,
     bind::{bind_udp_and_tcp, disable_loopback_fragments},
     connection_limit::ConnectionLimit,
-    encrypted::{self, Encrypted, Handshaker, TcpProtocol, Tls, doq::QuicListener},
+    encrypted::{self, EncryptedListeners, Handshaker, TcpProtocol, Tls, doq::QuicListener},
     shutdown::ShutdownSignal,
     stream::StreamListener,
     workers::{self, UdpWorkers, WorkerContext},
@@ -43,7 +43,7 @@ pub struct Listeners {
     /// The UDP sockets of each address: one per worker on Linux, or the sockets that systemd passed.
     udp: Vec<Vec<UdpSocket>>,
     tcp: Vec<TcpListener>,
-    encrypted: Option<(Encrypted, Tls)>,
+    encrypted: Option<(EncryptedListeners, Tls)>,
 }
 
 impl Listeners {
@@ -85,7 +85,7 @@ impl Listeners {
 
     /// Adds encrypted listeners, with their certificate.
     #[must_use]
-    pub fn with_encrypted(mut self, encrypted: Encrypted, tls: Tls) -> Listeners {
+    pub fn with_encrypted(mut self, encrypted: EncryptedListeners, tls: Tls) -> Listeners {
         self.encrypted = Some((encrypted, tls));
         self
     }
@@ -115,7 +115,7 @@ impl Listeners {
     ///
     /// # Errors
     /// When a socket cannot be registered with the runtime.
-    pub fn serve(self, service: &Service) -> io::Result<Serving> {
+    pub fn serve(self, service: &Service) -> io::Result<RunningListeners> {
         let (stop, stopped) = watch::channel(());
         let shutdown = ShutdownSignal::from_receiver(stopped);
         let mut tasks = JoinSet::new();
@@ -126,7 +126,7 @@ impl Listeners {
 
         let mut tcp: Vec<(TcpListener, TcpProtocol)> = Vec::new();
         tcp.extend(self.tcp.into_iter().map(|listener| (listener, TcpProtocol::Dns)));
-        if let Some((Encrypted { dot, doh, doq }, tls)) = self.encrypted {
+        if let Some((EncryptedListeners { dot, doh, doq }, tls)) = self.encrypted {
             let handshaker = Handshaker::new(tls);
             let protocol = |protocol: fn(Handshaker) -> TcpProtocol| {
                 let handshaker = handshaker.clone();
@@ -159,7 +159,7 @@ impl Listeners {
 
         let context = WorkerContext { service: service.clone(), waiting: udp_permits, shutdown };
         let workers = UdpWorkers::start(assign_sockets_to_workers(self.udp)?, &context)?;
-        Ok(Serving { stop, tasks, workers })
+        Ok(RunningListeners { stop, tasks, workers })
     }
 }
 
@@ -195,13 +195,13 @@ fn forwarded_queries_max() -> usize {
 }
 
 /// Sockets that are being served. Dropping this closes them immediately.
-pub struct Serving {
+pub struct RunningListeners {
     stop: watch::Sender<()>,
     tasks: JoinSet<()>,
     workers: UdpWorkers,
 }
 
-impl Serving {
+impl RunningListeners {
     /// Shuts down: accepts nothing new, and answers SERVFAIL to queries that are still open after
     /// [`DNS_FAREWELL`]. Returns when all sockets are closed.
     pub async fn shutdown(mut self) {

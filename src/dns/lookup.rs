@@ -8,7 +8,7 @@ use super::{
     additional,
     answer::{
         Answer, EDE_INVALID_TYPE, EDE_NOT_AUTHORITATIVE, EDE_NOT_READY, EDE_NOT_SUPPORTED,
-        EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN, EDE_SYNTHESIZED, Lacking, NOT_ASKED, NXNAME,
+        EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN, EDE_SYNTHESIZED, MissingPage, NOT_ASKED, NXNAME,
         Part, Rcode, STALE_PAGE_TEXT,
     },
     forward::loops,
@@ -71,7 +71,7 @@ impl<'v> Answer<'v> {
     }
 
     /// Looks up a name in the pages: RFC 1034 section 4.3.2, repeated for each alias.
-    pub fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
+    pub(crate) fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
         let mut search = LookupState {
             view,
             qtype,
@@ -221,7 +221,8 @@ impl<'v> LookupState<'v> {
         self.answer = Answer::failed(Rcode::SERVFAIL, code, text);
         self.answer.source = Source::Page;
         let is_damaged = trouble == Some(Trouble::Damaged);
-        self.answer.lacking = name.filter(|_| !is_damaged).map(|name| Lacking { page: id, name });
+        self.answer.lacking =
+            name.filter(|_| !is_damaged).map(|name| MissingPage { page: id, name });
         self.stale = None;
     }
 

@@ -18,7 +18,11 @@ pub struct Client {
 }
 
 /// The options for the response to this client's query.
-pub fn for_client(query: &Query<'_>, client: Client, cookies: Option<&Cookies>) -> Vec<EdnsOption> {
+pub(crate) fn for_client(
+    query: &Query<'_>,
+    client: Client,
+    cookies: Option<&Cookies>,
+) -> Vec<EdnsOption> {
     let mut options = Vec::new();
     let Some(edns) = query.edns else { return options };
     if let (Some(cookies), Some(cookie)) = (cookies, &edns.cookie) {

@@ -11,10 +11,12 @@
 //!
 //! A record whose owner is the queried name can thereby be copied into a response unchanged.
 
-use crate::id::Id;
-use crate::page::{
-    entry::{RecordSets, Records},
-    record::{PageLink, RecordType},
+use crate::{
+    id::Id,
+    page::{
+        entry::{RecordSets, Records},
+        record::{PageLink, RecordType},
+    },
 };
 
 /// A name that exists in a page: with record sets, or an empty non-terminal (RFC 8020).
@@ -51,7 +53,7 @@ pub struct Link {
 const HEADER_BYTES: usize = 6;
 const SET_HEADER_BYTES: usize = 8;
 /// Octets of a prebuilt record before its data.
-pub const RECORD_HEAD: usize = 12;
+pub(crate) const RECORD_HEAD: usize = 12;
 
 const FLAG_DELEGATION: u8 = 1;
 const FLAG_ALIAS: u8 = 2;
@@ -166,18 +168,18 @@ impl<'v> PackedName<'v> {
 
     /// Whether there is an NS record set: a delegation, because the apex NS is not stored.
     #[inline]
-    pub fn is_delegation(self) -> bool {
+    pub(crate) fn is_delegation(self) -> bool {
         self.0[0] & FLAG_DELEGATION != 0
     }
 
     /// Whether there is a CNAME.
-    pub fn is_alias(self) -> bool {
+    pub(crate) fn is_alias(self) -> bool {
         self.0[0] & FLAG_ALIAS != 0
     }
 
     /// Whether there is a DNAME.
     #[inline]
-    pub fn is_subtree_alias(self) -> bool {
+    pub(crate) fn is_subtree_alias(self) -> bool {
         self.0[0] & FLAG_SUBTREE_ALIAS != 0
     }
 
@@ -202,7 +204,7 @@ impl<'v> Prebuilt<'v> {
 
 /// Splits prebuilt records.
 #[inline]
-pub fn records(mut rest: &[u8]) -> impl Iterator<Item = Record<'_>> {
+pub(crate) fn records(mut rest: &[u8]) -> impl Iterator<Item = Record<'_>> {
     std::iter::from_fn(move || {
         let (head, after) = rest.split_at_checked(RECORD_HEAD)?;
         let (rdata, after) = after.split_at_checked(usize::from(read_be16(head, 10)))?;
@@ -213,7 +215,7 @@ pub fn records(mut rest: &[u8]) -> impl Iterator<Item = Record<'_>> {
 }
 
 /// Appends one record in prebuilt form. The data has at most 65535 octets.
-pub fn push_record(out: &mut Vec<u8>, rtype: RecordType, ttl: u32, rdata: &[u8]) {
+pub(crate) fn push_record(out: &mut Vec<u8>, rtype: RecordType, ttl: u32, rdata: &[u8]) {
     let [t0, t1] = rtype.0.to_be_bytes();
     let [s0, s1, s2, s3] = ttl.to_be_bytes();
     let [l0, l1] = (rdata.len() as u16).to_be_bytes();

@@ -117,9 +117,9 @@ pub enum Keepalive {
 }
 
 /// Code of the edns-tcp-keepalive option (RFC 7828 section 3.1).
-pub const KEEPALIVE_OPTION: u16 = 11;
+pub(crate) const KEEPALIVE_OPTION: u16 = 11;
 /// Code of the padding option (RFC 7830 section 3).
-pub const PADDING_OPTION: u16 = 12;
+pub(crate) const PADDING_OPTION: u16 = 12;
 /// Code of the client subnet option (RFC 7871 section 6).
 const SUBNET_OPTION: u16 = 8;
 /// An option code without a meaning (RFC 6891 section 9).

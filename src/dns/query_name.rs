@@ -31,7 +31,7 @@ impl QueryName {
     /// Does the same as [`QueryName::read`], and overwrites this name. After `false` its content is
     /// undefined.
     #[inline(always)]
-    pub fn read_into(&mut self, bytes: &[u8]) -> bool {
+    pub(crate) fn read_into(&mut self, bytes: &[u8]) -> bool {
         let mut at = 0;
         let mut labels = 0;
         loop {
@@ -80,7 +80,7 @@ impl QueryName {
 
     /// The label at which the name `above` begins, if this name is at or below it.
     #[inline]
-    pub fn cut_at(&self, above: &[u8]) -> Option<usize> {
+    pub(crate) fn cut_at(&self, above: &[u8]) -> Option<usize> {
         let start = self.wire().len().checked_sub(above.len())?;
         let label =
             self.starts[..=self.labels()].iter().position(|at| usize::from(*at) == start)?;
@@ -89,7 +89,7 @@ impl QueryName {
 
     /// Replaces the labels from `label` on by `target` (RFC 6672 section 2.2). `None` when the result is too
     /// long.
-    pub fn graft(&self, label: usize, target: &[u8]) -> Option<QueryName> {
+    pub(crate) fn graft(&self, label: usize, target: &[u8]) -> Option<QueryName> {
         QueryName::read(&[self.owner(0, label), target].concat())
     }
 
@@ -145,7 +145,7 @@ impl std::fmt::Debug for QueryName {
 }
 
 /// Length in octets of the uncompressed name at the start of `bytes`.
-pub fn name_len(bytes: &[u8]) -> Option<usize> {
+pub(crate) fn name_len(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;
     loop {
         match usize::from(*bytes.get(at)?) {

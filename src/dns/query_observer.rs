@@ -14,11 +14,11 @@ use std::{
 
 use super::{
     Answer, Client, Counters, Query, Rcode, Source, Transport,
-    counters::{Answered, Counted, Tally},
+    counters::{AnswerFacts, CounterSnapshot, Tally},
 };
 
 /// Tracing target of the query log, for log filters.
-pub const QUERY_LOG: &str = "djdns::query";
+pub(crate) const QUERY_LOG: &str = "djdns::query";
 
 /// Counts and logs every answer. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -36,18 +36,18 @@ impl QueryObserver {
     }
 
     /// A snapshot of the counters.
-    pub fn counted(&self) -> Counted {
+    pub fn counted(&self) -> CounterSnapshot {
         self.counters.read()
     }
 
     /// Turns the query log on or off.
-    pub fn set_logging(&self, on: bool) {
+    pub(crate) fn set_logging(&self, on: bool) {
         self.is_logging.store(on, Ordering::Relaxed);
     }
 
     /// Whether the query log is on.
     #[inline]
-    pub fn is_logging(&self) -> bool {
+    pub(crate) fn is_logging(&self) -> bool {
         self.is_logging.load(Ordering::Relaxed)
     }
 
@@ -80,7 +80,7 @@ impl QueryObserver {
         let transport = client.transport;
         let rcode = answer.rcode;
         let source = answer.source;
-        self.counters.answered(Answered { transport, rcode, source, truncated, took });
+        self.counters.answered(AnswerFacts { transport, rcode, source, truncated, took });
         if self.is_logging() {
             log_query(query, answer, client, took);
         }
@@ -95,7 +95,7 @@ impl QueryObserver {
         arrival: u64,
     ) {
         let took = Duration::from_micros((self.clock)().saturating_sub(arrival));
-        self.counters.answered(Answered { transport, rcode, source, truncated: false, took });
+        self.counters.answered(AnswerFacts { transport, rcode, source, truncated: false, took });
     }
 
     /// Counts the answers of a UDP batch that arrived at `arrival`.

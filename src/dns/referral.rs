@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::{
     Answer, Rcode, Source, View,
-    answer::{Lacking, Part},
+    answer::{MissingPage, Part},
     query_name::QueryName,
     suffix,
     view::{AuthoritativePage, Authority},
@@ -185,14 +185,14 @@ impl NameServerTarget {
     }
 
     /// The page, or the bucket of a light copy (N12), that is missing for [`NameServerTarget::from_pages`].
-    pub(crate) fn find_missing_page(&self, view: &View) -> Option<Lacking> {
+    pub(crate) fn find_missing_page(&self, view: &View) -> Option<MissingPage> {
         let answer = Answer::look_up(view, &self.name, self.rtype);
         if Referral::is_in_answer(&answer, &self.name)
             && let Authority::Page(AuthoritativePage { page, cut, .. }) =
                 view.find_authority(&self.name, self.rtype)
             && !page.has_data_for_owner(self.name.owner(0, cut))
         {
-            return Some(Lacking { page: page.meta().id, name: self.name.to_name() });
+            return Some(MissingPage { page: page.meta().id, name: self.name.to_name() });
         }
         answer.lacking
     }

@@ -6,7 +6,7 @@ use std::{
     pin::Pin,
 };
 
-pub use super::wanted::Wanted;
+pub use super::wanted::OutsideQuery;
 use super::{
     answer::{Answer, EDE_NOT_SUPPORTED, Rcode},
     query_name::QueryName,
@@ -14,12 +14,12 @@ use super::{
 };
 
 /// A pending answer.
-pub type Seeking<'a> = Pin<Box<dyn Future<Output = Answer<'static>> + Send + 'a>>;
+pub type LookupFuture<'a> = Pin<Box<dyn Future<Output = Answer<'static>> + Send + 'a>>;
 
 /// Resolves names outside the pages.
 pub trait Resolver: Send + Sync {
     /// The answer, if it is available without waiting.
-    fn at_once(&self, _wanted: &Wanted) -> Option<Answer<'static>> {
+    fn at_once(&self, _wanted: &OutsideQuery) -> Option<Answer<'static>> {
         None
     }
 
@@ -38,16 +38,15 @@ pub trait Resolver: Send + Sync {
 
     /// Resolves the query. There is always an answer, within
     /// [`FORWARD_DEADLINE`](crate::limits::FORWARD_DEADLINE).
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_>;
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_>;
 
     /// The part that caches the responses of delegated servers. Without it, [`Resolver::resolve_at`] gets their queries.
-    #[doc(hidden)]
     fn zones(&self) -> Option<&dyn ZoneResolver> {
         None
     }
 
     /// Resolves a name below a zone cut in a page by the servers of that zone, or by those of a rule.
-    fn resolve_at(&self, _wanted: Wanted, _servers: Vec<SocketAddr>) -> Seeking<'_> {
+    fn resolve_at(&self, _wanted: OutsideQuery, _servers: Vec<SocketAddr>) -> LookupFuture<'_> {
         let text =
             "the page delegates this name to other servers, and this server does not query them";
         Box::pin(ready(Answer::failed(Rcode::SERVFAIL, EDE_NOT_SUPPORTED, text)))

@@ -374,7 +374,7 @@ pub fn write(query: &Query<'_>, answer: &Answer<'_>, transport: Transport) -> Ve
 }
 
 /// Writes the whole response to `query`. If the client uses EDNS, `options` come before the extended errors.
-pub fn write_with(
+pub(crate) fn write_with(
     query: &Query<'_>,
     answer: &Answer<'_>,
     transport: Transport,

@@ -16,7 +16,7 @@ use super::{
     Rcode,
     batch::Room,
     fast_path::{
-        CookieOption, EMPTY_OPT_BYTES, HEADER_BYTES, SimpleQuery, Written, begins_with_cookie,
+        CookieOption, EMPTY_OPT_BYTES, HEADER_BYTES, SimpleQuery, WrittenAnswer, begins_with_cookie,
     },
     source::Source,
     view::BatchLookup,
@@ -124,7 +124,7 @@ impl ResponseCache {
         query: &SimpleQuery<'_>,
         now: u64,
         buffer: &mut Room,
-    ) -> Option<Written> {
+    ) -> Option<WrittenAnswer> {
         let key = ResponseCacheKey::for_query(query, &self.hasher)?;
         let held =
             self.slots[self.find_slot_for_key(&key)].as_ref().filter(|held| now < held.until)?;
@@ -138,7 +138,7 @@ impl ResponseCache {
         buffer[..2].copy_from_slice(&query.header[..2]);
         buffer[HEADER_BYTES..HEADER_BYTES + query.raw.len()].copy_from_slice(query.raw);
         let rcode = Rcode(u16::from(held.wire()[3] & 0x0f));
-        Some(Written { len, rcode, source: Source::Cache })
+        Some(WrittenAnswer { len, rcode, source: Source::Cache })
     }
 
     /// Stores the response to this query, which the forwarder's cache gave, if no TTL in it ends sooner.

@@ -26,9 +26,9 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     Access, Answer, Cookies, Fetch, Query, QueryObserver, Rcode, Source, Transport, View,
-    answer::{EDE_NOT_READY, EDE_OTHER, EDE_PROHIBITED, Lacking},
+    answer::{EDE_NOT_READY, EDE_OTHER, EDE_PROHIBITED, MissingPage},
     cookie::Moment,
-    fast_path::{self, FastPathOutcome, SimpleQuery, Written},
+    fast_path::{self, FastPathOutcome, SimpleQuery, WrittenAnswer},
     follow::{self, ServerPageFetcher},
     hooks::DnsHooks,
     lookup::ALIAS_LOOP_TEXT,
@@ -59,7 +59,7 @@ use waiting::PendingQuery;
 pub(super) use waiting::{CompletedResponse, PendingResponseFuture, QueryStartOutcome};
 pub(crate) use waiting::{JobResult, PendingWork, SignedMessageJob};
 
-pub use super::resolver::{Resolver, Seeking, Wanted};
+pub use super::resolver::{LookupFuture, OutsideQuery, Resolver};
 
 /// How a message is answered.
 #[derive(Debug, PartialEq, Eq)]
@@ -320,7 +320,7 @@ impl Service {
             return None;
         }
 
-        let (answer, Written { rcode, source, .. }) = self.try_fast_path(message, client)?;
+        let (answer, WrittenAnswer { rcode, source, .. }) = self.try_fast_path(message, client)?;
         if let Some(observer) = &self.0.observer {
             observer.record_fast_path_answer(client.transport, rcode, source, arrival);
         }
@@ -333,7 +333,7 @@ impl Service {
         self.try_fast_path(message, client).map(|(answer, _)| answer)
     }
 
-    fn try_fast_path(&self, message: &[u8], client: Client) -> Option<(Vec<u8>, Written)> {
+    fn try_fast_path(&self, message: &[u8], client: Client) -> Option<(Vec<u8>, WrittenAnswer)> {
         let mut path = QueryName::ROOT;
         let mut simple = SimpleQuery::parse(message, &mut path)
             .filter(|_| self.0.access.load().allows(client.address))?;
@@ -471,7 +471,7 @@ impl Service {
         answer: Answer<'v>,
         query: &Query<'_>,
         pages_left: usize,
-    ) -> Result<Answer<'v>, (&dyn Fetch, Lacking)> {
+    ) -> Result<Answer<'v>, (&dyn Fetch, MissingPage)> {
         let may_come = pages_left > 0 && self.may_missing_page_arrive(&answer, query);
         match self.0.fetch.as_deref().zip(answer.lacking.clone()) {
             Some(awaited) if may_come => Err(awaited),
@@ -513,7 +513,7 @@ impl Service {
         answer: &Answer<'_>,
         query: &Query<'_>,
         exchange: &RequestContext,
-    ) -> Option<(&dyn Resolver, Wanted)> {
+    ) -> Option<(&dyn Resolver, OutsideQuery)> {
         let outside = self.0.outside.as_deref()?;
         let question = query.question.as_ref()?;
         if !follow::continues_outside_pages(answer, &question.path) || !query.recursion_desired {
@@ -528,7 +528,12 @@ impl Service {
         let checking_disabled = query.checking_disabled;
         Some((
             outside,
-            Wanted { name: question.path, qtype: question.qtype, dnssec_ok, checking_disabled },
+            OutsideQuery {
+                name: question.path,
+                qtype: question.qtype,
+                dnssec_ok,
+                checking_disabled,
+            },
         ))
     }
 

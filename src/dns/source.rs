@@ -54,7 +54,7 @@ impl Source {
 
 /// The upstream resolver that gave an answer, and the answer's age.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct UpstreamOrigin {
     /// The resolver as it is written in the configuration.
     pub by: Arc<str>,
     /// Age in seconds.

@@ -23,7 +23,7 @@ pub struct Special {
 
 /// The answer for a special name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Local {
+pub(crate) struct Local {
     /// Index of the label at which the special zone begins.
     pub zone: usize,
     pub rcode: Rcode,
@@ -57,7 +57,7 @@ impl Special {
     }
 
     /// The answer for this name and type. `None` when the name is not special.
-    pub fn look_up(&self, name: &QueryName, qtype: RecordType) -> Option<Local> {
+    pub(crate) fn look_up(&self, name: &QueryName, qtype: RecordType) -> Option<Local> {
         let find = |label| Some((label, ZONES.get(name.suffix(label))?));
         let (zone, (rule, why)) = (0..name.labels()).find_map(find)?;
         // There may be thousands of exceptions, so only special names are compared with them.
@@ -112,7 +112,7 @@ pub(crate) fn is_nearby_address(address: IpAddr) -> bool {
 }
 
 /// Data of the SOA in a negative answer (RFC 2308 section 3). Special zones never change.
-pub fn soa() -> Vec<u8> {
+pub(crate) fn soa() -> Vec<u8> {
     apex::soa_rdata(1).to_vec()
 }
 

@@ -6,12 +6,12 @@
 use super::query_name::QueryName;
 
 /// The suffix in wire form, the root's zero octet included.
-pub const SUFFIX: &[u8] = b"\x05djdns\x03alt\x00";
+pub(crate) const SUFFIX: &[u8] = b"\x05djdns\x03alt\x00";
 /// Number of its labels.
 const SUFFIX_LABEL_COUNT: usize = 2;
 
 /// Removes the suffix. `None` when the name does not have it.
-pub fn strip(name: &QueryName) -> Option<QueryName> {
+pub(crate) fn strip(name: &QueryName) -> Option<QueryName> {
     let end = name.labels().checked_sub(SUFFIX_LABEL_COUNT)?;
     (name.suffix(end) == SUFFIX).then(|| name.graft(end, &[0]))?
 }

@@ -34,31 +34,32 @@ use crate::{
 };
 
 mod ixfr;
-pub mod metrics;
-pub mod notify;
+pub(crate) mod metrics;
+pub(crate) mod notify;
 pub(crate) mod public_serial;
 pub(crate) mod public_zone;
 mod records;
-pub mod refusal;
-pub mod secondaries;
+pub(crate) mod refusal;
+pub(crate) mod secondaries;
 pub(crate) mod secondary;
 pub(crate) mod serial_checks;
 mod stream;
 #[cfg(test)]
 mod tests;
-pub mod tsig;
+pub(crate) mod tsig;
 
-pub use ixfr::{Sealed, ZoneHistory};
-pub use metrics::TransferMetrics;
+pub use ixfr::SealedZone;
+pub(crate) use ixfr::ZoneHistory;
+pub(crate) use metrics::TransferMetrics;
 pub use notify::{Notifier, NotifyOutcome};
-pub use secondaries::{Moment, Secondaries};
-pub use stream::Transfer;
+pub(crate) use secondaries::{Moment, Secondaries};
+pub(crate) use stream::Transfer;
 pub use tsig::{Algorithm, Key};
 
 use ixfr::IxfrDiff;
 use metrics::{RunningTransfer, TransferEvent};
 use refusal::Refusal;
-use tsig::{Fault, Malformed, ResponseSigner, Signed, Signer};
+use tsig::{Fault, MalformedTsig, ResponseSigner, Signer, TsigMessage};
 
 /// Which clients may transfer pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,7 +83,7 @@ impl Rules {
 
     /// Names the public nameservers of pages. They have copies of the zones, which these rules transfer.
     #[must_use]
-    pub fn with_public(self, public: BTreeMap<Name, Nameservers>) -> Rules {
+    pub(crate) fn with_public(self, public: BTreeMap<Name, Nameservers>) -> Rules {
         Rules { public, ..self }
     }
 
@@ -165,7 +166,7 @@ impl Transfers {
 
     /// Sets a page's newest sealed state, and returns whether it is new. Secondaries may hold states of
     /// another history of the page up to serial `other`.
-    pub fn put(&self, page: Id, name: &Name, now: Sealed, other: Option<u32>) -> bool {
+    pub fn put(&self, page: Id, name: &Name, now: SealedZone, other: Option<u32>) -> bool {
         let mut zones = OrdMap::clone(&self.shared.zones.load());
         let root = now.state.root();
         let serial = now.serial;
@@ -188,7 +189,7 @@ impl Transfers {
 
     /// Sets the newest state of a public domain, which has the names of its subpages. Unless the state `continues` the
     /// earlier states, every secondary gets the whole zone.
-    pub(crate) fn update_public_domain(&self, name: &Name, now: Sealed, continues: bool) {
+    pub(crate) fn update_public_domain(&self, name: &Name, now: SealedZone, continues: bool) {
         let zones = self.shared.zones.load();
         let key = Transfers::zone_key(name);
         let mut zone = match zones.get(&key).filter(|_| continues) {
@@ -246,7 +247,7 @@ impl Transfers {
         &self,
         view: &View,
         query: &Query<'_>,
-        taken: Result<Option<Signed>, Malformed>,
+        taken: Result<Option<TsigMessage>, MalformedTsig>,
         serial: Option<u32>,
         client: Client,
     ) -> TransferAction {
@@ -314,7 +315,7 @@ impl Transfers {
         running: RunningTransfer,
     ) -> Transfer {
         // A zone's serial has 32 bits and wraps around (RFC 1982).
-        let state = Sealed { serial: page.height() as u32, state: page.state().clone() };
+        let state = SealedZone { serial: page.height() as u32, state: page.state().clone() };
         let zone = Arc::new(ZoneHistory::new(page.name().clone(), state));
         let servers = self.nameservers_for_zone(&zone);
         Transfer::start_axfr(query, (zone, servers), signer, running)
@@ -475,7 +476,7 @@ fn reply_unsigned(answer: Answer<'static>) -> TransferAction {
     TransferAction::Answer(answer.into(), ResponseSigner::None)
 }
 
-fn reply_with_tsig_error(signed: Signed, fault: Fault, key: Arc<Key>) -> TransferAction {
+fn reply_with_tsig_error(signed: TsigMessage, fault: Fault, key: Arc<Key>) -> TransferAction {
     let rcode = if fault == Fault::Form { Rcode::FORMERR } else { Rcode::NOTAUTH };
     let answer = Answer::failed(rcode, EDE_OTHER, fault.to_string());
     TransferAction::Answer(answer.into(), ResponseSigner::Fault(signed.into(), fault, Some(key)))

@@ -380,7 +380,7 @@ impl Upstreams {
     }
 
     /// The resolvers for a name in lower-case wire form: those of the longest matching rule. May be empty.
-    pub fn for_name(&self, wire_lowercase_name: &[u8]) -> &[Upstream] {
+    pub(crate) fn for_name(&self, wire_lowercase_name: &[u8]) -> &[Upstream] {
         if self.rules.is_empty() {
             return &self.default;
         }

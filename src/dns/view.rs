@@ -31,7 +31,6 @@ use authentic::PageTrustState;
 pub(super) use authentic::UNTRUSTED_PATH_TTL;
 use child_counts::{ChildCounts, count_at_parent};
 pub(super) use group::BatchLookup;
-pub use image::{Image, ImageFault};
 pub(crate) use root_names::ReverseConsent;
 pub(crate) use search_domains::SearchDomains;
 
@@ -160,7 +159,7 @@ pub struct PageView {
 }
 
 /// Result of a walk from the anchor down to a name.
-pub enum Authority<'v> {
+pub(crate) enum Authority<'v> {
     /// This page is authoritative.
     Page(AuthoritativePage<'v>),
     /// The authoritative page is not held, is damaged, or has another name than its link (P6). Its name
@@ -171,7 +170,7 @@ pub enum Authority<'v> {
 }
 
 /// The page that is authoritative for a name.
-pub struct AuthoritativePage<'v> {
+pub(crate) struct AuthoritativePage<'v> {
     pub page: &'v PageView,
     /// Index of the label at which the page's name begins.
     pub cut: usize,
@@ -285,7 +284,7 @@ impl View {
 
     /// Removes an anchor.
     #[must_use]
-    pub fn without_anchor(&self, name: &Name) -> View {
+    pub(crate) fn without_anchor(&self, name: &Name) -> View {
         let mut view = self.clone();
         view.anchors.remove(name.wire());
         view.root = view.root.filter(|_| !name.is_root());
@@ -382,7 +381,7 @@ impl View {
 
     /// Clears the problem of a page.
     #[must_use]
-    pub fn without_trouble(&self, page: &Id) -> View {
+    pub(crate) fn without_trouble(&self, page: &Id) -> View {
         let mut view = self.clone();
         view.troubles.remove(page);
         view
@@ -395,7 +394,7 @@ impl View {
 
     /// Removes a page.
     #[must_use]
-    pub fn without_page(&self, page: &Id) -> View {
+    pub(crate) fn without_page(&self, page: &Id) -> View {
         let mut view = self.clone();
         view.pages.remove(page);
         view.troubles.remove(page);
@@ -429,7 +428,7 @@ impl View {
     }
 
     /// The pages that queries used since the last call.
-    pub fn take_asked(&self) -> BTreeSet<Id> {
+    pub(crate) fn take_asked(&self) -> BTreeSet<Id> {
         let asked = self.pages.values().filter(|page| page.asked.swap(false, Ordering::Relaxed));
         asked.map(|page| page.meta.id).collect()
     }
@@ -622,7 +621,7 @@ impl PageView {
     }
 
     /// Builds a page of about this many encoded entries, which were checked before.
-    pub fn build_encoded<'e>(
+    pub(crate) fn build_encoded<'e>(
         meta: PageMeta,
         names: usize,
         entries: impl Iterator<Item = EntryRef<'e>>,

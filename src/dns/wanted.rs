@@ -5,7 +5,7 @@ use crate::page::record::RecordType;
 
 /// A query for a name outside the pages.
 #[derive(Clone, Copy)]
-pub struct Wanted {
+pub struct OutsideQuery {
     pub name: QueryName,
     pub qtype: RecordType,
     /// DO: the client wants DNSSEC signatures (RFC 3225).

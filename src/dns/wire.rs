@@ -1,6 +1,6 @@
 //! Transports and their limits, and what can be read from a written response.
 
-pub use super::response::{write, write_with};
+pub use super::response::write;
 use super::{
     layout::{
         ANCOUNT_OFFSET, ARCOUNT_OFFSET, HEADER_BYTES, NSCOUNT_OFFSET, has_type, question_end,
@@ -50,7 +50,7 @@ impl Transport {
 
     /// Whether the edns-tcp-keepalive option applies (RFC 7828). HTTP and QUIC have idle timeouts of their
     /// own.
-    pub fn has_keepalive(self) -> bool {
+    pub(crate) fn has_keepalive(self) -> bool {
         matches!(self, Transport::Stream | Transport::Tls)
     }
 
@@ -90,7 +90,7 @@ pub(super) const EDE_OPTION: u16 = 15;
 
 /// Lifetime of a response in seconds: the smallest TTL of the answer section. For a negative answer it is at most the
 /// SOA's TTL and MINIMUM (RFC 8484 section 5.1, RFC 2308 section 5). 0 without either.
-pub fn smallest_ttl(response: &[u8]) -> u32 {
+pub(crate) fn smallest_ttl(response: &[u8]) -> u32 {
     let Some(mut at) = question_end(response) else { return 0 };
     for counter in [ANCOUNT_OFFSET, NSCOUNT_OFFSET] {
         let mut smallest = None;

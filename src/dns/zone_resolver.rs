@@ -15,7 +15,7 @@ use futures_util::future::BoxFuture;
 use super::{
     answer::{Answer, ExtendedError},
     query_name::QueryName,
-    resolver::Wanted,
+    resolver::OutsideQuery,
 };
 use crate::id::Id;
 
@@ -37,12 +37,16 @@ pub trait ZoneResolver: Sync {
     fn has_forwarding_rule(&self, name: &QueryName) -> bool;
 
     /// The cached response, which may be stale.
-    fn cached_response(&self, wanted: &Wanted, zone: &DelegatedZone) -> Option<Answer<'static>>;
+    fn cached_response(
+        &self,
+        wanted: &OutsideQuery,
+        zone: &DelegatedZone,
+    ) -> Option<Answer<'static>>;
 
     /// Queries these servers, and spends one of `queries` on each attempt.
     fn query_servers<'a>(
         &'a self,
-        wanted: &'a Wanted,
+        wanted: &'a OutsideQuery,
         zone: &'a DelegatedZone,
         servers: &'a [SocketAddr],
         queries: &'a AttemptBudget,
@@ -72,11 +76,11 @@ impl AttemptBudget {
     }
 
     /// Takes one. Returns false if none is left.
-    pub fn spend(&self) -> bool {
+    pub(crate) fn spend(&self) -> bool {
         self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok()
     }
 
-    pub fn is_spent(&self) -> bool {
+    pub(crate) fn is_spent(&self) -> bool {
         self.0.load(Ordering::Relaxed) == 0
     }
 }

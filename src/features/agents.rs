@@ -19,42 +19,45 @@ use crate::{
     util::{quota::QuotaUsage, retries::HostRetrySchedule},
 };
 
-pub mod api;
-pub mod asked;
-pub mod attachment;
-pub mod calls;
-pub mod card;
+pub(crate) mod api;
+pub(crate) mod asked;
+pub(crate) mod attachment;
+pub(crate) mod calls;
+pub(crate) mod card;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;
 pub(crate) mod daemon;
-pub mod exchange;
+pub(crate) mod exchange;
 pub(crate) mod handlers;
-pub mod holding;
+pub(crate) mod holding;
 pub(crate) mod home_proof;
-pub mod jobs;
+pub(crate) mod jobs;
 pub(crate) mod limits;
 pub(crate) mod mcp;
-pub mod message;
-pub mod node;
-pub mod outgoing;
-pub mod own;
+pub(crate) mod message;
+pub(crate) mod node;
+pub(crate) mod outgoing;
+pub(crate) mod own;
 pub(crate) mod peers;
 mod policies;
-pub mod policy;
-pub mod receiving;
+pub(crate) mod policy;
+pub(crate) mod receiving;
 mod rows;
 mod senders;
-pub mod store;
-pub mod task;
+pub(crate) mod store;
+pub(crate) mod task;
 pub(crate) mod text;
 
-pub use attachment::Attachment;
-pub use card::{Capability, Card, NodeContact};
-pub use message::{Body, Message, SealedMessage};
-pub use own::OwnAgent;
-pub use rows::{AgentRefusal, Asked, Attempt, Change, Job, Outgoing, Received, Recipient, Row};
-pub use task::TaskState;
+pub(crate) use attachment::Attachment;
+pub(crate) use card::{Capability, NodeContact};
+pub(crate) use message::Body;
+pub(crate) use own::OwnAgent;
+pub(crate) use rows::{
+    AgentRefusal, Attempt, Change, Job, OutgoingMessage, ReceivedText, Recipient, RequestedTask,
+    Row,
+};
+pub(crate) use task::TaskState;
 
 use rows::{
     HeldMessage, HostHandoverState, RelayState, RemoteAgentCard, agent_row_id, decode_row,
@@ -63,21 +66,21 @@ use rows::{
 
 /// All state of agents on a node.
 #[derive(Clone, Default)]
-pub struct Agents {
+pub(crate) struct Agents {
     own: OrdMap<PublicKey, Arc<OwnAgent>>,
     /// The policies of its agents with programs.
     policies: BTreeMap<RawKey, Arc<policy::Policy>>,
     /// Cards of agents of other nodes.
     cards: OrdMap<PublicKey, Arc<RemoteAgentCard>>,
     /// Messages of its agents that wait for their delivery.
-    outgoing: OrdMap<Id, Arc<Outgoing>>,
+    outgoing: OrdMap<Id, Arc<OutgoingMessage>>,
     outgoing_places: usize,
     /// Messages that it keeps for agents of other nodes.
     held: OrdMap<Id, Arc<HeldMessage>>,
     held_places: usize,
     held_from: QuotaUsage,
     /// Messages for people.
-    inbox: OrdMap<Id, Arc<Received>>,
+    inbox: OrdMap<Id, Arc<ReceivedText>>,
     inbox_places: usize,
     inbox_from: QuotaUsage,
     /// Messages that have arrived, and until when they could be repeated.
@@ -85,7 +88,7 @@ pub struct Agents {
     /// Tasks that its agents have received.
     jobs: OrdMap<Id, Arc<Job>>,
     /// Tasks that its agents gave to other agents.
-    asked: OrdMap<Id, Arc<Asked>>,
+    asked: OrdMap<Id, Arc<RequestedTask>>,
     /// The nodes of the senders of `inbox` and `jobs`, by sender.
     homes: OrdMap<Id, RawKey>,
 
@@ -111,7 +114,7 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Agents {
     /// The changes to store since the last call.
-    pub fn take_changes(&mut self) -> Vec<Change> {
+    pub(crate) fn take_changes(&mut self) -> Vec<Change> {
         let mut changes = std::mem::take(&mut self.changes);
         // Both ends of a task between two agents of this node refer to the same files.
         changes.retain(
@@ -141,7 +144,7 @@ impl Agents {
     }
 
     /// The agents of this node.
-    pub fn own(&self) -> impl Iterator<Item = &OwnAgent> {
+    pub(crate) fn own(&self) -> impl Iterator<Item = &OwnAgent> {
         self.own.values().map(|agent| &**agent).filter(|agent| agent.removed.is_none())
     }
 
@@ -149,13 +152,13 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal::Unknown`].
-    pub fn named(&self, name: &str) -> Result<&OwnAgent, AgentRefusal> {
+    pub(crate) fn named(&self, name: &str) -> Result<&OwnAgent, AgentRefusal> {
         let found = self.own().find(|agent| agent.name == name);
         found.ok_or_else(|| AgentRefusal::Unknown(name.to_owned()))
     }
 
     /// The agent of this node with this key.
-    pub fn own_agent(&self, agent: &PublicKey) -> Option<&OwnAgent> {
+    pub(crate) fn own_agent(&self, agent: &PublicKey) -> Option<&OwnAgent> {
         self.own.get(agent).map(|agent| &**agent)
     }
 
@@ -163,7 +166,7 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal`]. Nothing has changed then.
-    pub fn add(&mut self, agent: OwnAgent) -> Result<(), AgentRefusal> {
+    pub(crate) fn add(&mut self, agent: OwnAgent) -> Result<(), AgentRefusal> {
         let name = &agent.name;
         let is_name = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
         if !(1..=AGENT_NAME_CHARS_MAX).contains(&name.len()) || !name.chars().all(is_name) {
@@ -193,7 +196,7 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal::Unknown`].
-    pub fn remove(&mut self, name: &str, now: u64) -> Result<(), AgentRefusal> {
+    pub(crate) fn remove(&mut self, name: &str, now: u64) -> Result<(), AgentRefusal> {
         let mut own = self.named(name)?.clone();
         let agent = own.public();
         let raw = own.public().raw();
@@ -251,7 +254,7 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal::Card`].
-    pub fn refresh(
+    pub(crate) fn refresh(
         &mut self,
         nodes: &dyn Fn(Option<&Id>) -> Vec<NodeContact>,
         random: &mut dyn FnMut() -> [u8; 32],
@@ -270,7 +273,7 @@ impl Agents {
     }
 
     /// The own agents and their policies in stored form. It has their keys.
-    pub fn encode_own(&self) -> Vec<u8> {
+    pub(crate) fn encode_own(&self) -> Vec<u8> {
         encode_row(&(self.own.values().collect::<Vec<_>>(), &self.policies))
     }
 
@@ -278,7 +281,7 @@ impl Agents {
     ///
     /// # Errors
     /// Why the bytes are not agents.
-    pub fn restore_own(&mut self, bytes: &[u8]) -> Result<(), String> {
+    pub(crate) fn restore_own(&mut self, bytes: &[u8]) -> Result<(), String> {
         let (agents, policies): (Vec<OwnAgent>, _) = decode_row(bytes)?;
         self.policies = policies;
         self.own = agents.into_iter().map(|agent| (agent.public(), Arc::new(agent))).collect();
@@ -289,7 +292,7 @@ impl Agents {
     ///
     /// # Errors
     /// Why the bytes are not such a row.
-    pub fn restore(&mut self, row: Row, id: Id, bytes: &[u8]) -> Result<(), String> {
+    pub(crate) fn restore(&mut self, row: Row, id: Id, bytes: &[u8]) -> Result<(), String> {
         match row {
             Row::Card => {
                 let known: RemoteAgentCard = decode_row(bytes)?;
@@ -308,7 +311,7 @@ impl Agents {
     }
 
     /// All rows in stored form.
-    pub fn rows(&self) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
+    pub(crate) fn rows(&self) -> impl Iterator<Item = (Row, Id, Vec<u8>)> {
         fn encode_rows<T: Serialize>(
             row: Row,
             rows: &OrdMap<Id, T>,

@@ -1,7 +1,7 @@
 //! The web gateway, which serves web names to browsers, on this machine and at a public domain.
 
 pub(crate) mod api;
-pub mod calls;
+pub(crate) mod calls;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;

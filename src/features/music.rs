@@ -14,8 +14,8 @@
 //! | transfer and storage of the audio files | `content`, `store::content` |
 
 pub(crate) mod album;
-pub mod api;
-pub mod calls;
+pub(crate) mod api;
+pub(crate) mod calls;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub mod client;
@@ -32,11 +32,11 @@ pub(crate) mod http;
 pub(crate) mod identity;
 pub(crate) mod index;
 pub(crate) mod layout;
-pub mod library;
+pub(crate) mod library;
 pub(crate) mod limits;
 pub(crate) mod listening;
 pub(crate) mod merge;
-pub mod node;
+pub(crate) mod node;
 mod peers;
 pub(crate) mod search;
 pub(crate) mod store;

@@ -8,7 +8,7 @@
 use crate::{id::Id, key::RawKey, page::name::Name};
 
 pub(crate) mod api;
-pub mod calls;
+pub(crate) mod calls;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;

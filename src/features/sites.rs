@@ -10,7 +10,7 @@
 
 pub(crate) mod api;
 pub(crate) mod built_in;
-pub mod calls;
+pub(crate) mod calls;
 pub(crate) mod changes;
 pub(crate) mod cli;
 #[warn(missing_docs)]

@@ -19,7 +19,7 @@ use crate::page::{
 };
 
 pub(crate) mod api;
-pub mod calls;
+pub(crate) mod calls;
 pub(crate) mod cli;
 #[warn(missing_docs)]
 pub(crate) mod client;

@@ -106,7 +106,7 @@ impl Governance {
     }
 
     /// The operation that added a participant; none for a founder.
-    pub fn joined_by(&self, key: &PublicKey) -> Option<Id> {
+    pub(crate) fn joined_by(&self, key: &PublicKey) -> Option<Id> {
         self.page.seat(key)?.joined_by
     }
 

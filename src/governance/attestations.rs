@@ -28,7 +28,7 @@ use crate::{
 mod count;
 mod picture;
 
-pub use count::Count;
+pub(crate) use count::Count;
 pub use picture::{Candidate, Freshness, Picture, Stale, Voice};
 
 /// The last attestations of a page's nodes, at most two of each, and the signers of the newest
@@ -124,7 +124,7 @@ impl Attestations {
 
     /// Adds two attestations that contradict each other as evidence, even when their node has
     /// attested again since. Returns whether they are new.
-    pub fn take_contradiction(
+    pub(crate) fn take_contradiction(
         &mut self,
         page: &Governance,
         one: &Attestation,

@@ -74,11 +74,11 @@ pub struct Batch {
 /// Orders one voter's ballots on one operation: the greatest counts. Of equal sequences that is the
 /// smaller ballot id (G5), within one ballot the row that names the operation itself, then the
 /// smaller batch id.
-pub type Precedence = (u64, Reverse<Id>, Reverse<Option<Id>>);
+pub(crate) type Precedence = (u64, Reverse<Id>, Reverse<Option<Id>>);
 
 impl Ballot {
     /// The precedence of a row of the ballot `id` that names an operation through `batch`.
-    pub fn precedence(&self, id: Id, batch: Option<Id>) -> Precedence {
+    pub(crate) fn precedence(&self, id: Id, batch: Option<Id>) -> Precedence {
         (self.sequence, Reverse(id), Reverse(batch))
     }
 

@@ -30,12 +30,12 @@ use crate::{
     },
 };
 
-pub mod certificate_chain;
+pub(crate) mod certificate_chain;
 pub(crate) mod compact;
 
 /// A trusted seal, or the genesis, and the state that it names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Known {
+pub struct TrustedSeal {
     pub page: Id,
     pub head: Head,
     pub state_root: Id,
@@ -89,9 +89,9 @@ pub enum ChainRefusal {
 
 /// A chain of certificates that was checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Chain {
+pub(crate) struct Chain {
     /// The newest seal.
-    pub newest: Known,
+    pub newest: TrustedSeal,
     /// Certificates that held: the newest seal's, and those on the way to it.
     pub certificates: usize,
     /// Proofs that were examined, also for seals that were too far away.
@@ -100,20 +100,20 @@ pub struct Chain {
 
 /// Returns the proof of the seal at a height for a node that knows an earlier one; `None` if there
 /// is none.
-pub type Source<'a> = &'a mut dyn FnMut(&Known, u64) -> Option<ChainProof>;
+pub(crate) type Source<'a> = &'a mut dyn FnMut(&TrustedSeal, u64) -> Option<ChainProof>;
 
-impl Known {
+impl TrustedSeal {
     /// The genesis, whose id is the page id: what an anchor trusts (T2).
-    pub fn genesis(genesis: &Genesis) -> Known {
+    pub fn genesis(genesis: &Genesis) -> TrustedSeal {
         let page = genesis.id();
         let raw = genesis.raw();
         let head = Head { height: 0, seal: page, time: raw.created };
-        Known { page, head, state_root: raw.state_root }
+        TrustedSeal { page, head, state_root: raw.state_root }
     }
 
     /// A seal that was checked before.
-    pub fn seal(seal: &Seal) -> Known {
-        Known { page: seal.page, head: seal.head(), state_root: seal.state_root }
+    pub fn seal(seal: &Seal) -> TrustedSeal {
+        TrustedSeal { page: seal.page, head: seal.head(), state_root: seal.state_root }
     }
 }
 
@@ -162,7 +162,7 @@ impl ChainProof {
     /// # Errors
     /// [`ChainRefusal::TooFewKnown`] when the known seal is too far away; any other refusal means
     /// that the proof's maker lied or failed.
-    pub fn check(&self, known: &Known) -> Result<Known, ChainRefusal> {
+    pub fn check(&self, known: &TrustedSeal) -> Result<TrustedSeal, ChainRefusal> {
         let below = self.below.first().map(|(seal, excerpt)| (seal, excerpt));
         self.verify_from_known(known, below, || read_seal_roster(&self.known, known))
     }
@@ -171,10 +171,10 @@ impl ChainProof {
     /// the seal right below with the signers under it; none when that is the known one.
     fn verify_from_known(
         &self,
-        known: &Known,
+        known: &TrustedSeal,
         below: Option<(&Seal, &Excerpt)>,
         stood: impl FnOnce() -> Result<SealRoster, ChainRefusal>,
-    ) -> Result<Known, ChainRefusal> {
+    ) -> Result<TrustedSeal, ChainRefusal> {
         let seal = &self.seal;
         if seal.page != known.page {
             return Err(ChainRefusal::OtherPage(seal.page));
@@ -183,7 +183,7 @@ impl ChainProof {
         let before = stood()?;
         let Some((_, excerpt)) = below else {
             self.verify_signers(&before)?;
-            return Ok(Known::seal(seal));
+            return Ok(TrustedSeal::seal(seal));
         };
         let deciding = read_seal_roster(excerpt, &place)?;
         let signers = self.verify_signers(&deciding)?;
@@ -195,15 +195,15 @@ impl ChainProof {
             let height = known.head.height;
             return Err(ChainRefusal::TooFewKnown { height, signed, quorum, total });
         }
-        Ok(Known::seal(seal))
+        Ok(TrustedSeal::seal(seal))
     }
 
     /// The seal right below: one from the proof, above the known one, or the known one itself.
     fn resolve_previous_seal(
         &self,
-        known: &Known,
+        known: &TrustedSeal,
         below: Option<&Seal>,
-    ) -> Result<Known, ChainRefusal> {
+    ) -> Result<TrustedSeal, ChainRefusal> {
         let seal = &self.seal;
         let below = match below {
             None => *known,
@@ -212,7 +212,7 @@ impl ChainProof {
             }
             Some(below) => {
                 check_seal_order(below.height, below.time, &known.head)?;
-                Known::seal(below)
+                TrustedSeal::seal(below)
             }
         };
         if seal.previous != below.head.seal {
@@ -249,7 +249,11 @@ impl ChainProof {
 ///
 /// # Errors
 /// [`ChainRefusal`]: the fault of a proof that the source gave.
-pub fn verify_chain(known: Known, newest: u64, source: Source) -> Result<Chain, ChainRefusal> {
+pub(crate) fn verify_chain(
+    known: TrustedSeal,
+    newest: u64,
+    source: Source,
+) -> Result<Chain, ChainRefusal> {
     let mut chain = Chain { newest: known, certificates: 0, proofs: 0 };
     let mut wanted: Vec<u64> = Vec::new();
     if newest > known.head.height {
@@ -320,7 +324,7 @@ impl SealRoster {
     }
 }
 
-fn read_seal_roster(excerpt: &Excerpt, under: &Known) -> Result<SealRoster, ChainRefusal> {
+fn read_seal_roster(excerpt: &Excerpt, under: &TrustedSeal) -> Result<SealRoster, ChainRefusal> {
     let height = under.head.height;
     let roll = Roll::read(excerpt, &under.state_root);
     let roll = roll.map_err(|why| ChainRefusal::Roll { height, why })?;

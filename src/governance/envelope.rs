@@ -15,7 +15,7 @@ use crate::{
 
 /// An encoded statement: `[kind, page id, body, signature]`.
 #[derive(Serialize, Deserialize)]
-pub struct Envelope {
+pub(crate) struct Envelope {
     pub kind: u8,
     pub page: Id,
     pub body: Rdata,
@@ -23,7 +23,7 @@ pub struct Envelope {
 }
 
 /// Signs an encoded body for one page and puts it into its envelope.
-pub fn sign(kind: Kind, page: &Id, body: Vec<u8>, key: &SecretKey) -> Vec<u8> {
+pub(crate) fn sign(kind: Kind, page: &Id, body: Vec<u8>, key: &SecretKey) -> Vec<u8> {
     let signature = key.sign(kind, page, &body);
     let body = Rdata(body.into());
     codec::encode(&Envelope { kind: kind as u8, page: *page, body, signature })
@@ -42,14 +42,14 @@ impl Envelope {
     ///
     /// # Errors
     /// Any [`CodecRefusal`].
-    pub fn decode(bytes: &[u8], max: usize) -> Result<Envelope, CodecRefusal> {
+    pub(crate) fn decode(bytes: &[u8], max: usize) -> Result<Envelope, CodecRefusal> {
         codec::decode(bytes, max)
     }
 
     /// The id of the statement inside, read as this kind. The id of a presence covers its
     /// signature, because the sealed state contains it whole: one body can have several valid
     /// signatures, and copies with different ones would reach different states (P3).
-    pub fn id(&self, kind: Kind) -> Id {
+    pub(crate) fn id(&self, kind: Kind) -> Id {
         match kind {
             Kind::Presence => Id::of(kind, &[&self.body.0[..], &self.signature.0].concat()),
             _ => Id::of(kind, &self.body.0),
@@ -60,7 +60,7 @@ impl Envelope {
     ///
     /// # Errors
     /// [`WrongSignature`].
-    pub fn verify(&self, kind: Kind, author: &PublicKey) -> Result<(), WrongSignature> {
+    pub(crate) fn verify(&self, kind: Kind, author: &PublicKey) -> Result<(), WrongSignature> {
         author.verify(kind, &self.page, &self.body.0, &self.signature)
     }
 }

@@ -22,7 +22,7 @@ pub(super) struct UncountedStatements {
 impl Governance {
     /// The statement that was refused when it came and has become evidence with the one admitted
     /// last: it must be stored as well. Returned only once.
-    pub fn take_joined(&mut self) -> Option<Statement> {
+    pub(crate) fn take_joined(&mut self) -> Option<Statement> {
         self.apart.joined.take()
     }
 

@@ -171,7 +171,7 @@ impl Forks {
     }
 
     /// The undecided evidence with the lowest height.
-    pub fn lowest(&self) -> Option<&SealRecord> {
+    pub(crate) fn lowest(&self) -> Option<&SealRecord> {
         self.open().min_by_key(|record| record.seal.height)
     }
 

@@ -61,7 +61,7 @@ struct SealCandidate {
 
 /// The result of a step.
 #[derive(Default)]
-pub struct Stepped {
+pub struct StepResult {
     /// Whether there is a new message to send.
     pub has_spoken: bool,
     /// The next seal of the page, with its certificate.
@@ -242,7 +242,7 @@ impl OpenHeight {
     }
 
     /// Whether this is about the seal above the newest one of the page.
-    pub fn is_above(&self, page: &Governance) -> bool {
+    pub(crate) fn is_above(&self, page: &Governance) -> bool {
         self.place == next_page_height(page)
     }
 
@@ -257,7 +257,7 @@ impl OpenHeight {
     }
 
     /// The state that the exchange with peers needs. `None` if no seal is being decided.
-    pub fn open_rounds(&self) -> Option<OpenRounds> {
+    pub(crate) fn open_rounds(&self) -> Option<OpenRounds> {
         // A silent node has to ask its peers before it can join a height that other nodes have opened.
         let is_open = self.is_open() || (self.is_barred_from_voting() && !self.votes.is_empty());
         if is_open { Some(self.peer_exchange_state()) } else { None }
@@ -306,7 +306,7 @@ impl OpenHeight {
     }
 
     /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged differently.
-    pub fn page_changed(&mut self, page: &Governance) {
+    pub(crate) fn page_changed(&mut self, page: &Governance) {
         let before = std::mem::replace(&mut self.electorate, page.electorate());
         self.rounds.set_moved_seats(page.moved_seats());
         let me = self.rounds.me();
@@ -344,7 +344,7 @@ impl OpenHeight {
     }
 
     /// Keeps a statement if a proposed seal lists it and has not been replayed yet. Returns whether it is kept.
-    pub fn take_listed(&mut self, statement: &Statement) -> bool {
+    pub(crate) fn take_listed(&mut self, statement: &Statement) -> bool {
         let id = statement.id();
         let is_listed = self.candidates.values().any(|candidate| {
             candidate.proposal.is_none() && candidate.value.contents.lists_statement(&id)
@@ -363,7 +363,7 @@ impl OpenHeight {
     }
 
     /// Whether two votes of this node's key contradict each other: the node has forgotten a vote, or another node has its key.
-    pub fn is_doubled(&self) -> bool {
+    pub(crate) fn is_doubled(&self) -> bool {
         self.contradicting.contains(&self.rounds.me())
     }
 
@@ -377,7 +377,7 @@ impl OpenHeight {
     }
 
     /// Other nodes that voted for two seals in one step, which no honest node does (S2).
-    pub fn contradicting(&self) -> impl Iterator<Item = PublicKey> {
+    pub(crate) fn contradicting(&self) -> impl Iterator<Item = PublicKey> {
         let others = self.contradicting.iter().filter(|node| **node != self.rounds.me());
         others.filter_map(|node| PublicKey::admit(*node).ok())
     }
@@ -390,12 +390,12 @@ impl OpenHeight {
     }
 
     /// Notes that the answer of one peer is enough, since the journal is not expected to be outdated (S5).
-    pub fn note_waited(&mut self) {
+    pub(crate) fn note_waited(&mut self) {
         self.has_waited = true;
     }
 
     /// Notes that the node was allowed to vote at an earlier height, since it started.
-    pub fn note_recalled(&mut self) {
+    pub(crate) fn note_recalled(&mut self) {
         self.has_recalled = true;
     }
 
@@ -417,7 +417,7 @@ impl OpenHeight {
     /// Whether enough peers have shown which votes of this node's key they have: one peer after
     /// [`OpenHeight::note_waited`], otherwise nodes that hold a quorum together with this node. Until then, a node that
     /// was restored from a backup might contradict itself (S5).
-    pub fn may_vote(&self) -> bool {
+    pub(crate) fn may_vote(&self) -> bool {
         if self.has_recalled || (self.has_waited && !self.answered.is_empty()) {
             return true;
         }
@@ -497,12 +497,12 @@ impl OpenHeight {
         clocks: Clocks,
         find: Lookup,
         may_propose: &mut dyn FnMut(&SealProposal) -> bool,
-    ) -> Stepped {
+    ) -> StepResult {
         if page.page().roster().len() > LARGE_PAGE_MEMBERS {
             self.rounds.set_open_statement_count(page.count_presences_and_ballots());
         }
 
-        let mut stepped = Stepped::default();
+        let mut stepped = StepResult::default();
         let mut is_refused = false;
         loop {
             self.judge_candidates(page, clocks.unix, find);
@@ -558,7 +558,7 @@ impl OpenHeight {
         }
     }
 
-    fn cast_vote(&mut self, vote: &Vote, node: &SecretKey, stepped: &mut Stepped) {
+    fn cast_vote(&mut self, vote: &Vote, node: &SecretKey, stepped: &mut StepResult) {
         let signed = SignedVote::sign(&self.place, vote, node);
         self.votes.insert((signed.round, signed.step, signed.node, signed.seal), signed);
         stepped.has_spoken = true;

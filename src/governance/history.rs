@@ -41,7 +41,7 @@ type UsedSlot = (Id, PublicKey, Kind, u32);
 
 /// How an operation ended, with its last tally.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ended {
+pub struct EndedOperation {
     pub outcome: Outcome,
     /// The operation's author, if known here; none for a batch.
     pub author: Option<PublicKey>,
@@ -52,7 +52,7 @@ pub struct Ended {
 /// The past of a page, as far as it still matters.
 #[derive(Clone, Debug, Default)]
 #[cfg_attr(test, derive(PartialEq))]
-pub struct Past {
+pub(crate) struct Past {
     /// The newest seal, and those that an operation may still be based on.
     seals: OrdMap<Id, Head>,
     by_time: OrdSet<(u64, Id)>,
@@ -64,20 +64,20 @@ pub struct Past {
     used: OrdSet<UsedSlot>,
     used_order: Vector<UsedSlot>,
     /// How operations and batches ended, the newest [`CLOSED_KEPT_MAX`].
-    closed: OrdMap<Id, Ended>,
+    closed: OrdMap<Id, EndedOperation>,
     order: Vector<Id>,
 }
 
 impl Past {
     /// The past of a page with only this seal.
-    pub fn new(head: Head) -> Past {
+    pub(crate) fn new(head: Head) -> Past {
         let mut past = Past::default();
         past.seal(head);
         past
     }
 
     /// Remembers a new seal, and forgets those that no open operation can be based on.
-    pub fn seal(&mut self, head: Head) {
+    pub(crate) fn seal(&mut self, head: Head) {
         self.seals.insert(head.seal, head);
         self.by_time.insert((head.time, head.seal));
         while let Some((time, seal)) = self.by_time.get_min().copied() {
@@ -95,7 +95,7 @@ impl Past {
     }
 
     /// Remembers how a seal changed the participants and parameters.
-    pub fn note_order(&mut self, before: &Page, after: &Page) {
+    pub(crate) fn note_order(&mut self, before: &Page, after: &Page) {
         let time = after.head().time;
         let mut new = before.roster().differing_keys(after.roster());
         new.retain(|key| before.roster().power(key).is_none());
@@ -111,18 +111,18 @@ impl Past {
     }
 
     /// Remembers that a participant joined under the seal of this time.
-    pub fn note_joined(&mut self, key: PublicKey, time: u64) {
+    pub(crate) fn note_joined(&mut self, key: PublicKey, time: u64) {
         self.joined.insert(key, time);
     }
 
     /// Remembers the value that `open_operations_max` had until the seal of this time.
-    pub fn note_slots(&mut self, until: u64, max: u32) {
+    pub(crate) fn note_slots(&mut self, until: u64, max: u32) {
         self.slots_until.insert(until, max);
     }
 
     /// Adds the used slots and outcomes that an earlier past knew, as older than all that are known
     /// here.
-    pub fn remember(&mut self, earlier: &Past) {
+    pub(crate) fn remember(&mut self, earlier: &Past) {
         for (base, author, kind, slot) in &earlier.used_order {
             self.note_used(*base, *author, *kind, *slot);
         }
@@ -143,7 +143,7 @@ impl Past {
     /// Whether this participant took part under every seal from that of `base_time` on. Statements
     /// that an author signed before it left have ended, also for a copy that receives them after
     /// the author joined again (G10).
-    pub fn takes_part_since(&self, author: &PublicKey, base_time: u64) -> bool {
+    pub(crate) fn takes_part_since(&self, author: &PublicKey, base_time: u64) -> bool {
         self.joined.get(author).is_none_or(|joined| *joined <= base_time)
     }
 
@@ -154,7 +154,7 @@ impl Past {
 
     /// The least `open_operations_max` under every seal from that of `base_time` on; `now` is that
     /// of the newest (G10).
-    pub fn slots_since(&self, base_time: u64, now: u32) -> u32 {
+    pub(crate) fn slots_since(&self, base_time: u64, now: u32) -> u32 {
         let past = self.slots_until.iter().filter(|(until, _)| **until > base_time);
         past.map(|(_, max)| *max).fold(now, u32::min)
     }
@@ -165,30 +165,30 @@ impl Past {
     }
 
     /// The time of a seal, if an operation may still be based on it.
-    pub fn time(&self, seal: &Id) -> Option<u64> {
+    pub(crate) fn time(&self, seal: &Id) -> Option<u64> {
         Some(self.seals.get(seal)?.time)
     }
 
     /// The newest seal with a time of at most `due`, if this author's statements based on it count
     /// as well as those based on the newest.
-    pub fn due(&self, author: &PublicKey, due: u64) -> Option<Id> {
+    pub(crate) fn due(&self, author: &PublicKey, due: u64) -> Option<Id> {
         let (time, seal) = self.by_time.range(..=(due, Id::from_bytes([0xff; 32]))).next_back()?;
         let is_same = self.slots_until.keys().all(|until| until <= time);
         (is_same && self.takes_part_since(author, *time)).then_some(*seal)
     }
 
     /// A seal of this page, as far back as an operation may still be based on it.
-    pub fn head(&self, seal: &Id) -> Option<Head> {
+    pub(crate) fn head(&self, seal: &Id) -> Option<Head> {
         self.seals.get(seal).copied()
     }
 
     /// All of these seals, in no meaningful order.
-    pub fn heads(&self) -> impl Iterator<Item = Head> {
+    pub(crate) fn heads(&self) -> impl Iterator<Item = Head> {
         self.seals.values().copied()
     }
 
     /// Remembers that this author used a slot under this seal.
-    pub fn note_used(&mut self, base: Id, author: PublicKey, kind: Kind, slot: u32) {
+    pub(crate) fn note_used(&mut self, base: Id, author: PublicKey, kind: Kind, slot: u32) {
         let used = (base, author, kind, slot);
         if self.used.insert(used).is_some() {
             return;
@@ -202,17 +202,17 @@ impl Past {
     }
 
     /// Whether a slot was used, by an open or an ended statement, as far as that is remembered.
-    pub fn is_used(&self, base: Id, author: PublicKey, kind: Kind, slot: u32) -> bool {
+    pub(crate) fn is_used(&self, base: Id, author: PublicKey, kind: Kind, slot: u32) -> bool {
         self.used.contains(&(base, author, kind, slot))
     }
 
     /// Remembers the outcome of a batch, or of an operation of which nothing else is known.
-    pub fn close(&mut self, id: Id, outcome: Outcome) {
-        self.note(id, Ended { outcome, author: None, tally: None });
+    pub(crate) fn close(&mut self, id: Id, outcome: Outcome) {
+        self.note(id, EndedOperation { outcome, author: None, tally: None });
     }
 
     /// Remembers the outcome of an operation, with its author and tally.
-    pub fn note(&mut self, id: Id, ended: Ended) {
+    pub(crate) fn note(&mut self, id: Id, ended: EndedOperation) {
         if self.closed.insert(id, ended).is_none() {
             self.order.push_back(id);
         }
@@ -224,12 +224,12 @@ impl Past {
     }
 
     /// The outcome of an operation or batch, if it ended and that is still remembered.
-    pub fn outcome(&self, id: &Id) -> Option<Outcome> {
+    pub(crate) fn outcome(&self, id: &Id) -> Option<Outcome> {
         Some(self.closed.get(id)?.outcome)
     }
 
     /// The outcome of an operation or batch, with its last tally.
-    pub fn ended(&self, id: &Id) -> Option<Ended> {
+    pub(crate) fn ended(&self, id: &Id) -> Option<EndedOperation> {
         self.closed.get(id).copied()
     }
 
@@ -244,7 +244,7 @@ impl Past {
     }
 
     /// Ended operations and batches, newest first.
-    pub fn closed(&self) -> impl Iterator<Item = (&Id, Ended)> {
+    pub(crate) fn closed(&self) -> impl Iterator<Item = (&Id, EndedOperation)> {
         self.order.iter().rev().filter_map(|id| Some((id, self.ended(id)?)))
     }
 }
@@ -306,13 +306,13 @@ impl Past {
             past.note_used(base, author, kind, from.read_u32()?);
         }
         for _ in 0..from.read_u64()? {
-            past.note(from.read_id()?, Ended::read_checkpoint(from)?);
+            past.note(from.read_id()?, EndedOperation::read_checkpoint(from)?);
         }
         Some(past)
     }
 }
 
-impl Ended {
+impl EndedOperation {
     fn write_checkpoint(&self, to: &mut FieldWriter) {
         let (tag, height, by) = match &self.outcome {
             Outcome::Sealed(height) => (0, height, None),
@@ -336,7 +336,7 @@ impl Ended {
         }
     }
 
-    fn read_checkpoint(from: &mut FieldReader) -> Option<Ended> {
+    fn read_checkpoint(from: &mut FieldReader) -> Option<EndedOperation> {
         let outcome = match (from.read_byte()?, from.read_u64()?, from.read_optional_id()?) {
             (0, height, None) => Outcome::Sealed(height),
             (1, height, Some(by)) => Outcome::Superseded { height, by },
@@ -347,19 +347,19 @@ impl Ended {
         };
         let author = if from.read_bool()? { Some(from.read_key()?) } else { None };
         if !from.read_bool()? {
-            return Some(Ended { outcome, author, tally: None });
+            return Some(EndedOperation { outcome, author, tally: None });
         }
         let mut sum = || Some(u128::from(from.read_u64()?) | u128::from(from.read_u64()?) << 64);
         let approve = sum()?;
         let reject = sum()?;
         let total = sum()?;
         let tally = Some(Tally { approve, reject, total, approvers: from.read_u32()? });
-        Some(Ended { outcome, author, tally })
+        Some(EndedOperation { outcome, author, tally })
     }
 }
 
 /// Whether a statement based on a seal of `base_time` has expired at `seal_time` (G10).
-pub fn has_expired(base_time: u64, seal_time: u64) -> bool {
+pub(crate) fn has_expired(base_time: u64, seal_time: u64) -> bool {
     seal_time.saturating_sub(base_time) >= OPERATION_LIFE.as_secs()
 }
 

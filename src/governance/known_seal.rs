@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Governance,
-    chain::{ChainProof, Known},
+    chain::{ChainProof, TrustedSeal},
     seal::Seal,
     statement::Statement,
 };
@@ -63,7 +63,7 @@ impl KnownSeal {
         format!("{PREFIX}{self}").to_ascii_uppercase()
     }
 
-    pub fn from_word(word: &str) -> Option<KnownSeal> {
+    pub(crate) fn from_word(word: &str) -> Option<KnownSeal> {
         word.strip_prefix(PREFIX)?.parse().ok()
     }
 
@@ -85,7 +85,7 @@ impl KnownSeal {
     }
 
     /// The first known seal among the texts of a link.
-    pub fn in_link(texts: &[String]) -> Option<KnownSeal> {
+    pub(crate) fn in_link(texts: &[String]) -> Option<KnownSeal> {
         texts.iter().find_map(|text| KnownSeal::from_word(text))
     }
 
@@ -95,23 +95,23 @@ impl KnownSeal {
     }
 
     /// Makes this the known seal of a link. In a full link it replaces the last beacon.
-    pub fn write_to(self, link: &mut PageLink) {
+    pub(crate) fn write_to(self, link: &mut PageLink) {
         link.beacons.retain(|text| KnownSeal::from_word(text).is_none());
         link.beacons.truncate(PAGE_BEACONS_MAX - 1);
         link.beacons.push(self.word());
     }
 
     /// The position of this seal among the rungs of a ladder.
-    pub fn position_in(self, ladder: &[ChainProof]) -> Option<usize> {
+    pub(crate) fn position_in(self, ladder: &[ChainProof]) -> Option<usize> {
         ladder.iter().position(|proof| KnownSeal::of(&proof.seal) == self)
     }
 
     /// Whether this seal is a rung of the ladder, and each later rung is proved from the rung before it.
     ///
     /// To find the seal among the ancestors would not be enough, because any key can sign a seal on top of it.
-    pub fn proves(self, ladder: &[ChainProof]) -> bool {
+    pub(crate) fn proves(self, ladder: &[ChainProof]) -> bool {
         let Some(position) = self.position_in(ladder) else { return false };
-        let start = Known::seal(&ladder[position].seal);
+        let start = TrustedSeal::seal(&ladder[position].seal);
 
         ladder[position + 1..].iter().try_fold(start, |known, proof| proof.check(&known)).is_ok()
     }

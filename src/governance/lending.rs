@@ -93,7 +93,7 @@ pub struct Lending {
 
 /// A change of the [`Lending`], as every [`Flow`] on it needs it to follow.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Relending {
+pub struct LendingUpdate {
     who: u32,
     rows_before: Option<Rows>,
     /// The earlier arrivals of participants for which they changed; sorted by position.
@@ -133,7 +133,7 @@ impl Lending {
     /// # Panics
     /// When a position is past the roster.
     #[must_use = "the flows on this lending must follow"]
-    pub fn set_rows(&mut self, who: u32, rows: Option<Rows>) -> Relending {
+    pub fn set_rows(&mut self, who: u32, rows: Option<Rows>) -> LendingUpdate {
         self.assert_valid_positions(who, rows.as_ref());
         let turn = LendingChange { who, before: self.rows.get(&who), after: rows.as_ref() };
         let changes = turn.propagate(
@@ -152,7 +152,7 @@ impl Lending {
         }
         let rows_before = self.rows.get(&who).cloned();
         set_or_remove(&mut self.rows, who, rows);
-        Relending { who, rows_before, arrivals_before }
+        LendingUpdate { who, rows_before, arrivals_before }
     }
 
     /// The rows by which `who` lends; none while it does not.
@@ -209,7 +209,7 @@ impl Lending {
 
 /// The power of one caster's ballot, in units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Absorbed {
+pub(crate) struct CasterPower {
     pub own: u64,
     /// Lent power that reached it.
     pub lent: u64,
@@ -262,9 +262,9 @@ impl Flow {
     }
 
     /// The power of the ballot of `who`; none while it neither approves nor rejects.
-    pub fn absorbed(&self, lending: &Lending, who: u32) -> Option<Absorbed> {
+    pub(crate) fn absorbed(&self, lending: &Lending, who: u32) -> Option<CasterPower> {
         let lent = || self.incoming_power(lending, who).iter().sum();
-        self.casters.get(&who).map(|_| Absorbed { own: lending.own_power(who), lent: lent() })
+        self.casters.get(&who).map(|_| CasterPower { own: lending.own_power(who), lent: lent() })
     }
 
     /// Sets the ballot of `who`; a withdrawn one is none. Returns whether the tally changed. The
@@ -311,7 +311,7 @@ impl Flow {
 
     /// Whether a change of lending reaches a caster, or a participant whose arrivals differ here.
     /// If not, there is nothing to follow.
-    pub fn is_reached(&self, change: &Relending) -> bool {
+    pub fn is_reached(&self, change: &LendingUpdate) -> bool {
         let touched = change.arrivals_before.iter().map(|(who, _)| who);
         let differs =
             |who: &u32| self.casters.contains_key(who) || self.overrides.contains_key(who);
@@ -321,7 +321,7 @@ impl Flow {
     /// Follows a change of lending, to `lending` as it is right after it. Returns whether the tally
     /// changed. Cheap unless the change reaches a caster or a participant whose arrivals differ
     /// here.
-    pub fn follow(&mut self, lending: &Lending, change: &Relending) -> bool {
+    pub fn follow(&mut self, lending: &Lending, change: &LendingUpdate) -> bool {
         if !self.is_reached(change) {
             return false;
         }

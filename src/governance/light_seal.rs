@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     attest::Attestation,
-    chain::{ChainProof, ChainRefusal, Known},
+    chain::{ChainProof, ChainRefusal, TrustedSeal},
     forks::is_recent,
     known_seal::KnownSeal,
     seal::{Seal, quorum},
@@ -113,14 +113,14 @@ impl From<ChainRefusal> for LightProofError {
 }
 
 impl VerifiedSealHead {
-    fn from_known(known: &Known) -> VerifiedSealHead {
+    fn from_known(known: &TrustedSeal) -> VerifiedSealHead {
         let Head { height, seal, time } = known.head;
         VerifiedSealHead { height, id: seal, time, state_root: known.state_root }
     }
 
-    fn known_on_page(&self, page: Id) -> Known {
+    fn known_on_page(&self, page: Id) -> TrustedSeal {
         let head = Head { height: self.height, seal: self.id, time: self.time };
-        Known { page, head, state_root: self.state_root }
+        TrustedSeal { page, head, state_root: self.state_root }
     }
 }
 
@@ -187,7 +187,7 @@ fn seal_ids_in_proof(proof: &ChainProof) -> Vec<(u64, Id)> {
 impl LightSealState {
     /// The page as it was founded.
     pub fn genesis(genesis: &Genesis) -> LightSealState {
-        let start = VerifiedSealHead::from_known(&Known::genesis(genesis));
+        let start = VerifiedSealHead::from_known(&TrustedSeal::genesis(genesis));
         let parameters = genesis.raw().parameters.clone();
         let total = genesis.roster().total();
         let quorum = quorum(parameters.track2_bp, total);
@@ -209,7 +209,7 @@ impl LightSealState {
         self.genesis.id
     }
 
-    pub(crate) fn known_genesis(&self) -> Known {
+    pub(crate) fn known_genesis(&self) -> TrustedSeal {
         self.genesis.known_on_page(self.page())
     }
 
@@ -257,7 +257,7 @@ impl LightSealState {
     }
 
     /// The keys of the leaves that [`LightSealState::with_seats`] needs. Empty if there is nothing to fetch.
-    pub fn missing_seats(&self) -> Vec<Id> {
+    pub(crate) fn missing_seats(&self) -> Vec<Id> {
         // A seal with more signers than the limit gets no seats at all, and is checked by its signers under the seal below.
         let signers = &self.signers.seats;
         if self.newest.height == 0 || !self.fetched.is_empty() || signers.len() > LIGHT_SEATS_MAX {
@@ -280,7 +280,7 @@ impl LightSealState {
     }
 
     /// The seal with the seats in these verified leaves of its own state. None if the state is malformed.
-    pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSealState> {
+    pub(crate) fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSealState> {
         let roster = KnownRoster::from_roll(&Roll::from_leaves(leaves).ok()?);
         let others = self.others.iter().copied().filter(|key| roster.seat(key).is_some()).collect();
         Some(LightSealState { fetched: vec![roster], others, ..self.clone() })
@@ -360,7 +360,7 @@ impl LightSealState {
     }
 
     /// The verified seal from which the first proof starts, and the seal of that proof.
-    fn resolve_proof_base(&self, first: &ChainProof) -> Result<Vec<Known>, ChainRefusal> {
+    fn resolve_proof_base(&self, first: &ChainProof) -> Result<Vec<TrustedSeal>, ChainRefusal> {
         let from = |start: &VerifiedSealHead| {
             let known = start.known_on_page(self.page());
             Ok(vec![known, first.check(&known)?])
@@ -373,9 +373,9 @@ impl LightSealState {
     fn seal_of_verified_proof(
         &self,
         proof: &ChainProof,
-        foot: &Known,
+        foot: &TrustedSeal,
     ) -> Result<LightSealState, ChainRefusal> {
-        let below = proof.below.first().map_or(*foot, |(seal, _)| Known::seal(seal));
+        let below = proof.below.first().map_or(*foot, |(seal, _)| TrustedSeal::seal(seal));
         let roll = Roll::read(deciding_excerpt(proof), &below.state_root);
         let roll = roll.map_err(|why| ChainRefusal::Roll { height: below.head.height, why })?;
         let commits = proof.certificate.commits.iter();
@@ -390,7 +390,7 @@ impl LightSealState {
             self.history.iter().copied().chain(seal_ids_in_proof(proof)).collect_tree();
         let forgotten = history.len().saturating_sub(SEALS_REPLAYED_MAX);
         Ok(LightSealState {
-            newest: VerifiedSealHead::from_known(&Known::seal(&proof.seal)),
+            newest: VerifiedSealHead::from_known(&TrustedSeal::seal(&proof.seal)),
             foot: VerifiedSealHead::from_known(foot),
             genesis: self.genesis,
             parameters: roll.parameters,
@@ -404,7 +404,7 @@ impl LightSealState {
 
     /// Until when the seal is fresh by its commits and by these attestations of the nodes that signed it (T6).
     /// A page that was never sealed has no seal to attest, and stays fresh.
-    pub fn attested_until(&self, attestations: &[Attestation], now: Timestamp) -> Timestamp {
+    pub(crate) fn attested_until(&self, attestations: &[Attestation], now: Timestamp) -> Timestamp {
         if self.newest.height == 0 {
             return Timestamp::NEVER;
         }

@@ -169,7 +169,7 @@ impl Governance {
 
     /// The version on which a participant is added: the last change that has its votes or is an open addition, so that
     /// both can become final (G4).
-    pub fn version_for_newcomer(&self) -> Id {
+    pub(crate) fn version_for_newcomer(&self) -> Id {
         let path =
             self.expected_operations(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
         path.last().map_or(self.page.roster_version(), |last| last.statement.id())

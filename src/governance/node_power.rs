@@ -9,18 +9,18 @@ use crate::key::{PublicKey, RawKey};
 
 /// The nodes that may sign for a seat: one, or the one in its sealed presence and the one in a
 /// newer.
-pub type Speakers = (PublicKey, Option<PublicKey>);
+pub(crate) type Speakers = (PublicKey, Option<PublicKey>);
 
 /// Seats for which the same nodes may sign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Bench {
+pub(crate) struct Bench {
     pub seats: usize,
     pub power: u64,
 }
 
 /// The power of all seats that name a node, by node. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seating {
+pub(crate) struct Seating {
     /// A seat that two nodes may sign for is listed under both, each time with the other one
     /// second.
     benches: OrdMap<Speakers, Bench>,
@@ -33,7 +33,7 @@ pub struct Seating {
 
 impl Seating {
     /// Adds up all seats of a page: for each its power, and the nodes that its presences name.
-    pub fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> Seating {
+    pub(crate) fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> Seating {
         let mut seating = Seating::default();
         seats.into_iter().for_each(|(power, nodes)| seating.add_seat(nodes, power));
         seating
@@ -48,12 +48,12 @@ impl Seating {
     }
 
     /// The power of all seats that name a node.
-    pub fn power(&self) -> u64 {
+    pub(crate) fn power(&self) -> u64 {
         self.power
     }
 
     /// Whether any seat names this node.
-    pub fn names(&self, node: &PublicKey) -> bool {
+    pub(crate) fn names(&self, node: &PublicKey) -> bool {
         self.of_node(node).next().is_some()
     }
 
@@ -94,7 +94,7 @@ impl Seating {
     }
 
     /// The seats that this node may sign for, together with the other node that may.
-    pub fn of_node(
+    pub(crate) fn of_node(
         &self,
         node: &PublicKey,
     ) -> impl Iterator<Item = (Option<PublicKey>, Bench)> + use<'_> {
@@ -105,7 +105,7 @@ impl Seating {
     }
 
     /// The differences to a later state: each pair of nodes once, with its seats before and after.
-    pub fn changes(&self, after: &Seating) -> Vec<(Speakers, Bench, Bench)> {
+    pub(crate) fn changes(&self, after: &Seating) -> Vec<(Speakers, Bench, Bench)> {
         let all = self.benches.diff(&after.benches).map(|item| match item {
             DiffItem::Add(speakers, bench) => (*speakers, Bench::default(), *bench),
             DiffItem::Update { old, new } => (*old.0, *old.1, *new.1),

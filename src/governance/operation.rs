@@ -179,12 +179,12 @@ impl RosterChange {
 const ACCEPTANCE_CODE_PREFIX: &str = "accept:";
 
 /// Writes a new participant's agreement as a code.
-pub fn write_acceptance(acceptance: &Signature) -> String {
+pub(crate) fn write_acceptance(acceptance: &Signature) -> String {
     format!("{ACCEPTANCE_CODE_PREFIX}{}", BASE64URL_NOPAD.encode(&acceptance.0))
 }
 
 /// Reads such a code. An operation with it is checked for its key and page.
-pub fn read_acceptance(code: &str) -> Option<Signature> {
+pub(crate) fn read_acceptance(code: &str) -> Option<Signature> {
     let bytes =
         BASE64URL_NOPAD.decode(code.strip_prefix(ACCEPTANCE_CODE_PREFIX)?.as_bytes()).ok()?;
     bytes.try_into().ok().map(Signature)

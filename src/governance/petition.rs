@@ -23,18 +23,17 @@ use crate::{
 };
 
 pub(crate) mod citation;
-pub mod edit;
-pub mod inbox;
+pub(crate) mod edit;
+pub(crate) mod inbox;
 mod joining;
 pub(crate) mod request;
 
-pub use joining::Joining;
-pub(crate) use joining::is_namesake;
+pub(crate) use joining::{JoinPetition, is_namesake};
 
 /// A petition as its author signs it: the whole value of one entry, as a `SetEntry` would replace
 /// it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asking {
+pub struct PetitionBody {
     pub author: RawKey,
     pub owner: Owner,
     /// The wanted records at `owner`; without record sets the petition asks to delete the entry.
@@ -47,7 +46,7 @@ pub struct Asking {
 
 /// A participant's refusal of a petition, as that participant signs it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Refusing {
+pub struct RefusalBody {
     pub participant: RawKey,
     pub petition: Id,
     /// The reason; may be empty.
@@ -56,11 +55,11 @@ pub struct Refusing {
 
 /// A well-formed petition with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Petition(Arc<SignedMessage<Asking>>);
+pub struct Petition(Arc<SignedMessage<PetitionBody>>);
 
 /// A well-formed refusal of a petition, with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal(Arc<SignedMessage<Refusing>>);
+pub struct Refusal(Arc<SignedMessage<RefusalBody>>);
 
 /// Why bytes are not a petition or a refusal, or not one for this page.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -101,7 +100,7 @@ trait SignedBody: Serialize + for<'de> Deserialize<'de> {
     fn message_text(&self) -> &str;
 }
 
-impl SignedBody for Asking {
+impl SignedBody for PetitionBody {
     const KIND: Kind = Kind::Petition;
     const BYTES_MAX: usize = PETITION_BYTES_MAX;
 
@@ -114,7 +113,7 @@ impl SignedBody for Asking {
     }
 }
 
-impl SignedBody for Refusing {
+impl SignedBody for RefusalBody {
     const KIND: Kind = Kind::Refusal;
     const BYTES_MAX: usize = REFUSAL_BYTES_MAX;
 
@@ -199,8 +198,8 @@ macro_rules! signed_methods {
     };
 }
 
-signed_methods!(Petition, Asking);
-signed_methods!(Refusal, Refusing);
+signed_methods!(Petition, PetitionBody);
+signed_methods!(Refusal, RefusalBody);
 
 impl Petition {
     /// Checks the petition against the page: the page could hold the entry (P8), and the author
@@ -216,17 +215,17 @@ impl Petition {
         if page.roster().power(&self.author()).is_some() {
             return Err(PetitionRefusal::Participant(self.author()));
         }
-        let Asking { owner, sets, .. } = self.asking();
+        let PetitionBody { owner, sets, .. } = self.asking();
         Ok(RecordSets::admit(sets.clone(), owner, page.name())?)
     }
 
     /// The join request that the petition carries, if it is one.
-    pub fn joining(&self) -> Option<Joining> {
-        Joining::from_petition(self)
+    pub fn joining(&self) -> Option<JoinPetition> {
+        JoinPetition::from_petition(self)
     }
 
     /// The requested change.
-    pub fn asking(&self) -> &Asking {
+    pub fn asking(&self) -> &PetitionBody {
         &self.0.body
     }
 }
@@ -289,13 +288,13 @@ mod tests {
         Page::found(raw, []).unwrap().0
     }
 
-    fn asking(by: u8, at: &str, records: &[(RecordType, &[u8])]) -> Asking {
+    fn asking(by: u8, at: &str, records: &[(RecordType, &[u8])]) -> PetitionBody {
         let set = |(rtype, data): &(RecordType, &[u8])| RecordSet {
             rtype: *rtype,
             ttl: 60,
             rdata: vec![crate::page::entry::Rdata((*data).into())],
         };
-        Asking {
+        PetitionBody {
             author: key(by).public().raw(),
             owner: Owner::parse(at, &name()).unwrap(),
             sets: records.iter().map(set).collect(),
@@ -340,7 +339,7 @@ mod tests {
     fn only_participants_refuse() {
         let refusal = |by: u8, page: &Id| {
             let participant = key(by).public().raw();
-            let said = Refusing { participant, petition: Id::ZERO, words: "no".to_owned() };
+            let said = RefusalBody { participant, petition: Id::ZERO, words: "no".to_owned() };
             Refusal::sign(page, &said, &key(by)).unwrap()
         };
         assert_eq!(refusal(1, &page().id()).judge(&page()), Ok(()));
@@ -354,7 +353,7 @@ mod tests {
     fn petitions_refusals_and_statements_never_mix() {
         let petition = Petition::sign(&page().id(), &asking(9, "x", &[]), &key(9)).unwrap();
         let participant = key(1).public().raw();
-        let said = Refusing { participant, petition: petition.id(), words: String::new() };
+        let said = RefusalBody { participant, petition: petition.id(), words: String::new() };
         let refusal = Refusal::sign(&page().id(), &said, &key(1)).unwrap();
         let other = |found, expected| Err(PetitionRefusal::OtherKind { found, expected });
         assert_eq!(Refusal::admit(petition.bytes()).map(drop), other(9, Kind::Refusal));

@@ -133,13 +133,13 @@ impl Presence {
     }
 
     /// Sets that name, or none. An empty one notes that the participant wants none.
-    pub fn set_name(&mut self, name: Option<&str>) {
+    pub(crate) fn set_name(&mut self, name: Option<&str>) {
         self.beacons.retain(|row| !row.starts_with(NAME_ROW_PREFIX));
         self.beacons.extend(name.map(|name| format!("{NAME_ROW_PREFIX}{name}")));
     }
 
     /// Whether the participant's power is lent while the newest seal has this time (G10).
-    pub fn lends_at(&self, seal_time: u64) -> bool {
+    pub(crate) fn lends_at(&self, seal_time: u64) -> bool {
         !self.away.is_empty() && (self.until == 0 || seal_time < self.until)
     }
 }
@@ -149,7 +149,7 @@ const NAME_ROW_PREFIX: &str = "name:";
 
 /// Whether a text can be a person's name. Controls, marks that change the direction of writing, and what looks like a key are
 /// left out.
-pub fn is_name(text: &str) -> bool {
+pub(crate) fn is_name(text: &str) -> bool {
     let is_plain = |c: char| c.is_alphanumeric() || " ._-'".contains(c);
     let is_key = text.starts_with("z6Mk") || text.starts_with("did:");
     let count = text.chars().count();

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     page::{
-        Encoded,
+        EncodedEntry,
         genesis::{Parameters, Roster},
         record::RecordType,
     },
@@ -17,17 +17,17 @@ use crate::{
 };
 
 /// The record sets of an entry as ratified.
-pub enum Ratified {
-    Sealed(Encoded),
+pub(crate) enum RatifiedSets {
+    Sealed(EncodedEntry),
     Soft(RecordSets),
 }
 
-impl Ratified {
+impl RatifiedSets {
     /// The record sets.
-    pub fn sets(&self) -> RecordSets {
+    pub(crate) fn sets(&self) -> RecordSets {
         match self {
-            Ratified::Sealed(entry) => entry.sets(),
-            Ratified::Soft(sets) => sets.clone(),
+            RatifiedSets::Sealed(entry) => entry.sets(),
+            RatifiedSets::Soft(sets) => sets.clone(),
         }
     }
 }
@@ -67,7 +67,7 @@ impl Governance {
     }
 
     /// Names with a ratified value that is not sealed yet.
-    pub fn soft_owners(&self) -> impl Iterator<Item = &Owner> {
+    pub(crate) fn soft_owners(&self) -> impl Iterator<Item = &Owner> {
         self.registers.iter().filter(|(_, standing)| !standing.chain.is_empty()).filter_map(
             |(register, _)| match register {
                 Register::Entry(owner) => Some(owner),
@@ -89,18 +89,20 @@ impl Governance {
     }
 
     /// All entries as ratified, in no meaningful order: owner, record types, and the record sets.
-    pub fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, Ratified)> {
+    pub(crate) fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, RatifiedSets)> {
         let soft: BTreeSet<&Owner> = self.soft_owners().collect_tree();
-        let changed: Vec<(Owner, Vec<RecordType>, Ratified)> = soft
+        let changed: Vec<(Owner, Vec<RecordType>, RatifiedSets)> = soft
             .iter()
             .map(|owner| ((*owner).clone(), self.ratified(owner).0))
             .filter(|(_, sets)| !sets.is_empty())
             .map(|(owner, sets)| {
-                (owner, sets.iter().map(|set| set.rtype).collect(), Ratified::Soft(sets))
+                (owner, sets.iter().map(|set| set.rtype).collect(), RatifiedSets::Soft(sets))
             })
             .collect();
         let sealed = self.page.outline().filter(move |(owner, ..)| !soft.contains(owner));
-        sealed.map(|(owner, types, entry)| (owner, types, Ratified::Sealed(entry))).chain(changed)
+        sealed
+            .map(|(owner, types, entry)| (owner, types, RatifiedSets::Sealed(entry)))
+            .chain(changed)
     }
 
     /// All operations, in the order of their ids.
@@ -115,7 +117,10 @@ impl Governance {
 
     /// Other operations that a seal can apply only in place of this one: they propose the same
     /// change, and neither builds on the other (G9).
-    pub fn rivals<'a>(&'a self, proposal: &'a Proposal) -> impl Iterator<Item = &'a Proposal> {
+    pub(crate) fn rivals<'a>(
+        &'a self,
+        proposal: &'a Proposal,
+    ) -> impl Iterator<Item = &'a Proposal> {
         let register = proposal.register();
         let track = proposal.operation().change.track();
         let is_rival = move |other: &&Proposal| {
@@ -151,7 +156,7 @@ impl Governance {
     }
 
     /// How many operations are open.
-    pub fn operation_count(&self) -> usize {
+    pub(crate) fn operation_count(&self) -> usize {
         self.operations.len()
     }
 
@@ -161,7 +166,7 @@ impl Governance {
     }
 
     /// Operations and batches, open or ended, whose id starts with these hexadecimal digits.
-    pub fn with_prefix(&self, prefix: &str) -> Vec<Id> {
+    pub(crate) fn with_prefix(&self, prefix: &str) -> Vec<Id> {
         let Some(range) = Id::range_for_hex_prefix(prefix) else { return Vec::new() };
         let operations = self.operations.range(range.clone()).map(|(id, _)| id);
         let batches = self.batches.range(range.clone()).map(|(id, _)| id);
@@ -177,7 +182,7 @@ impl Governance {
     /// Whether an operation or a batch occupies this slot of `author`. An ended one still does when
     /// it is based on a seal older than the newest: nodes without a newer seal still have it open
     /// (T7). A withdrawn operation leaves its slot to an operation with a newer base.
-    pub fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
+    pub(crate) fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
         let is_older = *base != self.page.seal();
         let is_reusable = |contenders| {
             self.past.time(base).is_some_and(|time| self.can_reuse_slot(contenders, time))
@@ -190,7 +195,7 @@ impl Governance {
     ///
     /// Each machine of the author starts at its own lane, so machines that are apart do not fill one slot twice (P5). A
     /// machine that is not listed starts at a hash of its key. A demonstration is on one node only.
-    pub fn free_slots_at(
+    pub(crate) fn free_slots_at(
         &self,
         node: &PublicKey,
         author: &PublicKey,
@@ -238,18 +243,22 @@ impl Governance {
 
     /// The lowest free slots of `author` for operations, at most `count`.
     #[cfg(test)]
-    pub fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
+    pub(crate) fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
         self.free_slots_from(author, Kind::Operation, &self.page.seal(), 0).take(count).collect()
     }
 
     /// The lowest free slots of `author` for batches, at most `count`.
     #[cfg(test)]
-    pub fn free_batch_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
+    pub(crate) fn free_batch_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
         self.free_slots_from(author, Kind::Batch, &self.page.seal(), 0).take(count).collect()
     }
 
     /// The power of a caster's ballot on an operation, lent power included (G7).
-    pub fn absorbed(&self, proposal: &Proposal, voter: &PublicKey) -> Option<lending::Absorbed> {
+    pub(crate) fn absorbed(
+        &self,
+        proposal: &Proposal,
+        voter: &PublicKey,
+    ) -> Option<lending::CasterPower> {
         proposal.flow.absorbed(&self.lending, self.roster_position(voter)?)
     }
 
@@ -278,7 +287,7 @@ impl Governance {
     }
 
     /// The presence of a participant in the sealed state.
-    pub fn sealed_presence(&self, key: &PublicKey) -> Option<&Statement> {
+    pub(crate) fn sealed_presence(&self, key: &PublicKey) -> Option<&Statement> {
         self.sealed_presences.get(key)
     }
 
@@ -304,7 +313,7 @@ impl Governance {
     }
 
     /// The power for which each node may sign.
-    pub fn seating(&self) -> &Seating {
+    pub(crate) fn seating(&self) -> &Seating {
         &self.seating
     }
 
@@ -327,7 +336,7 @@ impl Governance {
     }
 
     /// The newest seal or one before it, as far back as that is remembered.
-    pub fn known_seal(&self, seal: &Id) -> Option<crate::page::Head> {
+    pub(crate) fn known_seal(&self, seal: &Id) -> Option<crate::page::Head> {
         self.past.head(seal)
     }
 
@@ -337,7 +346,7 @@ impl Governance {
     }
 
     /// All of these seals.
-    pub fn known_seals(&self) -> impl Iterator<Item = crate::page::Head> {
+    pub(crate) fn known_seals(&self) -> impl Iterator<Item = crate::page::Head> {
         self.past.heads()
     }
 
@@ -352,7 +361,7 @@ impl Governance {
     ///
     /// # Errors
     /// Why the change is impossible.
-    pub fn roster_after(
+    pub(crate) fn roster_after(
         &self,
         change: &RosterChange,
     ) -> Result<(Roster, Parameters), RosterChangeRefusal> {
@@ -360,13 +369,13 @@ impl Governance {
     }
 
     /// Whether a participant's power is lent under the newest seal (G10).
-    pub fn is_away(&self, key: &PublicKey) -> bool {
+    pub(crate) fn is_away(&self, key: &PublicKey) -> bool {
         let presence = self.presence(key).and_then(Statement::as_presence);
         presence.is_some_and(|presence| presence.lends_at(self.page.head().time))
     }
 
     /// The sequence that the next presence of a participant must have.
-    pub fn next_presence(&self, key: &PublicKey) -> u64 {
+    pub(crate) fn next_presence(&self, key: &PublicKey) -> u64 {
         let presence = self.presence(key).and_then(Statement::as_presence);
         presence.map_or(1, |presence| presence.sequence.saturating_add(1))
     }
@@ -377,19 +386,19 @@ impl Governance {
     }
 
     /// The outcome of an operation or batch, with its last tally.
-    pub fn ended(&self, id: &Id) -> Option<history::Ended> {
+    pub fn ended(&self, id: &Id) -> Option<history::EndedOperation> {
         self.past.ended(id)
     }
 
     /// Ended operations and batches, newest first, as far as that is remembered.
-    pub fn closed(&self) -> impl Iterator<Item = (&Id, history::Ended)> {
+    pub fn closed(&self) -> impl Iterator<Item = (&Id, history::EndedOperation)> {
         self.past.closed()
     }
 
     /// The open set (N3): the statements that two copies of a page under one seal both have, once
     /// they are in sync. A ballot that waits for an unknown operation is no part of it: it counts
     /// on nothing, and each copy keeps only so many. Some statements may appear twice.
-    pub fn open_set(&self) -> Vec<&Statement> {
+    pub(crate) fn open_set(&self) -> Vec<&Statement> {
         let operations = self.operations.values().map(|proposal| &proposal.statement);
         let rows = self.rows.iter().filter(|(target, _)| self.knows_vote_target(target));
         let ballots = rows.flat_map(|(_, rows)| rows.values());
@@ -401,7 +410,7 @@ impl Governance {
     }
 
     /// Two statements of this key that contradict each other, if such are known (G11).
-    pub fn contradiction_of(&self, key: &PublicKey) -> Option<&(Statement, Statement)> {
+    pub(crate) fn contradiction_of(&self, key: &PublicKey) -> Option<&(Statement, Statement)> {
         self.evidence.get(key)
     }
 
@@ -422,10 +431,10 @@ impl Proposal {
     }
 
     /// Its outcome, with its last tally.
-    pub(super) fn to_ended(&self, outcome: Outcome) -> history::Ended {
+    pub(super) fn to_ended(&self, outcome: Outcome) -> history::EndedOperation {
         let author = Some(self.statement.author());
         let tally = Some(self.flow.tally());
-        history::Ended { outcome, author, tally }
+        history::EndedOperation { outcome, author, tally }
     }
 
     /// The value that it replaces.
@@ -450,7 +459,7 @@ impl Proposal {
 
     /// The time of the seal that it is based on; it expires [`OPERATION_LIFE`] later, in seal time
     /// (G10).
-    pub fn base_time(&self) -> u64 {
+    pub(crate) fn base_time(&self) -> u64 {
         self.base_time
     }
 

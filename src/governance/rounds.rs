@@ -16,11 +16,11 @@ use std::{
 };
 
 mod cited;
-pub mod messages;
+pub(crate) mod messages;
 pub(crate) mod moved;
-pub mod objections;
+pub(crate) mod objections;
 pub(crate) mod permit;
-pub mod place;
+pub(crate) mod place;
 pub(crate) mod progress;
 mod restricted;
 mod timers;
@@ -65,7 +65,7 @@ pub struct Vote {
 
 /// The seal that a node proposes in its round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Proposed {
+pub struct RoundProposal {
     pub round: u32,
     /// The newest round in which the seal had a quorum of prevotes, if it had one.
     pub valid_round: Option<u32>,
@@ -74,7 +74,7 @@ pub struct Proposed {
 
 /// This node's judgement of a proposed seal (S4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Judgement {
+pub(crate) enum Judgement {
     /// It can never be applied.
     Invalid,
     /// It can be applied. This never changes.
@@ -85,9 +85,9 @@ pub enum Judgement {
 
 /// A message that this node sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Action {
+pub(crate) enum Action {
     Vote(Vote),
-    Propose(Proposed),
+    Propose(RoundProposal),
     /// The seal has a quorum of precommits in this round.
     Decide {
         round: u32,
@@ -108,7 +108,7 @@ enum RoundPhase {
 
 /// The state that a node must keep for as long as the height is open, besides its own votes (S5).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Memory {
+pub(crate) struct Memory {
     pub round: u32,
     /// The seal that the node last precommitted, and its round.
     pub locked: Option<(u32, Id)>,
@@ -121,7 +121,7 @@ type StepVotes = BTreeMap<RawKey, Vec<Option<Id>>>;
 
 /// The state of a node in the consensus on one height.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Rounds {
+pub(crate) struct Rounds {
     me: RawKey,
     round: u32,
     phase: RoundPhase,
@@ -133,7 +133,7 @@ pub struct Rounds {
     votes: BTreeMap<(u32, Step), StepVotes>,
     /// The newest round of each other node.
     newest: BTreeMap<RawKey, u32>,
-    proposed: BTreeMap<u32, Proposed>,
+    proposed: BTreeMap<u32, RoundProposal>,
     judged: BTreeMap<Id, Judgement>,
     /// When the phase ends without a quorum, in milliseconds of a monotonic clock.
     deadline: Option<Tick>,
@@ -188,7 +188,7 @@ impl Electorate {
 
 impl Rounds {
     /// A node that has sent nothing at this height.
-    pub fn new(me: RawKey) -> Rounds {
+    pub(crate) fn new(me: RawKey) -> Rounds {
         Rounds {
             me,
             round: 0,
@@ -215,43 +215,43 @@ impl Rounds {
     }
 
     /// Continues after a restart. The caller then has to [recall](Rounds::recall) the node's own votes.
-    pub fn restore(me: RawKey, memory: Memory) -> Rounds {
+    pub(crate) fn restore(me: RawKey, memory: Memory) -> Rounds {
         let Memory { round, locked, valid } = memory;
         Rounds { round, locked, valid, ..Rounds::new(me) }
     }
 
     /// The state to store before anything is sent.
-    pub fn memory(&self) -> Memory {
+    pub(crate) fn memory(&self) -> Memory {
         Memory { round: self.round, locked: self.locked, valid: self.valid }
     }
 
     /// The node itself.
-    pub fn me(&self) -> RawKey {
+    pub(crate) fn me(&self) -> RawKey {
         self.me
     }
 
     /// The round that the node is in.
-    pub fn round(&self) -> u32 {
+    pub(crate) fn round(&self) -> u32 {
         self.round
     }
 
     /// Whether the node takes part, because something is to be sealed.
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         !matches!(self.phase, RoundPhase::Idle | RoundPhase::Decided)
     }
 
     /// When [`Rounds::step`] is due without any message.
-    pub fn wake_at(&self) -> Option<u64> {
+    pub(crate) fn wake_at(&self) -> Option<u64> {
         self.deadline.map(|at| at.0)
     }
 
     /// The seal that this node must be able to show to others, while it is locked on it or may propose it again.
-    pub fn kept(&self) -> impl Iterator<Item = Id> {
+    pub(crate) fn kept(&self) -> impl Iterator<Item = Id> {
         [self.locked, self.valid].into_iter().flatten().map(|(_, seal)| seal)
     }
 
     /// Whether messages of this round are still needed.
-    pub fn keeps(&self, round: u32) -> bool {
+    pub(crate) fn keeps(&self, round: u32) -> bool {
         let proposed = self.proposed.get(&self.round).and_then(|proposed| proposed.valid_round);
         round.saturating_add(ROUNDS_KEPT) >= self.round
             || [self.locked, self.valid].iter().flatten().any(|(kept, _)| *kept == round)
@@ -259,7 +259,7 @@ impl Rounds {
     }
 
     /// Starts the first round: something is to be sealed, by this node's own state and clock.
-    pub fn start(&mut self, now: u64) {
+    pub(crate) fn start(&mut self, now: u64) {
         if self.phase == RoundPhase::Idle {
             self.enter_round(self.round, Tick(now));
         }
@@ -268,7 +268,7 @@ impl Rounds {
     /// Records a vote of another node, whose signature was checked. Returns whether it is new and needed.
     ///
     /// Of the rounds above its own, this node keeps only each other node's newest round. That is enough to follow them.
-    pub fn vote(&mut self, node: RawKey, vote: Vote) -> bool {
+    pub(crate) fn vote(&mut self, node: RawKey, vote: Vote) -> bool {
         if node == self.me || !self.keeps(vote.round) {
             return false;
         }
@@ -313,7 +313,12 @@ impl Rounds {
     }
 
     /// Records the proposal of another node. Returns whether it is new and needed.
-    pub fn proposal(&mut self, node: RawKey, proposed: Proposed, electorate: &Electorate) -> bool {
+    pub(crate) fn proposal(
+        &mut self,
+        node: RawKey,
+        proposed: RoundProposal,
+        electorate: &Electorate,
+    ) -> bool {
         let is_well_formed = proposed.valid_round.is_none_or(|valid| valid < proposed.round);
         let near_rounds = self.round..=self.round.saturating_add(ROUNDS_KEPT);
         if !is_well_formed || !near_rounds.contains(&proposed.round) {
@@ -331,14 +336,14 @@ impl Rounds {
     }
 
     /// Re-enters the current round: this node speaks for a seat from now on, and has not voted in it.
-    pub fn take_seat(&mut self) {
+    pub(crate) fn take_seat(&mut self) {
         if self.is_open() && self.voted < Some((self.round, Step::Prevote)) {
             self.become_idle();
         }
     }
 
     /// Records what this node found about a seal. A better judgement replaces an earlier one.
-    pub fn judge(&mut self, seal: Id, judgement: Judgement) {
+    pub(crate) fn judge(&mut self, seal: Id, judgement: Judgement) {
         let known = self.judged.entry(seal).or_insert(judgement);
         *known = judgement.max(*known);
     }
@@ -351,7 +356,7 @@ impl Rounds {
     }
 
     /// Restores an earlier vote of this node, from its storage or from a peer that remembers more (S5).
-    pub fn recall(&mut self, vote: Vote) {
+    pub(crate) fn recall(&mut self, vote: Vote) {
         self.voted = self.voted.max(Some((vote.round, vote.step)));
         self.insert_vote(self.me, vote);
 
@@ -373,7 +378,7 @@ impl Rounds {
     }
 
     /// Stops taking part until there is something to seal again, unless a seal may already be decided elsewhere.
-    pub fn rest(&mut self) {
+    pub(crate) fn rest(&mut self) {
         if self.is_open() && self.locked.is_none() && self.valid.is_none() {
             self.become_idle();
         }
@@ -386,7 +391,7 @@ impl Rounds {
     }
 
     /// Whether it is this node's turn to make and [propose](Rounds::propose) a seal.
-    pub fn is_to_propose(&self, electorate: &Electorate) -> bool {
+    pub(crate) fn is_to_propose(&self, electorate: &Electorate) -> bool {
         self.phase == RoundPhase::Propose
             && self.valid.is_none()
             && !self.proposed.contains_key(&self.round)
@@ -395,19 +400,19 @@ impl Rounds {
     }
 
     /// Proposes a seal that this node has just made.
-    pub fn propose(&mut self, seal: Id) -> Proposed {
-        let proposed = Proposed { round: self.round, valid_round: None, seal };
+    pub(crate) fn propose(&mut self, seal: Id) -> RoundProposal {
+        let proposed = RoundProposal { round: self.round, valid_round: None, seal };
         self.judge(seal, Judgement::Fresh);
         self.proposed.insert(self.round, proposed);
         proposed
     }
 
     /// The seals that this node has to judge, or judge again, before it can continue.
-    pub fn wanted(&self, electorate: &Electorate) -> Vec<Id> {
+    pub(crate) fn wanted(&self, electorate: &Electorate) -> Vec<Id> {
         let mut wanted = Vec::new();
 
         if matches!(self.phase, RoundPhase::Idle | RoundPhase::Propose)
-            && let Some(Proposed { seal, .. }) = self.proposed.get(&self.round)
+            && let Some(RoundProposal { seal, .. }) = self.proposed.get(&self.round)
             && !matches!(self.judged.get(seal), Some(Judgement::Invalid | Judgement::Fresh))
         {
             wanted.push(*seal);
@@ -427,7 +432,7 @@ impl Rounds {
     }
 
     /// Applies every rule that holds, and returns this node's actions in order.
-    pub fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
+    pub(crate) fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
         let now = Tick(now);
         let mut actions = Vec::new();
         while self.phase != RoundPhase::Decided
@@ -528,7 +533,7 @@ impl Rounds {
     /// away from the nodes that need its votes, and none of them would ever continue.
     fn try_join_round(&mut self, now: Tick) -> bool {
         let is_fresh =
-            |proposed: &Proposed| self.judged.get(&proposed.seal) == Some(&Judgement::Fresh);
+            |proposed: &RoundProposal| self.judged.get(&proposed.seal) == Some(&Judgement::Fresh);
         if !self.proposed.values().any(is_fresh) {
             return false;
         }
@@ -543,7 +548,8 @@ impl Rounds {
             && !self.proposed.contains_key(&self.round)
             && electorate.proposer(self.round) == Some(self.me)
         {
-            let proposed = Proposed { round: self.round, valid_round: Some(valid_round), seal };
+            let proposed =
+                RoundProposal { round: self.round, valid_round: Some(valid_round), seal };
             self.proposed.insert(self.round, proposed);
             actions.push(Action::Propose(proposed));
             return true;
@@ -569,7 +575,7 @@ impl Rounds {
 
     /// The prevote on this round's proposal. `Some(None)` is a nil vote, and `None` means that it is too early to choose.
     fn choose_prevote(&self, electorate: &Electorate) -> Option<Option<Id>> {
-        let Proposed { valid_round, seal, .. } = *self.proposed.get(&self.round)?;
+        let RoundProposal { valid_round, seal, .. } = *self.proposed.get(&self.round)?;
         let judgement = *self.judged.get(&seal)?;
         let is_locked_on_it = self.locked.is_some_and(|(_, locked)| locked == seal);
 

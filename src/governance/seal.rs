@@ -129,7 +129,7 @@ pub enum CertificateRefusal {
 }
 
 /// The least power that commits a seal: `ceil(track2_bp * T / 10000)` (S3).
-pub fn quorum(track2_bp: u16, total: u64) -> u64 {
+pub(crate) fn quorum(track2_bp: u16, total: u64) -> u64 {
     // T < 2^31 and bp <= 10000 leave the product far below 2^64.
     (u64::from(track2_bp) * total).div_ceil(u64::from(BASIS_POINTS))
 }
@@ -266,7 +266,11 @@ impl<'a> Seats<'a> {
     ///
     /// # Errors
     /// The first statement that is not a newer presence of this page.
-    pub fn enclose(mut self, page: &Id, presences: &[Rdata]) -> Result<Self, CertificateRefusal> {
+    pub(crate) fn enclose(
+        mut self,
+        page: &Id,
+        presences: &[Rdata],
+    ) -> Result<Self, CertificateRefusal> {
         if !presences.is_sorted_by(|a, b| a < b) {
             return Err(CertificateRefusal::NotSorted);
         }
@@ -324,7 +328,7 @@ impl Certificate {
     /// The certificate with the seats that commits leave out. `page` is the page as sealed below; `sealed` gives its
     /// sealed presences. Such a commit is for each participant whose enclosed presence names the node, or whose sealed
     /// one does if none is enclosed.
-    pub fn with_seats(
+    pub(crate) fn with_seats(
         &self,
         page: &Page,
         sealed: &dyn Fn(&PublicKey) -> Option<Statement>,
@@ -370,7 +374,7 @@ impl Certificate {
     /// The certificate without the seats that [`Certificate::with_seats`] finds again, if it lists more than
     /// `listed_max`.
     #[must_use]
-    pub fn shortened(
+    pub(crate) fn shortened(
         self,
         listed_max: usize,
         page: &Page,

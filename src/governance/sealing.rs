@@ -92,7 +92,7 @@ pub(crate) fn is_far_ahead(time: u64, clock: u64) -> bool {
 }
 
 /// Finds a statement by its id.
-pub type Lookup<'a> = &'a dyn Fn(&Id) -> Option<Statement>;
+pub(crate) type Lookup<'a> = &'a dyn Fn(&Id) -> Option<Statement>;
 
 impl Governance {
     /// The next seal, as this node would make it at `clock`.
@@ -168,7 +168,7 @@ impl Governance {
 
     /// Whether a seal made at `clock` would end an absence, or an operation by its age, that it
     /// does not apply.
-    pub fn would_end(&self, proposal: &SealProposal, clock: u64) -> bool {
+    pub(crate) fn would_end(&self, proposal: &SealProposal, clock: u64) -> bool {
         let is_applied = |id: &Id| proposal.contents.operations.contains(id);
         let is_spared = |expiring: &(u64, Id)| {
             !history::has_expired(expiring.0, proposal.seal.time)
@@ -183,7 +183,7 @@ impl Governance {
     ///
     /// # Errors
     /// [`Unready::ClockBehind`].
-    pub fn check_clock(&self, clock: u64) -> Result<(), Unready> {
+    pub(crate) fn check_clock(&self, clock: u64) -> Result<(), Unready> {
         let newest = self.page.head().time;
         if clock.saturating_add(SEAL_AHEAD.as_secs()) < newest {
             return Err(Unready::ClockBehind { clock, newest });
@@ -393,7 +393,7 @@ impl Governance {
     ///
     /// # Errors
     /// [`SealRefusal`] when it does not fit the page.
-    pub fn reopen_seal(
+    pub(crate) fn reopen_seal(
         &self,
         record: &SealRecord,
         find: Lookup,
@@ -604,7 +604,7 @@ impl Contents {
 
 impl SealProposal {
     /// The proposal's record, once it is committed.
-    pub fn certified(&self, certificate: Certificate) -> SealRecord {
+    pub(crate) fn certified(&self, certificate: Certificate) -> SealRecord {
         SealRecord { seal: self.seal.clone(), contents: self.contents.clone(), certificate }
     }
 }

@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     chain::{
-        ChainProof, ChainRefusal, Known,
-        certificate_chain::{Standpoint, climb, verify_from_genesis},
+        ChainProof, ChainRefusal, TrustedSeal,
+        certificate_chain::{climb, verify_from_genesis},
         compact::{CompactProof, ExcerptsByDigest, ProofHead, store_excerpts},
     },
     operation::{Change, RosterChange},
@@ -113,7 +113,7 @@ pub enum JumpRefusal {
 
 /// How far a snapshot is trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trust {
+pub(crate) enum Trust {
     /// Everything is checked.
     Nothing,
     /// It was checked before, and checksums prove it unchanged: only state roots and the window's
@@ -204,7 +204,7 @@ impl Window {
     ///
     /// # Errors
     /// The first [`WindowRefusal`].
-    pub fn check(&self, known: &Known) -> Result<(), WindowRefusal> {
+    pub fn check(&self, known: &TrustedSeal) -> Result<(), WindowRefusal> {
         let longest = self.seals.len().max(self.orders.len());
         if self.seals.len() > WINDOW_SEALS_MAX || self.orders.len() > WINDOW_ORDERS_MAX {
             return Err(WindowRefusal::TooLong(longest));
@@ -234,7 +234,7 @@ impl Window {
         self.check_length(known)
     }
 
-    fn check_length(&self, known: &Known) -> Result<(), WindowRefusal> {
+    fn check_length(&self, known: &TrustedSeal) -> Result<(), WindowRefusal> {
         let Some((oldest, _)) = self.seals.last() else {
             let wanted = known.head.seal;
             let found = Id::ZERO;
@@ -411,11 +411,13 @@ impl Governance {
     ///
     /// # Errors
     /// Any [`JumpRefusal`].
-    pub fn founded_by(snapshot: &Snapshot, trust: Trust) -> Result<Governance, JumpRefusal> {
+    pub(crate) fn founded_by(snapshot: &Snapshot, trust: Trust) -> Result<Governance, JumpRefusal> {
         let genesis = Genesis::decode(&snapshot.genesis)?;
         let known = match trust {
             Trust::Nothing => verify_from_genesis(&genesis, &snapshot.proofs).map_err(Box::new)?,
-            Trust::Checked => target_seal(snapshot).unwrap_or_else(|| Known::genesis(&genesis)),
+            Trust::Checked => {
+                target_seal(snapshot).unwrap_or_else(|| TrustedSeal::genesis(&genesis))
+            }
         };
         if known.head.height == 0 {
             return Err(JumpRefusal::NotAbove { held: 0, found: 0 });
@@ -428,7 +430,10 @@ impl Governance {
     ///
     /// # Errors
     /// Any [`JumpRefusal`].
-    pub fn jumped(&self, snapshot: &Snapshot) -> Result<(Governance, Vec<Owner>), JumpRefusal> {
+    pub(crate) fn jumped(
+        &self,
+        snapshot: &Snapshot,
+    ) -> Result<(Governance, Vec<Owner>), JumpRefusal> {
         self.jumped_by(snapshot, Trust::Nothing)
     }
 
@@ -436,7 +441,7 @@ impl Governance {
     ///
     /// # Errors
     /// Any [`JumpRefusal`].
-    pub fn jumped_by(
+    pub(crate) fn jumped_by(
         &self,
         snapshot: &Snapshot,
         trust: Trust,
@@ -451,11 +456,9 @@ impl Governance {
             return Err(JumpRefusal::NotAbove { held: own.height, found });
         }
         let known = match trust {
-            Trust::Nothing => {
-                climb(Standpoint::Page(&self.page), &snapshot.proofs).map_err(Box::new)?
-            }
+            Trust::Nothing => climb(&self.page, &snapshot.proofs).map_err(Box::new)?,
             Trust::Checked => {
-                target_seal(snapshot).unwrap_or_else(|| Known::genesis(self.page.genesis()))
+                target_seal(snapshot).unwrap_or_else(|| TrustedSeal::genesis(self.page.genesis()))
             }
         };
         let genesis = self.page.shared_genesis();
@@ -470,7 +473,7 @@ impl Governance {
     ///
     /// # Errors
     /// [`JumpRefusal::Fork`].
-    pub fn check_history(&self, window: &Window) -> Result<(), JumpRefusal> {
+    pub(crate) fn check_history(&self, window: &Window) -> Result<(), JumpRefusal> {
         let Head { height, seal: held, .. } = self.page.head();
         let found = match window.at(height + 1) {
             Some(above) => Some(above.previous),
@@ -485,7 +488,7 @@ impl Governance {
     /// The page under a known seal, without open statements.
     fn from_snapshot_at_seal(
         genesis: Arc<Genesis>,
-        known: &Known,
+        known: &TrustedSeal,
         snapshot: &Snapshot,
         trust: Trust,
     ) -> Result<Governance, JumpRefusal> {
@@ -554,8 +557,8 @@ impl Governance {
 }
 
 /// The seal that a snapshot is for, by its proofs.
-fn target_seal(snapshot: &Snapshot) -> Option<Known> {
-    snapshot.proofs.last().map(|proof| Known::seal(&proof.seal))
+fn target_seal(snapshot: &Snapshot) -> Option<TrustedSeal> {
+    snapshot.proofs.last().map(|proof| TrustedSeal::seal(&proof.seal))
 }
 
 /// Checks that every seat's presence was signed by its participant, for this page.

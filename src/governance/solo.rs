@@ -23,7 +23,7 @@ pub enum NotAlone {
 
 impl Governance {
     /// The participants whose newest presence names this node: it may sign for their seats (S2).
-    pub fn seats_of(&self, node: &PublicKey) -> Vec<PublicKey> {
+    pub(crate) fn seats_of(&self, node: &PublicKey) -> Vec<PublicKey> {
         let names = |presence: &Statement| presence.as_presence()?.node();
         let newest = self.presences.values();
         let sealed = self

@@ -16,10 +16,10 @@ use crate::key::RawKey;
 /// A text among the beacons of a presence: the node that spoke for the seat is lost, and the new one votes at once.
 ///
 /// If the old node still runs, both may vote at one height.
-pub const OLD_NODE_LOST: &str = "old-node-lost";
+pub(crate) const OLD_NODE_LOST: &str = "old-node-lost";
 
 /// The node that speaks for a seat.
-pub struct Speaker<'a> {
+pub(crate) struct Speaker<'a> {
     pub participant: PublicKey,
     pub node: PublicKey,
     /// The presence that names it, if that is not sealed yet: certificates enclose it.
@@ -28,14 +28,14 @@ pub struct Speaker<'a> {
 
 impl Presence {
     /// Whether its node votes although another one is sealed.
-    pub fn replaces_lost_node(&self) -> bool {
+    pub(crate) fn replaces_lost_node(&self) -> bool {
         self.node().is_some() && self.beacons.iter().any(|beacon| beacon == OLD_NODE_LOST)
     }
 }
 
 impl Governance {
     /// The node that speaks for the seat of a participant, if any does.
-    pub fn speaker(&self, participant: &PublicKey) -> Option<Speaker<'_>> {
+    pub(crate) fn speaker(&self, participant: &PublicKey) -> Option<Speaker<'_>> {
         let of = |statement: &'_ Statement| statement.as_presence().and_then(Presence::node);
         let newer = self.presences.get(participant);
         let sealed = self.sealed_presences.get(participant).and_then(of);
@@ -49,7 +49,7 @@ impl Governance {
     }
 
     /// The nodes that speak for all seats.
-    pub fn speakers(&self) -> impl Iterator<Item = Speaker<'_>> {
+    pub(crate) fn speakers(&self) -> impl Iterator<Item = Speaker<'_>> {
         self.page.roster().iter().filter_map(|(participant, _)| self.speaker(participant))
     }
 
@@ -102,7 +102,7 @@ impl Governance {
     }
 
     /// The record of the seal above this page, with all seats in its certificate.
-    pub fn with_seats<'r>(&self, record: &'r SealRecord) -> Cow<'r, SealRecord> {
+    pub(crate) fn with_seats<'r>(&self, record: &'r SealRecord) -> Cow<'r, SealRecord> {
         let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
         match record.certificate.with_seats(self.page(), &sealed) {
             Cow::Borrowed(_) => Cow::Borrowed(record),

@@ -154,7 +154,7 @@ impl Statement {
     ///
     /// # Errors
     /// The first [`StatementRefusal`] found.
-    pub fn admit_by(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
+    pub(crate) fn admit_by(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
         // A presence comes again in certificates, proofs and states. Its id covers its signature, but not its page.
         static SIGNED_PRESENCES: PassedCheckCache = PassedCheckCache::new();
 
@@ -268,7 +268,7 @@ impl Statement {
     }
 
     /// The operation, if it is one.
-    pub fn as_operation(&self) -> Option<&Operation> {
+    pub(crate) fn as_operation(&self) -> Option<&Operation> {
         match &self.0.body {
             Body::Operation(operation) => Some(operation),
             _ => None,
@@ -284,7 +284,7 @@ impl Statement {
     }
 
     /// The presence, if it is one.
-    pub fn as_presence(&self) -> Option<&Presence> {
+    pub(crate) fn as_presence(&self) -> Option<&Presence> {
         match &self.0.body {
             Body::Presence(presence) => Some(presence),
             _ => None,

@@ -27,7 +27,7 @@ impl Tally {
     }
 
     /// The power that neither approves nor rejects.
-    pub fn abstain(&self) -> u128 {
+    pub(crate) fn abstain(&self) -> u128 {
         self.total - self.approve - self.reject
     }
 
@@ -44,7 +44,7 @@ impl Tally {
     }
 
     /// Whether the ballots so far make it impossible for the operation to count (G8).
-    pub fn is_defeated(&self, track: Track, parameters: &Parameters) -> bool {
+    pub(crate) fn is_defeated(&self, track: Track, parameters: &Parameters) -> bool {
         let not_rejecting = self.total - self.reject;
         self.reject * 2 >= self.total
             || !reaches(not_rejecting, threshold_bp(track, parameters), self.total)
@@ -53,7 +53,7 @@ impl Tally {
 
 /// How many distinct keys must approve: `min_voters`, but never more than there are participants
 /// (G1).
-pub fn voters_needed(parameters: &Parameters, participants: usize) -> usize {
+pub(crate) fn voters_needed(parameters: &Parameters, participants: usize) -> usize {
     (parameters.min_voters as usize).min(participants)
 }
 

@@ -112,7 +112,9 @@ impl Governance {
 mod tests {
     use super::*;
     use crate::{
-        governance::{ballot::Ballot, history::Ended, presence::Presence, statement::Body},
+        governance::{
+            ballot::Ballot, history::EndedOperation, presence::Presence, statement::Body,
+        },
         key::SecretKey,
         limits::POWER_UNITS,
         page::{
@@ -145,7 +147,8 @@ mod tests {
 
         let [approve, reject, total] = [approve, reject, 10].map(|votes| votes * POWER_UNITS);
         let tally = Some(Tally { approve, reject, total, approvers: 3 });
-        page.past.note(Id::ZERO, Ended { outcome: Outcome::Expired(2), author: None, tally });
+        page.past
+            .note(Id::ZERO, EndedOperation { outcome: Outcome::Expired(2), author: None, tally });
         page
     }
 

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::{
     Governance, Proposal,
     ballot::Choice,
-    lending::{Absorbed, Flow},
+    lending::{CasterPower, Flow},
     presence::Presence,
     statement::Statement,
     tally::{Tally, voters_needed},
@@ -133,7 +133,7 @@ impl Governance {
     }
 
     /// The power of a participant's ballot if it is the only ballot.
-    pub(crate) fn power_as_sole_voter(&self, key: &PublicKey) -> Option<Absorbed> {
+    pub(crate) fn power_as_sole_voter(&self, key: &PublicKey) -> Option<CasterPower> {
         let position = self.roster_position(key)?;
         let mut flow = Flow::new(&self.lending);
 

@@ -19,7 +19,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{Admits, Serving};
+use super::{Admits, RunningServer};
 use crate::{
     limits::HTTP_RETRY,
     runtime::{self, Spawner},
@@ -53,11 +53,11 @@ impl HttpAcceptor {
         self,
         runtime: &Spawner,
         listener: std::net::TcpListener,
-    ) -> io::Result<Serving> {
+    ) -> io::Result<RunningServer> {
         let address = listener.local_addr()?;
         let _within = runtime.enter();
         let accepting = runtime.spawn(self.run_accept_loop(TcpListener::from_std(listener)?));
-        Ok(Serving { address, accepting: accepting.abort_handle(), runtime: None })
+        Ok(RunningServer { address, accepting: accepting.abort_handle(), runtime: None })
     }
 
     async fn run_accept_loop(self, listener: TcpListener) {

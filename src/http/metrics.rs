@@ -6,11 +6,11 @@
 use std::{collections::BTreeSet, fmt::Write as _};
 
 /// The Content-Type of the format.
-pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// All series of one metric.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Family {
+pub(crate) struct Family {
     /// `[a-zA-Z_][a-zA-Z0-9_]*`, with its unit, and with `_total` for counters.
     name: &'static str,
     help: &'static str,
@@ -19,7 +19,7 @@ pub struct Family {
 }
 
 /// The labels that distinguish the series of one metric.
-pub type Labels = Vec<(&'static str, String)>;
+pub(crate) type Labels = Vec<(&'static str, String)>;
 
 #[derive(Clone, Debug, PartialEq)]
 enum MetricValue {
@@ -29,7 +29,7 @@ enum MetricValue {
 
 /// The distribution of a measured value.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Histogram {
+pub(crate) struct Histogram {
     /// Ascending upper bounds, each with the number of values between the previous bound and this one.
     pub buckets: Vec<(f64, u64)>,
     /// Number of values above the last bound.
@@ -40,36 +40,36 @@ pub struct Histogram {
 
 impl Family {
     /// Creates a metric that only grows while the process runs.
-    pub fn counter(name: &'static str, help: &'static str) -> Family {
+    pub(crate) fn counter(name: &'static str, help: &'static str) -> Family {
         Family { name, help, kind: "counter", series: Vec::new() }
     }
 
     /// Creates a metric that can also decrease.
-    pub fn gauge(name: &'static str, help: &'static str) -> Family {
+    pub(crate) fn gauge(name: &'static str, help: &'static str) -> Family {
         Family { name, help, kind: "gauge", series: Vec::new() }
     }
 
     /// Creates a metric for a distribution.
-    pub fn histogram(name: &'static str, help: &'static str) -> Family {
+    pub(crate) fn histogram(name: &'static str, help: &'static str) -> Family {
         Family { name, help, kind: "histogram", series: Vec::new() }
     }
 
     /// Adds a series without labels.
     #[must_use]
-    pub fn is(self, value: f64) -> Family {
+    pub(crate) fn is(self, value: f64) -> Family {
         self.with(Vec::new(), value)
     }
 
     /// Adds a series.
     #[must_use]
-    pub fn with(mut self, labels: Labels, value: f64) -> Family {
+    pub(crate) fn with(mut self, labels: Labels, value: f64) -> Family {
         self.series.push((labels, MetricValue::Number(value)));
         self
     }
 
     /// Adds one series per value of a label.
     #[must_use]
-    pub fn by(
+    pub(crate) fn by(
         mut self,
         label: &'static str,
         values: impl IntoIterator<Item = (String, f64)>,
@@ -90,14 +90,14 @@ impl Family {
 
     /// Adds a histogram.
     #[must_use]
-    pub fn spread(mut self, labels: Labels, histogram: Histogram) -> Family {
+    pub(crate) fn spread(mut self, labels: Labels, histogram: Histogram) -> Family {
         self.series.push((labels, MetricValue::Histogram(histogram)));
         self
     }
 }
 
 /// Formats the metrics. Those without a series are left out.
-pub fn text(families: &[Family]) -> String {
+pub(crate) fn text(families: &[Family]) -> String {
     let mut out = String::new();
     for family in families.iter().filter(|family| !family.series.is_empty()) {
         let Family { name, help, kind, series } = family;

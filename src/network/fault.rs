@@ -8,9 +8,9 @@ use super::{sockets::ListenError, tls, wire};
 use crate::{key::PublicKey, limits::NETWORK_REASON_BYTES_MAX};
 
 /// Why a connection ended that a newer one with the same node replaced.
-pub const REPLACED: &str = "another connection with the same node replaced it";
+pub(crate) const REPLACED: &str = "another connection with the same node replaced it";
 /// Why a connection ended that the peer replaced by one from another machine with the same node key.
-pub const PUSHED_OFF: &str =
+pub(crate) const PUSHED_OFF: &str =
     "the peer replaced it with another connection that uses this node's key";
 
 /// Why a relayed connection ended that a direct one replaced.

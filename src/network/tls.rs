@@ -32,9 +32,9 @@ use crate::{
 };
 
 /// The protocol's name in the handshake (RFC 7301, N1).
-pub const ALPN: &[u8] = b"djdns/2";
+pub(crate) const ALPN: &[u8] = b"djdns/2";
 /// The same protocol without masks, as nodes of 0.9 speak it (N21).
-pub const ALPN_WITHOUT_MASKS: &[u8] = b"djdns/1";
+pub(crate) const ALPN_WITHOUT_MASKS: &[u8] = b"djdns/1";
 
 /// A host name for APIs that require one. It is not sent.
 pub(crate) const SERVER_NAME: &str = "djdns";
@@ -47,7 +47,7 @@ const SPKI_HEADER: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0
 
 /// Why a certificate does not identify a node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum IdentityRefusal {
+pub(crate) enum IdentityRefusal {
     #[error("the peer sent {0} TLS certificates instead of one")]
     Certificates(usize),
     #[error("the peer's TLS certificate cannot be parsed")]
@@ -125,7 +125,7 @@ fn to_pkcs8(key: &SecretKey) -> PrivatePkcs8KeyDer<'static> {
 ///
 /// # Errors
 /// [`IdentityRefusal`].
-pub fn identity(certificates: &[CertificateDer<'_>]) -> Result<PublicKey, IdentityRefusal> {
+pub(crate) fn identity(certificates: &[CertificateDer<'_>]) -> Result<PublicKey, IdentityRefusal> {
     let [certificate] = certificates else {
         return Err(IdentityRefusal::Certificates(certificates.len()));
     };

@@ -31,7 +31,7 @@ pub(crate) use pcp::SERVER_PORT;
 
 /// The settings of the search for a router.
 #[derive(Clone, Debug)]
-pub struct Routers {
+pub(crate) struct Routers {
     /// The destination of the SSDP search: the multicast group, except in tests.
     pub search_at: SocketAddr,
     /// Addresses that the router may have besides the one from which it answers.
@@ -97,7 +97,7 @@ impl MappingTarget {
 
 /// The state of the mapping.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum State {
+pub(crate) enum State {
     /// The first attempt in this network is under way, or the router has stopped responding.
     Asking,
     /// The external address of this node, as reported by the router.
@@ -108,7 +108,7 @@ pub enum State {
 
 /// Why there is no mapping.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoMapping {
+pub(crate) enum NoMapping {
     #[error("no router responds to UPnP, NAT-PMP or PCP")]
     NoRouter,
     /// The address is unspecified if the router names none.
@@ -156,7 +156,7 @@ fn describe_non_public_address(ip: &IpAddr) -> String {
 }
 
 /// Keeps a port mapping alive until it is given back or dropped.
-pub struct Mapping {
+pub(crate) struct Mapping {
     state: watch::Receiver<State>,
     pinhole: watch::Receiver<State>,
     targets: watch::Sender<MappingTargets>,
@@ -187,17 +187,18 @@ impl Mapping {
         }
     }
 
-    pub fn state(&self) -> State {
+    pub(crate) fn state(&self) -> State {
         self.state.borrow().clone()
     }
 
     /// A receiver that is notified of changes of the state.
-    pub fn watch(&self) -> watch::Receiver<State> {
+    pub(crate) fn watch(&self) -> watch::Receiver<State> {
         self.state.clone()
     }
 
     /// Waits for the next change of the state.
-    pub async fn changed(&mut self) -> State {
+    #[cfg(test)]
+    pub(crate) async fn changed(&mut self) -> State {
         if self.state.changed().await.is_err() {
             // The task has ended, so there will be no change.
             std::future::pending::<()>().await;
@@ -206,7 +207,7 @@ impl Mapping {
     }
 
     /// Deletes the mapping on the router, waiting for it up to [`MAPPING_FAREWELL`].
-    pub async fn give_back(mut self) {
+    pub(crate) async fn give_back(mut self) {
         drop(self.enough.take());
         // If this takes longer, the mapping expires by its lease.
         let _ = timeout(MAPPING_FAREWELL, &mut self.task).await;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{
     Node, Progress, anchors, known_seals,
-    log::replay::{self, Cause, Check, Note, PageLog, Reopened, Step, entry_progress_reporter},
+    log::replay::{self, Cause, Check, Note, PageLog, ReopenedPage, Step, entry_progress_reporter},
     memory,
     publish::{built, with_page},
     sentence,
@@ -12,7 +12,7 @@ use super::{
 use crate::{
     api::{
         error::page::PageError,
-        request::Failure,
+        failure::Failure,
         trust::{TrustFault, TrustProblem},
     },
     governance::{
@@ -38,7 +38,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub fn found_page(
+    pub(crate) fn found_page(
         &self,
         mut page_log: PageLog,
         progress: Progress,
@@ -49,7 +49,7 @@ impl Node {
         let total = raw.entries.len();
         let founded = Page::found_raw(raw, &mut entry_progress_reporter(total, progress));
         let (page, raw) = founded.map_err(page_refusal_to_failure)?;
-        let reopened = Reopened {
+        let reopened = ReopenedPage {
             ladder: CertificateChain::new(&page),
             page: Governance::new(page),
             window: None,
@@ -61,7 +61,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub fn admit_demonstration(
+    pub(crate) fn admit_demonstration(
         &self,
         page_log: PageLog,
         progress: Progress,
@@ -119,7 +119,7 @@ impl Node {
     /// Stores and shows a replayed page. The log notes `cause`.
     pub(crate) fn store_and_serve_page(
         &self,
-        reopened: Reopened,
+        reopened: ReopenedPage,
         page_log: PageLog,
         cause: Cause,
         progress: Progress,

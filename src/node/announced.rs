@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use super::{Node, sentence};
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     id::Id,
     limits::WISHES_MAX,
     store::files,

@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use super::Node;
-use crate::{api::request::Failure, limits::CONTENT_STORE_BYTES, store::content::ContentStore};
+use crate::{api::failure::Failure, limits::CONTENT_STORE_BYTES, store::content::ContentStore};
 
 /// The store, which is opened at its first use: most commands never need it.
 #[derive(Default)]
@@ -38,7 +38,7 @@ impl Node {
     }
 
     /// Sets how many bytes all content may take.
-    pub fn set_content_max(&self, max: u64) {
+    pub(crate) fn set_content_max(&self, max: u64) {
         self.content_store.max.store(max, Ordering::Relaxed);
         self.content_store.store.get().inspect(|store| store.set_max(max));
     }

@@ -12,7 +12,7 @@ use super::{Node, sentence};
 use crate::{
     api::{
         copied_home::{CopiedHomeAnswer, CopiedHomeStage},
-        request::Failure,
+        failure::Failure,
     },
     key::PublicKey,
     os::file_system,

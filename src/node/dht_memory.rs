@@ -10,7 +10,7 @@ use data_encoding::HEXLOWER;
 
 use super::{Node, sentence};
 use crate::{
-    api::request::Failure, beacon::ticket::InvitationTicket, id::Id, key::PublicKey, store::files,
+    api::failure::Failure, beacon::ticket::InvitationTicket, id::Id, key::PublicKey, store::files,
     util::mutex::lock,
 };
 

@@ -10,7 +10,7 @@ use super::{
     },
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,

@@ -16,10 +16,8 @@ use std::{
 use super::{Node, sentence};
 use crate::{
     api::{
-        error::page::PageError,
-        problem::StorageProblem,
-        report::Following,
-        request::{Failure, WishChange},
+        error::page::PageError, failure::Failure, page::WishChange, problem::StorageProblem,
+        report::FollowReport,
     },
     id::Id,
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
@@ -30,7 +28,8 @@ use crate::{
 };
 
 /// How a page is followed without settings of its own.
-pub const USUAL: Wish = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
+pub(crate) const USUAL: Wish =
+    Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
 
 /// The settings of all pages, kept on disk.
 #[derive(Default)]
@@ -122,7 +121,11 @@ impl Node {
 ///
 /// # Errors
 /// [`Failure`].
-pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Following, Failure> {
+pub(crate) fn follow(
+    node: &Node,
+    selector: &str,
+    change: &WishChange,
+) -> Result<FollowReport, Failure> {
     let (id, name) = resolve_page_selector(node, selector)?;
     if let Some(Pace::Every(every)) = change.pace
         && !(FOLLOW_EVERY_MIN..=FOLLOW_EVERY_MAX).contains(&every)
@@ -159,7 +162,7 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         node.announce(&id, yes)?;
         node.wishes.notify(&id, policy);
     }
-    Ok(Following::new(name, id, policy, node.is_announced(&id)))
+    Ok(FollowReport::new(name, id, policy, node.is_announced(&id)))
 }
 
 /// The page that `page follow` names, with its name if it is stored whole or as a light copy.

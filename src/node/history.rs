@@ -10,7 +10,7 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Node, NodeState, follow_policy, retention::choice::PageChooser, sentence};
 use crate::{
-    api::{error::page::PageError, request::Failure},
+    api::{error::page::PageError, failure::Failure},
     clock,
     governance::snapshot::Window,
     id::Id,

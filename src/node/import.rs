@@ -10,7 +10,7 @@ use std::{
 };
 
 use super::{
-    Node, NodeState, Progress, Reopening, check_no_demonstration,
+    Node, NodeState, Progress, ReopenError, check_no_demonstration,
     history::backfill::Backfill,
     log::{
         append::PendingAppend,
@@ -21,7 +21,7 @@ use super::{
     sentence,
 };
 use crate::{
-    api::{error::page::PageError, page::ImportOutcome, request::Failure},
+    api::{error::page::PageError, failure::Failure, page::ImportOutcome},
     governance::{
         Governance,
         chain::certificate_chain::CertificateChain,
@@ -278,10 +278,9 @@ impl StoredLogContents {
         *end = read.map_err(sentence)?;
         match fault {
             None => Ok(()),
-            Some(refusal) => Err(Failure::refused(Reopening::from(replay::WholeRefusal::Record(
-                Kind::Seal as u8,
-                refusal,
-            )))),
+            Some(refusal) => Err(Failure::refused(ReopenError::from(
+                replay::WholeRefusal::Record(Kind::Seal as u8, refusal),
+            ))),
         }
     }
 }

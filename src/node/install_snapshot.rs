@@ -18,7 +18,7 @@ use super::{
     sentence,
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     governance::{
         Governance,
         chain::{ChainProof, ChainRefusal, certificate_chain::CertificateChain},
@@ -31,18 +31,18 @@ use crate::{
     limits::{PASSAGE_BYTES_MAX, SEAL_AHEAD},
     page::{
         Page, RawPage,
-        bundle::Landing,
+        bundle::SnapshotLanding,
         genesis::{Genesis, GenesisRefusal},
-        trie::{Fetched, Trie},
+        trie::{FetchedLeaves, Trie},
     },
     store::{Record, StoreError},
-    sync::{FetchedParts, Stashed},
+    sync::{FetchedParts, StashedParts},
     time::date,
 };
 
 /// Why a snapshot is not installed.
 #[derive(Debug, thiserror::Error)]
-pub enum AdoptRefusal {
+pub(crate) enum AdoptRefusal {
     #[error(transparent)]
     Jump(#[from] Box<JumpRefusal>),
     #[error("it is a demonstration page, whose keys are public: such pages are never fetched")]
@@ -62,7 +62,7 @@ pub enum AdoptRefusal {
 
 impl AdoptRefusal {
     /// Whether no honest peer would have sent the snapshot.
-    pub fn is_fault(&self) -> bool {
+    pub(crate) fn is_fault(&self) -> bool {
         match self {
             AdoptRefusal::Demonstration => true,
             AdoptRefusal::Jump(refusal) => match &**refusal {
@@ -90,7 +90,7 @@ impl Node {
     ///
     /// # Errors
     /// [`AdoptRefusal`]; the page is unchanged then, and the fetched leaves are kept.
-    pub fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    pub(crate) fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
         let genesis = Genesis::decode(&snapshot.genesis).map_err(genesis_error_to_refusal)?;
         if genesis.raw().demonstration {
             return Err(AdoptRefusal::Demonstration);
@@ -170,7 +170,7 @@ impl Node {
         genesis: &Genesis,
         before: &Trie,
         snapshot: &Snapshot,
-    ) -> Result<Landing, AdoptRefusal> {
+    ) -> Result<SnapshotLanding, AdoptRefusal> {
         let unwritten = {
             let mut state = self.lock_state();
             let kept = state.pages.get_mut(id).and_then(|page| page.download.as_mut());
@@ -198,7 +198,7 @@ impl Node {
         &self,
         own: &Governance,
         snapshot: &Snapshot,
-        landing: &Landing,
+        landing: &SnapshotLanding,
     ) -> Result<(), AdoptRefusal> {
         let id = own.page().id();
         let mut state = self.lock_state();
@@ -236,7 +236,7 @@ impl Node {
         page: Governance,
         certificates: CertificateChain,
         snapshot: &Snapshot,
-        landing: &Landing,
+        landing: &SnapshotLanding,
     ) -> Result<(), AdoptRefusal> {
         let id = page.page().id();
         {
@@ -261,7 +261,7 @@ impl Node {
         &self,
         state: &mut NodeState,
         page: &Governance,
-        landing: &Landing,
+        landing: &SnapshotLanding,
     ) -> Result<(), AdoptRefusal> {
         let note = Note::new(self.now(), Cause::Fetched);
         let records = [note.record(), snapshot::landing_record(landing)];
@@ -290,7 +290,7 @@ impl Node {
     /// # Errors
     /// [`Failure`], when the genesis is missing or the disk fails. Some of the leaves may be kept
     /// then.
-    pub fn stash(
+    pub(crate) fn stash(
         &self,
         id: &Id,
         genesis: Option<&[u8]>,
@@ -325,7 +325,7 @@ impl Node {
     ///
     /// # Errors
     /// As for [`Node::stash`].
-    pub fn stash_fetched(&self, id: &Id, fetched: FetchedParts) -> Result<(), Failure> {
+    pub(crate) fn stash_fetched(&self, id: &Id, fetched: FetchedParts) -> Result<(), Failure> {
         if !self.has_started_download(id) {
             return self.stash(id, None, &[]);
         }
@@ -392,7 +392,7 @@ impl Node {
             let log = self.read_whole(id).map_err(Failure::refused)?;
             let mut state = self.lock_state();
             let kept = state.entry_or_default(id).download.get_or_insert_default();
-            (kept.leaves, kept.fetched) = (log.download.into_trie(), Fetched::default());
+            (kept.leaves, kept.fetched) = (log.download.into_trie(), FetchedLeaves::default());
         }
         appended
     }
@@ -459,7 +459,7 @@ impl Node {
     }
 
     /// The fetched parts of a page's state, with which a restarted download goes on.
-    pub fn stashed(&self, id: &Id) -> Stashed {
+    pub(crate) fn stashed(&self, id: &Id) -> StashedParts {
         let mut stashed = self.written_parts(id);
         let unwritten =
             self.lock_state().partial_download(id).map(|kept| kept.unwritten.leaves.clone());
@@ -468,17 +468,17 @@ impl Node {
     }
 
     /// The fetched parts that are in the page's log.
-    fn written_parts(&self, id: &Id) -> Stashed {
+    fn written_parts(&self, id: &Id) -> StashedParts {
         let kept =
             |kept: &PartialState| (kept.genesis.clone(), kept.leaves.clone(), kept.fetched.clone());
         let kept = self.lock_state().partial_download(id).map(kept);
         let (genesis, mut leaves, fetched) = kept.unwrap_or_default();
         leaves.add(&fetched);
-        Stashed { genesis, leaves }
+        StashedParts { genesis, leaves }
     }
 
     /// The certificates that lead to a page's newest seal (T1).
-    pub fn ladder(&self, id: &Id) -> Option<CertificateChain> {
+    pub(crate) fn ladder(&self, id: &Id) -> Option<CertificateChain> {
         self.lock_state().pages.get(id)?.certificates.clone()
     }
 

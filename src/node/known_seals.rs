@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     api::{
-        request::Failure,
+        failure::Failure,
         trust::{TrustFault, TrustProblem},
     },
     governance::{

@@ -20,8 +20,8 @@ use super::{
 use crate::{
     api::{
         error::page::{FullCopyReason, PageError},
+        failure::Failure,
         problem::StorageProblem,
-        request::Failure,
     },
     beacon::{Beacon, beacons_of, beacons_of_link},
     dns::{PageMeta, PageView, Trouble, View},

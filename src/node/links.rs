@@ -9,7 +9,7 @@ use super::{
     pages_towards,
 };
 use crate::{
-    dns::Lacking,
+    dns::MissingPage,
     governance::Governance,
     id::Id,
     limits::SUBPAGE_LINKS_MAX,
@@ -29,7 +29,7 @@ impl Node {
     }
 
     /// The first linked page at or above a name that is not stored.
-    pub(crate) fn missing_link(&self, name: &Name) -> Option<Lacking> {
+    pub(crate) fn missing_link(&self, name: &Name) -> Option<MissingPage> {
         missing_link(&self.lock_state(), name)
     }
 
@@ -46,7 +46,7 @@ pub(super) fn pages_above(state: &NodeState, name: &Name) -> Vec<Id> {
 }
 
 /// The first linked page at or above a name that is not stored.
-pub(super) fn missing_link(state: &NodeState, name: &Name) -> Option<Lacking> {
+pub(super) fn missing_link(state: &NodeState, name: &Name) -> Option<MissingPage> {
     let last = pages_towards(state, name).pop()?;
     if state.page(&last).is_some_and(|page| page.page().is_demonstration()) {
         return None;
@@ -55,16 +55,16 @@ pub(super) fn missing_link(state: &NodeState, name: &Name) -> Option<Lacking> {
     let page = next_link_towards(state, &last, name)?.page;
     let mut names = std::iter::successors(Some(name.clone()), Name::parent);
     let name = names.find(|name| name.parent().as_ref() == state.page_name(&last))?;
-    state.page_name(&page).is_none().then_some(Lacking { page, name })
+    state.page_name(&page).is_none().then_some(MissingPage { page, name })
 }
 
 /// [`list_linked_pages`] for a caller that reads the page once.
-pub(crate) fn scan_linked_pages(page: &Governance) -> Vec<Lacking> {
+pub(crate) fn scan_linked_pages(page: &Governance) -> Vec<MissingPage> {
     list_linked_pages(page, &mut EntryIndex::default())
 }
 
 /// The pages that a page links to, with the links that are ratified but not sealed.
-pub(super) fn list_linked_pages(page: &Governance, index: &mut EntryIndex) -> Vec<Lacking> {
+pub(super) fn list_linked_pages(page: &Governance, index: &mut EntryIndex) -> Vec<MissingPage> {
     let filter = EntryFilter {
         types: &[RecordType::PAGE],
         matches: &|sets| sets.page_link().is_some(),
@@ -73,7 +73,10 @@ pub(super) fn list_linked_pages(page: &Governance, index: &mut EntryIndex) -> Ve
     let entries = index.find_matching(page, &filter).into_iter();
     entries
         .filter_map(|(owner, sets)| {
-            Some(Lacking { page: sets.page_link()?.page, name: owner.at(page.page().name()).ok()? })
+            Some(MissingPage {
+                page: sets.page_link()?.page,
+                name: owner.at(page.page().name()).ok()?,
+            })
         })
         .collect()
 }

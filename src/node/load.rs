@@ -82,17 +82,17 @@ pub(crate) fn load_page_image(
 
 impl Node {
     /// Whether some logs are not read yet.
-    pub fn is_loading(&self) -> bool {
+    pub(crate) fn is_loading(&self) -> bool {
         !self.loading.lock_pending().is_empty()
     }
 
     /// Returns when every log is read.
-    pub fn wait_until_loaded(&self) {
+    pub(crate) fn wait_until_loaded(&self) {
         self.loading.wait_until_loaded();
     }
 
     /// Reads the remaining logs. One thread calls this, once.
-    pub fn finish_loading(&self, progress: Progress) {
+    pub(crate) fn finish_loading(&self, progress: Progress) {
         let pages = self.loading.lock_pending().clone();
         for page in &pages {
             self.load_deferred_page(page, progress);
@@ -101,7 +101,7 @@ impl Node {
     }
 
     /// Writes the images of large pages whose image is not up to date.
-    pub fn keep_images(&self) {
+    pub(crate) fn keep_images(&self) {
         for page in self.pages() {
             let id = page.page().id();
             match self.save_page_image(&id) {

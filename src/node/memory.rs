@@ -17,16 +17,12 @@ use super::{
 };
 use crate::{
     api::{
+        failure::Failure,
         problem::{MemoryLimit, Problem, ProblemKind},
-        request::Failure,
     },
     id::{Id, Kind},
     limits::*,
-    page::{
-        Page,
-        bundle::{self, StateLeaf},
-        trie::Fetched,
-    },
+    page::{Page, bundle, bundle::StateLeaf, trie::FetchedLeaves},
     store::Record,
 };
 
@@ -48,7 +44,7 @@ pub(super) fn estimate_for_genesis(genesis: &[u8]) -> u64 {
     genesis.len() as u64 / ROSTER_ROW_BYTES * MEMORY_PER_PARTICIPANT
 }
 
-pub(super) fn estimate_for_fetched(fetched: &Fetched) -> u64 {
+pub(super) fn estimate_for_fetched(fetched: &FetchedLeaves) -> u64 {
     estimate_for_leaves(fetched.leaf_count(), fetched.bytes())
 }
 

@@ -14,9 +14,9 @@ use super::{Node, log::replay::PageLog, sentence};
 use crate::{
     api::{
         error::{claim::ClaimError, seal::SealError},
+        failure::Failure,
         names::Scope,
         problem::NameProblem,
-        request::Failure,
     },
     governance::{
         Governance,

@@ -7,7 +7,7 @@ use super::{
     log::{
         checkpoint::ReplayCheckpoint,
         repair::RepairState,
-        replay::{self, Origin, PageLog, Reopened, WholeRefusal},
+        replay::{self, Origin, PageLog, ReopenedPage, WholeRefusal},
     },
     memory::{self, MemoryBudget, PageTooLargeError},
     partial_state::PartialState,
@@ -18,14 +18,14 @@ use crate::{
     governance::{Governance, attestations::Attestations, forks::Forks},
     id::Id,
     limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
-    page::{Founding, bundle, genesis::Genesis, name::Name},
+    page::{FoundingEntries, bundle, genesis::Genesis, name::Name},
     store::{Cursor, Mark, Record, StoreError},
     util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// Why a page cannot be read from its log.
 #[derive(Debug, thiserror::Error)]
-pub enum Reopening {
+pub(crate) enum ReopenError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -38,7 +38,7 @@ pub enum Reopening {
 enum LogContents {
     Page {
         forks: Arc<Forks>,
-        reopened: Box<Reopened>,
+        reopened: Box<ReopenedPage>,
         partial: Option<PartialState>,
         attestations: Attestations,
         origin: Origin,
@@ -129,7 +129,7 @@ impl Node {
     }
 
     /// Shows what is whole of a damaged page, or else marks the page as damaged.
-    pub(super) fn load_damaged_page(&self, id: &Id, error: &Reopening, progress: Progress) {
+    pub(super) fn load_damaged_page(&self, id: &Id, error: &ReopenError, progress: Progress) {
         if !self.begin_repair(id, error) {
             self.mark_damaged(id, error);
         } else if let Err(error) = self.load_intact_page(id, progress) {
@@ -137,7 +137,7 @@ impl Node {
         }
     }
 
-    fn load_intact_page(&self, id: &Id, progress: Progress) -> Result<(), Reopening> {
+    fn load_intact_page(&self, id: &Id, progress: Progress) -> Result<(), ReopenError> {
         let budget = self.memory_budget(&self.lock_state(), Some(id));
         let (found, defects) = self.reopen_page(id, budget, false, progress)?;
         if !matches!(found, LogContents::TooLarge(_)) {
@@ -181,7 +181,7 @@ impl Node {
         budget: Option<MemoryBudget>,
         is_renewal: bool,
         progress: Progress,
-    ) -> Result<(LogContents, LogDefects), Reopening> {
+    ) -> Result<(LogContents, LogDefects), ReopenError> {
         let store = &self.store;
         let free = budget.map_or(u64::MAX, MemoryBudget::free_bytes);
         let free = free.checked_sub(memory::estimate_for_log(store.bytes(id).unwrap_or(0)));
@@ -221,8 +221,9 @@ impl Node {
         free: u64,
         bytes_max: u64,
         progress: Progress,
-    ) -> Result<(LogContents, LogDefects), Reopening> {
-        let mut page_log = PageLog { founding: Some(Founding::default()), ..PageLog::default() };
+    ) -> Result<(LogContents, LogDefects), ReopenError> {
+        let mut page_log =
+            PageLog { founding: Some(FoundingEntries::default()), ..PageLog::default() };
         let mut defects = LogDefects::default();
         let mut fork_records = Vec::new();
         let mut mark = None;
@@ -286,7 +287,7 @@ impl Node {
         };
         let found = replayed.reopened.page.page().id();
         if found != *id {
-            return Err(Reopening::OtherPage(found));
+            return Err(ReopenError::OtherPage(found));
         }
         let last_seal = page_log.last_seal().map(<[u8]>::to_vec).or(last_seal);
         let count = page_log.said.len();
@@ -345,8 +346,8 @@ impl Node {
     }
 
     /// Shows a replayed page, and keeps its certificates and window.
-    pub(crate) fn serve_replayed_page(&self, reopened: Reopened) {
-        let Reopened { page, ladder, window } = reopened;
+    pub(crate) fn serve_replayed_page(&self, reopened: ReopenedPage) {
+        let ReopenedPage { page, ladder, window } = reopened;
         let id = page.page().id();
         let mut state = self.lock_state();
         let held = state.entry_or_default(&id);
@@ -359,16 +360,20 @@ impl Node {
     /// Everything in a page's log.
     ///
     /// # Errors
-    /// [`Reopening`] when the log cannot be read, or has an invalid record.
-    pub fn read_whole(&self, id: &Id) -> Result<PageLog, Reopening> {
+    /// [`ReopenError`] when the log cannot be read, or has an invalid record.
+    pub(crate) fn read_whole(&self, id: &Id) -> Result<PageLog, ReopenError> {
         Ok(self.read_from(id, Cursor::START)?.0)
     }
 
     /// The contents of a page's log after `from`, and where it ends.
     ///
     /// # Errors
-    /// [`Reopening`] when the log cannot be read, or has an invalid record.
-    pub fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), Reopening> {
+    /// [`ReopenError`] when the log cannot be read, or has an invalid record.
+    pub(crate) fn read_from(
+        &self,
+        id: &Id,
+        from: Cursor,
+    ) -> Result<(PageLog, Cursor), ReopenError> {
         let mut page_log = PageLog::default();
         let mut fault = None;
         let end = self.store.read(id, from, &mut |record| {
@@ -384,11 +389,11 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::read_from`]; `None` when the page was removed.
-    pub fn read_rest(
+    pub(crate) fn read_rest(
         &self,
         id: &Id,
         from: Cursor,
-    ) -> Result<Option<(PageLog, Governance)>, Reopening> {
+    ) -> Result<Option<(PageLog, Governance)>, ReopenError> {
         let state = self.lock_state();
         let Some(page) = state.page(id).cloned() else { return Ok(None) };
         Ok(Some((self.read_from(id, from)?.0, page)))

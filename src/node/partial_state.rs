@@ -1,7 +1,7 @@
 //! The state of a page while its snapshot is being fetched (N5).
 
 use crate::{
-    page::trie::{Fetched, Trie},
+    page::trie::{FetchedLeaves, Trie},
     sync::FetchedParts,
 };
 
@@ -13,7 +13,7 @@ pub(crate) struct PartialState {
     /// Of several with one key the last counts.
     pub leaves: Trie,
     /// Leaves that came after these.
-    pub fetched: Fetched,
+    pub fetched: FetchedLeaves,
     /// Parts after these that are not in the log yet.
     pub unwritten: FetchedParts,
 }

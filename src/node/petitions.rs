@@ -4,11 +4,11 @@ pub(crate) mod addressee;
 pub(crate) mod decided;
 mod delivery;
 pub(crate) mod early;
-pub mod hosts;
-pub mod inbox;
+pub(crate) mod hosts;
+pub(crate) mod inbox;
 mod light_outbox;
 pub(crate) mod migration;
-pub mod outbox;
+pub(crate) mod outbox;
 pub(crate) mod polls;
 pub(crate) mod requested;
 mod stored_changes;
@@ -19,7 +19,7 @@ use std::fmt::Display;
 
 use super::{Node, sentence};
 use crate::{
-    api::{problem::StorageProblem, request::Failure},
+    api::{failure::Failure, problem::StorageProblem},
     governance::petition::Petition,
     id::Id,
     store::PetitionBox,

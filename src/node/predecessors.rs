@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Node, NodeState, name_path::responsible_page, role::is_renewal_of, sentence};
 use crate::{
-    api::request::Failure, governance::Governance, id::Id, page::codec, store::files,
+    api::failure::Failure, governance::Governance, id::Id, page::codec, store::files,
     time::Timestamp, util::mutex::lock,
 };
 

@@ -23,7 +23,7 @@ use crate::{
 impl Node {
     /// Applies the configuration to the view: the public domains that the root page may
     /// override, and the special names that forwarding rules take over.
-    pub fn serve_by(&self, config: &Config) {
+    pub(crate) fn serve_by(&self, config: &Config) {
         root_names::publish_to_dns_view(self);
 
         let allowed = || config.allow_tld.iter().map(|allowed| allowed.0.clone());
@@ -119,7 +119,7 @@ fn hidden_page_problem(name: Name, page: Id) -> Problem {
 }
 
 /// The DNS view of a page's sealed state.
-pub fn built(page: &Governance) -> PageView {
+pub(crate) fn built(page: &Governance) -> PageView {
     PageView::build_encoded(build_page_meta(page), page.page().entry_count(), page.page().encoded())
 }
 
@@ -135,7 +135,7 @@ fn build_page_meta(page: &Governance) -> PageMeta {
 }
 
 /// Whether a view equals the ratified state of a page, at every name.
-pub fn shows(shown: &PageView, page: &Governance) -> bool {
+pub(crate) fn shows(shown: &PageView, page: &Governance) -> bool {
     let soft: BTreeSet<&Owner> = page.soft_owners().collect_tree();
     let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect_tree();
     let sealed = page.page().encoded().filter(|entry| !soft_wires.contains(entry.owner));
@@ -149,7 +149,7 @@ pub fn shows(shown: &PageView, page: &Governance) -> bool {
 }
 
 /// The view with a page in its ratified state.
-pub fn with_page(view: &View, built: PageView, page: &Governance) -> View {
+pub(crate) fn with_page(view: &View, built: PageView, page: &Governance) -> View {
     add_non_final_entries(&view.with_built(built), page)
 }
 
@@ -160,7 +160,7 @@ pub(super) fn add_non_final_entries(view: &View, page: &Governance) -> View {
 }
 
 /// The view with the ratified record sets of these owners.
-pub fn with_entries(view: &View, page: &Governance, owners: &[Owner]) -> View {
+pub(crate) fn with_entries(view: &View, page: &Governance, owners: &[Owner]) -> View {
     let values: Vec<_> = owners.iter().map(|owner| served_record_sets(page, owner)).collect();
     let rows = owners.iter().zip(&values).map(|(owner, (sets, cap))| (owner, sets, *cap));
     view.with_entries(&page.page().id(), rows)

@@ -16,7 +16,7 @@ use super::{
     log::{
         append::PendingAppend,
         replay::{self, Check, Note, Step, WholeRefusal},
-        verify_parallel::{Admitted, admit_all_listed, admit_each},
+        verify_parallel::{AdmissionResult, admit_all_listed, admit_each},
     },
     petitions::inbox,
     recovery::forks::{store_fork_evidence, would_ignore_rival},
@@ -44,7 +44,7 @@ use crate::{
     page::{genesis::Genesis, name::Name, trie::Trie},
     store::Record,
     sync::{
-        FetchedParts, LocalPage, Refused, Replica, Sealed, Stashed, Verdict,
+        FetchedParts, FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
         light_copy::LightStore, message::PetitionAnswer, open_set as ids_of, open_set_with,
     },
     time::Timestamp,
@@ -148,7 +148,12 @@ impl Replica for Node {
         verdicts
     }
 
-    fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
+    fn follow(
+        &self,
+        page: &Id,
+        from: &PublicKey,
+        seals: Vec<FetchedSeal>,
+    ) -> Result<usize, HistoryRefusal> {
         let _peer = flow::peer_span(from).entered();
 
         let was_named = self.is_named_in_page(&self.lock_state(), page);
@@ -169,15 +174,15 @@ impl Replica for Node {
         Ok(taken)
     }
 
-    fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
+    fn adopt(&self, snapshot: Snapshot) -> Result<(), HistoryRefusal> {
         let page = Genesis::decode(&snapshot.genesis).map(|genesis| genesis.id()).ok();
         let unnamed = page.filter(|page| !self.is_named_in_page(&self.lock_state(), page));
         self.adopt(&snapshot).map_err(|refusal| match refusal {
-            _ if refusal.is_fault() => Refused::Fault(refusal.to_string()),
+            _ if refusal.is_fault() => HistoryRefusal::Fault(refusal.to_string()),
             AdoptRefusal::Here(failure) => {
-                Refused::Here(self.abandon_download(page.as_ref(), failure))
+                HistoryRefusal::Here(self.abandon_download(page.as_ref(), failure))
             }
-            _ => Refused::NotNow(refusal.to_string()),
+            _ => HistoryRefusal::NotNow(refusal.to_string()),
         })?;
 
         if let Some(page) = &unnamed {
@@ -207,7 +212,7 @@ impl Replica for Node {
         is_oversized || self.too_large_pages().contains_key(page)
     }
 
-    fn stashed(&self, page: &Id) -> Stashed {
+    fn stashed(&self, page: &Id) -> StashedParts {
         self.stashed(page)
     }
 
@@ -358,7 +363,8 @@ impl Node {
         let places: Vec<usize> = (0..all.len()).filter(|n| is_wanted(&items[*n])).collect();
         let bytes: Vec<&[u8]> = places.iter().map(|n| all[*n].as_slice()).collect();
 
-        let admitted: Vec<Admitted> = admit_each(&self.known_keys(), &bytes, |each| each.collect());
+        let admitted: Vec<AdmissionResult> =
+            admit_each(&self.known_keys(), &bytes, |each| each.collect());
         for (n, admitted) in places.into_iter().zip(admitted) {
             items[n] = match admitted {
                 Ok(statement) => DecodedPeerItem::Statement(statement),
@@ -497,26 +503,31 @@ impl Node {
     }
 
     /// Applies the next seal, with the statements that it lists.
-    fn apply_seal(&self, id: &Id, from: &PublicKey, sealed: &Sealed) -> Result<(), Refused> {
+    fn apply_seal(
+        &self,
+        id: &Id,
+        from: &PublicKey,
+        sealed: &FetchedSeal,
+    ) -> Result<(), HistoryRefusal> {
         let now = self.now();
         let record = SealRecord::decode(&sealed.record)
-            .map_err(|refusal| Refused::Fault(format!("the seal: {refusal}")))?;
+            .map_err(|refusal| HistoryRefusal::Fault(format!("the seal: {refusal}")))?;
         if let Some(why) = describe_future_seal(&record.seal, now) {
-            return Err(Refused::NotNow(why));
+            return Err(HistoryRefusal::NotNow(why));
         }
 
         let received = self.admit_seal_statements(id, &sealed.statements)?;
         let mut state = self.lock_state();
         if find_syncable_page(&state, id).is_none() {
-            return Err(Refused::NotNow(AppendError::NoPage(*id).to_string()));
+            return Err(HistoryRefusal::NotNow(AppendError::NoPage(*id).to_string()));
         }
 
         let origin = SealOrigin::Received(received);
         let note = peer_origin_note(from, now);
         self.append_seal(&mut state, id, &record, origin, &note).map_err(|error| match error {
             AppendError::Refused(refusal) => classify_seal_refusal(&refusal),
-            AppendError::Disk(why) => Refused::Here(why),
-            error => Refused::NotNow(error.to_string()),
+            AppendError::Disk(why) => HistoryRefusal::Here(why),
+            error => HistoryRefusal::NotNow(error.to_string()),
         })
     }
 
@@ -525,15 +536,15 @@ impl Node {
         &self,
         page: &Id,
         statements: &[Vec<u8>],
-    ) -> Result<Vec<Statement>, Refused> {
+    ) -> Result<Vec<Statement>, HistoryRefusal> {
         let bytes: Vec<&[u8]> = statements.iter().map(Vec::as_slice).collect();
         let admitted = admit_all_listed(&self.known_keys(), &bytes).map_err(|(_, refusal)| {
-            Refused::Fault(format!(
+            HistoryRefusal::Fault(format!(
                 "a proposal or vote that came with a seal is invalid: {refusal}"
             ))
         })?;
         match admitted.iter().find(|statement| statement.page() != *page) {
-            Some(other) => Err(Refused::Fault(format!(
+            Some(other) => Err(HistoryRefusal::Fault(format!(
                 "a proposal or vote that came with a seal belongs to another page, {}",
                 other.page()
             ))),
@@ -667,15 +678,15 @@ fn decode_attestation(
 }
 
 /// Decides whether a refused seal is the peer's fault.
-fn classify_seal_refusal(refusal: &SealRefusal) -> Refused {
+fn classify_seal_refusal(refusal: &SealRefusal) -> HistoryRefusal {
     let words = format!("the seal does not continue the page stored here: {refusal}");
     match refusal {
         SealRefusal::Height { .. }
         | SealRefusal::Previous { .. }
         | SealRefusal::Missing(_)
         | SealRefusal::Ahead { .. }
-        | SealRefusal::Register(_) => Refused::NotNow(words),
-        _ => Refused::Fault(words),
+        | SealRefusal::Register(_) => HistoryRefusal::NotNow(words),
+        _ => HistoryRefusal::Fault(words),
     }
 }
 

@@ -9,10 +9,7 @@ use super::{
     recovery::damage::{self, DamagedPage},
 };
 use crate::{
-    api::{
-        error::page::PageError,
-        request::{Failure, PageSelector},
-    },
+    api::{draft::PageSelector, error::page::PageError, failure::Failure},
     hooks::Features,
     id::Id,
     node::Node,

@@ -18,7 +18,7 @@ use super::{
     pages_towards, sentence,
 };
 use crate::{
-    api::{report::Kept, request::Failure},
+    api::{failure::Failure, report::StorageReason},
     content::budget::RetentionPriority,
     governance::Governance,
     id::Id,
@@ -49,7 +49,7 @@ const SEAL_ONLY_PAGE_LIMITS: RetentionLimits =
 
 impl Node {
     /// Why a page is kept.
-    pub fn kept(&self, id: &Id) -> Option<Kept> {
+    pub fn kept(&self, id: &Id) -> Option<StorageReason> {
         let state = self.lock_state();
         let own = match state.page(id) {
             Some(page) => self.displayed_retention_reason(&state, page),
@@ -62,32 +62,39 @@ impl Node {
                 || self.is_in_followed_tree(id)
                 || self.parents_of_chosen_pages(&state).contains(id)
         };
-        Some(own.unwrap_or_else(|| if is_needed() { Kept::Way } else { Kept::Asked }))
+        Some(
+            own.unwrap_or_else(
+                || if is_needed() { StorageReason::Way } else { StorageReason::Asked },
+            ),
+        )
     }
 
     /// Why each page is kept.
-    pub fn all_kept(&self) -> BTreeMap<Id, Kept> {
+    pub(crate) fn all_kept(&self) -> BTreeMap<Id, StorageReason> {
         let state = self.lock_state();
         let parents = self.parents_of_chosen_pages(&state);
         let reason = |(id, page): (&Id, &Governance)| {
             let is_needed = parents.contains(id)
                 || self.is_retained_subpage(id)
                 || self.is_in_followed_tree(id);
-            let other = if is_needed { Kept::Way } else { Kept::Asked };
+            let other = if is_needed { StorageReason::Way } else { StorageReason::Asked };
             (*id, self.displayed_retention_reason(&state, page).unwrap_or(other))
         };
         let light = state.light.copies.keys().map(|id| {
-            let other = if parents.contains(id) { Kept::Way } else { Kept::Asked };
+            let other =
+                if parents.contains(id) { StorageReason::Way } else { StorageReason::Asked };
             (*id, self.light_copy_retention_reason(&state, id).unwrap_or(other))
         });
         state.stored_pages().map(reason).chain(light).collect_tree()
     }
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
-    fn light_copy_retention_reason(&self, state: &NodeState, id: &Id) -> Option<Kept> {
+    fn light_copy_retention_reason(&self, state: &NodeState, id: &Id) -> Option<StorageReason> {
         let has_settings = self.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
         let is_trusted = state.anchors.values().any(|anchor| anchor == id);
-        is_trusted.then_some(Kept::Trusted).or(has_settings.then_some(Kept::Wished))
+        is_trusted
+            .then_some(StorageReason::Trusted)
+            .or(has_settings.then_some(StorageReason::Wished))
     }
 
     /// Parents of the pages that the user chose.
@@ -99,9 +106,13 @@ impl Node {
     }
 
     /// Why a page is kept, if not for queries or as the parent of another.
-    fn direct_retention_reason(&self, state: &NodeState, page: &Governance) -> Option<Kept> {
+    fn direct_retention_reason(
+        &self,
+        state: &NodeState,
+        page: &Governance,
+    ) -> Option<StorageReason> {
         let first = self.user_retention_reasons(state, page).next();
-        first.or_else(|| page.is_named(&self.key()).then_some(Kept::Hosted))
+        first.or_else(|| page.is_named(&self.key()).then_some(StorageReason::Hosted))
     }
 
     /// The ways in which the user has chosen a page, the strongest first.
@@ -109,16 +120,16 @@ impl Node {
         &self,
         state: &NodeState,
         page: &Governance,
-    ) -> impl Iterator<Item = Kept> + use<> {
+    ) -> impl Iterator<Item = StorageReason> + use<> {
         let id = page.page().id();
         let held = state.pages.get(&id);
         let reasons = [
-            (Kept::Demonstration, page.page().is_demonstration()),
-            (Kept::Trusted, state.is_trusted(page.page())),
-            (Kept::Brought, held.is_none_or(|held| !held.is_fetched)),
-            (Kept::Used, held.is_some_and(|held| held.is_used)),
+            (StorageReason::Demonstration, page.page().is_demonstration()),
+            (StorageReason::Trusted, state.is_trusted(page.page())),
+            (StorageReason::Brought, held.is_none_or(|held| !held.is_fetched)),
+            (StorageReason::Used, held.is_some_and(|held| held.is_used)),
             (
-                Kept::Wished,
+                StorageReason::Wished,
                 self.wishes.of(&id) != USUAL
                     || state.light.choices.contains_key(&id)
                     || state.history.has_setting(&id)
@@ -128,22 +139,31 @@ impl Node {
         reasons.into_iter().filter(|(_, holds)| *holds).map(|(kept, _)| kept)
     }
 
-    /// [`Node::direct_retention_reason`] as it is reported. [`Kept::Hosted`] is left for the pages that the user did not choose.
-    fn displayed_retention_reason(&self, state: &NodeState, page: &Governance) -> Option<Kept> {
+    /// [`Node::direct_retention_reason`] as it is reported. [`StorageReason::Hosted`] is left for the pages that the user did not choose.
+    fn displayed_retention_reason(
+        &self,
+        state: &NodeState,
+        page: &Governance,
+    ) -> Option<StorageReason> {
         let is_subpage =
             || self.who_chose_page_locked(state, &page.page().id()) == PageChooser::Subpage;
         let reason = self.direct_retention_reason(state, page)?;
-        Some(if reason == Kept::Hosted && is_subpage() { Kept::Way } else { reason })
+        Some(if reason == StorageReason::Hosted && is_subpage() {
+            StorageReason::Way
+        } else {
+            reason
+        })
     }
 
     /// All pages, also unfinished ones, as [`policy`] needs them. Those in `sought` are being
     /// fetched.
     fn retention_rows(&self, state: &NodeState, sought: &BTreeSet<Id>) -> Vec<PageRetentionInfo> {
-        let row = |id: &Id, name: &Name, own: Option<Kept>| PageRetentionInfo {
+        let row = |id: &Id, name: &Name, own: Option<StorageReason>| PageRetentionInfo {
             page: *id,
             bytes: self.store.bytes(id).unwrap_or_default(),
-            stays: own.is_some_and(|kept| kept != Kept::Hosted) || self.is_in_followed_tree(id),
-            is_hosted: own == Some(Kept::Hosted) || self.is_retained_subpage(id),
+            stays: own.is_some_and(|kept| kept != StorageReason::Hosted)
+                || self.is_in_followed_tree(id),
+            is_hosted: own == Some(StorageReason::Hosted) || self.is_retained_subpage(id),
             is_fetched: sought.contains(id),
             queried_at: 0,
             parents: pages_above(state, name).into_iter().chain(self.reported_parent(id)).collect(),
@@ -212,7 +232,9 @@ impl Node {
         let Some(page) = state.page(id) else {
             return self.who_chose_page_locked(state, id) != PageChooser::User;
         };
-        let is_of_tree = |reason: Kept| reason == Kept::Brought && self.was_imported_with_tree(id);
+        let is_of_tree = |reason: StorageReason| {
+            reason == StorageReason::Brought && self.was_imported_with_tree(id)
+        };
 
         self.user_retention_reasons(state, page).all(is_of_tree)
             && !self.is_hosted_locked(state, page)
@@ -302,7 +324,7 @@ impl Node {
                 && !state.anchors.values().any(|anchor| anchor == id)
                 && !state.page_name(id).is_some_and(is_linked);
         };
-        self.direct_retention_reason(state, page).is_none_or(|kept| kept == Kept::Hosted)
+        self.direct_retention_reason(state, page).is_none_or(|kept| kept == StorageReason::Hosted)
             && !pages_towards(state, page.page().name()).contains(id)
     }
 
@@ -327,7 +349,7 @@ impl Node {
         let name = page.map(|page| page.page().name().to_string());
         // A participant may have begun to use it meanwhile.
         let reason = page.and_then(|page| self.direct_retention_reason(&state, page));
-        if reason.is_some_and(|kept| kept != Kept::Hosted) {
+        if reason.is_some_and(|kept| kept != StorageReason::Hosted) {
             return false;
         }
         match self.remove_page_locked(state, id) {

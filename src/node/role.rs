@@ -79,7 +79,7 @@ impl Node {
             endorsed.iter().any(|successor| successor.page == next.id())
         };
 
-        // Version 0.4 endorses nothing.
+        // A renewal of version 0.4 has no endorsements.
         (is_other && (is_renewal_of(old, next, self.now()) || is_endorsed())).then(|| next.id())
     }
 

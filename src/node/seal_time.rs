@@ -10,7 +10,7 @@ use std::{
 
 use super::{Node, NodeState, env::Environment, seal_clock::SealClock, sentence};
 use crate::{
-    api::{problem::StorageProblem, request::Failure},
+    api::{failure::Failure, problem::StorageProblem},
     governance::Governance,
     limits::SEAL_CLOCK_LEAP,
     store::{Store, files},

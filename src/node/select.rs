@@ -10,10 +10,8 @@ use super::{
 };
 use crate::{
     api::{
-        error::page::PageError,
-        links::ParentPage,
+        draft::PageSelector, error::page::PageError, failure::Failure, links::ParentPage,
         report::replacement::NameSource,
-        request::{Failure, PageSelector},
     },
     demo,
     dns::View,

@@ -4,11 +4,11 @@ use super::{Node, sentence};
 use crate::{
     api::{
         error::daemon::DaemonError,
+        failure::Failure,
         files::OldMachineSetup,
         problem::{Problem, ProblemKind, Remedy, StorageProblem},
-        request::Failure,
     },
-    store::files::{self, FileSpec},
+    store::{files, files::FileSpec},
 };
 
 impl Node {

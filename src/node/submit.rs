@@ -13,7 +13,7 @@ use super::{
 use crate::{
     api::{
         error::submit::SubmitError,
-        request::{Failure, FailureKind},
+        failure::{Failure, FailureKind},
     },
     governance::{
         Fault, Governance, Refusal, State as Standing,

@@ -14,11 +14,14 @@ use std::{
 
 use super::{Node, NodeState, pages_towards, retention::choice::PageChooser};
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     governance::{
         Governance,
         operation::Register,
-        successors::comparison::{self, RecordDifference, TruncatedList},
+        successors::{
+            comparison,
+            comparison::{RecordDifference, TruncatedList},
+        },
     },
     id::Id,
     key::PublicKey,

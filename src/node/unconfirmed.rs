@@ -17,7 +17,7 @@ use super::{
     sentence,
 };
 use crate::{
-    api::{grants::StoredAccess, request::Failure},
+    api::{failure::Failure, grants::StoredAccess},
     hooks::Features,
     store::{
         Store,

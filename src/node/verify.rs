@@ -4,7 +4,7 @@
 //! fails a full check of a chosen page, unless a peer fills it. The JSON of `page verify` lists both kinds under `skipped`.
 
 use super::{
-    Node, Progress, Reopening,
+    Node, Progress, ReopenError,
     log::{
         replay::{Check, Step, WholeRefusal},
         snapshot::SnapshotRecord,
@@ -12,10 +12,10 @@ use super::{
     sentence,
 };
 use crate::{
-    api::{report::Verified, request::Failure},
+    api::{failure::Failure, report::VerifyReport},
     governance::{
         Governance,
-        chain::{ChainProof, ChainRefusal, Known, verify_chain},
+        chain::{ChainProof, ChainRefusal, TrustedSeal, verify_chain},
         covered::is_covered,
         seal::SealRecord,
         sealing::SealRefusal,
@@ -27,7 +27,7 @@ use crate::{
     store::Cursor,
 };
 
-fn damaged_log_error(page: &Governance, error: &Reopening) -> Failure {
+fn damaged_log_error(page: &Governance, error: &ReopenError) -> Failure {
     Failure::refused(format!("the log of {} is damaged: {error}", page.page().name()))
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn verify_page(
     page: &Governance,
     full: bool,
     progress: Progress,
-) -> Result<Verified, Failure> {
+) -> Result<VerifyReport, Failure> {
     let id = page.page().id();
     if let Some(message) = node.repair_message(&id) {
         return Err(Failure::refused(message));
@@ -77,7 +77,7 @@ fn verify_once(
     full: bool,
     log_bytes: u64,
     progress: Progress,
-) -> Result<Verified, Failure> {
+) -> Result<VerifyReport, Failure> {
     let id = page.page().id();
     let (mut page_log, end) =
         node.read_from(&id, Cursor::START).map_err(|error| damaged_log_error(page, &error))?;
@@ -133,7 +133,7 @@ fn verify_once(
     let seals = page_log.seals();
     let statements = page_log.said.len() - seals;
     let signed = page_log.said.iter().filter(|(_, bytes)| !is_covered(bytes));
-    Ok(Verified {
+    Ok(VerifyReport {
         cut: node.torn_log_notice(&id),
         page_id: id,
         name: page.page().name().clone(),
@@ -201,7 +201,7 @@ pub(crate) fn check_forks(
 struct CertificateVerifier {
     /// Whether the replay itself checks every certificate.
     all: bool,
-    known: Known,
+    known: TrustedSeal,
     /// The page under the known seal, and the later seals with their pages.
     page: Page,
     since: Vec<(SealRecord, Page)>,
@@ -213,7 +213,7 @@ impl CertificateVerifier {
     fn new(page: &Page, all: bool) -> CertificateVerifier {
         let head = page.head();
         let state_root = page.state_root();
-        let known = Known { page: page.id(), head, state_root };
+        let known = TrustedSeal { page: page.id(), head, state_root };
         CertificateVerifier {
             all,
             known,
@@ -261,7 +261,7 @@ impl CertificateVerifier {
         // The index in `since`; the known seal has height `start`.
         let place = |height: u64| usize::try_from(height.checked_sub(start + 1)?).ok();
         let at = |height: u64| since.get(place(height)?);
-        let mut source = |known: &Known, height: u64| {
+        let mut source = |known: &TrustedSeal, height: u64| {
             let record = &at(height)?.0;
             let from = if known.head.height == start { page } else { &at(known.head.height)?.1 };
             let below = match height - 1 == known.head.height {

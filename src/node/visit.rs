@@ -24,11 +24,11 @@ use super::{
 use crate::{
     api::{
         error::increment::IncrementError,
+        failure::Failure,
         increment::{
             IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal,
         },
         problem::Problem,
-        request::Failure,
     },
     governance::{
         Governance,

@@ -6,7 +6,7 @@ pub(super) mod linux;
 use std::fmt;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub use self::linux::of;
+pub(crate) use self::linux::of;
 use super::platform::Platform;
 
 /// The process that uses an address.

@@ -9,13 +9,12 @@ mod portable;
 use self::linux as system;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 use self::portable as system;
-pub use system::Batch;
-pub(crate) use system::{Datagram, ReturnPath};
+pub(crate) use system::{Batch, Datagram, ReturnPath};
 
 use crate::limits::UDP_ANSWER_BYTES_MAX;
 
 /// Buffer for one answer.
-pub type Room = [u8; UDP_ANSWER_BYTES_MAX as usize];
+pub(crate) type Room = [u8; UDP_ANSWER_BYTES_MAX as usize];
 
 impl Default for Batch {
     fn default() -> Batch {
@@ -57,13 +56,12 @@ mod tests {
             client.send(b"third").unwrap();
             let mut batch = Batch::new();
             assert_eq!(receive(&mut batch, &server), 3);
-            for n in 0..3 {
-                let (query, buffer, from) = batch.slot(n);
+            for (n, mut datagram) in batch.split().enumerate() {
                 let expect = if n == 1 { &other } else { &client };
-                assert_eq!(from, Some(expect.local_addr().unwrap()));
-                let len = query.len();
-                buffer[..len].copy_from_slice(&query.to_ascii_uppercase());
-                batch.answer(n, if n == 1 { 0 } else { len });
+                assert_eq!(datagram.source(), Some(expect.local_addr().unwrap()));
+                let len = datagram.query.len();
+                datagram.buffer[..len].copy_from_slice(&datagram.query.to_ascii_uppercase());
+                datagram.answer(if n == 1 { 0 } else { len });
             }
             assert_eq!(batch.send(&server), 0);
             let mut received = [0; 100];
@@ -91,9 +89,9 @@ mod tests {
 
         let mut batch = Batch::new();
         assert_eq!(receive(&mut batch, &server), lengths.len());
-        for (n, len) in lengths.into_iter().enumerate() {
-            batch.slot(n).1.fill(n as u8);
-            batch.answer(n, len);
+        for (n, mut datagram) in batch.split().enumerate() {
+            datagram.buffer.fill(n as u8);
+            datagram.answer(lengths[n]);
         }
         assert_eq!(batch.send(&server), 0);
 
@@ -111,7 +109,11 @@ mod tests {
         for len in [0, 1, DNS_UDP_QUERY_BYTES_MAX, DNS_UDP_QUERY_BYTES_MAX + 1, 9000] {
             client.send(&vec![7; len]).unwrap();
             assert_eq!(receive(&mut batch, &server), 1);
-            assert_eq!(batch.slot(0).0, vec![7; len.min(DNS_UDP_QUERY_BYTES_MAX)], "{len}");
+            assert_eq!(
+                batch.split().next().unwrap().query,
+                vec![7; len.min(DNS_UDP_QUERY_BYTES_MAX)],
+                "{len}"
+            );
         }
     }
 
@@ -124,10 +126,10 @@ mod tests {
         (0..DNS_UDP_BATCH).for_each(|_| assert_eq!(client.send(b"y").unwrap(), 1));
         let mut batch = Batch::new();
         assert_eq!(receive(&mut batch, &server), DNS_UDP_BATCH);
-        (0..DNS_UDP_BATCH).for_each(|n| batch.answer(n, 1));
+        batch.split().for_each(|mut datagram| datagram.answer(1));
         batch.send(&server);
         assert_eq!(receive(&mut batch, &server), 1);
-        batch.answer(0, 1);
+        batch.split().for_each(|mut datagram| datagram.answer(1));
         batch.send(&server);
         let mut received = [0; 10];
         (0..DNS_UDP_BATCH).for_each(|_| assert_eq!(client.recv(&mut received).unwrap(), 1));

@@ -9,17 +9,17 @@ use super::{name::Name, record::RecordType};
 use crate::limits::NEGATIVE_TTL;
 
 /// Seconds for which the generated records may be cached (choice: an hour, as they never change).
-pub const MADE_TTL: u32 = 3600;
+pub(crate) const MADE_TTL: u32 = 3600;
 
 /// The name of the server in SOA and NS, in wire form (RFC 6761 section 6.3).
-pub const SERVER: &[u8] = b"\x09localhost\x00";
+pub(crate) const SERVER: &[u8] = b"\x09localhost\x00";
 /// The mailbox of a page, which accepts no mail (RFC 2606 section 2), in wire form.
 const SOA_MAILBOX: &[u8] = b"\x06nobody\x07invalid\x00";
 /// SOA REFRESH, RETRY and EXPIRE, seconds (choice: within RIPE-203's ranges for small zones).
 const SOA_TIMERS: [u32; 3] = [3600, 600, 604_800];
 
 /// Octets of a page's SOA data.
-pub const SOA_BYTES: usize = SERVER.len() + SOA_MAILBOX.len() + 20;
+pub(crate) const SOA_BYTES: usize = SERVER.len() + SOA_MAILBOX.len() + 20;
 
 /// The data of a page's SOA (RFC 1035 section 3.3.13); MINIMUM is [`NEGATIVE_TTL`].
 #[inline]
@@ -38,7 +38,7 @@ pub fn soa_rdata(serial: u32) -> [u8; SOA_BYTES] {
 }
 
 /// The data of a page's one NS.
-pub fn ns_rdata() -> Vec<u8> {
+pub(crate) fn ns_rdata() -> Vec<u8> {
     SERVER.to_vec()
 }
 
@@ -75,7 +75,7 @@ impl Nameservers {
     }
 
     /// Whether they are public.
-    pub fn are_public(&self) -> bool {
+    pub(crate) fn are_public(&self) -> bool {
         !self.0.is_empty()
     }
 
@@ -90,7 +90,7 @@ impl Nameservers {
     }
 
     /// The data of each NS.
-    pub fn ns_rdata(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn ns_rdata(&self) -> Vec<Vec<u8>> {
         match self.are_public() {
             true => self.0.iter().map(|server| server.wire().to_vec()).collect(),
             false => vec![ns_rdata()],
@@ -100,7 +100,7 @@ impl Nameservers {
 
 /// The addresses of [`SERVER`]. In the root page they are records of its own: there the server's
 /// name lies within the zone, and other software asks for its addresses.
-pub fn server_addresses() -> [(RecordType, Vec<u8>); 2] {
+pub(crate) fn server_addresses() -> [(RecordType, Vec<u8>); 2] {
     [
         (RecordType::A, Ipv4Addr::LOCALHOST.octets().to_vec()),
         (RecordType::AAAA, Ipv6Addr::LOCALHOST.octets().to_vec()),

@@ -35,7 +35,7 @@ pub const PASSAGE: u8 = 0x21;
 pub const JUMP: u8 = 0x22;
 /// The kind of a log record with a part of a page's state as a peer sent it ([`super::trie_codec`]). Bundles have
 /// [`LEAVES`] instead.
-pub const PART: u8 = 0x23;
+pub(crate) const PART: u8 = 0x23;
 
 /// The first bytes of every bundle.
 const MAGIC: &[u8] = b"djdns bundle 1\n";
@@ -59,14 +59,14 @@ pub enum BundleRefusal {
 }
 
 /// Writes a bundle piece by piece.
-pub struct Writer(Hasher);
+pub(crate) struct Writer(Hasher);
 
 /// One record: its kind and its bytes.
-pub type Record<'b> = (u8, &'b [u8]);
+pub(crate) type Record<'b> = (u8, &'b [u8]);
 
 impl Writer {
     /// Begins a bundle, appending to `out`.
-    pub fn begin(out: &mut Vec<u8>) -> Writer {
+    pub(crate) fn begin(out: &mut Vec<u8>) -> Writer {
         out.extend_from_slice(MAGIC);
         let mut hasher = Hasher::default();
         hasher.update(MAGIC);
@@ -77,7 +77,7 @@ impl Writer {
     ///
     /// # Errors
     /// [`BundleRefusal::RecordTooLarge`]; nothing is appended then.
-    pub fn record(
+    pub(crate) fn record(
         &mut self,
         kind: u8,
         bytes: &[u8],
@@ -96,7 +96,7 @@ impl Writer {
     }
 
     /// Ends the bundle.
-    pub fn end(mut self, out: &mut Vec<u8>) {
+    pub(crate) fn end(mut self, out: &mut Vec<u8>) {
         self.0.update(&[END_MARKER]);
         out.push(END_MARKER);
         out.extend_from_slice(self.0.finish().as_bytes());
@@ -188,7 +188,7 @@ fn next_record<'b>(bytes: &'b [u8], at: &mut usize) -> Result<Option<Record<'b>>
 ///
 /// # Errors
 /// [`CodecRefusal`].
-pub fn read_entries(bytes: &[u8]) -> Result<Vec<Rdata>, CodecRefusal> {
+pub(crate) fn read_entries(bytes: &[u8]) -> Result<Vec<Rdata>, CodecRefusal> {
     codec::decode(bytes, BUNDLE_RECORD_BYTES_MAX)
 }
 
@@ -196,7 +196,7 @@ pub fn read_entries(bytes: &[u8]) -> Result<Vec<Rdata>, CodecRefusal> {
 ///
 /// # Errors
 /// [`CodecRefusal`]; some entries may have been taken then.
-pub fn visit_entries(bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> Result<(), CodecRefusal> {
+pub(crate) fn visit_entries(bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> Result<(), CodecRefusal> {
     for_each_entry(bytes, take)
 }
 
@@ -221,16 +221,16 @@ fn for_each_entry<'b>(bytes: &'b [u8], mut take: impl FnMut(&'b [u8])) -> Result
 }
 
 /// Whether records of this kind are part of a snapshot.
-pub fn is_of_jump(kind: u8) -> bool {
+pub(crate) fn is_of_jump(kind: u8) -> bool {
     [LEAVES, PASSAGE, JUMP].contains(&kind)
 }
 
 /// A key of a page's state and its value.
-pub type StateLeaf = (Id, Rdata);
+pub(crate) type StateLeaf = (Id, Rdata);
 
 /// Completes a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Landing {
+pub struct SnapshotLanding {
     pub height: u64,
     pub seal: Id,
     /// SHA-256 of the passage.
@@ -255,7 +255,7 @@ pub fn write_leaves(leaves: &[StateLeaf]) -> Vec<u8> {
 }
 
 /// [`write_leaves`] of borrowed leaves.
-pub fn write_rows(rows: &[(&Id, &[u8])]) -> Vec<u8> {
+pub(crate) fn write_rows(rows: &[(&Id, &[u8])]) -> Vec<u8> {
     let bytes: usize = rows.iter().map(|(key, value)| 8 + key.as_bytes().len() + value.len()).sum();
     let mut out = Vec::with_capacity(8 + bytes);
     write_list_len(rows.len(), &mut out);
@@ -271,12 +271,12 @@ pub fn write_rows(rows: &[(&Id, &[u8])]) -> Vec<u8> {
 ///
 /// # Errors
 /// [`CodecRefusal`].
-pub fn read_landing(bytes: &[u8]) -> Result<Landing, CodecRefusal> {
+pub fn read_landing(bytes: &[u8]) -> Result<SnapshotLanding, CodecRefusal> {
     codec::decode(bytes, BUNDLE_RECORD_BYTES_MAX)
 }
 
 /// The bytes of a record of the kind [`JUMP`].
-pub fn write_landing(landing: &Landing) -> Vec<u8> {
+pub fn write_landing(landing: &SnapshotLanding) -> Vec<u8> {
     codec::encode(landing)
 }
 

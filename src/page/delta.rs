@@ -69,7 +69,7 @@ impl EntryDelta {
     /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
     /// same author, or such a change has retried it, or replaced or deleted its records. The first record of a type may be an addition, so it
     /// replaces nothing.
-    pub fn is_settled(&self, present: &[RecordSet], later: &[EntryDelta]) -> bool {
+    pub(crate) fn is_settled(&self, present: &[RecordSet], later: &[EntryDelta]) -> bool {
         let settles = |later: &EntryDelta, rtype| {
             later.after.is_empty() && !later.before.is_empty()
                 || find_record_set(&later.before, rtype).is_some()
@@ -117,7 +117,7 @@ impl EntryDelta {
     /// Makes the change again. A replaced set is replaced again, and an addition or a deletion keeps the records of other changes.
     ///
     /// `added` has the types whose first records were an addition.
-    pub fn merge(&self, present: &mut Vec<RecordSet>, added: &[RecordType]) {
+    pub(crate) fn merge(&self, present: &mut Vec<RecordSet>, added: &[RecordType]) {
         for rtype in self.types() {
             let merged = self.record_set_after_merge(rtype, present, added);
             present.retain(|set| set.rtype != rtype);

@@ -18,7 +18,7 @@ use crate::{
 
 pub(crate) mod encoded;
 
-pub use encoded::{EntryRef, Records, Visit};
+pub(crate) use encoded::{EntryRef, Records, Visit};
 
 /// Why an owner name cannot hold these record sets (P8, G3).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -184,7 +184,7 @@ impl RecordSets {
     }
 
     /// The page link at this name, if it has one.
-    pub fn page_link(&self) -> Option<PageLink> {
+    pub(crate) fn page_link(&self) -> Option<PageLink> {
         PageLink::from_rdata(&self.get(RecordType::PAGE)?.rdata.first()?.0)
     }
 

@@ -212,7 +212,7 @@ fn describe_valid_values(name: &str) -> String {
 }
 
 /// Whether `power` reaches `bp` basis points of `total` (G2).
-pub fn reaches(power: u128, bp: u16, total: u128) -> bool {
+pub(crate) fn reaches(power: u128, bp: u16, total: u128) -> bool {
     power * 10_000 >= u128::from(bp) * total
 }
 
@@ -313,7 +313,7 @@ impl Roster {
     }
 
     /// T, the sum of all powers.
-    pub fn total(&self) -> u64 {
+    pub(crate) fn total(&self) -> u64 {
         self.total
     }
 

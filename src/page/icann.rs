@@ -8,7 +8,7 @@ use std::{collections::HashSet, sync::LazyLock};
 use foldhash::quality::RandomState;
 
 /// Whether ICANN delegates this top-level label (lower case, without its length octet).
-pub fn is_delegated(label: &[u8]) -> bool {
+pub(crate) fn is_delegated(label: &[u8]) -> bool {
     DELEGATED_TLDS.contains(label)
 }
 

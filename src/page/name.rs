@@ -181,12 +181,12 @@ impl Owner {
     }
 
     /// Whether this is the page's own name.
-    pub fn is_apex(&self) -> bool {
+    pub(crate) fn is_apex(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Whether the leftmost label is `*` (RFC 4592 section 2.1.1).
-    pub fn is_wildcard(&self) -> bool {
+    pub(crate) fn is_wildcard(&self) -> bool {
         self.0.starts_with(b"\x01*")
     }
 
@@ -196,7 +196,7 @@ impl Owner {
     }
 
     /// How many labels there are.
-    pub fn label_count(&self) -> usize {
+    pub(crate) fn label_count(&self) -> usize {
         label_offsets(&self.0).len()
     }
 
@@ -222,7 +222,7 @@ impl Owner {
 /// # Errors
 /// [`NameRefusal::NotAscii`] when a label has no A-label; or when the text is a web address or has a blank. DNS allows
 /// such names (RFC 2181 section 11), and they are typing errors here.
-pub fn to_ascii(text: &str) -> Result<String, NameRefusal> {
+pub(crate) fn to_ascii(text: &str) -> Result<String, NameRefusal> {
     if let Some((_, host)) = text.split_once("://") {
         let host = host.split(['/', ':', '?', '#']).next().unwrap_or_default();
         return Err(NameRefusal::WebAddress(text.to_owned(), host.to_owned()));
@@ -341,7 +341,7 @@ fn label_at(wire: &[u8], at: usize) -> &[u8] {
 
 /// Writes one label in presentation form, with escapes for characters that a zone file would
 /// misread.
-pub fn write_label(out: &mut impl fmt::Write, label: &[u8]) -> fmt::Result {
+pub(crate) fn write_label(out: &mut impl fmt::Write, label: &[u8]) -> fmt::Result {
     for byte in label {
         match byte {
             b'.' | b'\\' | b'"' | b';' | b'@' | b'$' | b'(' | b')' => {

@@ -38,7 +38,7 @@ use schema::RdataFieldKind;
 pub(crate) use tags::TagsRecord;
 pub(crate) use web::{ServiceRecord, SiteRecord};
 use words::TokenCursor;
-pub use {
+pub(crate) use {
     agent::AgentEntry,
     album::Album,
     doubt::{doubt, of_owner, of_target},
@@ -122,7 +122,7 @@ pub fn parse_text(rtype: RecordType, text: &str, origin: &Name) -> Result<Vec<u8
 ///
 /// # Errors
 /// Any [`RdataRefusal`].
-pub fn parse_words<S: AsRef<str>>(
+pub(crate) fn parse_words<S: AsRef<str>>(
     rtype: RecordType,
     words: &[S],
     origin: &Name,
@@ -140,7 +140,7 @@ pub fn parse_words<S: AsRef<str>>(
 ///
 /// # Errors
 /// When the quotes of a word do not match.
-pub fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, RdataRefusal> {
+pub(crate) fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, RdataRefusal> {
     let mut tokens = Vec::new();
     for word in words.iter().map(AsRef::as_ref) {
         match word.contains('"') {
@@ -156,7 +156,7 @@ pub fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, RdataRefu
 ///
 /// # Errors
 /// Any [`RdataRefusal`].
-pub fn parse_tokens(
+pub(crate) fn parse_tokens(
     rtype: RecordType,
     tokens: &[Token<'_>],
     origin: &Name,
@@ -171,7 +171,7 @@ pub fn parse_tokens(
 ///
 /// # Errors
 /// Any [`RdataRefusal`].
-pub fn parse_into(
+pub(crate) fn parse_into(
     rtype: RecordType,
     tokens: &[Token<'_>],
     origin: &Name,
@@ -228,13 +228,13 @@ pub fn write_text(rtype: RecordType, rdata: &[u8], style: Style, out: &mut Strin
 
 /// Whether other software reads the type's mnemonic and text: not djdns' own types, and not those
 /// that Knot 3.2 knows only by number.
-pub fn is_widely_known(rtype: RecordType) -> bool {
+pub(crate) fn is_widely_known(rtype: RecordType) -> bool {
     let by_number = [RecordType::HIP, RecordType::SIG, RecordType::NXT];
     rtype.has_mnemonic() && !rtype.is_private() && !by_number.contains(&rtype)
 }
 
 /// The wire forms of the domain names in a record's data, in the order of its fields.
-pub fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
+pub(crate) fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
     let mut reader = wire::RdataReader::new(rdata);
     let mut names = Vec::new();
     for field in schema::fields_for_type(rtype).unwrap_or_default() {
@@ -249,7 +249,7 @@ pub fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
 
 /// The wire form of the name to which a record points: for CNAME, DNAME, NS, PTR, MX, SRV, KX,
 /// AFSDB, SVCB, HTTPS and NAPTR. `None` for other types and for octets that do not parse.
-pub fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
+pub(crate) fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
     has_target(rtype).then(|| names(rtype, rdata).first().copied()).flatten()
 }
 
@@ -288,22 +288,22 @@ pub(crate) fn is_name_field(rtype: RecordType, position: usize) -> bool {
 ///
 /// # Errors
 /// Any [`NameRefusal`] but those about a page.
-pub fn push_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
+pub(crate) fn push_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
     parse::parse_domain_name(raw, origin, out)
 }
 
 /// Reads seconds, or weeks, days, hours, minutes and seconds as `1w2d3h4m5s` (as BIND does).
-pub fn seconds(text: &[u8]) -> Option<u32> {
+pub(crate) fn seconds(text: &[u8]) -> Option<u32> {
     parse::time_span_to_seconds(text)
 }
 
 /// Appends the presentation form of a name given in wire form; nothing if it does not parse.
-pub fn write_name(wire: &[u8], out: &mut String) {
+pub(crate) fn write_name(wire: &[u8], out: &mut String) {
     text::write_name(wire, out);
 }
 
 /// Appends an owner as in zone files: relative to its page, `@` for the page itself.
-pub fn write_owner(owner: &Owner, out: &mut String) {
+pub(crate) fn write_owner(owner: &Owner, out: &mut String) {
     if owner.is_apex() {
         out.push('@');
     }

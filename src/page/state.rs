@@ -85,7 +85,7 @@ impl Page {
     ///
     /// # Errors
     /// Any [`StateRefusal`].
-    pub fn at_seal(
+    pub(crate) fn at_seal(
         genesis: Arc<Genesis>,
         head: Head,
         state_root: &Id,
@@ -99,7 +99,7 @@ impl Page {
     ///
     /// # Errors
     /// Any [`StateRefusal`].
-    pub fn at_founding(genesis: Arc<Genesis>, state: Trie) -> Result<Page, StateRefusal> {
+    pub(crate) fn at_founding(genesis: Arc<Genesis>, state: Trie) -> Result<Page, StateRefusal> {
         let root = genesis.raw().state_root;
         let head = Head { height: 0, seal: genesis.id(), time: genesis.raw().created };
         let founders = initial_state(&genesis, &[]).unwrap_or_default();
@@ -128,7 +128,7 @@ impl Page {
     ///
     /// # Errors
     /// Any [`StateRefusal`].
-    pub fn at_known_seal(
+    pub(crate) fn at_known_seal(
         genesis: Arc<Genesis>,
         head: Head,
         state_root: &Id,
@@ -143,7 +143,7 @@ impl Page {
     }
 
     /// The encoded entry in a leaf; `None` for any other leaf.
-    pub fn entry_of(value: &[u8]) -> Option<&[u8]> {
+    pub(crate) fn entry_of(value: &[u8]) -> Option<&[u8]> {
         value
             .split_first()
             .filter(|(tag, _)| **tag == LeafKind::Entry as u8)
@@ -152,7 +152,7 @@ impl Page {
 
     /// The parts of an entry's leaf at this key: the owner in wire form, the version and the
     /// encoded sets.
-    pub fn entry_parts<'v>(key: &Id, value: &'v [u8]) -> Option<(&'v [u8], Id, &'v [u8])> {
+    pub(crate) fn entry_parts<'v>(key: &Id, value: &'v [u8]) -> Option<(&'v [u8], Id, &'v [u8])> {
         Page::split_entry(value).filter(|(owner, ..)| owner_key(owner) == *key)
     }
 
@@ -167,14 +167,14 @@ impl Page {
 
     /// An entry's leaf from its parts, with its key; `None` when the owner is too long. Checks
     /// nothing.
-    pub fn entry_leaf(owner: &[u8], version: &Id, sets: &[u8]) -> Option<(Id, Box<[u8]>)> {
+    pub(crate) fn entry_leaf(owner: &[u8], version: &Id, sets: &[u8]) -> Option<(Id, Box<[u8]>)> {
         let mut value = Vec::new();
         let key = Page::write_entry_leaf(owner, version, sets, &mut value)?;
         Some((key, value.into()))
     }
 
     /// Appends the value of [`Page::entry_leaf`], and returns its key.
-    pub fn write_entry_leaf(
+    pub(crate) fn write_entry_leaf(
         owner: &[u8],
         version: &Id,
         sets: &[u8],

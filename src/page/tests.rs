@@ -1,7 +1,7 @@
 //! Founding, admitting and reopening pages.
 
 use super::*;
-use crate::key::SecretKey;
+use crate::{key::SecretKey, page::state::LeafRefusal};
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()

@@ -26,13 +26,15 @@ mod proof;
 mod shape;
 mod subtree;
 
-pub use builder::Builder;
-pub use excerpt::Excerpt;
+pub(crate) use builder::Builder;
+pub(crate) use excerpt::Excerpt;
 pub(super) use excerpt::{ExcerptNode, branch_digest, nibbles_in_mask};
-pub use fetch::{Fetch, Fetched, WHOLE, Want};
-pub use part::{Part, Visited};
-pub use piece::{Nodes, Path, Piece, Read};
-pub use proof::{Proof, ProofRefusal};
+pub use fetch::Fetch;
+pub(crate) use fetch::{FetchedLeaves, WHOLE, Want};
+pub(crate) use part::{Part, VisitedNode};
+pub use piece::Path;
+pub(crate) use piece::{Nodes, Piece};
+pub(crate) use proof::{Proof, ProofRefusal};
 
 use edit::{insert, insert_subtree, remove};
 use hash::{empty_hash, leaf_hash, node_hash};
@@ -50,9 +52,9 @@ pub struct Trie {
 }
 
 /// A value that stays readable when its trie changes.
-pub struct Shared(Arc<TrieNode>, usize);
+pub struct SharedValue(Arc<TrieNode>, usize);
 
-impl Shared {
+impl SharedValue {
     /// The value.
     pub fn value(&self) -> &[u8] {
         match &*self.0 {
@@ -142,7 +144,7 @@ impl Trie {
     }
 
     /// All values, in the order of their keys.
-    pub fn shared(&self) -> impl Iterator<Item = Shared> {
+    pub fn shared(&self) -> impl Iterator<Item = SharedValue> {
         let mut later: Vec<&Arc<TrieNode>> = self.root.iter().collect();
         let buckets = std::iter::from_fn(move || {
             loop {
@@ -153,7 +155,7 @@ impl Trie {
                 }
             }
         });
-        buckets.flat_map(|(node, len)| (0..len).map(|at| Shared(node.clone(), at)))
+        buckets.flat_map(|(node, len)| (0..len).map(|at| SharedValue(node.clone(), at)))
     }
 
     /// All pairs after this key, in the order of their keys; all pairs for `None`.
@@ -170,7 +172,7 @@ impl Trie {
     }
 
     /// A proof that `key` has its value, or has none, under [`Trie::root`].
-    pub fn prove(&self, key: &Id) -> Proof {
+    pub(crate) fn prove(&self, key: &Id) -> Proof {
         let mut steps = Vec::new();
         let mut next = self.root.as_ref().map(Subtree::Node);
         while let Some(tree) = next

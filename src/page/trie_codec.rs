@@ -21,7 +21,7 @@ use crate::{
     page::{
         Page,
         entry::Rdata,
-        trie::{Nodes, Part, Path, Piece, ProofRefusal, Trie, Visited},
+        trie::{Nodes, Part, Path, Piece, ProofRefusal, Trie, VisitedNode},
     },
 };
 
@@ -67,7 +67,7 @@ pub fn write(piece: &Piece) -> Vec<u8> {
 }
 
 /// Encodes [`Trie::piece`], or nothing if the path leads to no node.
-pub fn write_piece(trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
+pub(crate) fn write_piece(trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
     TrieEncoder::default().encode_piece(trie, path, bytes_max)
 }
 
@@ -94,18 +94,18 @@ impl TrieEncoder {
         is_there.then_some(self.out)
     }
 
-    fn write_node(&mut self, node: Visited) {
+    fn write_node(&mut self, node: VisitedNode) {
         let TrieEncoder { out, last, has_checked_keys } = self;
         match node {
-            Visited::Hidden(hash) => {
+            VisitedNode::Hidden(hash) => {
                 out.push(TAG_HIDDEN);
                 out.extend(hash.as_bytes());
             }
-            Visited::Branch(mask) => {
+            VisitedNode::Branch(mask) => {
                 out.push(TAG_BRANCH);
                 out.extend(mask.to_be_bytes());
             }
-            Visited::Leaf(key, value) => write_leaf(key, value, *has_checked_keys, last, out),
+            VisitedNode::Leaf(key, value) => write_leaf(key, value, *has_checked_keys, last, out),
         }
     }
 }
@@ -171,11 +171,14 @@ pub fn read(bytes: &[u8], bytes_max: usize) -> Result<Piece, PartsRefusal> {
 ///
 /// # Errors
 /// Any [`PartsRefusal`].
-pub fn read_leaves(bytes: &[u8], bytes_max: usize) -> Result<Vec<(Id, Rdata)>, PartsRefusal> {
+pub(crate) fn read_leaves(
+    bytes: &[u8],
+    bytes_max: usize,
+) -> Result<Vec<(Id, Rdata)>, PartsRefusal> {
     let mut reader = PartReader::new(bytes, bytes_max);
     let mut leaves = Vec::new();
     while let Some(node) = reader.read_next()? {
-        if let Visited::Leaf(key, value) = node {
+        if let VisitedNode::Leaf(key, value) = node {
             leaves.push((*key, Rdata(value.into())));
         }
     }
@@ -184,7 +187,7 @@ pub fn read_leaves(bytes: &[u8], bytes_max: usize) -> Result<Vec<(Id, Rdata)>, P
 
 /// Why an encoded part is not the requested one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PieceRefusal {
+pub(crate) enum PieceRefusal {
     #[error(transparent)]
     Encoding(#[from] PartsRefusal),
     #[error(transparent)]
@@ -192,7 +195,7 @@ pub enum PieceRefusal {
 }
 
 /// Decodes the nodes of a part one after the other, in the same memory.
-pub struct PartReader<'b> {
+pub(crate) struct PartReader<'b> {
     rest: &'b [u8],
     bytes_max: usize,
     /// Uncompressed bytes so far.
@@ -212,7 +215,7 @@ pub struct PartReader<'b> {
 
 /// A node that was decoded ahead. A range is the place of its value.
 enum DecodedNode {
-    Inner(Visited<'static>),
+    Inner(VisitedNode<'static>),
     Leaf(Id, Range<usize>),
     /// A leaf whose key is the hash of its owner.
     Entry(Range<usize>),
@@ -221,14 +224,14 @@ enum DecodedNode {
 impl Nodes for PartReader<'_> {
     type Refusal = PieceRefusal;
 
-    fn next_node(&mut self) -> Result<Option<Visited<'_>>, PieceRefusal> {
+    fn next_node(&mut self) -> Result<Option<VisitedNode<'_>>, PieceRefusal> {
         Ok(self.read_next()?)
     }
 }
 
 impl<'b> PartReader<'b> {
     /// Begins a part with at most this number of uncompressed bytes.
-    pub fn new(bytes: &'b [u8], bytes_max: usize) -> PartReader<'b> {
+    pub(crate) fn new(bytes: &'b [u8], bytes_max: usize) -> PartReader<'b> {
         PartReader {
             rest: bytes,
             bytes_max,
@@ -243,7 +246,7 @@ impl<'b> PartReader<'b> {
         }
     }
 
-    fn read_next(&mut self) -> Result<Option<Visited<'_>>, PartsRefusal> {
+    fn read_next(&mut self) -> Result<Option<VisitedNode<'_>>, PartsRefusal> {
         if self.returned == self.nodes.len() && self.refusal.is_none() {
             self.decode_ahead();
         }
@@ -255,12 +258,12 @@ impl<'b> PartReader<'b> {
         Ok(Some(match node {
             DecodedNode::Inner(node) => *node,
             DecodedNode::Leaf(key, value) => {
-                Visited::Leaf(key, &self.values[value.start..value.end])
+                VisitedNode::Leaf(key, &self.values[value.start..value.end])
             }
             DecodedNode::Entry(value) => {
                 self.returned_keys += 1;
                 let key = &self.keys[self.returned_keys - 1];
-                Visited::Leaf(key, &self.values[value.start..value.end])
+                VisitedNode::Leaf(key, &self.values[value.start..value.end])
             }
         }))
     }
@@ -298,10 +301,10 @@ impl<'b> PartReader<'b> {
         let PartReader { rest, last, values, .. } = self;
         let start = values.len();
         let node = match kind {
-            TAG_HIDDEN => DecodedNode::Inner(Visited::Hidden(read_id(rest)?)),
+            TAG_HIDDEN => DecodedNode::Inner(VisitedNode::Hidden(read_id(rest)?)),
             TAG_BRANCH => {
                 let mask = take_bytes(rest, 2)?;
-                DecodedNode::Inner(Visited::Branch(u16::from_be_bytes([mask[0], mask[1]])))
+                DecodedNode::Inner(VisitedNode::Branch(u16::from_be_bytes([mask[0], mask[1]])))
             }
             TAG_LEAF => {
                 let key = read_id(rest)?;

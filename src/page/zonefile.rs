@@ -30,18 +30,18 @@ mod read;
 mod records;
 mod write;
 
-pub use foreign::{Neighbours, refused_alone, server, servers_of};
+pub(crate) use foreign::{Neighbours, refused_alone, server, servers_of};
 pub(crate) use order::compare_owners as canonical;
 pub(crate) use origin::DeclaredOrigin;
-pub(crate) use write::is_export;
-pub use write::{Writer, write};
+pub use write::write;
+pub(crate) use write::{Writer, is_export};
 
 /// Warnings that are kept in full; the rest are counted (choice: a screenful).
-pub const WARNINGS_MAX: usize = 20;
+pub(crate) const WARNINGS_MAX: usize = 20;
 /// Lines that the `$GENERATE` of a file may stand for (choice: a million, as in the largest measured page).
-pub const GENERATED_MAX: usize = 1_000_000;
+pub(crate) const GENERATED_MAX: usize = 1_000_000;
 /// Seconds, when neither the file nor its SOA has a TTL (choice: an hour, as most servers do).
-pub const TTL_DEFAULT: u32 = 3600;
+pub(crate) const TTL_DEFAULT: u32 = 3600;
 
 /// The contents of a zone file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

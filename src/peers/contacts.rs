@@ -10,8 +10,8 @@ use super::{
 use crate::{
     api::{
         error::peer::PeerError,
-        report::peers::{Connected, DialledAddress},
-        request::Failure,
+        failure::Failure,
+        report::peers::{ConnectReport, DialledAddress},
     },
     beacon::{Beacon, Code, Short},
     clock,
@@ -30,7 +30,7 @@ impl PeersService {
     ///
     /// # Errors
     /// A [`Failure`] that says why the peer cannot be reached.
-    pub fn connect(&self, to: &Contact) -> Result<Connected, Failure> {
+    pub(crate) fn connect(&self, to: &Contact) -> Result<ConnectReport, Failure> {
         let before = self.connected_keys();
         self.connect_any(self.shared.resolve_dial_targets(to)?, &before)
     }
@@ -39,7 +39,7 @@ impl PeersService {
     ///
     /// # Errors
     /// A [`Failure`] that says why the peer cannot be reached.
-    pub fn connect_known(&self, key: &PublicKey) -> Result<Connected, Failure> {
+    pub(crate) fn connect_known(&self, key: &PublicKey) -> Result<ConnectReport, Failure> {
         if *key == self.shared.node.key() {
             return Err(Failure::refused("this is this node's own key"));
         }
@@ -58,7 +58,7 @@ impl PeersService {
         &self,
         targets: Vec<DialTarget>,
         before: &[PublicKey],
-    ) -> Result<Connected, Failure> {
+    ) -> Result<ConnectReport, Failure> {
         let shared = &self.shared;
         let mut refusals = Vec::new();
         for target in targets {
@@ -67,7 +67,7 @@ impl PeersService {
                 Ok(peer) => {
                     let before = before.contains(&peer.key);
                     let address = DialledAddress::Socket(peer.address);
-                    return Ok(Connected { key: peer.key, address, before });
+                    return Ok(ConnectReport { key: peer.key, address, before });
                 }
                 Err(ConnectError::NoAddress) => {
                     refusals.push(PeerError::NoAddress { node: target.key }.to_string());

@@ -29,7 +29,7 @@ use crate::{
     content::{
         claims::{self, ClaimsResponse, FileClaim},
         fetch::{Ask, Fetch, Outcome},
-        message::{Holding, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
+        message::{HeldPieces, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
         pieces::Pieces,
         tree::{Tree, count, length},
         uploads::Uploads,
@@ -45,7 +45,7 @@ use crate::{
 };
 
 /// Contents that are being fetched, and what is sent and received.
-pub struct ContentTransfers {
+pub(crate) struct ContentTransfers {
     running: Mutex<BTreeMap<Id, Arc<ContentTransfer>>>,
     places: Arc<Semaphore>,
     uploads: Mutex<Uploads>,
@@ -62,7 +62,7 @@ pub struct ContentTransfers {
 
 /// Counters for metrics.
 #[derive(Default)]
-pub struct TransferCounters {
+pub(crate) struct TransferCounters {
     pub downloaded: AtomicU64,
     pub uploaded: AtomicU64,
     /// Milliseconds from the request of the last content to its first piece.
@@ -72,7 +72,7 @@ pub struct TransferCounters {
 }
 
 /// A content that is being fetched.
-pub struct ContentTransfer {
+pub(crate) struct ContentTransfer {
     pub track: Track,
     pin: Pin,
     partial: OnceLock<Partial>,
@@ -88,7 +88,7 @@ pub struct ContentTransfer {
 
 /// How far a content is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ContentFetchStatus {
+pub(crate) enum ContentFetchStatus {
     /// No peer has sent anything of it yet. The reason is a sentence.
     Waiting(String),
     /// Pieces that are here.
@@ -116,7 +116,7 @@ impl Default for ContentTransfers {
 
 impl ContentTransfers {
     /// Sets how many bytes per second are sent and received.
-    pub fn set_rates(&self, (upload, download): (Option<u64>, Option<u64>)) {
+    pub(crate) fn set_rates(&self, (upload, download): (Option<u64>, Option<u64>)) {
         lock(&self.uploads).set_rate(upload);
         self.download.store(download.unwrap_or(0), Ordering::Relaxed);
     }
@@ -136,12 +136,12 @@ impl ContentTransfers {
 
 impl ContentTransfer {
     /// How far it is, now and later.
-    pub fn progress(&self) -> watch::Receiver<ContentFetchStatus> {
+    pub(crate) fn progress(&self) -> watch::Receiver<ContentFetchStatus> {
         self.state.subscribe()
     }
 
     /// The peers that sent false pieces, and how many.
-    pub fn liars(&self) -> Vec<(PublicKey, u32)> {
+    pub(crate) fn liars(&self) -> Vec<(PublicKey, u32)> {
         lock(&self.liars).iter().map(|(peer, count)| (*peer, *count)).collect()
     }
 
@@ -150,7 +150,11 @@ impl ContentTransfer {
     ///
     /// # Errors
     /// Why they will not come.
-    pub async fn read(self: &Arc<ContentTransfer>, at: u64, most: usize) -> Result<Bytes, String> {
+    pub(crate) async fn read(
+        self: &Arc<ContentTransfer>,
+        at: u64,
+        most: usize,
+    ) -> Result<Bytes, String> {
         let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
         let within = (at % CONTENT_PIECE_BYTES as u64) as usize;
         let length = length(self.track.size, piece).saturating_sub(within).min(most);
@@ -191,17 +195,17 @@ impl ContentTransfer {
 
 impl PeersService {
     /// The transfers of content.
-    pub fn transfers(&self) -> &ContentTransfers {
+    pub(crate) fn transfers(&self) -> &ContentTransfers {
         &self.shared.transfers
     }
 
     /// The fetch of a content, if one is running.
-    pub fn transfer(&self, content: &Id) -> Option<Arc<ContentTransfer>> {
+    pub(crate) fn transfer(&self, content: &Id) -> Option<Arc<ContentTransfer>> {
         lock(&self.shared.transfers.running).get(content).cloned()
     }
 
     /// Stops fetching a content.
-    pub fn cancel_content(&self, content: &Id) {
+    pub(crate) fn cancel_content(&self, content: &Id) {
         if let Some(transfer) = lock(&self.shared.transfers.running).remove(content) {
             transfer.cancelled.notify_one();
         }
@@ -331,7 +335,7 @@ impl PeersContext {
             while let Some(answer) = answers.next().await {
                 let answer = answer.ok().flatten();
                 let holding =
-                    answer.and_then(|bytes| codec::decode::<Holding>(&bytes, bytes.len()).ok());
+                    answer.and_then(|bytes| codec::decode::<HeldPieces>(&bytes, bytes.len()).ok());
                 if let Some(tree) = holding.and_then(|holding| holding.tree(root, *size)) {
                     return Ok(tree);
                 }
@@ -367,7 +371,7 @@ impl PeersContext {
                 let request = Request::Holding(HoldingOf { root, hashes: false });
                 let answer = shared.send_content_request(&peer, &request).await;
                 let holding =
-                    answer.and_then(|bytes| codec::decode::<Holding>(&bytes, bytes.len()).ok());
+                    answer.and_then(|bytes| codec::decode::<HeldPieces>(&bytes, bytes.len()).ok());
                 let whole = count(fetching.track.size);
                 let pieces = holding.and_then(|holding| holding.pieces());
                 if let Some(pieces) = pieces.filter(|pieces| pieces.count() == whole)
@@ -488,7 +492,7 @@ impl PeersContext {
 
         Some(match Request::decode(request)? {
             Request::Holding(HoldingOf { root, hashes }) => codec::encode(
-                &self.local_piece_availability(&root, hashes).unwrap_or_else(Holding::none),
+                &self.local_piece_availability(&root, hashes).unwrap_or_else(HeldPieces::none),
             ),
             Request::Piece(wanted) => self.answer_piece_request(peer, wanted).encode(),
             Request::Inventory(files) => codec::encode(&self.build_inventory_response(&files)),
@@ -524,17 +528,17 @@ impl PeersContext {
         Inventory { keeps: offer.copies > 0 && !offer.is_full, held: Rdata(held.bits().into()) }
     }
 
-    fn local_piece_availability(&self, root: &Id, hashes: bool) -> Option<Holding> {
+    fn local_piece_availability(&self, root: &Id, hashes: bool) -> Option<HeldPieces> {
         if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
-            return Some(Holding::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
+            return Some(HeldPieces::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
         if let Some(size) = Features::piece_size(&self.node, root) {
             let tree = Tree::new(size.into(), vec![*root])?;
-            return Some(Holding::of(&tree, &Pieces::all(1), hashes));
+            return Some(HeldPieces::of(&tree, &Pieces::all(1), hashes));
         }
         let transfer = self.find_transfer_by_root(root)?;
         let partial = transfer.partial.get()?;
-        Some(Holding::of(&partial.tree, &partial.pieces(), hashes))
+        Some(HeldPieces::of(&partial.tree, &partial.pieces(), hashes))
     }
 
     fn answer_piece_request(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {

@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{
     clock,
-    dns::Lacking,
+    dns::MissingPage,
     id::Id,
     limits::{
         BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_POLL_INTERVAL, INTRODUCTION_AFTER,
@@ -252,7 +252,9 @@ impl SyncDriver {
         // The user's choice of the whole page lifts the size limit of pages for queries.
         if terms.is_queried && self.shared.node.light_choice(&page) == Some(false) {
             terms.merge(
-                &FetchReason::Chosen.demand_for_page(Lacking { page, name: name.clone() }).terms,
+                &FetchReason::Chosen
+                    .demand_for_page(MissingPage { page, name: name.clone() })
+                    .terms,
             );
         }
         // The limit of a tree's page changes with each page that arrives.

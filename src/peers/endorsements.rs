@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use super::{PeersContext, PeersService, ability::RequestFamily, lock};
 use crate::{
     clock,
-    dns::{Fetch as _, Lacking},
+    dns::{Fetch as _, MissingPage},
     id::Id,
     key::PublicKey,
     limits::{ASK_PATIENCE, JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE},
@@ -126,7 +126,7 @@ impl PeersService {
     }
 
     /// Fetches a page as a query does, and waits a moment for it and for its open statements.
-    pub(crate) fn fetch_page_for_review(&self, lacking: &Lacking) {
+    pub(crate) fn fetch_page_for_review(&self, lacking: &MissingPage) {
         let is_here = || {
             let view = self.shared.view.load();
             view.page(&lacking.page).is_some() && !view.is_page_held_back(&lacking.page)

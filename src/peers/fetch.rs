@@ -16,7 +16,7 @@ use crate::{
         problem::FetchProgress,
     },
     clock,
-    dns::{Fetch, Lacking, View, fetch::Waiting},
+    dns::{Fetch, MissingPage, View, fetch::FetchFuture},
     id::Id,
     limits::{
         ASKED_PAGE_BYTES_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX,
@@ -29,7 +29,7 @@ use crate::{
 };
 
 impl Fetch for PeersService {
-    fn is_worth_waiting(&self, lacking: &Lacking) -> bool {
+    fn is_worth_waiting(&self, lacking: &MissingPage) -> bool {
         if self.shared.view.load().needs_whole_page(lacking) {
             return self.shared.request_whole_page(&lacking.page);
         }
@@ -43,7 +43,7 @@ impl Fetch for PeersService {
         self.shared.request_missing_page(lacking)
     }
 
-    fn wait(&self, lacking: Lacking) -> Waiting<'_> {
+    fn wait(&self, lacking: MissingPage) -> FetchFuture<'_> {
         if self.shared.view.load().needs_whole_page(&lacking) {
             return Box::pin(async move { self.shared.wait_for_whole_page(&lacking).await });
         }
@@ -65,7 +65,7 @@ impl Drop for PageWaiterGuard<'_> {
 
 impl PeersService {
     /// Waits for a page as a query does, for at most `limit`. Must not be called on a thread of a runtime.
-    pub(crate) fn fetch_page_with_timeout(&self, lacking: &Lacking, limit: Duration) -> bool {
+    pub(crate) fn fetch_page_with_timeout(&self, lacking: &MissingPage, limit: Duration) -> bool {
         if !self.is_worth_waiting(lacking) {
             return false;
         }
@@ -78,8 +78,8 @@ impl PeersService {
     pub(crate) fn fetch_pages_sequentially(
         &self,
         limit: Duration,
-        next: &dyn Fn(&View) -> Option<Lacking>,
-    ) -> Option<Lacking> {
+        next: &dyn Fn(&View) -> Option<MissingPage>,
+    ) -> Option<MissingPage> {
         let deadline = clock::monotonic_now() + limit;
         for _ in 0..MISS_PAGES_ON_THE_WAY_MAX {
             let lacking = next(&self.shared.view.load())?;
@@ -99,7 +99,11 @@ impl PeersService {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub fn join(&self, lacking: &Lacking, progress: Progress) -> Result<JoinProgress, String> {
+    pub(crate) fn join(
+        &self,
+        lacking: &MissingPage,
+        progress: Progress,
+    ) -> Result<JoinProgress, String> {
         self.fetch_page_for_reason(FetchReason::Chosen, lacking, progress)
     }
 
@@ -107,9 +111,9 @@ impl PeersService {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub fn fetch_candidate(
+    pub(crate) fn fetch_candidate(
         &self,
-        page: &Lacking,
+        page: &MissingPage,
         progress: Progress,
     ) -> Result<JoinProgress, String> {
         let joining = self.fetch_page_for_reason(FetchReason::Comparison, page, progress)?;
@@ -120,7 +124,7 @@ impl PeersService {
     }
 
     /// Whether a page was fetched for a comparison, and has not expired.
-    pub fn is_candidate(&self, page: &Id) -> bool {
+    pub(crate) fn is_candidate(&self, page: &Id) -> bool {
         self.shared.lock_wanted_pages().pages_under_comparison().contains(page)
     }
 
@@ -150,7 +154,7 @@ impl PeersService {
     fn fetch_page_for_reason(
         &self,
         reason: FetchReason,
-        lacking: &Lacking,
+        lacking: &MissingPage,
         progress: Progress,
     ) -> Result<JoinProgress, String> {
         let shared = &self.shared;
@@ -189,7 +193,7 @@ impl PeersService {
 
     /// Waits for the open proposals of a page, which arrive a moment after it. Commands that follow
     /// need them.
-    fn wait_for_open_proposals(&self, lacking: &Lacking, begun: Tick) -> JoinProgress {
+    fn wait_for_open_proposals(&self, lacking: &MissingPage, begun: Tick) -> JoinProgress {
         let is_in_step =
             || self.progress(&lacking.page).is_some_and(|progress| progress.is_in_step);
         while !is_in_step() {
@@ -202,7 +206,7 @@ impl PeersService {
     }
 
     /// Ends the user's reasons to fetch a page. Unless another page needs it, no fetch is running when this returns.
-    pub fn cancel_fetch(&self, page: &Id) {
+    pub(crate) fn cancel_fetch(&self, page: &Id) {
         self.shared.lock_wanted_pages().remove_reasons(
             page,
             &[FetchReason::Chosen, FetchReason::Comparison, FetchReason::Query],
@@ -216,7 +220,7 @@ impl PeersService {
     }
 
     /// Why a trusted page has not arrived, or how much of it has.
-    pub fn fetch_progress(&self, page: &Id) -> FetchProgress {
+    pub(crate) fn fetch_progress(&self, page: &Id) -> FetchProgress {
         let given_up = self.shared.engine_status().given_up.get(page).cloned();
         let given_up = given_up.map(|cause| FetchProgress::Failed { cause, is_retried: false });
         given_up
@@ -225,7 +229,7 @@ impl PeersService {
     }
 
     /// Why a wanted page is not stored yet, although peers have it.
-    pub fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
+    pub(crate) fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
         let cause = self.shared.engine_status().stuck.get(page).cloned()?;
         Some(FetchProgress::Failed { cause, is_retried: true })
     }
@@ -254,7 +258,7 @@ impl PeersService {
     }
 
     /// Requests every trusted page that is not stored here.
-    pub fn fetch_anchors(&self) {
+    pub(crate) fn fetch_anchors(&self) {
         self.shared.fetch_missing_trusted_pages();
     }
 
@@ -273,7 +277,7 @@ impl PeersService {
     }
 
     /// The progress of a page.
-    pub fn progress(&self, page: &Id) -> Option<sync::Progress> {
+    pub(crate) fn progress(&self, page: &Id) -> Option<sync::Progress> {
         let page = *page;
         self.shared
             .query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page))
@@ -283,7 +287,7 @@ impl PeersService {
 
 impl PeersContext {
     /// Requests a missing page as a query does. Returns whether it can be expected soon.
-    pub(super) fn request_missing_page(&self, lacking: &Lacking) -> bool {
+    pub(super) fn request_missing_page(&self, lacking: &MissingPage) -> bool {
         self.request_for_query(FetchReason::Query.demand_for_page(lacking.clone()))
     }
 
@@ -292,7 +296,7 @@ impl PeersContext {
         // The whole page may have arrived since the query was looked up.
         let Some(copy) = self.node.light_copy(page) else { return true };
         let mut demand =
-            FetchReason::Query.demand_for_page(Lacking { page: *page, name: copy.name });
+            FetchReason::Query.demand_for_page(MissingPage { page: *page, name: copy.name });
         demand.terms.needs_whole = true;
         self.request_for_query(demand)
     }

@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, OnceLock};
 use tokio::sync::watch;
 
 use super::{PeersService, dht::BootstrapResolver};
-use crate::dns::{Fetch, Lacking, fetch::Waiting};
+use crate::dns::{Fetch, MissingPage, fetch::FetchFuture};
 
 /// A handle to the peers, which is empty until they have started or are known to be off.
-pub struct PeersHandle {
+pub(crate) struct PeersHandle {
     peers: OnceLock<Option<Arc<PeersService>>>,
     is_set: watch::Sender<bool>,
     upstreams: Mutex<Option<BootstrapResolver>>,
@@ -29,7 +29,7 @@ impl Default for PeersHandle {
 
 impl PeersHandle {
     /// Sets the peers, or `None` if there are none. Only the first call counts.
-    pub fn set(&self, peers: Option<Arc<PeersService>>) {
+    pub(crate) fn set(&self, peers: Option<Arc<PeersService>>) {
         let _ = self.peers.set(peers);
         self.is_set.send_replace(true);
         self.apply_bootstrap_resolver();
@@ -54,20 +54,20 @@ impl PeersHandle {
     }
 
     /// The peers, once they have started.
-    pub fn get(&self) -> Option<&PeersService> {
+    pub(crate) fn get(&self) -> Option<&PeersService> {
         self.peers.get()?.as_deref()
     }
 }
 
 impl Fetch for PeersHandle {
-    fn is_worth_waiting(&self, lacking: &Lacking) -> bool {
+    fn is_worth_waiting(&self, lacking: &MissingPage) -> bool {
         match self.peers.get() {
             None => true,
             Some(peers) => peers.as_ref().is_some_and(|peers| peers.is_worth_waiting(lacking)),
         }
     }
 
-    fn wait(&self, lacking: Lacking) -> Waiting<'_> {
+    fn wait(&self, lacking: MissingPage) -> FetchFuture<'_> {
         Box::pin(async move {
             // The sender lives as long as `self`, so this cannot fail.
             let _ = self.is_set.subscribe().wait_for(|is_set| *is_set).await;

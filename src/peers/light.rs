@@ -21,7 +21,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use super::{PeersContext, PeersService, lock};
 use crate::{
     clock,
-    dns::{Lacking, PageView, View},
+    dns::{MissingPage, PageView, View},
     id::Id,
     limits::{
         JOIN_PATIENCE, LIGHT_PENDING_NAMES_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT,
@@ -57,7 +57,7 @@ impl Default for WantedBuckets {
 }
 
 /// The key of the entry that a light copy is missing. None if no light copy is missing this name.
-fn missing_entry_key(view: &View, lacking: &Lacking) -> Option<Id> {
+fn missing_entry_key(view: &View, lacking: &MissingPage) -> Option<Id> {
     let page = view.page(&lacking.page)?;
     let key = entry_key(&lacking.name.relative_to(&page.meta().name).ok()?);
     is_bucket_missing(view, &lacking.page, &key).then_some(key)
@@ -114,7 +114,7 @@ impl PeersContext {
     }
 
     /// Requests the bucket of a name. Returns whether it can be expected soon.
-    pub(super) fn request_bucket(&self, lacking: &Lacking) -> bool {
+    pub(super) fn request_bucket(&self, lacking: &MissingPage) -> bool {
         let view = self.view.load();
         let now = clock::monotonic_now();
         let page = lacking.page;
@@ -151,14 +151,14 @@ impl PeersContext {
     }
 
     /// Waits until a wildcard is no longer withheld. False if that takes too long, or too many queries wait.
-    pub(super) async fn wait_for_whole_page(&self, lacking: &Lacking) -> bool {
+    pub(super) async fn wait_for_whole_page(&self, lacking: &MissingPage) -> bool {
         let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
         let arrival = self.wait_for_light_copies(|view| !view.needs_whole_page(lacking));
         timeout(MISS_PATIENCE, arrival).await.is_ok()
     }
 
     /// Waits until the bucket of a name is no longer missing. False if that takes too long, or too many queries wait.
-    pub(super) async fn wait_for_bucket(&self, lacking: &Lacking) -> bool {
+    pub(super) async fn wait_for_bucket(&self, lacking: &MissingPage) -> bool {
         let Ok(_permit) = self.buckets.waiting.try_acquire() else { return false };
         let Some(key) = missing_entry_key(&self.view.load(), lacking) else { return true };
         let arrival = self.wait_for_bucket_of_key(&lacking.page, &key);

@@ -13,7 +13,7 @@ use tokio::{task::AbortHandle, time::sleep};
 use super::{PeersContext, ability::RequestFamily, lock};
 use crate::{
     api::links::ParentPage,
-    dns::Lacking,
+    dns::MissingPage,
     id::Id,
     key::PublicKey,
     limits::{ASK_PATIENCE, PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX},
@@ -34,7 +34,7 @@ pub(super) struct ParentReports {
 
 impl PeersContext {
     /// Reports the stored parents of the hosted pages, and returns the missing pages above them.
-    pub(super) fn report_parents_and_list_missing(self: &Arc<Self>) -> Vec<Lacking> {
+    pub(super) fn report_parents_and_list_missing(self: &Arc<Self>) -> Vec<MissingPage> {
         let mut missing = Vec::new();
         let mut reports = Vec::new();
 
@@ -80,13 +80,13 @@ impl PeersContext {
         }
     }
 
-    fn missing_reported_parent(&self, page: &Id, name: &Name) -> Option<Lacking> {
+    fn missing_reported_parent(&self, page: &Id, name: &Name) -> Option<MissingPage> {
         let parent = self.node.reported_parent(page)?;
         self.request_parent_link_bucket(ParentReport { page: *page, parent });
 
         stored_name(&self.node, &parent)
             .is_none()
-            .then(|| Lacking { page: parent, name: name.clone() })
+            .then(|| MissingPage { page: parent, name: name.clone() })
     }
 
     /// A light copy of the parent shows the link only with its bucket (N12).
@@ -94,7 +94,7 @@ impl PeersContext {
         if self.view.load().is_light_copy(&parent)
             && let Some(name) = stored_name(&self.node, &page)
         {
-            self.request_bucket(&Lacking { page: parent, name });
+            self.request_bucket(&MissingPage { page: parent, name });
         }
     }
 

@@ -12,7 +12,7 @@ use crate::{
     limits::{INTRODUCER_LOOKUP_DELAY, INTRODUCTIONS_KEPT, PEERS_LOOK_PATIENCE},
     network::Peer,
     runtime::spawn_blocking,
-    sync::{Known, introduction::IntroductionTarget},
+    sync::{KnownNode, introduction::IntroductionTarget},
 };
 
 impl PeersContext {
@@ -84,7 +84,7 @@ impl PeersContext {
         let found = lock(&self.sightings).addresses_for_key(key).unwrap_or_default();
         let key = *key;
         let known = self.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
-            engine.book().get(&key).map(Known::addresses)
+            engine.book().get(&key).map(KnownNode::addresses)
         });
 
         let mut addresses: Vec<SocketAddr> = Vec::new();

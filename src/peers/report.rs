@@ -9,13 +9,13 @@ use std::{
 use super::{EngineStatus, PeersService, lock};
 use crate::{
     api::{
+        failure::Failure,
         peers::{NetworkStatus, PeerList, PeerSummary},
         problem::{PeerProblem, Problem, ProblemKind},
         report::{
             peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
             running::PeerStats,
         },
-        request::Failure,
     },
     governance::history::has_expired,
     id::Id,
@@ -23,14 +23,18 @@ use crate::{
     limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE, SEAL_CLOCK_GAP_MAX},
     network::{Network, PeerLook},
     page::name::Name,
-    sync::{Beside, Known, PeerReport, Postponed, Progress, Stall},
+    sync::{Beside, HeldSeal, KnownNode, PeerReport, Progress, Stall},
     time::Timestamp,
     util::collect::CollectTree as _,
 };
 
 impl PeersService {
     /// Up to `count` known peers whose key matches. Empty if the sync engine is busy for long.
-    pub fn known(&self, count: usize, is_meant: impl Fn(&PublicKey) -> bool) -> Vec<PublicKey> {
+    pub(crate) fn known(
+        &self,
+        count: usize,
+        is_meant: impl Fn(&PublicKey) -> bool,
+    ) -> Vec<PublicKey> {
         let keys: Option<Vec<PublicKey>> =
             self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
                 engine.book().nodes().map(|(key, _)| *key).collect()
@@ -42,24 +46,24 @@ impl PeersService {
     pub(super) fn known_addresses(&self, key: &PublicKey) -> Vec<SocketAddr> {
         let key = *key;
         let known = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
-            engine.book().get(&key).map(Known::addresses)
+            engine.book().get(&key).map(KnownNode::addresses)
         });
         known.flatten().unwrap_or_default()
     }
 
     /// Whether a peer is connected. True for this node's own key.
-    pub fn is_connected(&self, key: &PublicKey) -> bool {
+    pub(crate) fn is_connected(&self, key: &PublicKey) -> bool {
         *key == self.shared.node.key()
             || self.shared.connected_peers().iter().any(|look| look.key == *key)
     }
 
     /// When a peer was last connected, if that is known.
-    pub fn met(&self, key: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn met(&self, key: &PublicKey) -> Option<Timestamp> {
         self.all_met().remove(key)
     }
 
     /// When each node was last connected, as far as that is known.
-    pub fn all_met(&self) -> BTreeMap<PublicKey, Timestamp> {
+    pub(crate) fn all_met(&self) -> BTreeMap<PublicKey, Timestamp> {
         // The engine notes when a connection began, also in earlier runs.
         let begun = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let met = engine.book().nodes().filter(|(_, known)| known.met > 0);
@@ -91,7 +95,7 @@ impl PeersService {
     ///
     /// # Errors
     /// When the sync engine is busy for long.
-    pub fn peers(&self) -> Result<PeerList, Failure> {
+    pub(crate) fn peers(&self) -> Result<PeerList, Failure> {
         let shared = &self.shared;
         let looked = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let liars = engine.book().liars();
@@ -123,7 +127,7 @@ impl PeersService {
     }
 
     /// How other nodes find and reach this node. Does not wait for the sync engine.
-    pub fn network_state(&self) -> NetworkStatus {
+    pub(crate) fn network_state(&self) -> NetworkStatus {
         let shared = &self.shared;
         let is_on_lan = lock(&self.shared.discovery).is_some();
         NetworkStatus {
@@ -136,7 +140,7 @@ impl PeersService {
     }
 
     /// The number of connected peers and their traffic. Does not wait for the sync engine.
-    pub fn stats(&self) -> PeerStats {
+    pub(crate) fn stats(&self) -> PeerStats {
         let connected = self.shared.connected_peers();
         PeerStats {
             connected: connected.len() as u64,
@@ -151,7 +155,7 @@ impl PeersService {
     }
 
     /// The part of `djdns status` about peers, and their problems.
-    pub fn summary(&self) -> (PeerSummary, Vec<Problem>) {
+    pub(crate) fn summary(&self) -> (PeerSummary, Vec<Problem>) {
         let facts = self.shared.engine_status();
         let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let mut problems = self.connection_problems(&reports.unwrap_or_default());
@@ -200,7 +204,7 @@ impl PeersService {
     }
 
     /// The state of each page compared with that of its peers.
-    pub fn alongside(&self) -> BTreeMap<Id, Alongside> {
+    pub(crate) fn alongside(&self) -> BTreeMap<Id, Alongside> {
         let pages: Vec<Id> = self.shared.view.load().pages().map(|page| page.meta().id).collect();
         let looked = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             let progress = pages.into_iter().map(|page| (page, engine.progress(&page)));
@@ -241,7 +245,7 @@ impl PeersService {
     }
 
     /// The newest seal of a page, if its date lies ahead and it is held back (T7).
-    pub fn postponed(&self, page: &Id) -> Option<PostponedSeal> {
+    pub(crate) fn postponed(&self, page: &Id) -> Option<PostponedSeal> {
         compare_page_with_peers(&self.progress(page)?, &BTreeSet::new()).postponed
     }
 
@@ -306,7 +310,7 @@ fn compare_page_with_peers(progress: &Progress, unheard: &BTreeSet<PublicKey>) -
         best_height: others.iter().map(|peer| peer.height).max(),
         lacking: progress.lacking,
         fetched_thousandths: progress.is_snapshot.then_some(progress.fetched_thousandths),
-        postponed: progress.postponed.map(|Postponed { height, time, is_here }| PostponedSeal {
+        postponed: progress.postponed.map(|HeldSeal { height, time, is_here }| PostponedSeal {
             height,
             time: Timestamp(time),
             here: is_here,

@@ -13,7 +13,7 @@ const PARTICIPANTS_MAX: usize = 16;
 
 impl PeersService {
     /// The connected peers, with nodes of participants first. Does not wait for the sync engine.
-    pub fn routes(&self) -> Vec<PeerRoute> {
+    pub(crate) fn routes(&self) -> Vec<PeerRoute> {
         let network = self.shared.network();
         let peers = network.map_or_default(Network::peers);
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();

@@ -14,15 +14,15 @@ use tokio::task::AbortHandle;
 use super::{PeersContext, PeersService, hooks::PeerHooks as _};
 use crate::{
     api::{
+        failure::Failure,
         problem::PeerProblem,
-        report::peers::{Connected, DialledAddress},
-        request::Failure,
+        report::peers::{ConnectReport, DialledAddress},
     },
     beacon::{find_web_addresses, web_address::WebAddress},
     config::streams::{StreamEndpointSetting, StreamSettings},
     governance::Governance,
     hooks::Features,
-    http::Serving,
+    http::RunningServer,
     key::PublicKey,
     limits::PEERS_LOOK_PATIENCE,
     network::{Network, Peer, stream::dial::WebSocketDialer},
@@ -35,7 +35,7 @@ pub(super) struct WebStreamState {
     settings: Mutex<StreamSettings>,
     /// The addresses at which this node has dialled its peers.
     dialled: Mutex<HashMap<PublicKey, WebAddress>>,
-    listener: Mutex<Option<Result<Serving, PeerProblem>>>,
+    listener: Mutex<Option<Result<RunningServer, PeerProblem>>>,
     /// The task that asks each peer for addresses.
     asking: Mutex<HashMap<PublicKey, AbortHandle>>,
 }
@@ -120,7 +120,10 @@ impl PeersService {
     }
 
     /// Connects to the node at a web address now. Must not be called on a thread of a runtime.
-    pub(crate) fn connect_to_web_address(&self, address: WebAddress) -> Result<Connected, Failure> {
+    pub(crate) fn connect_to_web_address(
+        &self,
+        address: WebAddress,
+    ) -> Result<ConnectReport, Failure> {
         let shared = &self.shared;
         let before = self.connected_keys();
         let dialled = shared.runtime.block_on(dial_web_address(
@@ -132,7 +135,7 @@ impl PeersService {
         let peer = dialled
             .map_err(|why| Failure::unreachable(format!("cannot connect to {address}: {why}")))?;
 
-        Ok(Connected {
+        Ok(ConnectReport {
             key: peer.key,
             address: DialledAddress::Web(address),
             before: before.contains(&peer.key),

@@ -6,7 +6,7 @@ use super::{
     people,
 };
 use crate::{
-    beacon::{Verified, beacons_of, beacons_of_link},
+    beacon::{BeaconCache, beacons_of, beacons_of_link},
     dns::{Answer, Query, View},
     id::Id,
     page::name::Name,
@@ -85,7 +85,7 @@ impl ScenarioWorld<'_> {
         let beacons = above.map_or_else(Vec::new, |above| {
             let link = people::parse_owner(&above, label).ok();
             let link = link.and_then(|owner| above.ratified(&owner).0.page_link());
-            let verified = &mut Verified::default();
+            let verified = &mut BeaconCache::default();
             let mut beacons = link.map_or_else(Vec::new, |link| beacons_of_link(&link, verified));
             beacons.extend(beacons_of(&above, verified));
             beacons

@@ -23,7 +23,8 @@ use crate::{
     key::{PublicKey, SecretKey},
     page::{codec, entry::Rdata, trie::Trie},
     sync::{
-        LocalPage, Refused, Replica, Sealed, Stashed, Verdict, decode_underlying_request,
+        FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
+        decode_underlying_request,
         delta_codec::{self, Common},
         message::{Notice, PetitionAnswer, Request},
     },
@@ -279,11 +280,16 @@ impl Replica for LyingReplica<'_> {
         self.node.admit(page, from, statements)
     }
 
-    fn follow(&self, page: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
+    fn follow(
+        &self,
+        page: &Id,
+        from: &PublicKey,
+        seals: Vec<FetchedSeal>,
+    ) -> Result<usize, HistoryRefusal> {
         self.node.follow(page, from, seals)
     }
 
-    fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
+    fn adopt(&self, snapshot: Snapshot) -> Result<(), HistoryRefusal> {
         Replica::adopt(self.node, snapshot)
     }
 
@@ -296,7 +302,7 @@ impl Replica for LyingReplica<'_> {
         Replica::stash(self.node, page, genesis, leaves)
     }
 
-    fn stashed(&self, page: &Id) -> Stashed {
+    fn stashed(&self, page: &Id) -> StashedParts {
         Replica::stashed(self.node, page)
     }
 

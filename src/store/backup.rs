@@ -81,7 +81,7 @@ fn backed_up_file_names(saved: BackupPolicy) -> impl Iterator<Item = &'static st
 
 /// The meaning of a file in a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Part {
+pub(crate) enum Part {
     Settings,
     /// The log of this page.
     Log(Id),
@@ -94,7 +94,7 @@ pub enum Part {
 
 /// A file of a data directory as a backup names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SavedFile {
+pub(crate) struct SavedFile {
     /// The name in a backup.
     pub name: String,
     /// The path in the data directory.
@@ -104,7 +104,7 @@ pub struct SavedFile {
 
 impl SavedFile {
     /// The file with this name in a backup. `None` if a data directory has no such file.
-    pub fn named(name: &str) -> Option<SavedFile> {
+    pub(crate) fn named(name: &str) -> Option<SavedFile> {
         let is_page = |name: &str| parse_page_id(name).is_some();
         let mut path = PathBuf::from(name);
         let part = match name.split('/').collect::<Vec<_>>()[..] {
@@ -142,7 +142,7 @@ impl SavedFile {
 ///
 /// # Errors
 /// The path that cannot be read, and the system's error.
-pub fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+pub(crate) fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
     Ok(list_expected_files(dir)?.into_iter().filter(|file| dir.join(&file.path).exists()).collect())
 }
 
@@ -189,8 +189,8 @@ fn list_sorted_names(dir: &Path) -> Result<Vec<String>, (PathBuf, io::Error)> {
 
 /// A restore into an empty data directory, which stays locked meanwhile.
 ///
-/// Dropping it before [`Restoring::finish`] removes everything that it has written.
-pub struct Restoring {
+/// Dropping it before [`RestoreSession::finish`] removes everything that it has written.
+pub(crate) struct RestoreSession {
     dir: PathBuf,
     /// Whether the directory was made for this restore.
     is_new: bool,
@@ -203,24 +203,24 @@ pub struct Restoring {
 
 /// Why a data directory cannot take a backup.
 #[derive(Debug, thiserror::Error)]
-pub enum RestoreError {
+pub(crate) enum RestoreError {
     #[error("the data directory {} already has `{found}`", dir.display())]
     Taken { dir: PathBuf, found: String },
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-impl Restoring {
+impl RestoreSession {
     /// Locks an empty data directory, which is made if there is none. Removes what an interrupted restore left.
     ///
     /// The directory may also have only pages, if all of them may be replaced. The key of its node stays, unless another one is restored.
     ///
     /// # Errors
     /// [`RestoreError::Taken`], [`StoreError::Locked`], or a disk error.
-    pub fn begin_over(
+    pub(crate) fn begin_over(
         dir: &Path,
         may_replace: impl FnOnce(&Store) -> bool,
-    ) -> Result<Restoring, RestoreError> {
+    ) -> Result<RestoreSession, RestoreError> {
         let is_new = !dir.exists();
         make_dir(dir)?;
         let path = dir.join(LOCK_FILE);
@@ -251,13 +251,14 @@ impl Restoring {
             }
         }
         let dir = dir.to_owned();
-        let restoring = Restoring { dir, is_new, is_finished: false, replaces, lock: Some(lock) };
+        let restoring =
+            RestoreSession { dir, is_new, is_finished: false, replaces, lock: Some(lock) };
         make_dir(&restoring.part().join(PAGES_DIR))?;
         Ok(restoring)
     }
 
     /// The directory that takes the files until all are there.
-    pub fn part(&self) -> PathBuf {
+    pub(crate) fn part(&self) -> PathBuf {
         self.dir.join(PARTIAL_RESTORE_DIR)
     }
 
@@ -277,11 +278,11 @@ impl Restoring {
     ///
     /// # Errors
     /// A disk error, also if the file exists already.
-    pub fn create(&self, file: &SavedFile) -> Result<Restored, StoreError> {
+    pub(crate) fn create(&self, file: &SavedFile) -> Result<RestoredFile, StoreError> {
         let path = self.part().join(&file.path);
         make_dir(path.parent().unwrap_or(&self.dir))?;
         let created = permissions::create_private(&path);
-        Ok(Restored { file: created.map_err(io_error_context("create", &path))?, path })
+        Ok(RestoredFile { file: created.map_err(io_error_context("create", &path))?, path })
     }
 
     /// Stores what the machine of the backup had, for the steps after the restore.
@@ -297,7 +298,7 @@ impl Restoring {
     ///
     /// # Errors
     /// A disk error. Another restore can then start again.
-    pub fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
+    pub(crate) fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
         let part = self.part();
         let whole = self.dir.join(COMPLETE_RESTORE_DIR);
         // The next opening reports damaged pages. A missing index is expected here.
@@ -327,7 +328,7 @@ impl Restoring {
     }
 }
 
-impl Drop for Restoring {
+impl Drop for RestoreSession {
     fn drop(&mut self) {
         if self.is_finished {
             return;
@@ -356,17 +357,17 @@ pub(crate) fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), Sto
 }
 
 /// A file that is being restored.
-pub struct Restored {
+pub(crate) struct RestoredFile {
     file: File,
     path: PathBuf,
 }
 
-impl Restored {
+impl RestoredFile {
     /// Writes the next bytes.
     ///
     /// # Errors
     /// A disk error.
-    pub fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
         self.file.write_all(bytes).map_err(io_error_context("write to", &self.path))
     }
 }
@@ -418,7 +419,7 @@ fn remove(path: &Path) -> Result<(), StoreError> {
 ///
 /// # Errors
 /// A disk error.
-pub fn hand_over(dir: &Path) -> Result<(), StoreError> {
+pub(crate) fn hand_over(dir: &Path) -> Result<(), StoreError> {
     let owner = permissions::owner(&fs::metadata(dir).map_err(io_error_context("read", dir))?);
     let mut open = vec![dir.to_owned()];
     while let Some(path) = open.pop() {
@@ -473,8 +474,8 @@ mod tests {
         check(&format!("pages/{}/log", "AB".repeat(32)), None);
     }
 
-    fn restored(dir: &Path, names: &[&str]) -> Restoring {
-        let restoring = Restoring::begin_over(dir, |_| false).unwrap();
+    fn restored(dir: &Path, names: &[&str]) -> RestoreSession {
+        let restoring = RestoreSession::begin_over(dir, |_| false).unwrap();
         for name in names {
             let mut file = restoring.create(&SavedFile::named(name).unwrap()).unwrap();
             file.write(name.as_bytes()).unwrap();
@@ -497,7 +498,10 @@ mod tests {
             assert_eq!(fs::read(data.join(&file.path)).unwrap(), file.name.as_bytes());
         }
         assert_eq!(fs::read_dir(&data).unwrap().count(), 10, "with lock, index and four marks");
-        assert!(matches!(Restoring::begin_over(&data, |_| false), Err(RestoreError::Taken { .. })));
+        assert!(matches!(
+            RestoreSession::begin_over(&data, |_| false),
+            Err(RestoreError::Taken { .. })
+        ));
     }
 
     #[test]
@@ -506,7 +510,7 @@ mod tests {
         let data = dir.path().join("data");
         let log = |n| format!("pages/{}/log", id(n));
         restored(&data, &["anchors", &log(1), "node.key"]).finish(&mut |_| {}).unwrap();
-        let begin = |may| Restoring::begin_over(&data, |store| may && store.pages().is_ok());
+        let begin = |may| RestoreSession::begin_over(&data, |store| may && store.pages().is_ok());
         assert!(matches!(begin(false), Err(RestoreError::Taken { .. })));
         let names =
             || -> Vec<String> { files(&data).unwrap().into_iter().map(|file| file.name).collect() };
@@ -543,7 +547,7 @@ mod tests {
         for folder in [PAGES_DIR, VOTES_DIR, "sites/ab"] {
             fs::create_dir_all(dir.path().join(folder)).unwrap();
         }
-        let restoring = Restoring::begin_over(dir.path(), |_| true).unwrap();
+        let restoring = RestoreSession::begin_over(dir.path(), |_| true).unwrap();
         let names = ["sites/versions".to_owned(), format!("votes/{}", id(1))];
         for name in &names {
             drop(restoring.create(&SavedFile::named(name).unwrap()).unwrap());

@@ -10,9 +10,11 @@
 //! The time of the tree's file is the last use: the least used content that is not pinned goes first when there is no space.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
-    fs::{self, File, FileTimes},
-    io::{self, Read, Write},
+    collections::{BTreeMap, BTreeSet, HashMap},
+    fs,
+    fs::{File, FileTimes},
+    io,
+    io::{Read, Write},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, Weak},
     time::{Duration, UNIX_EPOCH},
@@ -25,8 +27,7 @@ mod pinned;
 mod serving;
 
 pub(crate) use batch::StagedFileBatch;
-pub(crate) use pinned::count_lost_pinned;
-pub use pinned::{PinnedContent, pinned};
+pub(crate) use pinned::{PinnedContent, count_lost_pinned, pinned};
 pub(crate) use serving::DamagedContent;
 
 use super::disk::sync_dir;
@@ -34,7 +35,7 @@ use crate::{
     content::{
         digest::ContentHasher,
         pieces::Pieces,
-        tree::{Digested, Digester, Tree, count, length},
+        tree::{ContentHashes, Digester, Tree, count, length},
     },
     id::Id,
     limits::{CLOCK_SET_BACK_MIN, CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES, CONTENT_UNFINISHED_KEPT},
@@ -181,7 +182,7 @@ impl ContentStore {
     }
 
     /// Changes how many bytes all content may take.
-    pub fn set_max(&self, max: u64) {
+    pub(crate) fn set_max(&self, max: u64) {
         self.lock().max = max;
     }
 
@@ -196,19 +197,13 @@ impl ContentStore {
         self.lock().by_hash.iter().map(|(content, held)| (*content, held.clone())).collect()
     }
 
-    /// The first eight octets of all roots.
-    pub fn heads(&self) -> HashSet<[u8; 8]> {
-        let contents = self.lock();
-        contents.by_root.keys().filter_map(|root| root.as_bytes().first_chunk().copied()).collect()
-    }
-
     /// A whole content.
     pub fn get(&self, content: &Id) -> Option<StoredContent> {
         self.lock().by_hash.get(content).cloned()
     }
 
     /// The whole content with this root.
-    pub fn by_root(&self, root: &Id) -> Option<(Id, StoredContent)> {
+    pub(crate) fn by_root(&self, root: &Id) -> Option<(Id, StoredContent)> {
         let contents = self.lock();
         let content = contents.by_root.get(root)?;
         Some((*content, contents.by_hash.get(content)?.clone()))
@@ -240,7 +235,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub fn proved_piece(
+    pub(crate) fn proved_piece(
         &self,
         content: &Id,
         piece: u32,
@@ -263,7 +258,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub fn demote(&self, content: &Id) -> Result<(), ContentError> {
+    pub(crate) fn demote(&self, content: &Id) -> Result<(), ContentError> {
         // Several peers may meet the damage at once, and a second removal would forget it.
         let mut contents = self.lock();
         let is_whole = contents.by_hash.contains_key(content);
@@ -296,18 +291,18 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub fn add(&self, seed: [u8; 8]) -> Result<Incoming, ContentError> {
+    pub fn add(&self, seed: [u8; 8]) -> Result<IncomingFile, ContentError> {
         make_dir(&self.dir)?;
         let path = self.dir.join(format!("{TEMP_FILE_PREFIX}{:016x}", u64::from_be_bytes(seed)));
         let file = create_file(&path)?;
-        Ok(Incoming { path, file: Some(file), digester: Digester::default() })
+        Ok(IncomingFile { path, file: Some(file), digester: Digester::default() })
     }
 
     /// Stores a file that has been added completely. A content that is here already is stored once.
     ///
     /// # Errors
     /// [`ContentError`].
-    pub fn finish(&self, incoming: Incoming, now: u64) -> Result<Digested, ContentError> {
+    pub fn finish(&self, incoming: IncomingFile, now: u64) -> Result<ContentHashes, ContentError> {
         let mut batch = StagedFileBatch::default();
         let digested = self.stage(&mut batch, incoming, now)?;
         self.commit(&mut batch, now).map(|()| digested)
@@ -460,7 +455,7 @@ impl ContentStore {
     }
 
     /// The tree of a content whose fetch was interrupted.
-    pub fn unfinished(&self, content: &Id) -> Option<Tree> {
+    pub(crate) fn unfinished(&self, content: &Id) -> Option<Tree> {
         let bytes = read_tree_file(&self.path(content).with_extension("have")).ok()?;
         decode_tree(&bytes).map(|(tree, _, _)| tree)
     }
@@ -470,7 +465,7 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError`]; or `Ok(false)` if all pieces together are not the content, which is then removed: the page's
     /// record is false.
-    pub fn finish_fetch(
+    pub(crate) fn finish_fetch(
         &self,
         partial: &Partial,
         pin: Pin,
@@ -498,13 +493,13 @@ impl ContentStore {
 }
 
 /// A file that is being added.
-pub struct Incoming {
+pub struct IncomingFile {
     path: PathBuf,
     file: Option<File>,
     digester: Digester,
 }
 
-impl Incoming {
+impl IncomingFile {
     /// Takes the next bytes.
     ///
     /// # Errors
@@ -516,7 +511,7 @@ impl Incoming {
     }
 }
 
-impl Drop for Incoming {
+impl Drop for IncomingFile {
     fn drop(&mut self) {
         // It has been renamed if it is complete.
         let _ = fs::remove_file(&self.path);

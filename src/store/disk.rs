@@ -5,9 +5,11 @@
 
 pub(crate) mod pending;
 
-use std::fs::{self, File};
-use std::io;
-use std::path::{Path, PathBuf};
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+};
 
 use self::pending::DISK_CALLS;
 use crate::{
@@ -168,7 +170,7 @@ impl DiskFile for File {
 ///
 /// # Errors
 /// The system's error, unless it says that syncing is not supported.
-pub fn sync_dir(path: &Path) -> io::Result<()> {
+pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
     let _call = DISK_CALLS.begin();
     file_system::sync_dir(path)
 }

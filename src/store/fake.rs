@@ -6,10 +6,12 @@
 
 mod windows;
 
-use std::collections::BTreeMap;
-use std::io;
-use std::path::{Component, Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::{
+    collections::BTreeMap,
+    io,
+    path::{Component, Path, PathBuf},
+    sync::{Arc, Mutex, MutexGuard},
+};
 
 use super::disk::{Access, Disk, DiskFile};
 use crate::util::mutex::lock;
@@ -100,7 +102,7 @@ impl FakeDisk {
     }
 
     /// Whether it has crashed.
-    pub fn has_crashed(&self) -> bool {
+    pub(crate) fn has_crashed(&self) -> bool {
         self.state().crashed
     }
 

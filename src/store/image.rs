@@ -46,7 +46,7 @@ impl Store {
     }
 
     /// The log state that the image of a page belongs to, if there is an image.
-    pub fn image_mark(&self, page: &Id) -> Option<Mark> {
+    pub(crate) fn image_mark(&self, page: &Id) -> Option<Mark> {
         let file = self.disk.open(&self.page_dir(page).join(IMAGE_FILE), Access::Read).ok()?;
         read_log_position(&*file, &MAGIC, page).map(Mark)
     }
@@ -82,7 +82,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub fn remove_image(&self, page: &Id) -> Result<(), StoreError> {
+    pub(crate) fn remove_image(&self, page: &Id) -> Result<(), StoreError> {
         let _one_at_a_time = lock(&self.require_writer()?.images);
         remove(&*self.disk, &self.page_dir(page))
     }

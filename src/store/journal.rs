@@ -41,7 +41,11 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::JournalDamaged`], or a disk error.
-    pub fn open_height(&self, page: &Id, key: &RawKey) -> Result<Option<Vec<u8>>, StoreError> {
+    pub(crate) fn open_height(
+        &self,
+        page: &Id,
+        key: &RawKey,
+    ) -> Result<Option<Vec<u8>>, StoreError> {
         let path = self.open_height_path(page, key);
         if !self.disk.exists(&path).map_err(io_error_context("look for", &path))? {
             return Ok(None);
@@ -59,7 +63,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. The earlier content remains.
-    pub fn note_open_height(
+    pub(crate) fn note_open_height(
         &self,
         page: &Id,
         key: &RawKey,

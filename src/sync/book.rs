@@ -31,7 +31,6 @@ use crate::{
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 
-pub use file::BookRefusal;
 pub(crate) use group::NetworkGroup;
 pub(crate) use web::{WebAddressBook, WebAddressEntry, WebAddressSource};
 
@@ -41,9 +40,9 @@ pub struct Book {
     me: PublicKey,
     seed: u64,
     /// Nodes that were reached at least once, at most [`BOOK_MET_MAX`].
-    met: BTreeMap<PublicKey, Known>,
+    met: BTreeMap<PublicKey, KnownNode>,
     /// Unverified nodes, at most [`BOOK_HEARD_MAX`] of each discovery method.
-    heard: BTreeMap<PublicKey, Known>,
+    heard: BTreeMap<PublicKey, KnownNode>,
     /// Addresses of nodes with unknown keys, at most [`BOOK_PLACES_MAX`].
     places: BTreeMap<SocketAddr, UnkeyedAddress>,
     /// Peers that sent false data, at most [`BOOK_LIARS_MAX`].
@@ -59,7 +58,7 @@ pub struct Book {
 
 /// A known node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Known {
+pub struct KnownNode {
     /// The newest beacon; none: the node connected by itself and has sent none.
     pub beacon: Option<Beacon>,
     /// Other addresses, which are not signed. The one that worked last comes first. At most [`BOOK_HINTS_MAX`].
@@ -177,12 +176,12 @@ impl Book {
     }
 
     /// One node.
-    pub fn get(&self, key: &PublicKey) -> Option<&Known> {
+    pub fn get(&self, key: &PublicKey) -> Option<&KnownNode> {
         self.met.get(key).or_else(|| self.heard.get(key))
     }
 
     /// All nodes. Nodes that were reached come first.
-    pub fn nodes(&self) -> impl Iterator<Item = (&PublicKey, &Known)> {
+    pub fn nodes(&self) -> impl Iterator<Item = (&PublicKey, &KnownNode)> {
         self.met.iter().chain(&self.heard)
     }
 
@@ -209,7 +208,7 @@ impl Book {
         if !self.source_has_quota(&source) {
             return BeaconOutcome::Ignored;
         }
-        let mut known = Known::new(Some(beacon.clone()), source, now);
+        let mut known = KnownNode::new(Some(beacon.clone()), source, now);
         if let Some((addresses, tries)) = self.given_up.remove(&key)
             && addresses == beacon.addresses()
         {
@@ -264,7 +263,8 @@ impl Book {
             place.how
         });
         let known = self.met.remove(&key).or_else(|| self.heard.remove(&key));
-        let mut known = known.unwrap_or_else(|| Known::new(None, Source { how, ..source }, now));
+        let mut known =
+            known.unwrap_or_else(|| KnownNode::new(None, Source { how, ..source }, now));
         if ConnectionPath::from_address(address) == ConnectionPath::Udp {
             known.record_address(address);
         }
@@ -383,7 +383,7 @@ impl Book {
     }
 
     /// Whether a node, or an address, is not tried at present because it could not be reached.
-    pub fn rests(&self, key: Option<&PublicKey>, address: &SocketAddr, now: Moment) -> bool {
+    pub(crate) fn rests(&self, key: Option<&PublicKey>, address: &SocketAddr, now: Moment) -> bool {
         let known = key.and_then(|key| self.get(key)).map(|known| known.tries);
         let tries = known.or_else(|| self.places.get(address).map(|place| place.tries));
         tries.is_some_and(|tries| tries.next > now.tick())
@@ -427,7 +427,7 @@ impl Book {
     }
 
     /// When the next node may be tried again, in ticks; `None`: no node has to wait.
-    pub fn next_try(&self, links: &[Link], now: Moment) -> Option<u64> {
+    pub(crate) fn next_try(&self, links: &[Link], now: Moment) -> Option<u64> {
         self.next_retry_matching(links, now, |_, _| true).map(|at| at.0)
     }
 
@@ -453,7 +453,7 @@ impl Book {
     fn count_connection(&self, link: &Link, spread: &mut ConnectionDiversity) {
         let group = Some(NetworkGroup::from_address(&link.address));
         let known = link.key.and_then(|key| self.get(&key));
-        let how = known.map_or(How::Told, Known::how);
+        let how = known.map_or(How::Told, KnownNode::how);
         spread.add_connection(how, group, known.and_then(|known| known.source.teller));
     }
 
@@ -520,7 +520,7 @@ impl Book {
     /// fewest methods, then those in the largest network, then those with the most failures. A random choice among
     /// these keeps attackers from predicting it.
     fn evict_excess_unverified(&mut self, how: How) {
-        let of_this: Vec<(&PublicKey, &Known)> =
+        let of_this: Vec<(&PublicKey, &KnownNode)> =
             self.heard.iter().filter(|(_, known)| known.source.how == how).collect();
         if of_this.len() <= BOOK_HEARD_MAX {
             return;
@@ -541,7 +541,7 @@ impl Book {
         if self.met.len() <= BOOK_MET_MAX {
             return;
         }
-        let sizes = count_by_network(self.met.values().map(Known::network_group));
+        let sizes = count_by_network(self.met.values().map(KnownNode::network_group));
         let others = self.met.iter().filter(|(key, _)| *key != newest);
         let worst = others.max_by_key(|(_, known)| {
             (sizes.get(&known.network_group()), std::cmp::Reverse(known.met))
@@ -551,12 +551,12 @@ impl Book {
     }
 }
 
-impl Known {
-    fn new(beacon: Option<Beacon>, source: Source, now: Moment) -> Known {
+impl KnownNode {
+    fn new(beacon: Option<Beacon>, source: Source, now: Moment) -> KnownNode {
         let hints = Default::default();
         let tries = Default::default();
         let hows = BTreeSet::from([source.how]);
-        Known { beacon, hints, hows, source, found: now.unix, met: 0, tries }
+        KnownNode { beacon, hints, hows, source, found: now.unix, met: 0, tries }
     }
 
     /// Its addresses in the order of attempts: the one that worked last, then the signed ones, then other hints. For

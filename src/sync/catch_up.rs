@@ -9,7 +9,7 @@ use std::{
 };
 
 use super::{
-    LocalPage, Replica, Sealed,
+    FetchedSeal, LocalPage, Replica,
     context::PageContext,
     delta_codec::statement_id,
     error::SyncError,
@@ -405,7 +405,7 @@ impl CatchUp {
         let received = std::mem::take(&mut batch.received).into_values();
         let statements = received.map(|(statement, _)| statement.bytes().to_vec()).collect();
         batch.records.pop_front();
-        let sealed = Sealed { record: record.encode(), statements };
+        let sealed = FetchedSeal { record: record.encode(), statements };
 
         match replica.follow(&page.id, &peer, vec![sealed]) {
             Ok(_) => {

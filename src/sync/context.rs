@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::{
-    Event, Moment, Pace, Postponed, Refused, Replica, Wish,
+    Event, HeldSeal, HistoryRefusal, Moment, Pace, Replica, Wish,
     error::SyncError,
     ladder::{HeadsRequest, LadderRequest},
     message::{CertificatesRequest, Request, Standing},
@@ -320,16 +320,16 @@ impl PageContext {
     pub(crate) fn on_peer_data_refused(
         &mut self,
         peer: &PublicKey,
-        refused: Refused,
+        refused: HistoryRefusal,
         manager: &mut PeerManager,
     ) {
         match refused {
-            Refused::Fault(what) => manager.ban_for_false_data(peer, what),
-            Refused::NotNow(_) => {
+            HistoryRefusal::Fault(what) => manager.ban_for_false_data(peer, what),
+            HistoryRefusal::NotNow(_) => {
                 self.back_off_peer(peer, manager);
                 self.schedule_wakeup(manager.now.tick());
             }
-            Refused::Here(why) => self.report_problem_and_pause(why, manager),
+            HistoryRefusal::Here(why) => self.report_problem_and_pause(why, manager),
         }
     }
 
@@ -399,16 +399,16 @@ impl PageContext {
 
     /// The seal that keeps the page out of sync, because it is not due (T7): a peer's next seal, or the newest
     /// one here while peers hold it back.
-    pub(crate) fn postponed_seal(&self, unix: u64) -> Option<Postponed> {
+    pub(crate) fn postponed_seal(&self, unix: u64) -> Option<HeldSeal> {
         let early = self.peers.values().filter(|state| state.has_future_seal(unix));
         let early = early.filter_map(|state| state.future_seal).min_by_key(|seal| seal.height);
         let theirs =
-            early.map(|FutureSeal { height, time, .. }| Postponed { height, time, is_here: false });
+            early.map(|FutureSeal { height, time, .. }| HeldSeal { height, time, is_here: false });
         theirs.or_else(|| {
             let local = self.local.as_ref().filter(|local| !is_seal_due(local.time, unix))?;
             let height = local.standing.height;
             let is_held = self.peers.values().any(|state| state.standing.height < height);
-            is_held.then_some(Postponed { height, time: local.time, is_here: true })
+            is_held.then_some(HeldSeal { height, time: local.time, is_here: true })
         })
     }
 

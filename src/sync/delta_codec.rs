@@ -93,7 +93,7 @@ impl Common {
 
     /// Adds the lists of operations of these batches, which both sides hold.
     #[must_use]
-    pub fn with_batches<'i>(
+    pub(crate) fn with_batches<'i>(
         mut self,
         batches: impl IntoIterator<Item = (&'i Id, &'i [Id])>,
     ) -> Common {
@@ -344,7 +344,7 @@ fn decode_step(
 }
 
 /// The id of an encoded statement or seal record. Nothing else is checked.
-pub fn statement_id(bytes: &[u8]) -> Option<Id> {
+pub(crate) fn statement_id(bytes: &[u8]) -> Option<Id> {
     if let Ok(envelope) = Envelope::decode(bytes, BATCH_BYTES_MAX) {
         return Some(envelope.id(Kind::from_tag(envelope.kind)?));
     }

@@ -19,7 +19,7 @@ use super::{
     page::PageSync,
     page_lookup::{LookupTerms, PageLookup},
     peer_manager::{PeerManager, Penalty},
-    serve::Handed,
+    serve::SharedPeerData,
     timers::PageTimers,
 };
 use crate::{
@@ -44,7 +44,7 @@ pub struct SyncEngine {
     pub(super) dirty: BTreeSet<Id>,
     /// The next timer of each page. Outdated only for the pages in `dirty`.
     pub(super) timers: PageTimers,
-    pub(super) handed: Handed,
+    pub(super) handed: SharedPeerData,
     pub(super) host_searches: HostSearches,
     pub(super) dialler: DiallerState,
     /// Limits the requests for more peers, so that they do not grow with the number of pages.
@@ -66,8 +66,13 @@ impl SyncEngine {
     }
 
     /// An engine with an existing address book.
-    pub fn with_book(me: PublicKey, seed: u64, beacon: Option<Beacon>, book: Book) -> SyncEngine {
-        let handed = Handed::default();
+    pub(crate) fn with_book(
+        me: PublicKey,
+        seed: u64,
+        beacon: Option<Beacon>,
+        book: Book,
+    ) -> SyncEngine {
+        let handed = SharedPeerData::default();
         for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&How::Told)) {
             handed.named_nodes().add_user_node(Some(*key), &known.addresses());
         }
@@ -114,13 +119,13 @@ impl SyncEngine {
     }
 
     /// Sets the time for reports without an event.
-    pub fn set_now(&mut self, now: Moment) {
+    pub(crate) fn set_now(&mut self, now: Moment) {
         let ticks = now.ticks.max(self.manager.now.ticks);
         self.manager.now = Moment { unix: now.unix, ticks };
     }
 
     /// When the driver is to send [`Input::Wake`].
-    pub fn wake_at(&self) -> Option<u64> {
+    pub(crate) fn wake_at(&self) -> Option<u64> {
         let pages = self.timers.next_deadline().into_iter();
         let peers =
             self.manager.peers.values().map(|peer| peer.standings_again.min(peer.greet_again));
@@ -155,7 +160,7 @@ impl SyncEngine {
     }
 
     /// The part of the engine's state that [`answer`](super::answer) needs.
-    pub fn handed(&self) -> Handed {
+    pub fn handed(&self) -> SharedPeerData {
         self.handed.clone()
     }
 

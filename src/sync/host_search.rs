@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use self::searches::HostSearchState;
 pub(super) use self::searches::HostSearches;
 use super::{
-    How, Pace, Replica, book::Known, engine::SyncEngine, message::Request, named_nodes::NamedBy,
+    How, Pace, Replica, book::KnownNode, engine::SyncEngine, message::Request, named_nodes::NamedBy,
 };
 use crate::{
     beacon::Beacon,
@@ -178,7 +178,7 @@ impl SyncEngine {
 
         // A crowded host is likely to be online, so the other hosts are spared a handshake.
         let is_crowded =
-            |host: &Beacon| self.manager.book.get(&host.key()).is_some_and(Known::is_crowded);
+            |host: &Beacon| self.manager.book.get(&host.key()).is_some_and(KnownNode::is_crowded);
         if search.rounds <= 2 && hosts.first().is_some_and(is_crowded) {
             hosts.truncate(1);
         }

@@ -142,7 +142,7 @@ impl LightCopy {
     }
 
     /// Moves to the seal of the last proof. Buckets that no query has used for 30 days are removed.
-    pub fn move_to(&mut self, seal: LightSealState, proofs: &[ChainProof], now: Timestamp) {
+    pub(crate) fn move_to(&mut self, seal: LightSealState, proofs: &[ChainProof], now: Timestamp) {
         let buckets = Arc::make_mut(&mut self.buckets);
         if buckets.outdated().next().is_none() {
             self.outdated_since = now;
@@ -169,7 +169,7 @@ impl LightCopy {
     }
 
     /// When the answers become stale, and why.
-    pub fn stale_at(&self) -> (Timestamp, Staleness) {
+    pub(crate) fn stale_at(&self) -> (Timestamp, Staleness) {
         if let Some(height) = self.forked {
             return (Timestamp::EPOCH, Staleness::Forked(height));
         }
@@ -181,7 +181,7 @@ impl LightCopy {
     }
 
     /// Why the answers may be out of date; none if they are fresh.
-    pub fn staleness(&self, now: Timestamp) -> Option<Staleness> {
+    pub(crate) fn staleness(&self, now: Timestamp) -> Option<Staleness> {
         let (at, why) = self.stale_at();
         (at <= now).then_some(why)
     }
@@ -217,7 +217,7 @@ impl LightCopy {
     }
 
     /// The leaves of a bucket, for the disk.
-    pub fn encode_bucket(&self, prefix: KeyPrefix) -> Vec<u8> {
+    pub(crate) fn encode_bucket(&self, prefix: KeyPrefix) -> Vec<u8> {
         let leaves = self.buckets.leaves_of(prefix).into_iter();
         codec::encode(&leaves.map(|(key, value)| (key, Rdata(value))).collect::<Vec<_>>())
     }

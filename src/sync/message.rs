@@ -478,7 +478,10 @@ impl Request {
     ///
     /// # Errors
     /// The first [`MessageRefusal`] found.
-    pub fn read_rounds(&self, answer: &[u8]) -> Result<Option<RoundMessages>, MessageRefusal> {
+    pub(crate) fn read_rounds(
+        &self,
+        answer: &[u8],
+    ) -> Result<Option<RoundMessages>, MessageRefusal> {
         let mut messages: Vec<RoundMessages> = codec::decode(answer, self.answer_bytes_max())?;
         self.check_item_count(messages.len())?;
         Ok(messages.pop())

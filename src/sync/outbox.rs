@@ -35,12 +35,12 @@ const RETRY_PAUSES: Backoff = Backoff { first: PETITION_RETRY, max: PETITION_RET
 /// The petitions that were sent to one page.
 #[derive(Clone, Debug, Default)]
 pub struct Outbox {
-    rows: BTreeMap<Id, Sent>,
+    rows: BTreeMap<Id, SentPetition>,
 }
 
 /// A petition, with the answers of the hosts of its page.
 #[derive(Clone, Debug)]
-pub struct Sent {
+pub struct SentPetition {
     pub petition: Petition,
     /// When it was submitted to this node, in seconds since 1970.
     pub kept: u64,
@@ -148,7 +148,7 @@ impl Outbox {
         dropped.iter().for_each(|id| _ = self.rows.remove(id));
         let words = Default::default();
         let tries = Default::default();
-        self.restore(Sent {
+        self.restore(SentPetition {
             petition,
             kept: now,
             words,
@@ -179,17 +179,17 @@ impl Outbox {
     }
 
     /// Adds a row from storage.
-    pub fn restore(&mut self, row: Sent) {
+    pub fn restore(&mut self, row: SentPetition) {
         self.rows.insert(row.petition.id(), row);
     }
 
     /// The row of a petition.
-    pub fn row(&self, petition: &Id) -> Option<&Sent> {
+    pub fn row(&self, petition: &Id) -> Option<&SentPetition> {
         self.rows.get(petition)
     }
 
     /// All rows, ordered by id.
-    pub fn rows(&self) -> impl Iterator<Item = &Sent> {
+    pub fn rows(&self) -> impl Iterator<Item = &SentPetition> {
         self.rows.values()
     }
 
@@ -200,7 +200,7 @@ impl Outbox {
         let now = Timestamp(now);
         let mut errands = Vec::new();
         let mut counts = [0; PETITION_HOSTS_MAX];
-        let mut rows: Vec<&mut Sent> =
+        let mut rows: Vec<&mut SentPetition> =
             self.rows.values_mut().filter(|row| row.needs_delivery(now)).collect();
         rows.sort_by_key(|row| Reverse(row.kept));
         for row in rows {
@@ -227,7 +227,7 @@ impl Outbox {
     pub fn next(&self, hosts: &[PublicKey], now: u64) -> Option<u64> {
         let now = Timestamp(now);
         let rows = self.rows.values().filter(|row| row.needs_delivery(now));
-        let open = |row: &Sent| {
+        let open = |row: &SentPetition| {
             let hosts = hosts.iter().take(PETITION_HOSTS_MAX);
             let hosts = hosts.filter(|host| row.next_request(host).is_some());
             hosts.map(|host| row.tries.next(host, now).0).min()
@@ -236,7 +236,7 @@ impl Outbox {
     }
 
     /// Makes the requests to all hosts due at once, because the user wants the current state.
-    pub fn hurry(&mut self, petition: &Id) {
+    pub(crate) fn hurry(&mut self, petition: &Id) {
         self.rows.get_mut(petition).into_iter().for_each(|row| row.tries.clear());
     }
 
@@ -344,7 +344,7 @@ impl Outbox {
     }
 }
 
-impl Sent {
+impl SentPetition {
     /// Its state, by the most conclusive answer of any host.
     pub fn fate(&self, now: u64) -> SentFate {
         let answers = || self.words.values().map(|word| &word.answer);
@@ -512,7 +512,7 @@ impl Sent {
     ///
     /// # Errors
     /// [`SentRefusal`].
-    pub fn decode(bytes: &[u8]) -> Result<Sent, SentRefusal> {
+    pub fn decode(bytes: &[u8]) -> Result<SentPetition, SentRefusal> {
         let RawSentPetition { kept, petition, words, withdrawal } =
             codec::decode(bytes, SENT_BYTES_MAX)?;
         if words.len() > PETITION_HOSTS_MAX {
@@ -533,7 +533,7 @@ impl Sent {
         };
         let withdrawal = withdrawal.map(reopen).transpose()?;
 
-        Ok(Sent {
+        Ok(SentPetition {
             petition,
             kept,
             words,

@@ -27,7 +27,7 @@ pub struct LookupTerms {
 
 impl LookupTerms {
     /// The terms of a page in which a query needs a name.
-    pub fn for_query(name: Name) -> LookupTerms {
+    pub(crate) fn for_query(name: Name) -> LookupTerms {
         LookupTerms {
             name,
             takes_any_name: false,

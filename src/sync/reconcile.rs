@@ -300,7 +300,7 @@ impl OpenSetComparison {
 /// The open set of a page (N3), as a trie of ids: open operations and batches, the ballots that count,
 /// presences that are not sealed, attestations, and evidence of every kind. It has only the forks on which no person
 /// has decided here (T4), together with the `held` seals at their heights.
-pub fn open_set(
+pub(crate) fn open_set(
     page: &Governance,
     field: &Attestations,
     forks: &Forks,
@@ -314,7 +314,7 @@ pub fn open_set(
 }
 
 /// The open set of a page of which only the field has changed.
-pub fn open_set_with(open: &Trie, before: &Attestations, after: &Attestations) -> Trie {
+pub(crate) fn open_set_with(open: &Trie, before: &Attestations, after: &Attestations) -> Trie {
     let mut open = open.clone();
     for item in before.statements().diff(after.statements()) {
         match item {

@@ -42,14 +42,14 @@ use crate::{
 /// The beacons of connected peers, by the pages that they hold, what the peers know, and the pages that are still arriving. The engine
 /// updates them. A clone shares them.
 #[derive(Clone, Default)]
-pub struct Handed {
+pub struct SharedPeerData {
     beacons: Arc<RwLock<BTreeMap<Id, Vec<Beacon>>>>,
     audience: Audience,
     link_hosts: Arc<Mutex<LinkedPageHosts>>,
     withheld: Arc<Mutex<BTreeSet<Id>>>,
 }
 
-impl Handed {
+impl SharedPeerData {
     /// The nodes that a page or the user names (N7).
     pub(crate) fn named_nodes(&self) -> &NamedNodes {
         self.audience.named_nodes()
@@ -105,7 +105,7 @@ pub fn answer(
     address: SocketAddr,
     request: &[u8],
     replica: &dyn Replica,
-    handed: &Handed,
+    handed: &SharedPeerData,
 ) -> Option<Vec<u8>> {
     if RequestKind::Ladder.matches(request) {
         return ladder::respond(request, replica);
@@ -159,7 +159,12 @@ pub fn answer(
 }
 
 /// The beacons of other nodes with a page: its hosts if a hosted page links to it (D11), and its peers here (D5).
-fn peers_response(page: &Id, is_held: bool, requester: &PublicKey, handed: &Handed) -> Vec<u8> {
+fn peers_response(
+    page: &Id,
+    is_held: bool,
+    requester: &PublicKey,
+    handed: &SharedPeerData,
+) -> Vec<u8> {
     let hosts = handed.link_hosts().host_beacons(page);
     let followers = if is_held { handed.page_beacons(page) } else { Vec::new() };
     let followers = followers.iter().map(|beacon| (beacon.key().raw(), beacon.bytes().to_vec()));
@@ -177,7 +182,7 @@ fn single_item_response(item: Option<Vec<u8>>, bytes_max: usize) -> Vec<u8> {
     write_items(item, bytes_max)
 }
 
-fn standings_response(pages: &[Id], replica: &dyn Replica, handed: &Handed) -> Vec<u8> {
+fn standings_response(pages: &[Id], replica: &dyn Replica, handed: &SharedPeerData) -> Vec<u8> {
     let offered = pages.iter().filter(|page| !handed.withheld_pages().contains(page));
     let held = offered.filter_map(|page| replica.held(page));
     codec::encode(&held.map(|held| Standing::of(&held)).collect::<Vec<_>>())

@@ -11,7 +11,7 @@ use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 
 use self::hedged::HedgedRequest;
 use super::{
-    FetchedParts, LocalPage, Refused, Replica, Stashed,
+    FetchedParts, HistoryRefusal, LocalPage, Replica, StashedParts,
     context::PageContext,
     error::SyncError,
     fork_search::{back_off_forked_peer, request_evidence},
@@ -26,8 +26,8 @@ use super::{
 use crate::{
     governance::{
         chain::{
-            ChainProof, ChainRefusal, Known,
-            certificate_chain::{Standpoint, climb, verify_from_genesis},
+            ChainProof, ChainRefusal, TrustedSeal,
+            certificate_chain::{climb, verify_from_genesis},
             compact::reusable_seats,
         },
         forks::Decision,
@@ -74,7 +74,7 @@ struct SnapshotDownload {
 
 /// The seal whose state is fetched.
 struct SnapshotTarget {
-    known: Known,
+    known: TrustedSeal,
     proofs: Vec<ChainProof>,
     /// The seats in the proofs, if they are many. The state has most of them too.
     seats: Option<Excerpt>,
@@ -84,7 +84,7 @@ struct SnapshotTarget {
 
 impl SnapshotSync {
     /// Begins a download above the height that is held, with what is stored of an earlier one.
-    pub(crate) fn begin(&mut self, from: u64, stashed: Stashed) {
+    pub(crate) fn begin(&mut self, from: u64, stashed: StashedParts) {
         let genesis = stashed.genesis.and_then(|bytes| Genesis::decode(&bytes).ok());
         let stashed = stashed.leaves;
         self.download =
@@ -293,7 +293,7 @@ impl SnapshotSync {
 
         // The installation repeats this check. A fault that it found first would be blamed on the window's source.
         let verified = match &held {
-            Some(held) => climb(Standpoint::Page(held.governance.page()), &proofs),
+            Some(held) => climb(held.governance.page(), &proofs),
             None => verify_from_genesis(&genesis, &proofs),
         };
         match verified {
@@ -543,12 +543,12 @@ impl SnapshotSync {
                 page.reward_peer(&source, manager);
                 return Some(source);
             }
-            Err(Refused::Fault(what)) => manager.ban_for_false_data(&source, what),
-            Err(Refused::NotNow(_)) => {
+            Err(HistoryRefusal::Fault(what)) => manager.ban_for_false_data(&source, what),
+            Err(HistoryRefusal::NotNow(_)) => {
                 self.download = None;
                 page.back_off_peer(&source, manager);
             }
-            Err(Refused::Here(why)) => {
+            Err(HistoryRefusal::Here(why)) => {
                 self.download = None;
                 page.on_store_failure(why, manager, replica);
             }
@@ -588,7 +588,7 @@ impl SnapshotDownload {
         }
 
         let Some(genesis) = &self.genesis else { return };
-        let known = Known::genesis(genesis);
+        let known = TrustedSeal::genesis(genesis);
         self.set_target(SnapshotTarget { known, proofs: Vec::new(), seats: None, source: *source });
         page.schedule_wakeup(manager.now.tick());
     }

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// A fact and its remedy, which may be empty and may have several lines.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Advice {
+pub(crate) struct Advice {
     pub fact: String,
     separator: &'static str,
     pub remedy: String,
@@ -34,36 +34,36 @@ macro_rules! display_advice {
 pub(crate) use display_advice;
 
 impl Advice {
-    pub fn new(fact: String, remedy: String) -> Advice {
+    pub(crate) fn new(fact: String, remedy: String) -> Advice {
         Advice { fact, separator: "\n", remedy }
     }
 
     /// An advice whose remedy follows on the same line.
-    pub fn in_one_line(fact: String, remedy: String) -> Advice {
+    pub(crate) fn in_one_line(fact: String, remedy: String) -> Advice {
         Advice { fact, separator: ": ", remedy }
     }
 
-    /// Reads a message that exists only as text: in a released `String` field, or as the error of a lower layer.
+    /// Reads a message that exists only as text: in a documented `String` field, or as the error of a lower layer.
     ///
     /// The first line of such a message says what happened.
-    pub fn quoting(message: impl fmt::Display) -> Advice {
+    pub(crate) fn quoting(message: impl fmt::Display) -> Advice {
         let message = message.to_string();
         let (fact, remedy) = message.split_once('\n').unwrap_or((&message, ""));
         Advice::new(fact.to_owned(), remedy.to_owned())
     }
 
     /// Continues the fact with a cause. The remedy of the cause comes first.
-    pub fn because(self, cause: Advice) -> Advice {
+    pub(crate) fn because(self, cause: Advice) -> Advice {
         Advice { fact: self.fact + &cause.fact, ..cause }.then(&self.remedy)
     }
 
     /// [`Advice::because`] with [`Advice::quoting`].
-    pub fn quote(self, cause: impl fmt::Display) -> Advice {
+    pub(crate) fn quote(self, cause: impl fmt::Display) -> Advice {
         self.because(Advice::quoting(cause))
     }
 
     /// Adds lines to the remedy.
-    pub fn then(mut self, lines: &str) -> Advice {
+    pub(crate) fn then(mut self, lines: &str) -> Advice {
         if !self.remedy.is_empty() && !lines.is_empty() {
             self.remedy.push('\n');
         }
@@ -72,7 +72,7 @@ impl Advice {
     }
 
     /// Continues the last line.
-    pub fn and(mut self, words: &str) -> Advice {
+    pub(crate) fn and(mut self, words: &str) -> Advice {
         let last = if self.remedy.is_empty() { &mut self.fact } else { &mut self.remedy };
         last.push_str(words);
         self

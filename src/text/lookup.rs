@@ -60,7 +60,7 @@ impl LookupResult {
     }
 
     /// [`AnswerStatus::protocol_label`] for a query, which upstream resolvers have answered already.
-    pub fn status_word(&self) -> &'static str {
+    pub(crate) fn status_word(&self) -> &'static str {
         if self.status == AnswerStatus::OutsidePages {
             "forwarded"
         } else {
@@ -68,7 +68,7 @@ impl LookupResult {
         }
     }
 
-    pub fn note_texts(&self) -> Vec<String> {
+    pub(crate) fn note_texts(&self) -> Vec<String> {
         let text = |note: &AnswerNote| {
             match note {
                 AnswerNote::Extended(text) => text.as_str(),
@@ -90,7 +90,7 @@ impl LookupResult {
 
 impl LookupPathPage {
     /// How the page above, or the anchor, proves this page.
-    pub fn proof_text(&self) -> String {
+    pub(crate) fn proof_text(&self) -> String {
         let proof = match &self.proof {
             LinkProofResult::Anchor => "anchor: trusted on this machine".to_owned(),
             LinkProofResult::InBucket { parent } => {
@@ -116,7 +116,7 @@ impl LookupPathPage {
 
 impl NameExplanation {
     /// A sentence for each reason.
-    pub fn sentences(&self, people: &DisplayNames) -> Vec<String> {
+    pub(crate) fn sentences(&self, people: &DisplayNames) -> Vec<String> {
         let is_hidden = matches!(
             self.reasons.first(),
             Some(AnswerReason::Problem(problem))

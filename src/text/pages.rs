@@ -2,7 +2,7 @@
 
 use crate::{
     api::report::{
-        Kept, PageSummary,
+        PageSummary, StorageReason,
         peers::{Alongside, PostponedSeal},
     },
     util::plural::{format_count, format_progress_percent, singular_or_plural},
@@ -20,7 +20,7 @@ impl PostponedSeal {
 }
 
 /// Compares a page with the copies of connected peers.
-pub fn beside(page: &PageSummary, beside: &Alongside) -> String {
+pub(crate) fn beside(page: &PageSummary, beside: &Alongside) -> String {
     if let Some(seal) = &beside.postponed {
         let behind = if seal.here { "" } else { "behind: " };
         return format!("{behind}{}", seal.words());
@@ -80,20 +80,20 @@ fn describe_diverged_peers(beside: &Alongside) -> Option<String> {
 }
 
 /// Why a page is stored, and how long it stays.
-pub fn kept(kept: Kept) -> String {
+pub(crate) fn kept(kept: StorageReason) -> String {
     let words = match kept {
-        Kept::Demonstration => "it is built into djdns",
-        Kept::Trusted => "it is trusted here",
-        Kept::Hosted => {
+        StorageReason::Demonstration => "it is built into djdns",
+        StorageReason::Trusted => "it is trusted here",
+        StorageReason::Hosted => {
             "participants named this node, which only seals it. `djdns page follow PAGE --announce` hosts it"
         }
-        Kept::Used => "a user of this machine is a participant",
-        Kept::Wished => "a user of this machine ran `djdns page follow` for it",
-        Kept::Brought => "it was created or imported here",
-        Kept::Way => {
+        StorageReason::Used => "a user of this machine is a participant",
+        StorageReason::Wished => "a user of this machine ran `djdns page follow` for it",
+        StorageReason::Brought => "it was created or imported here",
+        StorageReason::Way => {
             "it links to another stored page, is a small subpage of a hosted page, or is in a followed tree"
         }
-        Kept::Asked => {
+        StorageReason::Asked => {
             "it was fetched for a DNS query, and is removed only to free space. `djdns page follow PAGE --whole` keeps it"
         }
     };
@@ -113,8 +113,8 @@ pub(crate) fn format_page_remarks(page: &PageSummary) -> String {
     let forked = page.forked.map(|height| format!("forked at height {height}"));
     let words = linked.into_iter().chain(demonstration).chain(stale).map(str::to_owned);
     let asked = match page.kept {
-        Some(Kept::Asked) => Some("fetched on demand"),
-        Some(Kept::Hosted) => Some("fetched on demand, only sealed here"),
+        Some(StorageReason::Asked) => Some("fetched on demand"),
+        Some(StorageReason::Hosted) => Some("fetched on demand, only sealed here"),
         _ => None,
     };
     let words = words.chain(awaited).chain(asked.map(str::to_owned));

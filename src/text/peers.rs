@@ -118,7 +118,7 @@ impl PeerSummary {
     }
 
     /// The facts that nodes that are no peers can learn about this node, as clauses.
-    pub fn seen_by_strangers(&self) -> Vec<String> {
+    pub(crate) fn seen_by_strangers(&self) -> Vec<String> {
         let mut facts = Vec::new();
         if self.network.is_on_lan {
             facts.push(

@@ -85,7 +85,7 @@ impl DisplayNames {
     ///
     /// A name that a person has chosen comes as `ben (z6MkAbcd…)`, because several people can choose the same name.
     #[must_use]
-    pub fn shortened(mut self) -> DisplayNames {
+    pub(crate) fn shortened(mut self) -> DisplayNames {
         // Among thousands, a reader cannot know every namesake.
         if self.names.len() >= PEOPLE_TOLD_MAX {
             return self;

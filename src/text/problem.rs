@@ -47,7 +47,7 @@ use crate::{
 };
 
 /// The notice shown while the query log is on.
-pub const QUERY_LOG_IS_ON: &str = "the query log is on: every query is logged with the client's \
+pub(crate) const QUERY_LOG_IS_ON: &str = "the query log is on: every query is logged with the client's \
                                    address. Turn it off with `query-log = false` in the \
                                    configuration";
 

@@ -10,10 +10,9 @@ use crate::{
     api::{
         change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense},
         review::{
-            FinalChange, LentVote, MissingApprovals, ReviewPayload, Timeline, TimelinePayload,
-            VoteSummary, Voter, VoterGroup,
+            FinalChange, LentVote, MissingApprovals, Timeline, VoteSummary, Voter, VoterGroup,
         },
-        sentence::{ChangeReview, RichText, SentencePart},
+        sentence::{ChangeReview, ReviewPayload, RichText, SentencePart, TimelinePayload},
     },
     id::Id,
     key::PublicKey,
@@ -198,7 +197,7 @@ impl VoteSummary {
     }
 
     /// How many more votes are needed and whose, as sentences. Empty if no vote is needed.
-    pub fn outlook(&self) -> Vec<RichText> {
+    pub(crate) fn outlook(&self) -> Vec<RichText> {
         let votes = |least: usize, most: usize| match (least, most) {
             (1, 1) => "1 more vote is needed".to_owned(),
             _ if least == most => format!("{} more votes are needed", format_number(least)),

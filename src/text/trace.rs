@@ -18,7 +18,7 @@ impl ServiceMachine {
     }
 
     /// Why the service does not open, in a few words for a list. `None` if no reason is known.
-    pub fn short_trouble(&self) -> Option<String> {
+    pub(crate) fn short_trouble(&self) -> Option<String> {
         Some(match self.state {
             MachineState::Here { is_shared: false, .. } => "no longer shared".to_owned(),
             MachineState::Here { is_listening: false, .. } => {

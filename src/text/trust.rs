@@ -21,9 +21,6 @@ use crate::{
 /// The signers that a message names (choice: a line or two).
 const SIGNERS_MAX: usize = 12;
 
-pub(crate) const OLDER_DAEMON_MESSAGE: &str = "the known seal was not checked, because the daemon runs an older version\n\
-                                       Run `djdns serve --restart`, and then this command again";
-
 display_advice!(TrustProblem, &DisplayNames::unnamed());
 
 impl TrustProblem {

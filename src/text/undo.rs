@@ -43,7 +43,7 @@ impl UndoCandidate {
     }
 
     /// The effect of undoing it, or why that is impossible.
-    pub fn plan(&self) -> RichText {
+    pub(crate) fn plan(&self) -> RichText {
         words![self.describe_step(), self.describe_effect_on_shares()]
     }
 

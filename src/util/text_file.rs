@@ -19,7 +19,7 @@ pub enum TextFault {
 ///
 /// # Errors
 /// [`TextFault`]. Octets that are not valid UTF-8 stay as they are: zone files may have them.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, [u8]>, TextFault> {
+pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, [u8]>, TextFault> {
     let text = match bytes {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(TextFault::Utf32),
         [0xff, 0xfe, rest @ ..] => utf16_to_utf8(rest, u16::from_le_bytes)?,
@@ -43,7 +43,7 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, [u8]>, TextFault> {
 ///
 /// # Errors
 /// [`TextFault`].
-pub fn read(bytes: &[u8]) -> Result<String, TextFault> {
+pub(crate) fn read(bytes: &[u8]) -> Result<String, TextFault> {
     String::from_utf8(decode(bytes)?.into_owned()).map_err(|_| TextFault::NotUtf8)
 }
 
@@ -67,7 +67,7 @@ pub struct LookAlike(char);
 
 /// Finds a [`LookAlike`] in a word that has no quotes of its own. Quotes count at its ends alone: an apostrophe may be part
 /// of a text.
-pub fn look_alike(word: &[u8]) -> Option<LookAlike> {
+pub(crate) fn look_alike(word: &[u8]) -> Option<LookAlike> {
     if word.is_ascii() {
         return None;
     }
@@ -87,7 +87,7 @@ pub(crate) fn find_control_character(word: &[u8]) -> Option<LookAlike> {
 }
 
 /// Finds a [`LookAlike`] in a line of words, assignments and lists.
-pub fn in_line(line: &str) -> Option<LookAlike> {
+pub(crate) fn in_line(line: &str) -> Option<LookAlike> {
     let mut words = line.split([' ', '\t', '=', ',', '[', ']']);
     words.find_map(|word| look_alike(word.as_bytes()))
 }

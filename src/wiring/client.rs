@@ -43,10 +43,6 @@ impl ClientHooks for Features {
         system::client::problem::find_worst_problem(data_dir)
     }
 
-    fn content_problems(client: &mut Client) -> Vec<Problem> {
-        client.missing_music_problems()
-    }
-
     fn revoke_local_grant(client: &mut Client, grant: &AccessGrant) -> Result<bool> {
         match (&grant.right, grant.holder) {
             (GrantedRight::Gateway { service, .. }, GrantHolder::Node(node)) => {

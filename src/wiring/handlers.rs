@@ -4,10 +4,10 @@ use crate::{
     api::{
         carry_over::{PageBoundItem, PageReplacement},
         change::{ChangeDetails, EntryChange, OperationsSummary},
+        failure::Failure,
         problem::{Problem, Remedy, RestoreStep},
         proposal::Proposal,
         report::running::ContentStats,
-        request::Failure,
         timeline::ProposedEntry,
         trace::WebTarget,
     },
@@ -29,12 +29,6 @@ use crate::{
 };
 
 impl HandlerHooks for Features {
-    type SessionState = music::handlers::import::ImportSession;
-
-    fn is_uploading(session: &Self::SessionState) -> bool {
-        session.is_unfinished()
-    }
-
     fn register_handlers(handlers: &mut Handlers) {
         agents::handlers::register(handlers);
         gateway::handlers::register(handlers);

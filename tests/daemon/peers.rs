@@ -365,7 +365,7 @@ fn connect_takes_the_name_of_a_beacon() {
     let other = "5f".repeat(32);
     let said =
         two.try_types(&["page", "carry", &bundle, "--id", &other]).expect_err("another page");
-    assert!(super::commands::is_one_message(&said), "{said}");
+    assert!(said.contains("another page than you expect") && said.contains(&page), "{said}");
 }
 
 /// D1 refuses: a beacon that has expired, was cut off or changed, or stands for another node.

@@ -8,7 +8,8 @@ use std::{
 use arc_swap::ArcSwap;
 use djdns::testing::{
     dns::{
-        Answer, Client, Reply, Resolver, Seeking, Service, Source, Transport, Wanted, answer::Part,
+        Answer, Client, LookupFuture, OutsideQuery, Reply, Resolver, Service, Source, Transport,
+        answer::Part,
     },
     page::{name::Name, record::RecordType},
 };
@@ -37,12 +38,12 @@ fn address(last: u8) -> Part<'static> {
 }
 
 impl Resolver for Servers {
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         self.0.lock().unwrap().push(wanted.name.to_name().to_string());
         Box::pin(async { Answer { answer: vec![address(55)], ..Answer::default() } })
     }
 
-    fn resolve_at(&self, wanted: Wanted, servers: Vec<SocketAddr>) -> Seeking<'_> {
+    fn resolve_at(&self, wanted: OutsideQuery, servers: Vec<SocketAddr>) -> LookupFuture<'_> {
         let name = wanted.name.to_name().to_string();
         self.0.lock().unwrap().push(format!("{name} at {servers:?}"));
         // This server claims to know a name of the page, too.

@@ -35,7 +35,8 @@ use super::{
 };
 use djdns::testing::{
     dns::{
-        Cookies, Encrypted, Listeners, Places, QueryObserver, Resolver, Service, Serving, Tls, View,
+        Cookies, EncryptedListeners, Listeners, Places, QueryObserver, Resolver, RunningListeners,
+        Service, Tls, View,
     },
     limits::{DNS_STREAM_QUERY_BYTES_MAX, DNS_TLS_HANDSHAKES_MAX},
 };
@@ -53,7 +54,7 @@ fn certificate() -> (CertificateDer<'static>, PrivateKeyDer<'static>) {
 struct Node {
     views: Arc<ArcSwap<View>>,
     places: Places,
-    serving: Serving,
+    serving: RunningListeners,
     tls: Tls,
     certificate: CertificateDer<'static>,
     witness: QueryObserver,
@@ -79,7 +80,7 @@ fn start_with(view: View, outside: Option<Arc<dyn Resolver>>, permits: Arc<Semap
     let tls = Tls::new(std::slice::from_ref(&certificate), &key).unwrap();
     let any = vec![SocketAddr::from((Ipv4Addr::LOCALHOST, 0))];
     let places = Places { dot: any.clone(), doh: any.clone(), doq: any };
-    let encrypted = Encrypted::bind(&places).unwrap();
+    let encrypted = EncryptedListeners::bind(&places).unwrap();
     let places = encrypted.places();
     let views = Arc::new(ArcSwap::from_pointee(view));
     let witness = QueryObserver::new(|| 0);

@@ -12,7 +12,7 @@ use std::sync::{
 
 use arc_swap::ArcSwap;
 use djdns::testing::{
-    dns::{Client, Fetch, Lacking, Reply, Service, Transport, View, fetch::Waiting},
+    dns::{Client, Fetch, MissingPage, Reply, Service, Transport, View, fetch::FetchFuture},
     limits::MISS_PATIENCE,
 };
 use tokio::time::Instant;
@@ -31,11 +31,11 @@ struct Fetcher {
 }
 
 impl Fetch for Fetcher {
-    fn is_worth_waiting(&self, _: &Lacking) -> bool {
+    fn is_worth_waiting(&self, _: &MissingPage) -> bool {
         self.is_worth_it
     }
 
-    fn wait(&self, lacking: Lacking) -> Waiting<'_> {
+    fn wait(&self, lacking: MissingPage) -> FetchFuture<'_> {
         self.waited.fetch_add(1, Ordering::Relaxed);
         Box::pin(async move {
             assert_eq!(lacking.page, fixtures::page_id(&lacking.name.to_string()));

@@ -27,8 +27,8 @@ use super::{
 use djdns::testing::{
     clock,
     dns::{
-        Client, Forward, Listeners, Overrides, QueryObserver, Reply, Service, Serving, Transport,
-        Upstreams, View,
+        Client, Forward, Listeners, Overrides, QueryObserver, Reply, RunningListeners, Service,
+        Transport, Upstreams, View,
         forward::{Ambient, Rules},
     },
     limits::FORWARD_DEADLINE,
@@ -119,7 +119,7 @@ fn silent() -> Script {
 pub struct Resolver {
     pub address: SocketAddr,
     pub forward: Forward,
-    _serving: Serving,
+    _serving: RunningListeners,
 }
 
 fn resolver(upstreams: &[&Upstream]) -> Resolver {

@@ -15,7 +15,7 @@ use super::{
     sockets::{over_tcp, over_udp, udp_client},
 };
 use djdns::testing::{
-    dns::{Listeners, Resolver, Seeking, Service, View, Wanted},
+    dns::{Listeners, LookupFuture, OutsideQuery, Resolver, Service, View},
     page::record::RecordType,
 };
 
@@ -167,7 +167,7 @@ fn render(bytes: &[u8]) -> Vec<&'static str> {
 pub struct NeverAsked;
 
 impl Resolver for NeverAsked {
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         panic!("a name of a page leaves this machine: {}", wanted.name.to_name())
     }
 }

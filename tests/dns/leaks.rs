@@ -12,7 +12,7 @@ use proptest::prelude::*;
 use super::{fixtures, replay};
 use djdns::testing::dns::{
     Answer, Client, Rcode, Reply, Resolver, Service, Transport, View,
-    service::{Seeking, Wanted},
+    service::{LookupFuture, OutsideQuery},
 };
 
 /// Pages in every possible state, and aliases between them and to the outside.
@@ -54,7 +54,7 @@ ask ct. A
 struct Listener(Mutex<Vec<String>>);
 
 impl Resolver for Listener {
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         self.0.lock().unwrap().push(wanted.name.to_name().to_string());
         Box::pin(async { Answer::failed(Rcode::SERVFAIL, 22, "") })
     }

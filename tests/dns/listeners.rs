@@ -19,8 +19,8 @@ use super::{
 };
 use djdns::testing::{
     dns::{
-        Access, Answer, Client, Cookies, Face, Listeners, QueryObserver, Rcode, Reply, Resolver,
-        Seeking, Service, Source, Transport, View, Wanted, answer::Part,
+        Access, Answer, Client, Cookies, Face, Listeners, LookupFuture, OutsideQuery,
+        QueryObserver, Rcode, Reply, Resolver, Service, Source, Transport, View, answer::Part,
     },
     page::record::RecordType,
 };
@@ -29,7 +29,7 @@ use djdns::testing::{
 struct Nothing;
 
 impl Resolver for Nothing {
-    fn resolve(&self, _: Wanted) -> Seeking<'_> {
+    fn resolve(&self, _: OutsideQuery) -> LookupFuture<'_> {
         Box::pin(async { Answer { rcode: Rcode::NXDOMAIN, ..Answer::default() } })
     }
 }
@@ -105,7 +105,7 @@ async fn clients_off_the_access_list_are_refused() {
 struct Known(AtomicU64);
 
 impl Resolver for Known {
-    fn at_once(&self, _wanted: &Wanted) -> Option<Answer<'static>> {
+    fn at_once(&self, _wanted: &OutsideQuery) -> Option<Answer<'static>> {
         let part = Part::made(None, RecordType::A, 60, &[192, 0, 2, 9]);
         Some(Answer { answer: vec![part], source: Source::Cache, ..Answer::default() })
     }
@@ -114,7 +114,7 @@ impl Resolver for Known {
         self.0.fetch_add(count, Ordering::SeqCst);
     }
 
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         let answer = self.at_once(&wanted).unwrap_or_default();
         Box::pin(async { answer })
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use djdns::testing::dns::{
-    Answer, Client, Resolver, Seeking, Service, Transport, View, Wanted, answer::Part,
+    Answer, Client, LookupFuture, OutsideQuery, Resolver, Service, Transport, View, answer::Part,
 };
 
 use super::{
@@ -19,7 +19,7 @@ const NAMES: [&str; 2] = ["www.ct.", "www.example.org."];
 struct Upstream;
 
 impl Resolver for Upstream {
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         let address = Part::made(None, wanted.qtype, 60, &[192, 0, 2, 1]);
         Box::pin(async { Answer { answer: vec![address], ..Answer::default() } })
     }

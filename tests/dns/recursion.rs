@@ -10,7 +10,7 @@ use std::sync::{
 
 use arc_swap::ArcSwap;
 use djdns::testing::{
-    dns::{Fetch, Lacking, Reply, View, fetch::Waiting},
+    dns::{Fetch, MissingPage, Reply, View, fetch::FetchFuture},
     page::record::RecordType,
 };
 use lab::{CLIENT, Resolver, SKIPPED, UPSTREAM, answering, run, server};
@@ -149,11 +149,11 @@ fn cached_data_ends_with_its_delegation() {
 struct Pages(Arc<ArcSwap<View>>);
 
 impl Fetch for Pages {
-    fn is_worth_waiting(&self, _: &Lacking) -> bool {
+    fn is_worth_waiting(&self, _: &MissingPage) -> bool {
         true
     }
 
-    fn wait(&self, lacking: Lacking) -> Waiting<'_> {
+    fn wait(&self, lacking: MissingPage) -> FetchFuture<'_> {
         let view =
             fixtures::with_page(&self.0.load(), &lacking.name.to_string(), "ns 60 A 10.0.0.2");
         self.0.store(Arc::new(view));

@@ -12,8 +12,8 @@ use super::{
     replay,
 };
 use djdns::testing::dns::{
-    Access, Answer, Client, Cookies, Forward, Rcode, Reply, Resolver, Seeking, Service, Transport,
-    View, Wanted,
+    Access, Answer, Client, Cookies, Forward, LookupFuture, OutsideQuery, Rcode, Reply, Resolver,
+    Service, Transport, View,
     forward::{Ambient, Rules},
 };
 
@@ -39,7 +39,7 @@ ask ct. A
 struct Fails(Rcode);
 
 impl Resolver for Fails {
-    fn resolve(&self, _: Wanted) -> Seeking<'_> {
+    fn resolve(&self, _: OutsideQuery) -> LookupFuture<'_> {
         Box::pin(async { Answer::failed(self.0, 22, "no upstream answers") })
     }
 }

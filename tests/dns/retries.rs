@@ -11,7 +11,7 @@ use std::{
 use djdns::testing::{
     clock,
     dns::{
-        Forward, Resolver as _, Upstreams, View, Wanted,
+        Forward, OutsideQuery, Resolver as _, Upstreams, View,
         forward::{Ambient, Rules},
         query_name::QueryName,
     },
@@ -199,9 +199,9 @@ async fn a_bare_refusal_is_neither_cached_nor_counted() {
     assert_eq!(resolver.ask("www.example").await, found(&["60 192.0.2.1"]));
 }
 
-fn wanted(text: &str) -> Wanted {
+fn wanted(text: &str) -> OutsideQuery {
     let name = QueryName::from(&name(text));
-    Wanted { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false }
+    OutsideQuery { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false }
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
 use djdns::testing::{
-    dns::{Access, Face, ListenError, Listeners, Service, Serving, View, is_present},
+    dns::{Access, Face, ListenError, Listeners, RunningListeners, Service, View, is_present},
     page::record::RecordType,
 };
 use tokio::{
@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 struct Node {
     views: Arc<ArcSwap<View>>,
     address: SocketAddr,
-    serving: Serving,
+    serving: RunningListeners,
 }
 
 fn start() -> Node {

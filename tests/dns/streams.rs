@@ -13,7 +13,10 @@ use tokio::{
 
 use super::{fixtures, replay, sockets};
 use djdns::testing::{
-    dns::{Answer, Cookies, Listeners, Rcode, Resolver, Seeking, Service, Serving, View, Wanted},
+    dns::{
+        Answer, Cookies, Listeners, LookupFuture, OutsideQuery, Rcode, Resolver, RunningListeners,
+        Service, View,
+    },
     limits::{DNS_TCP_CONNECTIONS_MAX, DNS_TCP_IDLE, DNS_TCP_IN_FLIGHT_MAX},
 };
 
@@ -21,7 +24,7 @@ use djdns::testing::{
 pub struct GatedUpstream(pub Arc<Semaphore>);
 
 impl Resolver for GatedUpstream {
-    fn resolve(&self, _: Wanted) -> Seeking<'_> {
+    fn resolve(&self, _: OutsideQuery) -> LookupFuture<'_> {
         Box::pin(async {
             self.0.acquire().await.unwrap().forget();
             Answer { rcode: Rcode::NXDOMAIN, ..Answer::default() }
@@ -31,7 +34,7 @@ impl Resolver for GatedUpstream {
 
 struct Node {
     address: SocketAddr,
-    serving: Serving,
+    serving: RunningListeners,
     /// A permit for each forwarded question that may be answered.
     permits: Arc<Semaphore>,
 }

@@ -14,12 +14,12 @@ use djdns::testing::{
         Client, Cookies, PageMeta, PageView, Service, Transport, Upstream, View,
         forward::{
             exchange::Question,
-            reply::{self, Asked, Response},
+            reply::{self, Response, SentQuestion},
             secure::dot::Pipeline,
         },
         query_name::QueryName,
         respond, respond_at_once,
-        transfer::{Algorithm, Key, Rules, Sealed, Transfers, tsig},
+        transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
     },
     governance::{
         Governance,
@@ -56,7 +56,7 @@ use djdns::testing::{
         message::{
             CertificatesRequest, Notice, Part, Parts, PetitionStateRequest, StatementsRequest,
         },
-        outbox::Sent,
+        outbox::SentPetition,
     },
 };
 
@@ -230,7 +230,7 @@ pub fn beacon_read(bytes: &[u8]) {
         assert!(code.to_string().eq_ignore_ascii_case(text.trim()), "a second spelling");
     }
     texts_of_record(bytes);
-    if let Ok(row) = Sent::decode(bytes) {
+    if let Ok(row) = SentPetition::decode(bytes) {
         assert_eq!(row.encode(), bytes, "a second spelling of a row was accepted");
     }
 }
@@ -373,7 +373,7 @@ pub fn signed_request(bytes: &[u8]) {
     transfers.set_rules(Some(Rules::new(key, Vec::new())));
     let page = Name::parse("ct").unwrap();
     for serial in 1..=2 {
-        transfers.put(Id::ZERO, &page, Sealed { serial, state: Trie::default() }, None);
+        transfers.put(Id::ZERO, &page, SealedZone { serial, state: Trie::default() }, None);
     }
     let views = std::sync::Arc::new(std::sync::Arc::new(View::new()).into());
     let service = Service::new(views, None).with_transfers(transfers);
@@ -400,7 +400,8 @@ pub fn upstream_response(bytes: &[u8]) {
     let Some(name) = bytes.get(12..).and_then(QueryName::read) else { return };
     let Some(question) = bytes.get(12..16 + name.wire().len()) else { return };
     message[2] |= 0x80;
-    let asked = Asked { id: u16::from_be_bytes([bytes[0], bytes[1]]), question: question.to_vec() };
+    let asked =
+        SentQuestion { id: u16::from_be_bytes([bytes[0], bytes[1]]), question: question.to_vec() };
     let Ok(Response::Whole(mut kept)) = reply::read(&mut message, &asked) else { return };
     for record in kept.answer.iter().chain(&kept.authority) {
         let owner = QueryName::read(&record.owner).expect("an owner is a name");

@@ -14,7 +14,7 @@ use djdns::testing::{
         ballot::Choice,
         operation::{Change, NewParticipant, Operation, RosterChange, accept},
         petition::{
-            Petition, Refusal, Refusing,
+            Petition, Refusal, RefusalBody,
             inbox::{Row, Verdict},
         },
         seal::{Commit, SealRecord},
@@ -37,7 +37,7 @@ use djdns::testing::{
     sync::{
         delta_codec::Common,
         message::{Notice, Part, Parts, PetitionAnswer, Request, StatementsRequest},
-        outbox::Sent,
+        outbox::SentPetition,
     },
 };
 
@@ -269,7 +269,7 @@ pub fn petition(bytes: &[u8]) -> String {
 pub fn refusal(bytes: &[u8]) -> String {
     let refusal = Refusal::admit(bytes).unwrap();
     let (participant, words) = (make::key(2).public().raw(), refusal.words().to_owned());
-    let said = Refusing { participant, petition: refusal.petition(), words };
+    let said = RefusalBody { participant, petition: refusal.petition(), words };
     let again = Refusal::sign(&refusal.page(), &said, &make::key(2)).unwrap();
     assert_eq!(again.bytes(), bytes);
     check_envelope(bytes, refusal.page(), refusal.id(), refusal.author());
@@ -299,7 +299,7 @@ pub fn beacon(bytes: &[u8]) -> String {
 }
 
 pub fn sent(bytes: &[u8]) -> String {
-    let row = Sent::decode(bytes).unwrap();
+    let row = SentPetition::decode(bytes).unwrap();
     assert_eq!(row.encode(), bytes);
     let mut out = String::new();
     line(&mut out, "petition", row.petition.id());

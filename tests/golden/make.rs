@@ -18,7 +18,7 @@ use djdns::testing::{
             SetRoster, accept,
         },
         petition::{
-            Asking, Petition, Refusal, Refusing,
+            Petition, PetitionBody, Refusal, RefusalBody,
             inbox::{Row, Source, Verdict},
         },
         presence::Presence,
@@ -30,7 +30,7 @@ use djdns::testing::{
     key::SecretKey,
     page::{
         Page, RawPage, bundle,
-        bundle::Landing,
+        bundle::SnapshotLanding,
         codec,
         entry::{Entry, Rdata, RecordSets},
         genesis::{Parameters, RawGenesis},
@@ -290,7 +290,7 @@ pub fn jumps() -> Vec<Sample> {
     let leaves: Vec<_> = state.iter().map(|(key, value)| (*key, Rdata(value.into()))).collect();
     let snapshot = Snapshot { genesis: raw.genesis.clone(), proofs: vec![proof], state, window };
     let passage = snapshot.passage();
-    let landing = Landing {
+    let landing = SnapshotLanding {
         height: 1,
         seal: record.seal.id(),
         passage: Id::hash(&[&passage]),
@@ -326,14 +326,14 @@ fn petition(at: &str, record: Option<(RecordType, &str)>, words: &str) -> Petiti
     let data = |(rtype, text)| (rtype, 300, rdata::parse_text(rtype, text, &name()).unwrap());
     let sets = RecordSets::gather(record.map(data), &owner(at), &name()).unwrap().into_vec();
     let (author, words) = (key(9).public().raw(), words.to_owned());
-    let asking = Asking { author, owner: owner(at), sets, created: 1_700_000_123, words };
+    let asking = PetitionBody { author, owner: owner(at), sets, created: 1_700_000_123, words };
     Petition::sign(&page().0.id(), &asking, &key(9)).unwrap()
 }
 
 fn refusal(words: &str) -> Refusal {
     let asked = petition("friend", Some((RecordType::A, "192.0.2.7")), "Bitte \u{2713}");
     let participant = key(2).public().raw();
-    let said = Refusing { participant, petition: asked.id(), words: words.to_owned() };
+    let said = RefusalBody { participant, petition: asked.id(), words: words.to_owned() };
     Refusal::sign(&page().0.id(), &said, &key(2)).unwrap()
 }
 

@@ -31,18 +31,12 @@ const PRINTS: &str = "belongs to the command line: use `Ui`, or return data";
 const RAW: &str =
     "bypasses the client: declare a call in `control::calls`, and send it in a method of `Client`";
 
-/// Whether a module may not name a path, because that bypasses the client or the table of calls.
+/// Whether a module may not name a path, because that bypasses the client.
 fn is_raw(here: &[&str], path: &[&str]) -> bool {
-    let is_message = |name: &&str| name.ends_with("Request") || name.ends_with("Answer");
-    match (here, path) {
-        (["client", "session"], _) => false,
-        (_, ["crate", "control", rest @ ..]) if rest.iter().any(is_message) => true,
-        (["client", ..], _) => false,
-        _ => matches!(path, ["crate", "api", "calls", ..] | ["crate", "control", "client", ..]),
-    }
+    here[0] != "client" && matches!(path, ["crate", "control", "calls" | "client", ..])
 }
 
-/// Refuses raw requests in the client and the faces. Refuses clap, the command line and printing outside `cli`.
+/// Refuses calls in the faces. Refuses clap, the command line and printing outside `cli`.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let modules = layers::modules(sources);
     let mut refusals = Vec::new();
@@ -77,7 +71,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 }
 
 #[test]
-fn printing_and_raw_requests_are_refused() {
+fn printing_and_calls_are_refused() {
     let count = |path: &str, text: &str| check(&[Source::new(path, text)]).len();
     for text in ["use clap::Args;", "use crate::cli::output;", "println!();", "io::stderr();"] {
         assert_eq!(["src/client.rs", "src/cli.rs"].map(|path| count(path, text)), [1, 0], "{text}");
@@ -85,6 +79,6 @@ fn printing_and_raw_requests_are_refused() {
     assert_eq!(count("src/client.rs", "command.stdout(null); let print = 1;"), 0);
     let counts =
         |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
-    assert_eq!(counts("use crate::control::sites::SiteRequest;"), [1, 1, 1]);
-    assert_eq!(counts("use crate::api::calls;"), [0, 1, 1]);
+    assert_eq!(counts("use crate::control::client::Client;"), [0, 1, 1]);
+    assert_eq!(counts("use crate::control::calls;"), [0, 1, 1]);
 }

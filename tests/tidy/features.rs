@@ -10,16 +10,15 @@ const ORDER: [&str; 8] =
     ["web", "updates", "music", "agents", "sites", "services", "gateway", "system"];
 
 /// The modules that may name every feature.
-const TOP: [&str; 2] = ["wiring", "compat"];
+const TOP: [&str; 2] = ["wiring", "testing"];
 
-/// The files that may name the plain data of features, because released types contain that data.
+/// The files that may name the plain data of features, because reports of the core contain that data.
 pub const DATA_USERS: &[&str] = &[
     "api/change",
-    "api/internal",
     "api/problem",
     "api/problem/internal",
-    "api/request",
     "api/sentence",
+    "client",
     "client/status",
     "text/change/diff",
 ];
@@ -50,6 +49,8 @@ pub fn check(sources: &[Source], data_users: &[&str]) -> Vec<String> {
                 None if may_use_data && matches!(as_core(target)[0], "api" | "features") => {
                     continue;
                 }
+                // The library exports the types of the features' methods.
+                None if here == ["client"] && as_core(target)[0] == "client" => continue,
                 None => "names a feature: declare a hook, and implement it in src/wiring",
             };
             refusals.push(format!("{}:{}: {advice}", source.path, import.line));

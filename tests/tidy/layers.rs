@@ -31,7 +31,7 @@ pub const LAYERS: [&[&str]; 9] = [
     &["node"],
     &["peers"],
     &["daemon"],
-    &["main", "cli", "client", "console", "mcp", "simulation", "fuzzing", "compat", "wiring"],
+    &["main", "cli", "client", "console", "mcp", "simulation", "fuzzing", "testing", "wiring"],
 ];
 
 /// Tests from here on may import from higher layers: a test of the node looks at the answers for people.
@@ -43,9 +43,6 @@ const APART: [usize; 2] = [2, 3];
 /// The modules that may import the siblings before them: plain data, its sentences, and the socket that carries it.
 const ORDERED: [&str; 3] = ["api", "text", "control"];
 
-/// The modules that stand above `compat`. The command line prints the released reports, and starts the daemon.
-const ABOVE_COMPAT: [&str; 2] = ["cli", "compat"];
-
 /// The layer of a top-level module.
 pub fn layer_of(module: &str) -> Option<usize> {
     LAYERS.iter().position(|modules| modules.contains(&module))
@@ -53,11 +50,10 @@ pub fn layer_of(module: &str) -> Option<usize> {
 
 /// A path into a feature as the path that it would have in the core: `features::sites::node` is `node::sites`.
 ///
-/// The pure parts of a feature keep their path. The released paths have no layer, and get an empty path.
+/// The pure parts of a feature keep their path.
 pub fn as_core(path: &[String]) -> Vec<&str> {
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     let (top, feature, rest): (&[&str], _, _) = match &path[..] {
-        ["compat", "paths", ..] => return Vec::new(),
         ["features", feature, "calls", rest @ ..] => (&["control", "calls"], feature, rest),
         ["features", feature, "handlers", rest @ ..] => (&["daemon", "handlers"], feature, rest),
         ["features", feature, part, rest @ ..] if layer_of(part).is_some() => {
@@ -75,7 +71,7 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
     let mut refusals = BTreeSet::new();
     for source in sources {
         let here = source.module();
-        // lib.rs and the released paths have no layer.
+        // lib.rs has no layer.
         let Some(&from) = as_core(&here).first() else { continue };
         let Some(layer) = layer_of(from) else {
             refusals.insert(format!("{}: `{from}` has no layer: list it in LAYERS", source.path));
@@ -105,13 +101,13 @@ fn refusal(from: &str, to: &str) -> Option<String> {
 
     match layer_of(to) {
         None => Some(format!("`{from}` imports `{to}`, which has no layer: list it in LAYERS")),
-        Some(_) if to == "compat" && !ABOVE_COMPAT.contains(&from) => {
-            Some(format!("{from} imports compat, which stands above it"))
-        }
         Some(above) if above > layer => Some(format!(
             "{from} (layer {layer}) imports {to} (layer {above}): \
              move the import up to layer {above}, or the imported item down to layer {layer}"
         )),
+        Some(_) if to == "testing" && from != to => {
+            Some("only other crates import `testing`".to_owned())
+        }
         Some(_) if to == "wiring" && from != to => {
             Some("no module imports `wiring`: declare a hook".to_owned())
         }

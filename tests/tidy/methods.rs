@@ -18,14 +18,12 @@ use super::{
 enum Part {
     Core,
     Feature(usize),
-    Compat,
     Wiring,
 }
 
 impl Part {
     fn of(module: &[String]) -> Part {
         match module.first().map(String::as_str) {
-            Some("compat") => Part::Compat,
             Some("wiring") => Part::Wiring,
             _ => features::feature(module).map_or(Part::Core, Part::Feature),
         }
@@ -39,7 +37,7 @@ struct Added<'a> {
     path: &'a str,
 }
 
-/// Refuses calls of methods that are added by a feature after the caller, by `compat` or by `wiring`.
+/// Refuses calls of methods that are added by a feature after the caller or by `wiring`.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let added = added_methods(sources);
     let first_parts = first_parts(sources);
@@ -164,7 +162,6 @@ mod tests {
 
         assert_eq!(count(music, "src/peers.rs", call), 1);
         assert_eq!(count(music, "src/features/web/peers.rs", call), 1);
-        assert_eq!(count("src/compat/node.rs", music, call), 1);
         assert_eq!(count("src/wiring/node.rs", "src/peers.rs", call), 1);
 
         assert_eq!(count(music, "src/features/sites/node.rs", call), 0);

@@ -1,6 +1,4 @@
-//! A type that other crates cannot see is named by a noun, and not by a bare participle such as `Begun` or `Waiting`.
-//!
-//! Public types are promised, and keep their names.
+//! A type is named by a noun, and not by a bare participle such as `Begun` or `Waiting`.
 
 use super::source::{self, Source};
 
@@ -12,18 +10,22 @@ const IRREGULAR_PARTICIPLES: &str = "Begun Bound Broken Brought Built Caught Cho
     Stuck Taken Told Torn Undone Unknown Unseen Unsent Withdrawn Won Written";
 
 /// Ordinary nouns that end like a participle.
-const NOUNS: [&str; 9] =
-    ["Binding", "Encoding", "Feed", "Finding", "Keyring", "Listing", "Seed", "Setting", "Warning"];
+const NOUNS: &str = "Binding Deed Encoding Feed Finding Greeting Keyring Lending Listing Mapping Seating Seed Setting Sighting Standing \
+    Warning";
 
-/// Refuses the private types whose name is a single participle.
+/// The types that the rustdoc of `djdns::client` shows keep their names.
+const PROMISED: [&str; 6] =
+    ["Admitted", "Connected", "Forwarding", "Restored", "Reverted", "Submitted"];
+
+/// Refuses the types whose name is a single participle.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in source::outside_tests(sources) {
         for window in source.tokens_outside_tests().windows(3) {
             let [before, keyword, name] = window else { continue };
-            let is_private_type = TYPE_KEYWORDS.contains(&keyword.text) && before.text != "pub";
+            let is_promised = before.text == "pub" && PROMISED.contains(&name.text);
 
-            if is_private_type && is_participle(name.text) {
+            if TYPE_KEYWORDS.contains(&keyword.text) && !is_promised && is_participle(name.text) {
                 let place = format!("{}:{}", source.path, name.line);
                 refusals.push(format!("{place}: name the type {} by a noun", name.text));
             }
@@ -37,7 +39,9 @@ fn is_participle(name: &str) -> bool {
     let is_regular = name.ends_with("ed") || name.ends_with("ing");
     let is_irregular = IRREGULAR_PARTICIPLES.split_whitespace().any(|word| word == name);
 
-    is_single_word && (is_regular || is_irregular) && !NOUNS.contains(&name)
+    is_single_word
+        && (is_regular || is_irregular)
+        && !NOUNS.split_whitespace().any(|noun| noun == name)
 }
 
 #[cfg(test)]
@@ -49,15 +53,17 @@ mod tests {
     }
 
     #[test]
-    fn a_private_participle_is_refused() {
-        for item in ["struct Begun;", "pub(crate) enum Waiting {}", "type Signed = u8;"] {
+    fn a_participle_is_refused() {
+        for item in
+            ["struct Begun;", "pub(crate) enum Waiting {}", "type Signed = u8;", "pub struct Told;"]
+        {
             assert_eq!(count_refusals(item), 1, "{item}");
         }
     }
 
     #[test]
-    fn nouns_and_public_types_are_accepted() {
-        for item in ["struct SignedBeacon;", "enum Warning {}", "pub struct Told;"] {
+    fn nouns_and_promised_types_are_accepted() {
+        for item in ["struct SignedBeacon;", "enum Warning {}", "pub struct Submitted;"] {
             assert_eq!(count_refusals(item), 0, "{item}");
         }
     }

@@ -1,7 +1,6 @@
 //! Only `src/os` depends on the operating system, so that a port changes one directory.
 //!
-//! Tests inside `src` are exempt. The rule needs no other exception: released signatures with a Unix type are defined in
-//! `src/os`, or use a type alias from there.
+//! Tests inside `src` are exempt.
 
 use super::{
     layers,

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use super::client::ClientError;
 use crate::{
     api::{
-        petition::PetitionState, proposal::ProposalState, request::Failure, shares::PowerShares,
+        failure::Failure, petition::PetitionState, proposal::ProposalState, shares::PowerShares,
     },
     id::Id,
     key::PublicKey,

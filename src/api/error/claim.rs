@@ -1,7 +1,7 @@
 //! Failures of claimed names.
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     id::Id,
     page::name::{Name, Owner},
 };

@@ -4,7 +4,7 @@ use std::{fmt::Display, io, path::PathBuf};
 
 use super::successor::SuccessorError;
 use crate::{
-    api::request::{Failure, FailureKind},
+    api::failure::{Failure, FailureKind},
     id::Id,
 };
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::api::request::Failure;
+use crate::api::failure::Failure;
 
 /// Why the daemon cannot handle a request.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -1,7 +1,7 @@
 //! Failures to write or read an incremental bundle (S10).
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     governance::increment::IncrementRefusal,
     id::Id,
     page::{bundle::BundleRefusal, name::Name},

@@ -1,7 +1,7 @@
 //! Failures to find, follow or read a page.
 
 use crate::{
-    api::{problem::FetchProgress, request::Failure},
+    api::{failure::Failure, problem::FetchProgress},
     id::Id,
     page::name::Name,
 };

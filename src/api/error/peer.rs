@@ -1,7 +1,7 @@
 //! Failures to reach other nodes.
 
 use crate::{
-    api::{peers::DhtStatus, request::Failure},
+    api::{failure::Failure, peers::DhtStatus},
     beacon::Short,
     key::PublicKey,
 };

@@ -1,7 +1,7 @@
 //! Failures of proposals and petitions on the node.
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     id::Id,
     page::name::{Name, Owner},
 };

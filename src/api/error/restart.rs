@@ -24,6 +24,8 @@ pub enum RestartError {
     NotResponding,
     /// The service has started an old copy of the program again.
     StillOlder { running_program: Option<String> },
+    /// The daemon has restarted, but the login's watcher keeps its old version.
+    WatcherNotReplaced { cause: String },
 }
 
 impl From<RestartError> for ClientError {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::api::request::Failure;
+use crate::api::failure::Failure;
 
 /// Why this node cannot sign a seal.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -1,7 +1,6 @@
 //! The problems and remedies that are not part of the library's interface.
 //!
-//! Programs see them as [`OtherProblem`] and [`OtherRemedy`], so a variant here is no promise to them. It travels to clients,
-//! though, and each new variant needs its version in `compat::versions`.
+//! Programs see them as [`OtherProblem`] and [`OtherRemedy`], so a variant here is no promise to them.
 
 use serde::{Deserialize, Serialize};
 

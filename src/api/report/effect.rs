@@ -106,7 +106,7 @@ pub struct OpenAlready {
 }
 
 /// The hash of a change without the version that it replaces.
-pub fn fingerprint(change: &Change) -> Id {
+pub(crate) fn fingerprint(change: &Change) -> Id {
     let mut change = change.clone();
     match &mut change {
         Change::SetEntry(set) => set.parent = Id::ZERO,

@@ -72,7 +72,7 @@ pub struct Liar {
 
 /// The answer to `djdns connect`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Connected {
+pub struct ConnectReport {
     pub key: PublicKey,
     #[serde(serialize_with = "serde_text::one")]
     pub(crate) address: DialledAddress,

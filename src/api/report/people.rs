@@ -6,7 +6,7 @@ use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 /// A page in which a key no longer takes part.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Removed {
+pub(crate) struct RemovalReport {
     pub page: Name,
     /// The operation, its author, and when it became final.
     pub id: Id,

@@ -46,7 +46,7 @@ pub struct Stats {
     /// Resident memory, if known.
     pub memory_bytes: Option<u64>,
     pub queries: Queries,
-    pub forwarding: Forwarded,
+    pub forwarding: ForwardingCounts,
     pub upstreams: Vec<UpstreamReport>,
     /// `None` if peers are disabled.
     pub peers: Option<PeerStats>,
@@ -146,7 +146,7 @@ pub struct Bucket {
 
 /// Counts of names outside the pages.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Forwarded {
+pub struct ForwardingCounts {
     pub cache_hits: u64,
     pub cache_misses: u64,
     pub stale: u64,

@@ -40,7 +40,7 @@ impl PageReport {
         let summary = PageSummary::example("ct.");
         let policy = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
         PageReport {
-            following: Following::new(None, summary.page_id, policy, false),
+            following: FollowReport::new(None, summary.page_id, policy, false),
             summary,
             seal: Id::ZERO,
             sealed: Timestamp(0),
@@ -70,7 +70,7 @@ fn unusual_report() -> PageReport {
     let mut report = PageReport::example();
     report.summary.damaged = Some(PageDamage::InRepair { fault: "torn".to_owned(), height: 2 });
     report.summary.awaited = Some(AwaitedSeal { seal: Id::ZERO, height: 3 });
-    report.summary.kept = Some(Kept::Way);
+    report.summary.kept = Some(StorageReason::Way);
     report.following.pace = Pace::Every(Duration::from_secs(60));
     report.roster[0].node = Some(key(9));
     report.roster[0].delegates = vec![(None, 4000), (Some(key(2)), 6000)];

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     api::{
         inbox::{Inbox, PageInbox, SupersededProposal},
-        report::{Removed, peers::OfferedPage},
+        report::{RemovalReport, peers::OfferedPage},
     },
     cli::output::to_json_reports,
     id::Id,
@@ -26,7 +26,7 @@ pub(crate) struct InboxJson<'a> {
     pages: Vec<PageInboxJson<'a>>,
     unsealed: Vec<String>,
     unhosted: &'a [String],
-    removed: &'a [Removed],
+    removed: &'a [RemovalReport],
     offered: &'a [OfferedPage],
 }
 

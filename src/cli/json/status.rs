@@ -14,7 +14,7 @@ use crate::{
         peers::PeerSummary,
         problem::{Problem, ProblemArea, ProblemKind, Severity},
         report::{
-            Counted, Removed,
+            PageCount, RemovalReport,
             connections::ConnectionsReport,
             running::{EncryptedDoors, Rule, UpstreamReport},
         },
@@ -52,13 +52,13 @@ struct StatusJson<'r, H> {
     anchors: Vec<AnchorJson<'r>>,
     demonstration: bool,
     waiting: Vec<WaitingJson<'r>>,
-    waiting_more: &'r [Counted],
-    petitions: &'r [Counted],
+    waiting_more: &'r [PageCount],
+    petitions: &'r [PageCount],
     unsealed: Vec<String>,
     stale: Vec<String>,
     notices: Vec<String>,
     superseded: Vec<SupersededJson<'r>>,
-    removed: &'r [Removed],
+    removed: &'r [RemovalReport],
     #[serde(flatten)]
     connections: Option<&'r ConnectionsReport>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -4,12 +4,8 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
-    api::request::PageSelector,
-    cli::{
-        args::{self, SignerArgs},
-        context::CommandContext,
-        output,
-    },
+    api::draft::PageSelector,
+    cli::{args, args::SignerArgs, context::CommandContext, output},
     client::{Acceptance, Result},
     governance::operation,
     key::Signature,

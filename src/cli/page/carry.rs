@@ -8,7 +8,7 @@ use super::visit;
 use crate::{
     api::{
         page::ImportOutcome,
-        report::{Carried, PageSummary},
+        report::{ImportReport, PageSummary},
     },
     cli::{anchor, context::CommandContext, output, zone},
     client::{
@@ -152,7 +152,10 @@ fn describe_replaced_page(context: &mut CommandContext, imported: &PageSummary) 
 ///
 /// # Errors
 /// When the bundle contradicts the page on this machine.
-pub(crate) fn print_import_result(context: &mut CommandContext, carried: &Carried) -> Result<()> {
+pub(crate) fn print_import_result(
+    context: &mut CommandContext,
+    carried: &ImportReport,
+) -> Result<()> {
     if context.json {
         output::print_json(carried)?;
     } else if let Some(sentence) = describe_import_outcome(carried) {
@@ -171,8 +174,8 @@ pub(crate) fn print_import_result(context: &mut CommandContext, carried: &Carrie
     Ok(())
 }
 
-fn describe_import_outcome(carried: &Carried) -> Option<String> {
-    let Carried { page, statements, seals, brought, .. } = carried;
+fn describe_import_outcome(carried: &ImportReport) -> Option<String> {
+    let ImportReport { page, statements, seals, brought, .. } = carried;
     let name = &page.name;
     Some(match carried.outcome {
         ImportOutcome::New => page.page_id.to_string(),
@@ -187,7 +190,7 @@ fn describe_import_outcome(carried: &Carried) -> Option<String> {
     })
 }
 
-fn describe_history_conflict(carried: &Carried) -> String {
+fn describe_history_conflict(carried: &ImportReport) -> String {
     format!(
         "the bundle has another history of {} than this machine\n\
          The page is unchanged, and the history from the bundle is kept as evidence.\n\
@@ -217,15 +220,20 @@ fn suggest_link_commands(page: &PageSummary) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn carried(outcome: ImportOutcome, statements: usize, seals: usize, brought: u64) -> Carried {
+    fn carried(
+        outcome: ImportOutcome,
+        statements: usize,
+        seals: usize,
+        brought: u64,
+    ) -> ImportReport {
         let forked = (outcome == ImportOutcome::Fork).then_some(1);
         let page = PageSummary { height: 2, forked, ..PageSummary::example("ct.") };
-        Carried { page, outcome, statements, seals, brought }
+        ImportReport { page, outcome, statements, seals, brought }
     }
 
     #[test]
     fn the_result_of_an_import_is_one_sentence() {
-        let check = |carried: Carried, expect: Option<&str>| {
+        let check = |carried: ImportReport, expect: Option<&str>| {
             assert_eq!(describe_import_outcome(&carried).as_deref(), expect, "{carried:?}");
         };
         check(carried(ImportOutcome::New, 5, 2, 2), Some(&"5f".repeat(32)));

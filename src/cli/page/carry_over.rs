@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::{
-    api::{carry_over::PageBoundItem, request::PageSelector},
+    api::{carry_over::PageBoundItem, draft::PageSelector},
     cli::{args, context::CommandContext, output},
     client::Result,
     text::carry_over::describe_bound_item,

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::{
-    api::{report::Chosen, request::PageSelector},
+    api::{draft::PageSelector, report::ForkChoiceReport},
     cli::{args, context::CommandContext, output},
     client::{
         HistoryOptions, Result, Risk,
@@ -147,7 +147,7 @@ impl ChooseHistoryCommand {
 }
 
 /// The result for the page, in a sentence.
-fn describe_choice(Chosen { page, at, gone }: &Chosen) -> String {
+fn describe_choice(ForkChoiceReport { page, at, gone }: &ForkChoiceReport) -> String {
     let name = &page.name;
     let seal = &at.seal.to_string()[..12];
     match gone {
@@ -162,7 +162,7 @@ fn describe_choice(Chosen { page, at, gone }: &Chosen) -> String {
 }
 
 /// The user's next step, if there is one.
-fn suggest_next_step(Chosen { page, at, .. }: &Chosen) -> Option<String> {
+fn suggest_next_step(ForkChoiceReport { page, at, .. }: &ForkChoiceReport) -> Option<String> {
     if page.forked.is_some() {
         let name = &page.name;
         let page = shell_quote(&page.name);
@@ -178,7 +178,7 @@ fn suggest_next_step(Chosen { page, at, .. }: &Chosen) -> Option<String> {
 mod tests {
     use super::*;
     use crate::{
-        api::report::{Decided, PageSummary},
+        api::report::{PageSummary, SealChoice},
         id::Id,
     };
 
@@ -187,8 +187,8 @@ mod tests {
         let check =
             |height: u64, gone: u64, forked: Option<u64>, said: &str, hinted: Option<&str>| {
                 let page = PageSummary { height, forked, ..PageSummary::example("ff.ct.") };
-                let at = Decided { height: 5, seal: Id::from_bytes([0xab; 32]) };
-                let chosen = Chosen { page, at, gone };
+                let at = SealChoice { height: 5, seal: Id::from_bytes([0xab; 32]) };
+                let chosen = ForkChoiceReport { page, at, gone };
                 assert!(describe_choice(&chosen).contains(said), "{}", describe_choice(&chosen));
                 let hint = suggest_next_step(&chosen);
                 assert_eq!(hint.is_some(), hinted.is_some(), "{hint:?}");

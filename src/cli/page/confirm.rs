@@ -4,7 +4,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
-    api::request::PageSelector,
+    api::draft::PageSelector,
     cli::{args, context::CommandContext, output},
     client::Result,
 };

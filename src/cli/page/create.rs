@@ -9,14 +9,8 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::{
-    api::{report::PageSummary, request::PageSelector},
-    cli::{
-        args::{self, SignerArgs},
-        context::CommandContext,
-        input,
-        output::{self, sanitize},
-        zone,
-    },
+    api::{draft::PageSelector, report::PageSummary},
+    cli::{args, args::SignerArgs, context::CommandContext, input, output, output::sanitize, zone},
     client::{
         ClientError, CreatedPage, NewPage, Result, Risk, ZoneFile, demo_names,
         input::InputLimit,

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum, builder::ArgPredicate};
 
 use super::visit;
 use crate::{
-    api::request::PageSelector,
+    api::draft::PageSelector,
     cli::{args, context::CommandContext, out::OutputDestination},
     client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file},
 };

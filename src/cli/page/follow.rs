@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 
 use crate::{
-    api::{report::Following, request::PageSelector},
+    api::{draft::PageSelector, report::FollowReport},
     cli::{args, context::CommandContext, output},
     client::{FollowOptions, Result},
     page::name::Name,
@@ -151,7 +151,7 @@ impl FollowPageCommand {
 }
 
 /// The settings of [`FollowPageCommand`] in a few words, after "updates". `is_signer`: this node signs the page's seals.
-pub(crate) fn describe_follow_settings(following: &Following, is_signer: bool) -> String {
+pub(crate) fn describe_follow_settings(following: &FollowReport, is_signer: bool) -> String {
     let mut words = match following.pace {
         Pace::Live => "live, as soon as the page changes".to_owned(),
         Pace::Paused => "paused".to_owned(),

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::{
-    api::{report::Forgotten, request::PageSelector},
+    api::{draft::PageSelector, report::ForgetReport},
     cli::{args, context::CommandContext, output},
     client::{ForgetOptions, Result},
     text::shell_word::shell_quote,
@@ -48,8 +48,8 @@ impl ForgetPageCommand {
 }
 
 /// The deleted page, in a line.
-fn describe_deleted_page(forgotten: &Forgotten) -> String {
-    let Forgotten { name, page_id, .. } = forgotten;
+fn describe_deleted_page(forgotten: &ForgetReport) -> String {
+    let ForgetReport { name, page_id, .. } = forgotten;
     match (name, forgotten.unfinished) {
         (Some(name), false) => format!("{name} ({page_id}) is deleted\n"),
         (None, false) => format!("a damaged page ({page_id}) is deleted\n"),
@@ -59,7 +59,7 @@ fn describe_deleted_page(forgotten: &Forgotten) -> String {
 }
 
 /// A warning about names that do not resolve without the deleted page.
-fn describe_unresolvable_names(forgotten: &Forgotten) -> Option<String> {
+fn describe_unresolvable_names(forgotten: &ForgetReport) -> Option<String> {
     let back = match forgotten.demonstration {
         false => "The page is fetched again from a node that has it",
         true => "A demonstration page is created again only in a new data directory (`--data-dir`)",
@@ -88,7 +88,7 @@ mod tests {
     #[test]
     fn deleting_a_used_page_gives_a_warning() {
         let check_of = |demonstration, trusted: Option<&str>, linked, expect: Option<&str>| {
-            let forgotten = Forgotten {
+            let forgotten = ForgetReport {
                 page_id: Id::ZERO,
                 name: Name::parse("ct").ok(),
                 trusted: trusted.map(|name| Name::parse(name).unwrap()),
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn an_incomplete_copy_is_not_called_damaged() {
         let check = |name: Option<&str>, unfinished, expect: &str| {
-            let forgotten = Forgotten {
+            let forgotten = ForgetReport {
                 page_id: Id::ZERO,
                 name: name.map(|name| Name::parse(name).unwrap()),
                 trusted: name.map(|name| Name::parse(name).unwrap()),

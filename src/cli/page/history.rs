@@ -7,10 +7,10 @@ use clap::Args;
 use crate::{
     api::{
         change::ChangeTense,
+        draft::PageSelector,
         history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
         proposal::ProposalState,
         report::history::RowKind,
-        request::PageSelector,
         sentence::ChangeReview,
         timeline::EventCards,
     },
@@ -18,7 +18,8 @@ use crate::{
         args,
         context::CommandContext,
         json::history::HistoryRowJson,
-        output::{self, TerminalStyle, TextColor, sanitize},
+        output,
+        output::{TerminalStyle, TextColor, sanitize},
         proposals::{cards::TerminalCardRenderer, render_diff_line, single},
         sentences,
         table::{TextTable, text_cell},

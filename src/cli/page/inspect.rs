@@ -10,14 +10,14 @@ use super::{
 };
 use crate::{
     api::{
-        report::{Member, PageReport, Verified},
-        request::PageSelector,
+        draft::PageSelector,
+        report::{Member, PageReport, VerifyReport},
     },
     cli::{
         anchor, args,
         context::CommandContext,
-        members,
-        output::{self, TextColor, sanitize},
+        members, output,
+        output::{TextColor, sanitize},
         table::{TextTable, key_cell, label_cell, number_cell, text_cell},
     },
     client::{
@@ -175,7 +175,7 @@ struct PageShowJson<'r> {
 #[derive(serde::Serialize)]
 struct PageVerifyJson<'r> {
     #[serde(flatten)]
-    report: &'r Verified,
+    report: &'r VerifyReport,
     /// The first and the last height of each range of seals that a snapshot has skipped.
     skipped: Vec<(u64, u64)>,
 }
@@ -392,7 +392,7 @@ impl VerifyPageCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let verified = context.verify_with_report(&self.page, self.full)?;
         let forked = verified.forked.as_ref().map(ClientError::refused);
-        let skipped = context.skipped_heights(&verified);
+        let skipped = context.skipped_heights(&verified)?;
         if context.json {
             let skipped = skipped.into_iter().map(RangeInclusive::into_inner).collect();
             output::print_json(&PageVerifyJson { report: &verified, skipped })?;

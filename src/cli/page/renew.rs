@@ -5,12 +5,8 @@ use serde::Serialize;
 
 use super::create;
 use crate::{
-    api::{report::PageSummary, request::PageSelector, successors::SuccessorDetailLevel},
-    cli::{
-        args::{self, SignerArgs},
-        context::CommandContext,
-        output,
-    },
+    api::{draft::PageSelector, report::PageSummary, successors::SuccessorDetailLevel},
+    cli::{args, args::SignerArgs, context::CommandContext, output},
     client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite},
     page::name::Name,
     text::shell_word::quote_page_name,

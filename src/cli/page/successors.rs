@@ -5,13 +5,15 @@ use serde::Serialize;
 
 use crate::{
     api::{
-        request::PageSelector,
+        draft::PageSelector,
         successors::{Succession, Successor, SuccessorDetailLevel},
     },
     cli::{
-        args::{self, SignerArgs},
+        args,
+        args::SignerArgs,
         context::CommandContext,
-        output::{self, TerminalStyle, TextColor, sanitize},
+        output,
+        output::{TerminalStyle, TextColor, sanitize},
         terminal,
     },
     client::{

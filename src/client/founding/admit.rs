@@ -21,7 +21,7 @@ use crate::{
     governance::{
         ballot::Choice,
         operation::{Change, NewParticipant, Power, RosterChange, SetRoster},
-        petition::Joining,
+        petition::JoinPetition,
         statement::Statement,
     },
     id::Id,
@@ -325,7 +325,7 @@ impl Client {
                 JoinStage::Petition(_) if keys.contains(&applicant.key) => {}
                 JoinStage::Petition(id) => {
                     let (_, petition) = self.fetch_verified_petition(&id.to_string())?;
-                    let Joining { acceptance, name } =
+                    let JoinPetition { acceptance, name } =
                         petition.joining().ok_or(ClientError::UnexpectedResponse)?;
                     let new = NewParticipant { key: applicant.key.raw(), power: 1, acceptance };
 

@@ -3,7 +3,7 @@
 use std::{fs::File, path::Path};
 
 use crate::{
-    api::report::{Kept, Member, PageSummary},
+    api::report::{Member, PageSummary, StorageReason},
     client::{Client, ClientError, Result},
     control::calls,
     demo,
@@ -42,7 +42,8 @@ pub(super) fn is_key_elsewhere(client: &mut Client, own: &[PublicKey]) -> bool {
     }
     let pages = list_non_demo_pages(client).unwrap_or_default();
     let Some(node) = pages.first().and_then(|_| client.node_key()) else { return false };
-    let kept = pages.into_iter().filter(|page| page.kept.is_none_or(Kept::is_users_choice));
+    let kept =
+        pages.into_iter().filter(|page| page.kept.is_none_or(StorageReason::is_users_choice));
     kept.take(PAGES_MAX).any(|page| {
         let Ok(info) = client.page_info(&page.page_id.to_string()) else { return false };
         let Ok(seats) = client.seat_overview(&page.page_id.to_string()) else { return false };

@@ -19,15 +19,12 @@ use super::{
 use crate::{
     api::{
         change::{ChangeContent, OperationEffect},
-        report::Kept,
-        review::ReviewPayload,
+        report::StorageReason,
+        sentence::ReviewPayload,
     },
     client::{Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup, signing},
     control::calls,
-    governance::{
-        operation::{self, RosterChange},
-        petition::is_namesake,
-    },
+    governance::{operation, operation::RosterChange, petition::is_namesake},
     id::Id,
     key::{PublicKey, SecretKey},
     page::name::Name,
@@ -276,7 +273,7 @@ impl Client {
         let mut clubs = Vec::new();
         for page in lookup::list_current_pages(self)? {
             if !page.demonstration
-                && page.kept.is_some_and(Kept::is_users_choice)
+                && page.kept.is_some_and(StorageReason::is_users_choice)
                 && signing::fetch_draft_unchecked(
                     self,
                     &page.page_id.to_string(),

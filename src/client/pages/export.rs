@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use crate::{
-    api::{error::note::ActionNote, page::PageEntriesChunk, request::PageSelector},
+    api::{draft::PageSelector, error::note::ActionNote, page::PageEntriesChunk},
     client::{Client, ClientError, Page, Result},
     control::calls,
     governance::{covered::is_covered, seal::SealRecord},

@@ -1,7 +1,10 @@
 //! Sets how often and how much of a page is synchronized (N8).
 
 use crate::{
-    api::{page::PageCopyState, report::Following, request::WishChange},
+    api::{
+        page::{PageCopyState, WishChange},
+        report::FollowReport,
+    },
     client::{Client, Result},
     control::calls,
     id::Id,
@@ -70,7 +73,7 @@ impl Client {
         &mut self,
         page: &str,
         options: &FollowOptions,
-    ) -> Result<(Following, Option<PageCopyState>)> {
+    ) -> Result<(FollowReport, Option<PageCopyState>)> {
         let FollowOptions { pace, max_size, max_rate, announce, light } = *options;
         // A refused light copy must change no setting. The whole page is fetched last, with the new settings.
         let mut copy =

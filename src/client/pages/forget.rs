@@ -1,7 +1,7 @@
 //! Deletes a page from this machine, with consent if this may be the only copy.
 
 use crate::{
-    api::report::{Forgotten, PageSummary},
+    api::report::{ForgetReport, PageSummary},
     client::{Client, ClientError, Result, Risk, pages::lookup},
     control::calls,
     id::Id,
@@ -36,7 +36,11 @@ pub struct ForgottenPage {
 
 impl Client {
     /// Removes a page without checking whether it is the only copy.
-    pub(crate) fn forget_page_unchecked(&mut self, page: &str, untrust: bool) -> Result<Forgotten> {
+    pub(crate) fn forget_page_unchecked(
+        &mut self,
+        page: &str,
+        untrust: bool,
+    ) -> Result<ForgetReport> {
         self.call(calls::ForgetPage { page: page.to_owned(), untrust })
     }
 
@@ -58,7 +62,7 @@ impl Client {
         &mut self,
         page: &str,
         options: &ForgetOptions,
-    ) -> Result<Forgotten> {
+    ) -> Result<ForgetReport> {
         let preview = self.preview_key_or_machine_loss(page, None);
         self.confirm_departure(preview, options.force)?;
         if !options.force {

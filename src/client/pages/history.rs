@@ -2,10 +2,10 @@
 
 use crate::{
     api::{
+        draft::PageSelector,
         excerpt::HistoryQuery,
         history::{HistoryRow, HistoryRows},
         report::history::RowKind,
-        request::PageSelector,
     },
     client::{Client, Result},
     control::calls,

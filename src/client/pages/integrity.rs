@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use crate::{
     api::{
-        report::{Chosen, FieldReport, Verified},
+        report::{FieldReport, ForkChoiceReport, VerifyReport},
         trust::HistoryGap,
     },
     client::{Client, Page, Result},
@@ -71,8 +71,14 @@ impl Client {
     /// # Errors
     /// If the page is missing or damaged. A fork is reported in the result.
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
-        let Verified {
-            page_id, height, statements, signatures, certificates, forked: fork, ..
+        let VerifyReport {
+            page_id,
+            height,
+            statements,
+            signatures,
+            certificates,
+            forked: fork,
+            ..
         } = self.verify_with_report(page, full)?;
         Ok(Verification {
             page: page_id,
@@ -84,22 +90,22 @@ impl Client {
         })
     }
 
-    pub(crate) fn verify_with_report(&mut self, page: &str, full: bool) -> Result<Verified> {
+    pub(crate) fn verify_with_report(&mut self, page: &str, full: bool) -> Result<VerifyReport> {
         self.call(calls::VerifyPage { page: page.to_owned(), full })
     }
 
     /// The seals that snapshots have skipped.
-    pub(crate) fn skipped_heights(&mut self, verified: &Verified) -> Vec<RangeInclusive<u64>> {
+    pub(crate) fn skipped_heights(
+        &mut self,
+        verified: &VerifyReport,
+    ) -> Result<Vec<RangeInclusive<u64>>> {
         if verified.held_from == 0 {
-            return Vec::new();
+            return Ok(Vec::new());
         }
 
-        match self
-            .call_if_possible(calls::trust::ListHistoryGaps { page: verified.page_id.to_string() })
-        {
-            Some(holes) => holes.iter().map(HistoryGap::heights).collect(),
-            None => Vec::from([RangeInclusive::new(1, verified.held_from)]),
-        }
+        let gaps =
+            self.call(calls::trust::ListHistoryGaps { page: verified.page_id.to_string() })?;
+        Ok(gaps.iter().map(HistoryGap::heights).collect())
     }
 
     /// Reports whether other nodes confirm that a page is up to date.
@@ -135,7 +141,7 @@ impl Client {
     /// # Errors
     /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
-        let Chosen { page, at, gone } = self.choose_fork_with_report(page, seal)?;
+        let ForkChoiceReport { page, at, gone } = self.choose_fork_with_report(page, seal)?;
         Ok(ChosenSeal {
             page: Page::from_summary(page),
             seal: at.seal,
@@ -144,7 +150,11 @@ impl Client {
         })
     }
 
-    pub(crate) fn choose_fork_with_report(&mut self, page: &str, seal: &str) -> Result<Chosen> {
+    pub(crate) fn choose_fork_with_report(
+        &mut self,
+        page: &str,
+        seal: &str,
+    ) -> Result<ForkChoiceReport> {
         self.call(calls::ChooseSeal { page: page.to_owned(), seal: seal.to_owned() })
     }
 }

@@ -25,7 +25,7 @@ use crate::{
     governance::{
         known_seal::KnownSeal,
         operation,
-        petition::{Joining, Petition, is_namesake},
+        petition::{JoinPetition, Petition, is_namesake},
     },
     id::Id,
     key::{PublicKey, SecretKey},
@@ -284,7 +284,7 @@ impl Client {
             .clone()
             .unwrap_or_else(|| self.preferred_name_spelling(&key.public(), key_name));
         let author = key.public();
-        let joining = Joining { acceptance: operation::accept(&page, &key), name };
+        let joining = JoinPetition { acceptance: operation::accept(&page, &key), name };
         // Only the newest request of a key counts (G13).
         let waiting = pending_join::find_pending_join(self, page, Some(author))?;
         let created = clock::now().max(waiting.map_or(0, |waiting| waiting.created.0 + 1));

@@ -71,14 +71,14 @@ impl Client {
     /// Founds a new page with the records, parameters and remaining participants of a page, and trusts it.
     ///
     /// If the user is one of these participants, she also hosts the new page and endorses it on the old page, where the other
-    /// participants see it. Machines with version 0.4 change to it with an invitation from [`Client::invite`].
+    /// participants see it.
     ///
     /// # Errors
     /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
         let old = self.page_info(page)?;
         let left = match remaining_participants(&old, options, clock::now(), false) {
-            Err(_) if self.has_stopped(old.summary.page_id) => {
+            Err(_) if self.has_stopped(old.summary.page_id)? => {
                 remaining_participants(&old, options, clock::now(), true)?
             }
             left => left?,
@@ -130,11 +130,9 @@ impl Client {
     }
 
     /// Whether a seal is overdue, or the page lacks the votes of silent members.
-    fn has_stopped(&mut self, id: Id) -> bool {
-        self.call(calls::successors::IsSealOverdue { page: id }).unwrap_or(false)
-            || self
-                .call_if_possible(calls::successors::IsLockedBySilence { page: id })
-                .unwrap_or(false)
+    fn has_stopped(&mut self, page: Id) -> Result<bool> {
+        Ok(self.call(calls::successors::IsSealOverdue { page })?
+            || self.call(calls::successors::IsLockedBySilence { page })?)
     }
 
     /// Also leaves out the members who cannot sign or have stopped voting. The user is never among them.
@@ -157,7 +155,7 @@ impl Client {
         };
 
         // A healthy page has lenders too, so leaving them out is no reason for a renewal.
-        if !self.is_renewal_advised(id)? && !self.has_stopped(id) {
+        if !self.is_renewal_advised(id)? && !self.has_stopped(id)? {
             remaining_participants(&old, options, clock::now(), false)?;
         }
 

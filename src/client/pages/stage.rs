@@ -1,7 +1,7 @@
 //! Sends a whole page to the node, in parts that fit a message.
 
 use crate::{
-    api::report::{Carried, PageSummary},
+    api::report::{ImportReport, PageSummary},
     client::{Client, Result},
     control::calls,
     limits::CONTROL_PART_BYTES,
@@ -17,7 +17,7 @@ pub(crate) fn upload_and_import(
     genesis: Rdata,
     entries: impl IntoIterator<Item = Rdata>,
     said: impl IntoIterator<Item = (u8, Rdata)>,
-) -> Result<Carried> {
+) -> Result<ImportReport> {
     upload_contents(client, genesis, entries)?;
     send_in_chunks(said, |(_, bytes)| bytes.0.len() + 7, &mut |said| {
         upload_chunk(client, None, Vec::new(), said)

@@ -4,7 +4,7 @@ use crate::{
     api::petition::PetitionOrigin,
     client::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing},
     control::calls,
-    governance::petition::{Refusal, Refusing},
+    governance::petition::{Refusal, RefusalBody},
     key::SecretKey,
     page::entry::Rdata,
 };
@@ -49,7 +49,7 @@ impl Client {
         let mut withdrawals = Vec::new();
         for part in &request.parts {
             let participant = request.author.raw();
-            let body = Refusing { participant, petition: part.id, words: words.to_owned() };
+            let body = RefusalBody { participant, petition: part.id, words: words.to_owned() };
             let signed =
                 Refusal::sign(&request.page_id, &body, key).map_err(ClientError::refused)?;
             withdrawals.push(Rdata(signed.bytes().into()));

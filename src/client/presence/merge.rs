@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{assign_sealing_node, drop_departed_delegates, update_sealing_node};
 use crate::{
-    api::{request::Draft, user_files::UserFile},
+    api::{draft::Draft, user_files::UserFile},
     client::{Client, Result, gone_machines, keys::ring::Keyring, signing},
     control::calls,
     governance::{machines::MachineList, presence::Presence},

@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use super::assign_sealing_node;
 use crate::{
     api::{
+        draft::Draft,
         problem::{InternalProblem, Problem},
-        request::Draft,
         seats::{
             DepartureForecast, DepartureKind, NodePower, SeatLoanPreview, SeatOverview, SeatProblem,
         },
@@ -17,8 +17,8 @@ use crate::{
         Client, ClientError, NoteKind, Result, Risk, Silent, gone_machines,
         keys::ring::Keyring,
         machine_list::{add_this_machine, own_node_key},
-        participant,
-        signing::{self, KeyNames},
+        participant, signing,
+        signing::KeyNames,
     },
     control::calls,
     governance::presence::Presence,

@@ -4,7 +4,7 @@
 //! anyway, and the command lists the changes that have to be repeated after the next seal.
 
 use crate::{
-    api::{plan::NextSealEffects, request::Draft},
+    api::{draft::Draft, plan::NextSealEffects},
     client::{Client, Result, signing},
     clock,
     control::calls,

@@ -9,12 +9,12 @@ use super::{
 };
 use crate::{
     api::{
+        draft::Draft,
         error::{
             action::ActionError,
             owner::{OwnerError, OwnerNote},
         },
         links::NewLink,
-        request::Draft,
     },
     client::{
         Client, ClientError, ErrorKind, PetitionState, Proposal, ProposalState, Result, signing,
@@ -26,10 +26,10 @@ use crate::{
         known_seal::find_seal_only_change,
         operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
         owners::{
-            AuthorRelation, OwnerRegistry, owned_name_for_record,
-            plan::{self, GrantBatchPlan, RelinkRequest, RequestSkipReason, VerifiedRequest},
+            AuthorRelation, OwnerRegistry, owned_name_for_record, plan,
+            plan::{GrantBatchPlan, RelinkRequest, RequestSkipReason, VerifiedRequest},
         },
-        petition::{Joining, Petition, citation::RequestCitation, edit::Edit},
+        petition::{JoinPetition, Petition, citation::RequestCitation, edit::Edit},
         statement::Statement,
     },
     id::Id,
@@ -181,12 +181,12 @@ fn propose_admission(
     client: &mut Client,
     proposer: Proposer,
     petition: &Petition,
-    joining: &Joining,
+    joining: &JoinPetition,
 ) -> Result<Proposal> {
     client.check_may_admit(&proposer.page, &proposer.key.public())?;
     // The operation has only a key. The other participants read the name with this vote.
     let approval =
-        proposer.approval.as_ref().map(|own| Joining::format_vote_reason(&joining.name, own));
+        proposer.approval.as_ref().map(|own| JoinPetition::format_vote_reason(&joining.name, own));
     let proposer = Proposer { approval, petition: Some(petition.id()), ..proposer };
     let key = petition.asking().author;
     let acceptance = joining.acceptance;

@@ -11,13 +11,13 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use super::proposer::Proposer;
 use crate::{
-    api::{error::action::SlotIncreaseProposal, report::effect::fingerprint, request::Draft},
+    api::{draft::Draft, error::action::SlotIncreaseProposal, report::effect::fingerprint},
     client::{Client, ClientError, ProposeOptions, Result, participant, signing},
     control::calls,
     governance::{
         ballot::Choice,
         operation::{Change, NewParticipant, RosterChange, SetRoster, Track},
-        petition::Joining,
+        petition::JoinPetition,
         statement::Statement,
     },
     id::Id,
@@ -261,7 +261,7 @@ impl Proposer {
         let mut ballots: BTreeMap<String, Vec<Id>> = BTreeMap::new();
         for (member, id) in changes.iter().zip(ids) {
             let name = member.requested_name.as_deref().unwrap_or_default();
-            ballots.entry(Joining::format_vote_reason(name, reason)).or_default().push(id);
+            ballots.entry(JoinPetition::format_vote_reason(name, reason)).or_default().push(id);
         }
 
         let ballots = ballots.iter().flat_map(|(reason, ids)| {

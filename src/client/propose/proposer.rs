@@ -3,11 +3,11 @@
 use super::{base, entry, open_already, plan::EditPlan, track2};
 use crate::{
     api::{
+        draft::{Draft, PageSelector},
         report::effect::fingerprint,
-        request::{Draft, PageSelector},
     },
     client::{Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, signing},
-    control::calls::{self, people},
+    control::{calls, calls::people},
     governance::{
         ballot::Choice,
         operation::{Change, RosterChange, Track},

@@ -38,7 +38,7 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, Result, Risk, keys::ring::Keyring, signing},
     control::calls::{self, people},
-    governance::{operation::RosterChange, owners::owned_name_for_record, petition::Joining},
+    governance::{operation::RosterChange, owners::owned_name_for_record, petition::JoinPetition},
     key::PublicKey,
     page::{
         delta::{EntryDelta, find_record_set},
@@ -117,7 +117,7 @@ impl Client {
             }
             _ => None,
         };
-        let reason = name.map_or_default(|name| Joining::format_vote_reason(&name, ""));
+        let reason = name.map_or_default(|name| JoinPetition::format_vote_reason(&name, ""));
         let key =
             signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
         let signer = key.public();

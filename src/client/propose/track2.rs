@@ -2,7 +2,7 @@
 
 use super::entry;
 use crate::{
-    api::{error::action::ActionError, request::Draft},
+    api::{draft::Draft, error::action::ActionError},
     client::{ClientError, Result},
     governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance},
     id::Id,

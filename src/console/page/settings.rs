@@ -4,7 +4,7 @@ use maud::{Html, html};
 
 use super::DisplayedPage;
 use crate::{
-    api::report::Kept,
+    api::report::StorageReason,
     console::{
         Console,
         form::TextInput,
@@ -75,7 +75,7 @@ fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Html 
     let form = console.form_state("forget");
     let summary = &page.info.summary;
     let is_trusted =
-        summary.linked && (summary.kept == Some(Kept::Trusted) || summary.demonstration);
+        summary.linked && (summary.kept == Some(StorageReason::Trusted) || summary.demonstration);
     let verb = if is_trusted { "Stop trusting" } else { "Remove" };
     let only_copy = form.show_field_error("force");
     let body = html! {

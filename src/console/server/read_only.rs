@@ -7,14 +7,14 @@ use crate::{
     client::{Client, signing::KeyNames},
     console::{Console, FormFields, response},
     daemon::handlers::session::NodeSession,
-    http::Asked,
+    http::PageRequest,
     time::Timestamp,
 };
 
 /// The page or file at a path, made with a session of the daemon. `None` if the console has none.
 pub(crate) fn serve_path(
     session: NodeSession,
-    asked: &Asked<'_>,
+    asked: &PageRequest<'_>,
     now: Timestamp,
 ) -> Option<Response<Full<Bytes>>> {
     if let Some(file) = response::build_asset_response(asked.path) {

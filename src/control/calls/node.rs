@@ -12,7 +12,7 @@ use crate::{
             connections::ConnectionsReport,
             day::HourReport,
             machines::{MachinesQuery, MachinesReport},
-            peers::Connected,
+            peers::ConnectReport,
             running::{LogPart, Stats},
         },
         space::SpaceReport,
@@ -57,7 +57,7 @@ declare_calls! {
     /// The peers of the daemon.
     ListPeers -> PeerList;
     /// Connects to a peer by its address, name or beacon.
-    ConnectPeer { to: String } -> Connected;
+    ConnectPeer { to: String } -> ConnectReport;
     /// Whose node each peer is, and whether this node can be reached. `None` without a daemon, or if peers are off.
     ListConnections -> Option<ConnectionsReport>;
     /// The people of pages with their machines, and the progress of seals.

@@ -6,8 +6,9 @@ use crate::{
         history::HistoryRows,
         page::{BundlePart, JoinProgress, PageEntriesChunk, WishChange},
         report::{
-            Carried, Chosen, FieldReport, Following, Forgotten, PageReport, PageSummary, Verified,
-            history::AuditRow, peers::OfferedPage, replacement::ReplacementComparison,
+            FieldReport, FollowReport, ForgetReport, ForkChoiceReport, ImportReport, PageReport,
+            PageSummary, VerifyReport, history::AuditRow, peers::OfferedPage,
+            replacement::ReplacementComparison,
         },
     },
     control::call::declare_calls,
@@ -36,7 +37,7 @@ declare_calls! {
     /// The number of statements and seals in a page's log that were made on this machine.
     CountOwnStatements { page: String } -> usize;
     /// Checks the checksums and the state root of a page's log. With `full` also every entry and signature.
-    VerifyPage { page: String, full: bool } -> Verified;
+    VerifyPage { page: String, full: bool } -> VerifyReport;
     /// Which newest seal the nodes of a page attest (T6).
     ReadAttestations { page: String } -> FieldReport;
     /// A page's entries after `after` in canonical order (RFC 4034 section 6.1), and whether more follow. Without a height,
@@ -50,7 +51,7 @@ declare_calls! {
     /// The next part of a page to create or import on this connection. `said` has statements and seals with their kinds.
     StagePage { genesis: Option<Rdata>, entries: Vec<Rdata>, said: Vec<(u8, Rdata)> } -> ();
     /// Imports the staged bundle: a new page, or an extension of a stored page (N8).
-    ImportStagedPage -> Carried;
+    ImportStagedPage -> ImportReport;
     /// Creates the staged page. Its genesis has no state root yet.
     FoundStagedPage -> PageSummary;
 
@@ -62,13 +63,13 @@ declare_calls! {
     /// Trusts a page after a comparison with `current`. Fails if the name comes from a third page by now.
     ReplacePage { name: Name, page: Id, current: Id } -> ();
     /// Changes how a page is followed (N8).
-    FollowPage { page: String, change: WishChange } -> Following;
+    FollowPage { page: String, change: WishChange } -> FollowReport;
     /// Sets whether a page keeps its whole history, or returns to the default (N13). Replies with the result.
     KeepHistory { page: String, is_whole: Option<bool> } -> bool;
     /// Chooses a seal of a forked page by the first digits of its id (T4).
-    ChooseSeal { page: String, seal: String } -> Chosen;
+    ChooseSeal { page: String, seal: String } -> ForkChoiceReport;
     /// Confirms that no other node has later changes of a page (S5). Replies whether the node had been waiting.
     ConfirmPage { page: String } -> bool;
     /// Removes a page.
-    ForgetPage { page: String, untrust: bool } -> Forgotten;
+    ForgetPage { page: String, untrust: bool } -> ForgetReport;
 }

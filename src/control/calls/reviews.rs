@@ -3,7 +3,7 @@
 use crate::{
     api::{
         proposal::VotedProposals,
-        review::{ReviewPayload, TimelinePayload},
+        sentence::{ReviewPayload, TimelinePayload},
     },
     control::call::declare_calls,
     governance::petition::edit::Edit,

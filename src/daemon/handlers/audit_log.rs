@@ -9,9 +9,9 @@ use super::sealed_nodes::SealedNodeTracker;
 use crate::{
     api::{
         change::OperationSubject,
+        failure::Failure,
         history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
         report::history::RowKind,
-        request::Failure,
     },
     governance::{
         forks::Decision,
@@ -25,7 +25,8 @@ use crate::{
     node::{
         Node,
         log::{
-            replay::{self, Cause, Note},
+            replay,
+            replay::{Cause, Note},
             snapshot::decode_leaves,
         },
         sentence,

@@ -7,16 +7,16 @@ use super::Api;
 use crate::{
     api::{
         error::seal::SealError,
+        failure::Failure,
         problem::{Problem, ProblemKind, Remedy},
         report::BeaconReport,
-        request::Failure,
     },
-    beacon::{Beacon, Short, beacons_at, beacons_of, beacons_of_node},
+    beacon::{Beacon, Short, beacons_of_node},
     daemon::handle::DaemonHandle,
     governance::Governance,
     limits::{BEACON_LIFE, BEACON_REMINDED},
-    node::{Node, select},
-    page::{name::Name, record::RecordType},
+    node::Node,
+    page::record::RecordType,
     time::Timestamp,
 };
 
@@ -50,18 +50,6 @@ impl Api<'_> {
         let addresses = known.as_ref().map_or(&[][..], Beacon::addresses);
         let expires = self.node.now() + BEACON_LIFE.as_secs();
         Ok(Beacon::sign_within(&self.node.key, addresses, expires, letters).ok())
-    }
-}
-
-/// The beacons at a name. For the name of a page these are the beacons of all its hosts.
-pub fn named(node: &Node, name: &Name) -> Vec<Beacon> {
-    let view = node.view().load_full();
-    match select::find_answering_page(node, &view, name) {
-        Some((page, owner)) if owner.wire().is_empty() => {
-            beacons_of(&page, &mut node.verified_beacons())
-        }
-        Some((page, owner)) => beacons_at(&page, &owner, &mut node.verified_beacons()),
-        None => Vec::new(),
     }
 }
 

@@ -9,8 +9,8 @@ use crate::{
         change::OperationSubject,
         effect::{AppliedChanges, IrreversibleReason, LaterChange, PreviousValues},
         error::proposal::ProposalError,
+        failure::Failure,
         report::effect::{ChangedEntry, changed_types, undo_entry_change},
-        request::Failure,
     },
     governance::{
         Governance,

@@ -7,7 +7,7 @@ use crate::{
         people::ChosenNames,
     },
     control::calls::ReadExcerpt,
-    governance::{Governance, Ratified},
+    governance::{Governance, RatifiedSets},
     key::PublicKey,
     node::Node,
     page::{
@@ -39,7 +39,7 @@ pub(super) fn register(handlers: &mut Handlers) {
                 excerpt.page = Some(cx.api.page_details(&page, query.participants));
             }
             ExcerptSubject::People => {
-                excerpt.people = Some(ChosenNames(keys::list_key_names_on_page(cx.node, &page)))
+                excerpt.people = Some(ChosenNames(keys::list_key_names_on_page(cx.node, &page)));
             }
         }
         Ok(excerpt)
@@ -49,15 +49,16 @@ pub(super) fn register(handlers: &mut Handlers) {
 /// The first names after a given name, and the number of remaining names.
 fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
     let search = TextSearch::new(&of.find, page.page().name());
-    let mut found: Vec<(Owner, Ratified)> = page
+    let mut found: Vec<(Owner, RatifiedSets)> = page
         .outline()
         .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
         .filter(|(owner, types, entry)| search.matches(owner, types, entry))
         .map(|(owner, _, entry)| (owner, entry))
         .collect();
     let more = found.len().saturating_sub(of.names);
-    let by_name =
-        |first: &(Owner, Ratified), other: &(Owner, Ratified)| canonical(&first.0, &other.0);
+    let by_name = |first: &(Owner, RatifiedSets), other: &(Owner, RatifiedSets)| {
+        canonical(&first.0, &other.0)
+    };
     if more > 0 {
         found.select_nth_unstable_by(of.names - 1, by_name);
     }
@@ -78,7 +79,7 @@ impl<'p> TextSearch<'p> {
         TextSearch { text: text.to_lowercase(), page }
     }
 
-    fn matches(&self, owner: &Owner, types: &[RecordType], entry: &Ratified) -> bool {
+    fn matches(&self, owner: &Owner, types: &[RecordType], entry: &RatifiedSets) -> bool {
         // Decoding the records costs most, and most names have only addresses.
         let may_match = |rtype: &RecordType| match *rtype {
             RecordType::A => self.text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'),
@@ -123,7 +124,7 @@ impl<'p> TextSearch<'p> {
     }
 }
 
-fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
+fn build_name_row(owner: Owner, entry: &RatifiedSets) -> NameRow {
     let sets = entry.sets();
     let line = |set: &RecordSet| {
         let rtype = set.rtype;
@@ -134,7 +135,7 @@ fn build_name_row(owner: Owner, entry: &Ratified) -> NameRow {
     let count: usize = sets.iter().map(|set| set.rdata.len()).sum();
     let records: Vec<RecordRow> = sets.iter().flat_map(line).collect();
     let more = count - records.len();
-    NameRow { owner, soft: matches!(entry, Ratified::Soft(_)), records, more }
+    NameRow { owner, soft: matches!(entry, RatifiedSets::Soft(_)), records, more }
 }
 
 /// Some of the participants whose seats signed the newest seal, and their number.

@@ -20,7 +20,7 @@ use crate::{
     },
     daemon::handle::DaemonHandle,
     dns::{
-        Answer, Lacking, Rcode, Source, Wanted,
+        Answer, MissingPage, OutsideQuery, Rcode, Source,
         answer::NOT_ASKED,
         forward::dnssec::{self, TrustChain},
         query_name::QueryName,
@@ -74,7 +74,8 @@ fn explain_delegation(api: Api<'_>, explained: &mut NameExplanation) {
     let Some((zone, servers)) = extract_delegation(&begun, &name) else { return };
 
     let of_pages = begun.errors.clone();
-    let wanted = Wanted { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false };
+    let wanted =
+        OutsideQuery { name, qtype: RecordType::A, dnssec_ok: false, checking_disabled: false };
     let answer = daemon.follow_and_fetch_pages(&view, begun, wanted, page_source(api));
     if !has_answer(&answer) {
         explained.code = Some(to_response_code(answer.rcode));
@@ -190,7 +191,10 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
 }
 
 /// Why a link does not lead to its page.
-fn explain_missing_page(api: Api<'_>, Lacking { page, name }: &Lacking) -> Option<AnswerReason> {
+fn explain_missing_page(
+    api: Api<'_>,
+    MissingPage { page, name }: &MissingPage,
+) -> Option<AnswerReason> {
     api.node.parent_of(name, page)?;
 
     let stored_as = api.node.lock_state().page_name(page).cloned();

@@ -1,6 +1,6 @@
 //! Sends the contents, the bundle or the snapshot of a page in parts.
 
-use super::{reading::PageContentsCursor, registry::Handlers};
+use super::{reading::PageContentsCursor, registry::Handlers, session_state::Transfer};
 use crate::{
     api::{failure::Failure, page::BundlePart},
     control::calls::{ExportBundle, ExportSnapshot, ReadContents},
@@ -21,7 +21,7 @@ const RECORD_BITS: u32 = 24;
 
 /// What a client is reading in parts.
 #[derive(Default)]
-pub(super) struct ExportState {
+struct ExportState {
     contents: Option<PageContentsCursor>,
     /// The rest of a snapshot.
     snapshot: Option<RecordIterator>,
@@ -36,35 +36,46 @@ pub(super) fn register(handlers: &mut Handlers) {
 
         let continues =
             |cursor: &PageContentsCursor| cursor.continues_at(&selector, height, after.as_ref());
-        let mut cursor = match cx.session.export.contents.take().filter(continues) {
-            Some(cursor) => cursor,
-            None => {
-                let mut page = cx.node.select(&selector)?;
-                if let Some(height) = height {
-                    page = cx.node.page_at(&page, height, cx.progress)?;
+        let mut cursor =
+            match cx.session.transfer::<ExportState>().contents.take().filter(continues) {
+                Some(cursor) => cursor,
+                None => {
+                    let mut page = cx.node.select(&selector)?;
+                    if let Some(height) = height {
+                        page = cx.node.page_at(&page, height, cx.progress)?;
+                    }
+                    PageContentsCursor::new(selector, height, &page, after.as_ref())
                 }
-                PageContentsCursor::new(selector, height, &page, after.as_ref())
-            }
-        };
+            };
 
         let part = cursor.read_next_part();
         let has_more = !cursor.is_done();
-        cx.session.export.contents = has_more.then_some(cursor);
+        cx.session.transfer::<ExportState>().contents = has_more.then_some(cursor);
         Ok((part, has_more))
     });
     handlers.add(|cx, ExportBundle { page, from }| {
-        cx.session.export.next_bundle_part(cx.node, &cx.api.select_or_fetch_page(&page)?, from)
+        cx.session.transfer::<ExportState>().next_bundle_part(
+            cx.node,
+            &cx.api.select_or_fetch_page(&page)?,
+            from,
+        )
     });
     handlers.add(|cx, ExportSnapshot { page, from }| {
-        cx.session.export.next_snapshot_part(cx.node, &cx.api.select_or_fetch_page(&page)?, from)
+        cx.session.transfer::<ExportState>().next_snapshot_part(
+            cx.node,
+            &cx.api.select_or_fetch_page(&page)?,
+            from,
+        )
     });
 }
 
-impl ExportState {
-    pub(super) fn is_unfinished(&self) -> bool {
+impl Transfer for ExportState {
+    fn is_unfinished(&self) -> bool {
         self.contents.is_some() || self.snapshot.is_some() || self.bundled_log.is_some()
     }
+}
 
+impl ExportState {
     /// A part of a bundle. All parts have to come from one log.
     fn next_bundle_part(
         &mut self,

@@ -2,11 +2,7 @@
 
 use super::Api;
 use crate::{
-    api::{
-        error::claim::ClaimError,
-        report::Forgotten,
-        request::{Failure, PageSelector},
-    },
+    api::{draft::PageSelector, error::claim::ClaimError, failure::Failure, report::ForgetReport},
     id::Id,
     node::{known_seals, sentence},
     page::name::Name,
@@ -22,7 +18,7 @@ pub(crate) fn forget_page(
     api: Api<'_>,
     selector: &PageSelector,
     untrust: bool,
-) -> Result<Forgotten, Failure> {
+) -> Result<ForgetReport, Failure> {
     let node = api.node;
     let stored = node.select_stored_page(selector);
     let is_sound = |id: &&Id| node.page(id).is_some();
@@ -63,7 +59,7 @@ pub(crate) fn forget_page(
     if let Some(peers) = peers.filter(|_| unfinished || trusted.is_some()) {
         peers.fetch_anchors();
     }
-    Ok(Forgotten {
+    Ok(ForgetReport {
         demonstration: page.as_ref().is_some_and(|page| page.page().is_demonstration()),
         page_id: id,
         name: page
@@ -82,7 +78,7 @@ fn remove_anchors(
     api: Api<'_>,
     selector: &PageSelector,
     stored: Option<&Id>,
-) -> Result<Option<Forgotten>, Failure> {
+) -> Result<Option<ForgetReport>, Failure> {
     let node = api.node;
     let named = Name::parse(selector).ok();
     // A page that has not arrived is known only by its whole id.
@@ -102,7 +98,7 @@ fn remove_anchors(
         }
         taken_back = Some((name, page));
     }
-    Ok(taken_back.filter(|_| stored.is_none()).map(|(name, page)| Forgotten {
+    Ok(taken_back.filter(|_| stored.is_none()).map(|(name, page)| ForgetReport {
         demonstration: false,
         page_id: page,
         name: Some(name),

@@ -10,12 +10,12 @@ use crate::{
     api::{
         change::{EntryChange, OperationSubject},
         excerpt::{HistoryCursor, HistoryQuery},
+        failure::Failure,
         history::{HistoryRow, HistoryRowContents, HistoryRows},
         report::{
-            Decided,
+            SealChoice,
             history::{AuditRow, RowKind},
         },
-        request::Failure,
     },
     control::calls::{CountOwnStatements, ReadAuditLog, ReadHistory},
     governance::{Governance, forks::Decision},
@@ -196,8 +196,8 @@ pub(crate) fn read_audit_rows(
 }
 
 /// Converts a decision about a fork for reports.
-pub(crate) fn report_fork_decision(decision: &Decision) -> Decided {
-    Decided { height: decision.height, seal: decision.seal }
+pub(crate) fn report_fork_decision(decision: &Decision) -> SealChoice {
+    SealChoice { height: decision.height, seal: decision.seal }
 }
 
 /// Whether a user or the node of this machine has made a record that the log notes with this cause.

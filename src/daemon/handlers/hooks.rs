@@ -19,14 +19,8 @@ use crate::{
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait HandlerHooks {
-    /// The state that features keep for one client.
-    type SessionState: Default;
-
     /// Adds the handlers of the features' calls.
     fn register_handlers(handlers: &mut Handlers);
-
-    /// Whether the client has begun to send files, and has not finished.
-    fn is_uploading(session: &Self::SessionState) -> bool;
 
     /// The problems of the features, for `djdns status`, `/health` and the console.
     fn problems(api: Api<'_>) -> Vec<Problem>;

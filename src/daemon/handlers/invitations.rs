@@ -2,7 +2,7 @@
 
 use super::{Api, registry::Handlers};
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress},
     control::calls,
     id::Id,

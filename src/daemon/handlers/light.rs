@@ -5,15 +5,15 @@ use crate::{
     api::{
         draft::PageSelector,
         error::page::{FullCopyReason, PageError},
+        failure::Failure,
         light::{LightCopyDetails, LightCopyReport},
         lookup::{LinkProofResult, LookupPathPage},
         page::{FetchState, PageCopyState},
         problem::{Problem, ProblemKind, Remedy, StaleReason},
-        report::{Following, PageSummary},
-        request::Failure,
+        report::{FollowReport, PageSummary},
     },
     control::calls,
-    dns::Lacking,
+    dns::MissingPage,
     governance::Governance,
     id::Id,
     limits::BASIS_POINTS,
@@ -155,7 +155,7 @@ fn convert_to_full_copy(
     let Some((name, peers)) = name.filter(|_| api.node.has_light_copy(id)).zip(api.peers()) else {
         return Ok(PageCopyState::WholeOnceFetched(None));
     };
-    match peers.join(&Lacking { page: *id, name }, progress) {
+    match peers.join(&MissingPage { page: *id, name }, progress) {
         Ok(joining) if joining.state() == FetchState::Fetched => Ok(PageCopyState::Whole),
         Ok(joining) => Ok(PageCopyState::WholeOnceFetched(Some(joining))),
         Err(why) => {
@@ -195,7 +195,7 @@ fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> LightCopyReport {
             .filter(|progress| progress.is_snapshot)
             .map(|progress| progress.fetched_thousandths),
     };
-    let following = Following::new(Some(copy.name.clone()), id, node.wishes.of(&id), false);
+    let following = FollowReport::new(Some(copy.name.clone()), id, node.wishes.of(&id), false);
     LightCopyReport { summary, light, following }
 }
 

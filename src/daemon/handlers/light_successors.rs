@@ -14,8 +14,8 @@ use super::{
 use crate::{
     api::{
         error::page::PageError,
+        failure::Failure,
         reader_news::{MemberActivity, SuccessorCandidate, SuccessorNews, SuccessorSupport},
-        request::Failure,
         shares::PowerShares,
         successors::{StoredSuccessor, Succession, Successor, TruncatedList},
     },

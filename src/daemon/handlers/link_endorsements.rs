@@ -9,7 +9,7 @@ use crate::{
         links::{CheckedLink, LinkCheck},
         reader_news::{ReplacedPage, SuccessorCandidate, SuccessorNews},
     },
-    dns::Lacking,
+    dns::MissingPage,
     governance::Governance,
     id::Id,
     node::successors::SUCCESSORS_MAX,
@@ -39,7 +39,7 @@ fn fetch_endorsements(api: Api<'_>, old: Id, link: &CheckedLink) -> Option<Succe
     let node = api.node;
     let fetch = |page: Id| {
         if let Some(peers) = api.peers().filter(|_| !node.has_light_copy(&page)) {
-            peers.fetch_page_for_review(&Lacking { page, name: link.name.clone() });
+            peers.fetch_page_for_review(&MissingPage { page, name: link.name.clone() });
         }
     };
     fetch(old);

@@ -3,9 +3,9 @@
 use super::{link_checks::proposed_link, link_seals, petitions};
 use crate::{
     api::{
+        failure::Failure,
         links::NewLink,
         petition::{Petition, PetitionState},
-        request::Failure,
     },
     governance::{Governance, known_seal::KnownSeal},
     id::Id,

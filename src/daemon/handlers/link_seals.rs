@@ -8,7 +8,7 @@ use crate::{
         links::{KnownSealChange, NewLink, ParentPage},
         trust::LinkWeakness,
     },
-    dns::Lacking,
+    dns::MissingPage,
     governance::{
         Governance,
         known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
@@ -111,7 +111,7 @@ pub(super) fn check_seal_change(
 
     let peers = api.peers().filter(|_| asks_peers);
     if let Some(peers) = peers {
-        peers.fetch_page_for_review(&Lacking { page: link.page, name: link.name.clone() });
+        peers.fetch_page_for_review(&MissingPage { page: link.page, name: link.name.clone() });
     }
     let seals: Vec<KnownSeal> = old.into_iter().chain([new]).collect();
     let is_proved_here =

@@ -14,7 +14,7 @@ use crate::{
             mark::{LinkRequestStatus, TriageMark},
         },
     },
-    dns::Lacking,
+    dns::MissingPage,
     governance::{
         Governance,
         known_seal::{KnownSeal, find_link, find_seal_only_change},
@@ -187,7 +187,10 @@ fn fetch_linked_page(
 ) -> Option<Governance> {
     let page = link.page;
     if let Some(peers) = api.peers().filter(|_| !api.node.has_light_copy(&page)) {
-        peers.fetch_page_for_review(&Lacking { page, name: name.at(parent.page().name()).ok()? });
+        peers.fetch_page_for_review(&MissingPage {
+            page,
+            name: name.at(parent.page().name()).ok()?,
+        });
     }
     api.node.page(&page)
 }

@@ -2,9 +2,9 @@
 
 use super::Api;
 use crate::{
-    api::{error::page::PageError, request::Failure},
+    api::{error::page::PageError, failure::Failure},
     demo,
-    dns::{Answer, Lacking, View, query_name::QueryName},
+    dns::{Answer, MissingPage, View, query_name::QueryName},
     governance::Governance,
     limits::JOIN_PATIENCE,
     page::{
@@ -36,13 +36,13 @@ impl Api<'_> {
         };
 
         // `Node::select` explains a stored page that is damaged, or has the name of another page.
-        let is_stored = |link: &Lacking| {
+        let is_stored = |link: &MissingPage| {
             let state = self.node.lock_state();
             let has_namesake = state.directory.pages_named(&name).any(|id| !demo::is_demo_page(id));
             has_namesake || state.page_name(&link.page).is_some()
         };
         match missing.filter(|link| !is_stored(link) && !self.node.is_damaged(&link.page)) {
-            Some(Lacking { page, name }) => {
+            Some(MissingPage { page, name }) => {
                 let progress = self.peers().map(|peers| peers.fetch_progress(&page));
                 Err(PageError::LinkedMissing { name, page, progress }.into())
             }
@@ -52,7 +52,7 @@ impl Api<'_> {
 }
 
 /// The next page or bucket that is missing on the way to the page of a name. A missing anchor has a search of its own.
-fn find_next_missing_link(view: &View, name: &Name) -> Option<Lacking> {
+fn find_next_missing_link(view: &View, name: &Name) -> Option<MissingPage> {
     let last = view.walk(name).pop()?;
     if last.meta().name == *name && !view.is_page_held_back(&last.meta().id) {
         return None;

@@ -7,7 +7,7 @@ use super::{
     resolve,
 };
 use crate::{
-    api::{links::ParentPage, request::Failure},
+    api::{failure::Failure, links::ParentPage},
     beacon::{Invitation, beacons_among, hints::ConnectionHints, split_into_link_strings},
     clock,
     control::calls::links as calls,

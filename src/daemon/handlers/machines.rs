@@ -9,8 +9,8 @@ use super::{
 };
 use crate::{
     api::{
+        failure::Failure,
         report::machines::{MachinesQuery, MachinesReport, NextSealStatus, PageMachines},
-        request::Failure,
         shares::PowerShares,
     },
     governance::{Governance, State, rounds::progress::AwaitedEvent},

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::{
     api::{
+        failure::Failure,
         petition::{Petition, PetitionState, mark::RelatedRequest},
-        request::Failure,
     },
     governance::{
         Governance,
         owners::{OwnerRegistry, owned_name_for_record},
-        petition::{self, request::PetitionText},
+        petition,
+        petition::request::PetitionText,
     },
     id::Id,
     node::{

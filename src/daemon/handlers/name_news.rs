@@ -10,8 +10,8 @@ use std::time::Duration;
 use super::{petitions, survey};
 use crate::{
     api::{
+        failure::Failure,
         news::{ClubNews, NameEvent, NewsItem, NewsKind},
-        request::Failure,
     },
     governance::{Governance, history::Outcome},
     id::Id,

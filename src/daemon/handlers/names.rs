@@ -3,10 +3,11 @@
 use super::{Api, registry::Handlers};
 use crate::{
     api::{
+        draft::PageSelector,
         error::claim::ClaimError,
+        failure::Failure,
         names::{ClaimReport, ClaimState, FollowedName, Scope},
         problem::{NameProblem, Problem, ProblemKind, Remedy},
-        request::{Failure, PageSelector},
     },
     control::calls,
     daemon::follower::collect_address_evidence,

@@ -7,7 +7,7 @@ use crate::{
         Governance,
         ballot::strip_reason_marks,
         operation::{Register, RosterChange},
-        petition::{Joining, inbox::Fate},
+        petition::{JoinPetition, inbox::Fate},
         statement::Statement,
     },
     id::{Id, Kind},
@@ -103,5 +103,5 @@ pub(super) fn find_name_in_log(node: &Node, page: &Id, operation: &Id) -> Option
 
 fn read_name_from_ballot(statement: &Statement, operation: &Id) -> Option<String> {
     let ballot = statement.as_ballot().filter(|ballot| ballot.choice(operation).is_some())?;
-    Joining::parse_name_from_reason(strip_reason_marks(&ballot.reason)).map(str::to_owned)
+    JoinPetition::parse_name_from_reason(strip_reason_marks(&ballot.reason)).map(str::to_owned)
 }

@@ -17,19 +17,19 @@ use super::{
 };
 use crate::{
     api::{
+        failure::Failure,
         news::{
             ClubNews, NewsItem, NewsKind, NewsSection, OwnSealingMachine, ProposalVerdict,
             RequestOutcome,
         },
         petition::{Petition, PetitionState},
         proposal::ProposalState,
-        request::Failure,
     },
     control::calls,
     governance::{
-        Governance, Proposal, State,
-        agenda::{self, AgendaItem},
-        history::{Ended, Outcome},
+        Governance, Proposal, State, agenda,
+        agenda::AgendaItem,
+        history::{EndedOperation, Outcome},
         operation::Track,
         statement::Statement,
         tally::Tally,
@@ -289,7 +289,7 @@ fn news_for_open_operation(
 fn news_for_ended_operation(
     page: &Governance,
     own: &[PublicKey],
-    ended: &Ended,
+    ended: &EndedOperation,
 ) -> Option<NewsKind> {
     let is_author = own.contains(&ended.author?);
     // A proposal that its author has withdrawn has no approval.

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use super::{review::past::proposal::outvoted_ballots, survey};
 use crate::{
     api::{
+        failure::Failure,
         news::{ClubNews, NewsItem, NewsKind},
-        request::Failure,
     },
     governance::{
         Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::registry::Handlers;
 use crate::{
-    api::{owners::UndecidedOwnerPetitions, request::Failure},
+    api::{failure::Failure, owners::UndecidedOwnerPetitions},
     control::calls::owners as calls,
     governance::{
         Governance, State,

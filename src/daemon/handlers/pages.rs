@@ -2,7 +2,7 @@
 
 use super::{Api, attestations, forget, history, proofs, registry::Handlers};
 use crate::{
-    api::{draft::PageSelector, failure::Failure, report::Chosen},
+    api::{draft::PageSelector, failure::Failure, report::ForkChoiceReport},
     control::calls,
     key::PublicKey,
     node::{
@@ -57,8 +57,12 @@ pub(crate) fn resolve_fork_and_report(
     api: Api<'_>,
     page: &PageSelector,
     digits: &str,
-) -> Result<Chosen, Failure> {
+) -> Result<ForkChoiceReport, Failure> {
     let ForkResolution { page, decision, gone } =
         resolve_fork::resolve_fork(api.node, page, digits)?;
-    Ok(Chosen { page: api.page_row(&page), at: history::report_fork_decision(&decision), gone })
+    Ok(ForkChoiceReport {
+        page: api.page_row(&page),
+        at: history::report_fork_decision(&decision),
+        gone,
+    })
 }

@@ -6,7 +6,7 @@ mod redo;
 mod reported;
 
 use super::{newcomers, registry::Handlers, review::admit_keys};
-use crate::{api::request::Failure, control::calls::people as calls, key::PublicKey};
+use crate::{api::failure::Failure, control::calls::people as calls, key::PublicKey};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListSetbacks { authors }| {

@@ -4,12 +4,12 @@ use super::{entry_version, operations};
 use crate::{
     api::{
         change::{ChangeDiff, EntryChange},
-        request::Failure,
+        failure::Failure,
     },
     governance::{
         Governance,
         operation::Register,
-        petition::{Asking, Petition, edit::Edit, inbox::Fate, request::RequestKey},
+        petition::{Petition, PetitionBody, edit::Edit, inbox::Fate, request::RequestKey},
     },
     id::Id,
     node::{
@@ -57,7 +57,7 @@ fn find_records_before(
     operation: Option<Id>,
     has_ended: bool,
 ) -> RecordSets {
-    let Asking { owner, sets, .. } = petition.asking();
+    let PetitionBody { owner, sets, .. } = petition.asking();
     // An accepted petition may be ratified already. The diff shows the version that it changed.
     if let Some(proposal) = operation.and_then(|operation| page.proposal(&operation)) {
         return entry_version::find_records_at_version(

@@ -6,29 +6,20 @@ pub(super) mod light;
 
 use std::cmp::Reverse;
 
-use super::{
-    Api, absences, batch, link_checks,
-    marks::annotate_requests,
-    operations,
-    people::own_proposals::superseded,
-    petition_changes,
-    quorum::{NodeAttendance, SeatAvailability},
-    removed, survey,
-};
+use super::{Api, marks::annotate_requests, operations, petition_changes, survey};
 use crate::{
     api::{
         change::{EntryChange, OperationSubject},
         error::proposal::ProposalError,
-        inbox::{Inbox, PageInbox},
+        failure::Failure,
         petition::{
             HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
             PetitionState, RequestDraft, RequestPart, SignedPetition,
         },
         proposal::ProposalState,
-        request::Failure,
     },
     governance::{
-        Governance, State, agenda,
+        Governance, State,
         agenda::AgendaItem,
         history::Outcome,
         owners::nearest_record,
@@ -43,7 +34,6 @@ use crate::{
     },
     id::Id,
     key::{PublicKey, RawKey},
-    limits::INBOX_OPERATIONS_MAX,
     node::{
         Node,
         petitions::{
@@ -58,7 +48,7 @@ use crate::{
     page::{entry::Rdata, name::Owner, record::RecordType},
     sync::{
         message::PetitionAnswer,
-        outbox::{Sent, SentFate},
+        outbox::{SentFate, SentPetition},
         petition_stages::PetitionStage,
     },
     text::change::diff::all_diff_lines,
@@ -198,7 +188,10 @@ pub(crate) fn find_sent_by_prefix(
 }
 
 /// The sent petitions that are not in an inbox here as well.
-fn exclude_inbox_petitions(node: &Node, rows: Vec<Sent>) -> Result<Vec<Sent>, Failure> {
+fn exclude_inbox_petitions(
+    node: &Node,
+    rows: Vec<SentPetition>,
+) -> Result<Vec<SentPetition>, Failure> {
     let rows =
         rows.into_iter().map(|row| Ok((inbox::contains_petition(node, &row.petition)?, row)));
     let rows = rows.filter(|row| !matches!(row, Ok((true, _))));
@@ -228,7 +221,7 @@ pub(crate) fn list_sent(
     let rows =
         exclude_inbox_petitions(node, outbox::list_rows(node, &page.page().id(), true, now)?)?;
     let is_listed =
-        |row: &Sent| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
+        |row: &SentPetition| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
     let mut requests = request::group_petitions(rows, |row| &row.petition);
     requests.retain(|request| request.parts.iter().any(is_listed));
     Ok(requests.iter().map(|request| report_sent_request(page, request, now)).collect())
@@ -292,62 +285,6 @@ pub(crate) fn withdraw_request(
     }
 
     find_by_prefix(node, &last.ok_or_else(|| Failure::refused("no withdrawal was sent"))?, now)
-}
-
-impl Api<'_> {
-    /// Everything that waits for this participant, on all pages.
-    ///
-    /// # Errors
-    /// [`Failure`] when the key is invalid, or an inbox cannot be read.
-    pub(crate) fn list_inbox(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
-        let node = self.node;
-        let key = PublicKey::admit(key).map_err(Failure::refused)?;
-        let (mut pages, mut unsealed, mut unhosted, mut gone) =
-            <(Vec<_>, Vec<_>, Vec<_>, Vec<_>)>::default();
-        let attendance = NodeAttendance::collect(self);
-        for page in survey::in_order(node) {
-            if !node.page_role(page.page()).is_user_asked_to_vote() {
-                continue;
-            }
-            if page.page().roster().power(&key).is_none() {
-                gone.extend(removed::find_recent_removal(node, &page, &key, now.0));
-                continue;
-            }
-            let seats = SeatAvailability::new(&page, &attendance);
-            let is_asked = absences::should_ask_to_vote(self, &page, &key);
-            let mut waiting = if is_asked { agenda::list_items(&page) } else { Vec::new() };
-            waiting.retain(|item| awaits_vote_of(node, item, &key));
-            let authors = waiting.iter().map(|item| {
-                item.votable_operations().next().map(|proposal| proposal.statement().author())
-            });
-            let listed = crate::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
-            let listed = listed.into_iter().map(|position| &waiting[position]);
-            let (batches, proposals) = batch::report_agenda_items(node, &page, &seats, listed);
-            let missing = survey::find_seal_obstacle(&page, &attendance);
-            let is_sealed = missing.is_none() && page.seating().power() > 0;
-            unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
-            let waits_for_host = is_sealed && page.presence(&key).is_none();
-            unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
-            let requests =
-                if is_asked { list_inbox_petitions(node, &page, false, now)? } else { Vec::new() };
-            let mut awaiting = PageInbox {
-                page: node.name_selector(page.page()),
-                page_id: page.page().id(),
-                name: page.page().name().clone(),
-                batches,
-                proposals,
-                more: waiting.len().saturating_sub(INBOX_OPERATIONS_MAX),
-                petitions: annotate_requests(node, &page, requests, now)?,
-                superseded: superseded::list_superseded(node, &page, &key, now),
-            };
-            link_checks::check_requested_links(self, &page, &mut awaiting.petitions);
-            awaiting.petitions.retain(|request| !request.is_settled_by_other());
-            if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
-                pages.push(awaiting);
-            }
-        }
-        Ok(Inbox { key, pages, obstacles: unsealed, unhosted, removed: gone, offered: Vec::new() })
-    }
 }
 
 /// Whether the participant can vote on this item and has not. A withdrawn ballot can be replaced.
@@ -464,7 +401,7 @@ fn report_inbox_row(
     };
     let fate = outbox::effective_outcome(row, sent.as_ref(), now);
     let objection = objections::find_for_petition(node, &row.petition)?;
-    let objection = objection.as_ref().or(sent.as_ref().and_then(Sent::withdrawal));
+    let objection = objection.as_ref().or(sent.as_ref().and_then(SentPetition::withdrawal));
     let (state, operation, refusal) = match &fate {
         Fate::Waiting => (PetitionState::Waiting, None, None),
         Fate::TakenUp(operation) => (PetitionState::TakenUp, Some(*operation), objection),
@@ -492,10 +429,10 @@ fn report_inbox_row(
 
 fn report_sent_request(
     page: &Governance,
-    request: &PetitionGroup<Sent>,
+    request: &PetitionGroup<SentPetition>,
     now: Timestamp,
 ) -> Reported {
-    let part = |row: &Sent| {
+    let part = |row: &SentPetition| {
         let mut fate = row.fate(now.0);
         // Two participants may have proposed it. The page shows that before a host reports the other operation.
         if let SentFate::TakenUp(operation) = &mut fate
@@ -532,7 +469,7 @@ fn report_sent_request(
 }
 
 /// The state of a sent petition's proposal, as its hosts claim.
-fn state_claimed_by_hosts(row: &Sent) -> Option<ProposalState> {
+fn state_claimed_by_hosts(row: &SentPetition) -> Option<ProposalState> {
     Some(match row.stage()? {
         PetitionStage::Rejected => ProposalState::Defeated,
         PetitionStage::Accepted => ProposalState::Ratified,
@@ -541,7 +478,7 @@ fn state_claimed_by_hosts(row: &Sent) -> Option<ProposalState> {
     })
 }
 
-fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> PetitionProgress<'a> {
+fn sent_progress<'a>(row: &'a SentPetition, fate: &'a SentFate) -> PetitionProgress<'a> {
     let (state, operation, refusal) = match fate {
         SentFate::OnItsWay => (PetitionState::OnItsWay, None, None),
         SentFate::NotTaken(_) => (PetitionState::NotTaken, None, None),
@@ -566,7 +503,7 @@ fn sent_progress<'a>(row: &'a Sent, fate: &'a SentFate) -> PetitionProgress<'a> 
     }
 }
 
-fn host_responses(sent: &Sent) -> impl Iterator<Item = HostResponse> {
+fn host_responses(sent: &SentPetition) -> impl Iterator<Item = HostResponse> {
     sent.words().map(|(host, word)| {
         let (state, reason) = match &word.answer {
             PetitionAnswer::Waiting(_) => (PetitionState::Waiting, ""),

@@ -15,7 +15,7 @@ mod renames;
 
 use super::{Api, references::NameReferences, registry::Handlers};
 use crate::{
-    api::{error::plan::PlanError, plan::PageToChange, request::Failure},
+    api::{error::plan::PlanError, failure::Failure, plan::PageToChange},
     control::calls::plan as calls,
     governance::{
         Governance, State, agenda,

@@ -5,14 +5,15 @@ use std::time::Duration;
 use super::{Api, link_requests, link_seals, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
+        draft::PageSelector,
         error::claim::ClaimError,
+        failure::Failure,
         problem::{InternalProblem, Problem},
-        request::{Failure, PageSelector},
         trust::{HistoryGapCause, KnownSealComparison, TrustFault, TrustProblem},
     },
     clock,
     control::calls::trust as calls,
-    dns::Lacking,
+    dns::MissingPage,
     governance::{
         Governance,
         known_seal::{KnownSeal, KnownSealAgreement},
@@ -140,7 +141,7 @@ fn switch_to_known_history(
     // The seal comes first, so that a crash cannot let the old history return.
     known_seals::set_required_seal(node, &page, Some(known))?;
     node.remove_page(&page).map_err(sentence)?;
-    peers.join(&Lacking { page, name }, progress).map(drop).map_err(Failure::refused)
+    peers.join(&MissingPage { page, name }, progress).map(drop).map_err(Failure::refused)
 }
 
 /// Decides against the rivals that a seal of the stored history rules out. Fails if the page stays forked.

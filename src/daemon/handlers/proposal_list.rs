@@ -12,13 +12,11 @@ use super::{
 use crate::{
     api::{
         error::proposal::ProposalError,
+        failure::Failure,
         proposal::{Proposal, ProposalList},
-        request::Failure,
     },
     governance::{
-        Governance, Proposal as Open, State,
-        agenda::{self, AgendaItem},
-        operation::Register,
+        Governance, Proposal as Open, State, agenda, agenda::AgendaItem, operation::Register,
         owners::owned_name_for_record,
     },
     id::Id,

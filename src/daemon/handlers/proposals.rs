@@ -7,9 +7,9 @@ use super::{
 use crate::{
     api::{
         change::OperationSubject,
+        failure::Failure,
         inbox::Inbox,
         proposal::{Proposal, ProposalList, all_proposals_mut},
-        request::Failure,
     },
     control::calls,
     governance::Governance,

@@ -32,7 +32,7 @@ const RECENTLY_SEEN_WINDOW: Duration = Duration::from_secs(60);
 
 /// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]
-pub struct NodeAttendance<'n> {
+pub(crate) struct NodeAttendance<'n> {
     pub(super) own: PublicKey,
     now: Timestamp,
     /// When each other node was last connected. `None` without a daemon or without peers: then nothing is known.
@@ -91,7 +91,7 @@ impl NodeAttendance<'_> {
 
     /// Whether a node of a page is present: it was connected recently, or its signatures arrive through other peers.
     /// `None` if nothing is known of other nodes.
-    pub fn is_there(&self, page: &Governance, node: &PublicKey) -> Option<bool> {
+    pub(crate) fn is_there(&self, page: &Governance, node: &PublicKey) -> Option<bool> {
         if *node == self.own {
             return Some(true);
         }
@@ -122,12 +122,12 @@ impl NodeAttendance<'_> {
     }
 
     /// Whether this is the local node.
-    pub fn is_own(&self, node: &PublicKey) -> bool {
+    pub(crate) fn is_own(&self, node: &PublicKey) -> bool {
         *node == self.own
     }
 
     /// When another node was last connected or signed for a page, if that is known.
-    pub fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
+    pub(crate) fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
         let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
         let heard = self.with_last_seen(page, |heard| heard.last_seen(node));
         met.max(heard).max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
@@ -193,7 +193,7 @@ impl NodeAttendance<'_> {
     }
 
     /// For how long another node has not been seen, not even through peers, if that is a week or more.
-    pub fn lost_for(&self, page: &Governance, node: &PublicKey) -> Option<Duration> {
+    pub(crate) fn lost_for(&self, page: &Governance, node: &PublicKey) -> Option<Duration> {
         let named_at = || page.seat_table().named_at.get(node).copied().unwrap_or_default();
         let since = |heard: &LastSeenTable| heard.listening_since().max(named_at());
         let heard = self.with_last_seen(page, |heard| {

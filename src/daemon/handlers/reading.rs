@@ -1,8 +1,8 @@
 //! Reads the contents of a page in parts.
 
 use crate::{
-    api::{page::PageEntriesChunk, request::PageSelector},
-    governance::{Governance, Ratified},
+    api::{draft::PageSelector, page::PageEntriesChunk},
+    governance::{Governance, RatifiedSets},
     limits::CONTROL_PART_BYTES,
     page::{
         name::{Name, Owner},
@@ -18,7 +18,7 @@ pub(crate) struct PageContentsCursor {
     height: Option<u64>,
     name: Name,
     serial: u64,
-    names: Neighbours<Ratified>,
+    names: Neighbours<RatifiedSets>,
     /// The index of the next name.
     next: usize,
 }
@@ -33,7 +33,7 @@ impl PageContentsCursor {
     ) -> PageContentsCursor {
         let name = page.page().name().clone();
         let serial = page.page().height();
-        let servers = |entry: &Ratified| servers_of(&entry.sets());
+        let servers = |entry: &RatifiedSets| servers_of(&entry.sets());
         let names = Neighbours::new(&name, page.outline(), &servers);
         let next = after.map_or(0, |after| names.after(after));
         PageContentsCursor { selector, height, name, serial, names, next }

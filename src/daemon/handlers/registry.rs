@@ -3,13 +3,12 @@
 //! Each module with handlers has a function `register`, which adds one closure for each of its calls. A client in the node's own
 //! process passes its call as it is, and the control socket passes it encoded.
 
-use std::{any::Any, collections::HashMap, sync::LazyLock};
+use std::{any::Any, collections::HashMap};
 
-use super::{Api, hooks::HandlerHooks, session::SessionState};
+use super::{Api, session_state::SessionState};
 use crate::{
     api::{error::daemon::DaemonError, failure::Failure},
-    control::call::{self, Call},
-    hooks::Features,
+    control::{call, call::Call},
     node::{Node, Progress},
 };
 
@@ -51,14 +50,6 @@ impl<C: Call> EncodedHandler for TypedHandler<C> {
 /// The handlers by the names of their calls.
 #[derive(Default)]
 pub(crate) struct Handlers(HashMap<&'static str, Box<dyn EncodedHandler>>);
-
-/// The handlers of the core and of all features.
-pub(super) static HANDLERS: LazyLock<Handlers> = LazyLock::new(|| {
-    let mut handlers = Handlers::default();
-    super::register(&mut handlers);
-    Features::register_handlers(&mut handlers);
-    handlers
-});
 
 impl Handlers {
     /// Adds the handler of the call `C`.
@@ -107,7 +98,7 @@ fn unknown_call_failure(name: &str) -> Failure {
 mod tests {
     use std::{fs, path::Path};
 
-    use super::*;
+    use crate::daemon::handlers::session::HANDLERS;
 
     /// Adds the names of the calls that the files below a folder declare.
     fn collect_declared_calls(path: &Path, names: &mut Vec<String>) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::operations::read_statement;
 use crate::{
-    api::report::Removed,
+    api::report::RemovalReport,
     governance::{
         Governance,
         ballot::strip_reason_marks,
@@ -27,7 +27,7 @@ pub(crate) fn find_recent_removal(
     page: &Governance,
     key: &PublicKey,
     now: u64,
-) -> Option<Removed> {
+) -> Option<RemovalReport> {
     if page.page().roster().power(key).is_some() {
         return None;
     }
@@ -43,7 +43,7 @@ pub(crate) fn find_recent_removal(
         match_key_removal(&operation, key).map(|successor| (time, operation, successor))
     };
     let (time, operation, successor) = sealed.take(REMOVALS_SOUGHT_MAX).find_map(removal)?;
-    Some(Removed {
+    Some(RemovalReport {
         page: page.page().name().clone(),
         id: operation.id(),
         by: operation.author(),

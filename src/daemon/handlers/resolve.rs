@@ -11,7 +11,7 @@ use crate::{
         answer::{ExtendedError, NOT_ASKED, Part},
         follow::{self, ServerPageFetcher},
         query_name::QueryName,
-        service::Wanted,
+        service::OutsideQuery,
     },
     governance::{Governance, operation::Register},
     limits::MISS_PATIENCE,
@@ -42,7 +42,7 @@ pub(crate) fn resolve_name(
         Some(running) if !offline && follow::continues_outside_pages(&answer, &path) => {
             let dnssec_ok = false;
             let checking_disabled = false;
-            let wanted = Wanted { name: path, qtype: rtype, dnssec_ok, checking_disabled };
+            let wanted = OutsideQuery { name: path, qtype: rtype, dnssec_ok, checking_disabled };
             (running.follow_and_fetch_pages(&view, answer, wanted, page_source(api)), false)
         }
         _ => {

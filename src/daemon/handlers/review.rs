@@ -42,10 +42,10 @@ use crate::{
             ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, EntryChange, ThresholdChanges,
             VoterWarning, WithdrawalKind,
         },
+        failure::Failure,
         links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
-        request::Failure,
-        review::{ReplacedKey, ReviewPayload, TimelinePayload},
-        sentence::ChangeReview,
+        review::ReplacedKey,
+        sentence::{ChangeReview, ReviewPayload, TimelinePayload},
     },
     control::calls,
     governance::{

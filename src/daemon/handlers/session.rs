@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::{
     Api,
-    export::ExportState,
     hooks::HandlerHooks,
-    registry::{CallContext, HANDLERS},
+    registry::{CallContext, Handlers},
+    session_state::SessionState,
 };
 use crate::{
     api::failure::Failure,
@@ -17,28 +17,24 @@ use crate::{
     },
     daemon::handle::DaemonHandle,
     hooks::Features,
-    node::{Node, Progress, log::replay::PageLog},
+    node::{Node, Progress},
     os::{control_socket, users},
 };
+use std::sync::LazyLock;
+
+/// The handlers of the core and of all features.
+pub(super) static HANDLERS: LazyLock<Handlers> = LazyLock::new(|| {
+    let mut handlers = Handlers::default();
+    super::register(&mut handlers);
+    Features::register_handlers(&mut handlers);
+    handlers
+});
 
 /// A client's session with a node.
 pub struct NodeSession {
     node: Arc<Node>,
     daemon: Option<Arc<DaemonHandle>>,
     state: SessionState,
-}
-
-/// What handlers keep for one client.
-#[derive(Default)]
-pub(crate) struct SessionState {
-    /// The user of the client, by number.
-    pub user: u32,
-    /// The pipe that the last call has opened.
-    pub takeover: Option<Takeover>,
-    pub features: <Features as HandlerHooks>::SessionState,
-    /// The page that is being uploaded.
-    pub(super) staged: PageLog,
-    pub(super) export: ExportState,
 }
 
 impl NodeSession {
@@ -48,8 +44,9 @@ impl NodeSession {
     }
 
     pub(crate) fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
-        let user = control_socket::user_number(users::real_id());
-        NodeSession { node, daemon, state: SessionState { user, ..SessionState::default() } }
+        let mut state = SessionState::default();
+        state.user = control_socket::user_number(users::real_id());
+        NodeSession { node, daemon, state }
     }
 
     /// Executes a call of a client in this process.
@@ -88,9 +85,7 @@ impl Session for NodeSession {
     }
 
     fn is_transferring(&self) -> bool {
-        !self.state.staged.raw.genesis.is_empty()
-            || self.state.export.is_unfinished()
-            || Features::is_uploading(&self.state.features)
+        self.state.is_transferring()
     }
 
     fn takeover(&mut self) -> Option<Takeover> {

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, HashSet};
 use super::{Api, operations, quorum};
 use crate::{
     api::{
+        draft::{Draft, PageSelector},
+        failure::Failure,
         proposal::ProposalState,
-        request::{Draft, Failure, PageSelector},
     },
     governance::{
         Governance, Refusal, State, operation::Register, presence::Presence, statement::Statement,

@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::{hooks::HandlerHooks, status::in_order};
 use crate::{
     api::report::running::{
-        Bucket, ContentStats, Forwarded, HourStats, PageStats, Queries, Stats, Times,
+        Bucket, ContentStats, ForwardingCounts, HourStats, PageStats, Queries, Stats, Times,
     },
     daemon::{handle::DaemonHandle, hours},
-    dns::counters::{self, BOUNDS, Counted},
+    dns::counters::{self, BOUNDS, CounterSnapshot},
     governance::Governance,
     hooks::Features,
     node::Node,
@@ -65,7 +65,7 @@ fn content_stats(node: &Node, peers: Option<&PeersService>) -> ContentStats {
     stats
 }
 
-fn query_stats(counted: &Counted) -> Queries {
+fn query_stats(counted: &CounterSnapshot) -> Queries {
     let named = |list: &[(&'static str, u64)]| {
         list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree()
     };
@@ -93,11 +93,11 @@ fn latency_stats(times: &counters::Times) -> Times {
     }
 }
 
-fn forwarding_stats(running: &DaemonHandle) -> Forwarded {
+fn forwarding_stats(running: &DaemonHandle) -> ForwardingCounts {
     let counters = running.forward().counters();
     let get = |number: &AtomicU64| number.load(Ordering::Relaxed);
     let (entries, bytes) = running.forward().cache_size();
-    Forwarded {
+    ForwardingCounts {
         cache_hits: get(&counters.hits),
         cache_misses: get(&counters.misses),
         stale: get(&counters.stale),

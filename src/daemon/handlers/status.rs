@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-pub use super::survey::in_order;
+pub(crate) use super::survey::in_order;
 use super::{
     Api, attestations, history, operations,
     problems::{self, proposals_awaiting_votes},
@@ -14,7 +14,8 @@ use crate::{
         page::{AwaitedSeal, PageDamage},
         problem::ProblemKind,
         report::{
-            Counted, Following, Kept, Member, PageReport, PageSummary, running::EncryptedDoors,
+            FollowReport, Member, PageCount, PageReport, PageSummary, StorageReason,
+            running::EncryptedDoors,
         },
         status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
@@ -43,7 +44,7 @@ impl Api<'_> {
         let mut petitions = Vec::new();
         for problem in &problems {
             if let ProblemKind::RequestsWaiting { selector, count } = &problem.kind {
-                petitions.push(Counted { page: selector.clone(), count: *count });
+                petitions.push(PageCount { page: selector.clone(), count: *count });
             }
         }
 
@@ -53,7 +54,7 @@ impl Api<'_> {
             let (rows, count) = waiting_operations(&survey, page);
             waiting.extend(rows);
             if count > 0 {
-                waiting_more.push(Counted { page: node.name_selector(page.page()), count });
+                waiting_more.push(PageCount { page: node.name_selector(page.page()), count });
             }
         }
 
@@ -149,7 +150,7 @@ impl Api<'_> {
             summary: PageSummary { alongside, ..self.page_row(governance) },
             seal: page.seal(),
             sealed: Timestamp(page.head().time),
-            following: Following::new(
+            following: FollowReport::new(
                 Some(page.name().clone()),
                 id,
                 node.wishes.of(&id),
@@ -176,7 +177,7 @@ impl Api<'_> {
 }
 
 /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate to trust.
-pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
+pub(crate) fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
     let ways: Vec<String> = encrypted
         .list_protocols()
         .map(|(way, places)| format!("{way} on {}", places.join(", ")))
@@ -189,7 +190,11 @@ pub fn encrypted_words(encrypted: &EncryptedDoors) -> Vec<String> {
     vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
 }
 
-fn build_page_row(api: Api<'_>, governance: &Governance, kept: Option<Kept>) -> PageSummary {
+fn build_page_row(
+    api: Api<'_>,
+    governance: &Governance,
+    kept: Option<StorageReason>,
+) -> PageSummary {
     let node = api.node;
     let page = governance.page();
     let repair = node.repair_target(&page.id());

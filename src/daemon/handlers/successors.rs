@@ -16,7 +16,7 @@ use super::{
 use crate::{
     api::{
         error::page::PageError,
-        request::Failure,
+        failure::Failure,
         shares::PowerShares,
         successors::{
             StoredSuccessor, Succession, Successor, SuccessorComparison, SuccessorDetailLevel,

@@ -89,7 +89,7 @@ pub(super) fn labels_from_root(name: &Name) -> Vec<Vec<u8>> {
 }
 
 /// All pages, sorted by name from the root down.
-pub fn in_order(node: &Node) -> Vec<Governance> {
+pub(crate) fn in_order(node: &Node) -> Vec<Governance> {
     let mut pages = node.pages();
     pages.sort_by_cached_key(|page| (labels_from_root(page.page().name()), page.page().id()));
     pages

@@ -4,8 +4,8 @@ use super::{Api, attestations, registry::Handlers};
 use crate::{
     api::{
         error::page::PageError,
+        failure::Failure,
         problem::{InternalProblem, Problem},
-        request::Failure,
         tree::{PageHierarchy, PageStorageState, TreeRow},
     },
     control::calls::tree as calls,

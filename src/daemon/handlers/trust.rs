@@ -6,14 +6,14 @@ use super::{Api, registry::Handlers, resolve};
 use crate::{
     api::{
         error::page::PageError,
+        failure::Failure,
         page::JoinProgress,
         problem::FetchProgress,
         report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
-        request::Failure,
     },
     control::calls,
     daemon::handle::DaemonHandle,
-    dns::{Lacking, query_name::QueryName},
+    dns::{MissingPage, query_name::QueryName},
     governance::{
         Governance,
         operation::{Change, RosterChange, SetRoster},
@@ -62,7 +62,7 @@ fn trust_and_fetch_page(
         return node.join(&name, &page).map(|()| None);
     };
     let before = node.set_anchor(&name, Some(page))?;
-    let joining = peers.join(&Lacking { page, name: name.clone() }, progress);
+    let joining = peers.join(&MissingPage { page, name: name.clone() }, progress);
     joining.map(Some).map_err(|why| match node.set_anchor(&name, before) {
         Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
         Err(failure) => Failure::refused(format!(
@@ -97,7 +97,7 @@ fn compare_with_current_page(
     if !needs_consent && matches!(source, NameSource::Records | NameSource::Unknown) {
         return Ok(None);
     }
-    let lacking = Lacking { page, name: name.clone() };
+    let lacking = MissingPage { page, name: name.clone() };
     let fetch = peers.filter(|_| needs_consent).map(|all| all.fetch_candidate(&lacking, progress));
     let fetch = fetch.transpose();
     let fetch = fetch.map_err(|why| Failure::refused(format!("{page} is not trusted: {why}")))?;

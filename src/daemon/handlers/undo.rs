@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use super::{Api, effect, review};
 use crate::{
     api::{
+        failure::Failure,
         report::effect::{ChangedEntry, undo_entry_change},
-        request::Failure,
         undo::{UNDO_BALLOT_REASON, UndoBlocker, UndoCandidate, UndoStep},
     },
     governance::{
@@ -21,7 +21,7 @@ use crate::{
     limits::REVIEW_RECENT_BYTES,
     node::{
         Node, Progress,
-        log::replay::{self, Note},
+        log::{replay, replay::Note},
         sentence,
     },
     page::entry::RecordSet,

@@ -2,9 +2,9 @@
 
 use std::mem;
 
-use super::{Api, registry::Handlers};
+use super::{Api, registry::Handlers, session_state::Transfer};
 use crate::{
-    api::{failure::Failure, report::Carried},
+    api::{failure::Failure, report::ImportReport},
     control::{
         calls::{FoundStagedPage, ImportStagedPage, StagePage},
         server,
@@ -20,20 +20,27 @@ use crate::{
     page::bundle,
 };
 
+/// The page that a client is uploading.
+impl Transfer for PageLog {
+    fn is_unfinished(&self) -> bool {
+        !self.raw.genesis.is_empty()
+    }
+}
+
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, part: StagePage| {
         // Without a daemon, this is the thread of the client's own program.
         if part.genesis.is_some() && cx.api.daemon.is_some() {
             server::step_back();
         }
-        stage_part(cx.node, &mut cx.session.staged, part)
+        stage_part(cx.node, cx.session.transfer::<PageLog>(), part)
     });
     handlers.add(|cx, ImportStagedPage| {
-        let staged = mem::take(&mut cx.session.staged);
+        let staged = mem::take(cx.session.transfer::<PageLog>());
         import_and_report(cx.api, staged, cx.progress)
     });
     handlers.add(|cx, FoundStagedPage| {
-        let page = cx.node.found_page(mem::take(&mut cx.session.staged), cx.progress)?;
+        let page = cx.node.found_page(mem::take(cx.session.transfer::<PageLog>()), cx.progress)?;
         Ok(cx.api.page_row(&page))
     });
 }
@@ -78,8 +85,8 @@ pub(crate) fn import_and_report(
     api: Api<'_>,
     whole: PageLog,
     progress: Progress,
-) -> Result<Carried, Failure> {
+) -> Result<ImportReport, Failure> {
     let imported = import::import_bundle(api.node, whole, progress)?;
     let BundleImportResult { page, outcome, statements, seals, bundle_height: brought } = imported;
-    Ok(Carried { page: api.page_row(&page), outcome, statements, seals, brought })
+    Ok(ImportReport { page: api.page_row(&page), outcome, statements, seals, brought })
 }

@@ -25,10 +25,11 @@ use super::{
 };
 use crate::{
     api::{
+        failure::{Failure, FailureKind},
         people::ChosenNames,
-        proposal::{self, Proposal, ProposalList, ProposalState},
+        proposal,
+        proposal::{Proposal, ProposalList, ProposalState},
         report::machines::MachinesQuery,
-        request::{Failure, FailureKind},
         vote::{
             BallotDraft, NameScope, NotVotableReason, TallyOverview, TallyReport, TallyRequest,
         },

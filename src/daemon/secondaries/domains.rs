@@ -10,9 +10,9 @@ use super::{Notifier, PageChanges};
 use crate::{
     api::problem::DaemonProblem,
     dns::{
-        Fetch, Lacking,
+        Fetch, MissingPage,
         transfer::{
-            Rules, Sealed,
+            Rules, SealedZone,
             public_serial::PublishedSerial,
             public_zone::{self, PublicZone, SubpageAbsenceReason},
         },
@@ -88,7 +88,8 @@ impl PublicDomains {
                 }
             }
             if let Some(serial) = domain.serial.filter(|serial| Some(*serial) != before) {
-                let sealed = Sealed { serial: serial.number, state: domain.zone.state().clone() };
+                let sealed =
+                    SealedZone { serial: serial.number, state: domain.zone.state().clone() };
                 offers.push((name, sealed, continues && !is_raised));
             }
         }
@@ -112,7 +113,7 @@ impl PublicDomains {
 
     /// Requests the next few missing subpages. A host keeps only some subpages by itself.
     pub(super) fn request_missing_subpages(&mut self, fetch: &dyn Fetch) {
-        let missing: Vec<Lacking> = self
+        let missing: Vec<MissingPage> = self
             .all
             .values()
             .flat_map(|domain| domain.missing_subpages(SubpageAbsenceReason::Missing))
@@ -182,8 +183,8 @@ impl PublicDomainZone {
         if self.offered.is_some() { change } else { change.max(public_zone::ZoneChangeScope::Page) }
     }
 
-    fn missing_subpages(&self, absence: SubpageAbsenceReason) -> impl Iterator<Item = Lacking> {
-        let is_it = move |(_, other): &(Lacking, SubpageAbsenceReason)| {
+    fn missing_subpages(&self, absence: SubpageAbsenceReason) -> impl Iterator<Item = MissingPage> {
+        let is_it = move |(_, other): &(MissingPage, SubpageAbsenceReason)| {
             self.offered.is_some() && *other == absence
         };
         self.zone.missing_subpages().filter(is_it).map(|(subpage, _)| subpage)

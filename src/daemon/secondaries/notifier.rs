@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Sends NOTIFY, and tracks the state of each secondary.
-pub struct Notifier {
+pub(crate) struct Notifier {
     pub transfers: Transfers,
     /// Lock it before `checks`.
     secondaries: Mutex<Secondaries>,
@@ -64,7 +64,7 @@ impl Notifier {
 
     /// Sets the rules of transfers and the secondaries. Each gets NOTIFY for the newest seal of
     /// every page.
-    pub fn apply(&self, rules: Option<Rules>, addresses: Vec<SocketAddr>) {
+    pub(crate) fn apply(&self, rules: Option<Rules>, addresses: Vec<SocketAddr>) {
         self.transfers.set_rules(rules.clone());
         {
             // The lock is held throughout, so that no new seal is missed.
@@ -80,14 +80,14 @@ impl Notifier {
     }
 
     /// Announces a new serial of a page.
-    pub fn begin(&self, page: &Name, serial: u32) {
+    pub(crate) fn begin(&self, page: &Name, serial: u32) {
         lock(&self.checks).set_newest_serial(page, serial);
         self.secondaries().begin(page, serial, clock::ticks());
         self.woken.notify_one();
     }
 
     /// Forgets pages that were removed.
-    pub fn forget(&self, pages: &[Name]) {
+    pub(crate) fn forget(&self, pages: &[Name]) {
         for page in pages {
             self.secondaries().forget(page);
             lock(&self.checks).forget_page(page);
@@ -145,7 +145,7 @@ impl Notifier {
     }
 
     /// The state of each secondary, with counts of transfers and refusals.
-    pub fn numbers(&self) -> Option<MirrorStats> {
+    pub(crate) fn numbers(&self) -> Option<MirrorStats> {
         let mirrors = self.secondary_states()?;
         let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
@@ -160,7 +160,7 @@ impl Notifier {
     }
 
     /// Runs as long as the runtime.
-    pub async fn run(self: Arc<Self>) {
+    pub(crate) async fn run(self: Arc<Self>) {
         let (v4, v6) = match (
             bind(Ipv4Addr::UNSPECIFIED.into()),
             bind(Ipv6Addr::UNSPECIFIED.into()),

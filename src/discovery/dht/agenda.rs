@@ -21,7 +21,7 @@ const SKIPPED_ROUNDS: u32 = 4;
 
 /// The facts on which an [`Agenda`] decides.
 #[derive(Clone, Debug, Default)]
-pub struct Facts {
+pub(crate) struct Facts {
     /// The port at which peers reach this node from outside.
     pub port: u16,
     /// When the node's beacon expires. A new one expires later.
@@ -33,7 +33,7 @@ pub struct Facts {
 
 /// The facts about one page that a person uses.
 #[derive(Clone, Debug)]
-pub struct PageFacts {
+pub(crate) struct PageFacts {
     pub page: Id,
     pub is_announced: bool,
     pub lacks_peers: bool,
@@ -43,7 +43,7 @@ pub struct PageFacts {
 
 /// Something to do in the DHT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Task {
+pub(crate) enum Task {
     /// Announce that this node can be reached for a topic.
     Announce(Topic, u16),
     /// Publish the signed beacon of this node.
@@ -56,7 +56,7 @@ pub enum Task {
 
 /// Remembers what was done.
 #[derive(Debug)]
-pub struct Agenda {
+pub(crate) struct Agenda {
     id: [u8; 4],
     /// Seconds from the beginning of a slot to this node's phase.
     phase: u64,
@@ -93,7 +93,7 @@ struct SearchSchedule {
 
 impl Agenda {
     /// The agenda of the node with this short beacon, which starts now.
-    pub fn new(short: &Short, now: Moment) -> Agenda {
+    pub(crate) fn new(short: &Short, now: Moment) -> Agenda {
         let phase = u64::from(short.phase()) * DHT_SLOT.as_secs() / u64::from(BEACON_PHASES);
         let announced = Default::default();
         let published = Default::default();
@@ -117,7 +117,7 @@ impl Agenda {
     }
 
     /// The work that is due now: about `capacity` tasks at most. They count as done.
-    pub fn next(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
+    pub(crate) fn next(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.tick()) {
             match task {
                 Task::Announce(topic, _) => _ = self.announced.remove(&topic),
@@ -176,7 +176,7 @@ impl Agenda {
     }
 
     /// The time until [`Agenda::next`] has something to do, if the facts stay the same.
-    pub fn wait(&self, now: Moment) -> Duration {
+    pub(crate) fn wait(&self, now: Moment) -> Duration {
         let slot = DHT_SLOT.as_secs();
         let to_phase = Duration::from_secs(slot - (now.unix + slot - self.phase) % slot);
         let searches = self.searches.values().map(|search| search.next.min(search.checks_at));
@@ -186,7 +186,7 @@ impl Agenda {
     }
 
     /// Lets the next search for a page begin at once, because a person wants it now.
-    pub fn hurry(&mut self, page: &Id) {
+    pub(crate) fn hurry(&mut self, page: &Id) {
         self.searches.remove(&SearchTopic::Page(*page));
     }
 

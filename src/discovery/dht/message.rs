@@ -16,7 +16,7 @@ use crate::{
 tagged! {
 /// A request about the DHT.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum Request {
+    pub(crate) enum Request {
 /// At most so many nodes of the DHT.
         19 => Nodes(u8),
     }
@@ -24,18 +24,18 @@ tagged! {
 
 impl Request {
     /// Encodes the message.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Reads a request. `None` if it is malformed.
-    pub fn decode(bytes: &[u8]) -> Option<Request> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
         codec::decode(bytes, REQUEST_BYTES_MAX).ok()
     }
 }
 
 /// Encodes the answer: 4 octets of address and 2 of port for each node. The answering node itself has the address 0.0.0.0.
-pub fn write_nodes(nodes: &[SocketAddrV4]) -> Vec<u8> {
+pub(crate) fn write_nodes(nodes: &[SocketAddrV4]) -> Vec<u8> {
     let octets = |node: &SocketAddrV4| {
         let octets = [&node.ip().octets()[..], &node.port().to_be_bytes()].concat();
         Rdata(octets.into())
@@ -44,7 +44,7 @@ pub fn write_nodes(nodes: &[SocketAddrV4]) -> Vec<u8> {
 }
 
 /// Reads the answer of a peer at this address. Impossible addresses are left out.
-pub fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
+pub(crate) fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
     let rows: Vec<Rdata> = codec::decode(answer, answer.len()).unwrap_or_default();
     let node = |row: &Rdata| {
         let [a, b, c, d, high, low] = <[u8; 6]>::try_from(&*row.0).ok()?;

@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// The path that accepts queries.
-pub const PATH: &str = "/dns-query";
+pub(crate) const PATH: &str = "/dns-query";
 
 /// The content type of a DNS message (RFC 8484 section 6).
 const DNS_MESSAGE_CONTENT_TYPE: &str = "application/dns-message";

@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use super::follow_aliases_within_limits;
 use crate::{
     dns::{
-        Answer, Fetch, Rcode, Resolver, Source, View, Wanted,
+        Answer, Fetch, OutsideQuery, Rcode, Resolver, Source, View,
         referral::{NameServerTarget, Referral, extract_addresses, is_host_or_link_local},
         zone_resolver::AttemptBudget,
     },
@@ -86,7 +86,7 @@ impl<'a> RecursionContext<'a> {
     pub(crate) async fn follow_referral(
         &self,
         view: &View,
-        wanted: Wanted,
+        wanted: OutsideQuery,
         mut referral: Referral,
     ) -> Answer<'static> {
         if self.resolver.zones().is_some_and(|zones| zones.has_forwarding_rule(&wanted.name)) {
@@ -110,7 +110,7 @@ impl<'a> RecursionContext<'a> {
     async fn query_zone_or_use_stale(
         &self,
         view: &View,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         referral: &Referral,
     ) -> Result<Answer<'static>, DelegationError> {
         let asking = Box::pin(self.query_zone(view, wanted, referral));
@@ -137,7 +137,7 @@ impl<'a> RecursionContext<'a> {
     async fn query_zone(
         &self,
         view: &View,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         referral: &Referral,
     ) -> Result<Answer<'static>, DelegationError> {
         let mut search = self.start_server_search(view, referral);
@@ -173,7 +173,7 @@ impl<'a> RecursionContext<'a> {
 
     async fn query_servers(
         &self,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         referral: &Referral,
         servers: Vec<SocketAddr>,
     ) -> Result<Answer<'static>, DelegationError> {
@@ -221,11 +221,11 @@ impl<'a> RecursionContext<'a> {
         let answer = match Referral::take_from_answer(view, &mut begun, &target.name) {
             Some(referral) => resolve_from_cache(
                 view,
-                &Wanted { name: referral.name, ..wanted },
+                &OutsideQuery { name: referral.name, ..wanted },
                 referral,
                 self.resolver,
             )?,
-            None => self.resolver.at_once(&Wanted { name: begun.outside?, ..wanted })?,
+            None => self.resolver.at_once(&OutsideQuery { name: begun.outside?, ..wanted })?,
         };
 
         if answer.answer.iter().any(|part| part.rtype != target.rtype) {
@@ -277,7 +277,7 @@ impl<'a> RecursionContext<'a> {
 /// The result of [`RecursionContext::follow_referral`], if it needs no waiting.
 pub(super) fn resolve_from_cache(
     view: &View,
-    wanted: &Wanted,
+    wanted: &OutsideQuery,
     mut referral: Referral,
     resolver: &dyn Resolver,
 ) -> Option<Answer<'static>> {
@@ -298,8 +298,13 @@ pub(super) fn resolve_from_cache(
     None
 }
 
-fn address_query(target: &NameServerTarget) -> Wanted {
-    Wanted { name: target.name, qtype: target.rtype, dnssec_ok: false, checking_disabled: false }
+fn address_query(target: &NameServerTarget) -> OutsideQuery {
+    OutsideQuery {
+        name: target.name,
+        qtype: target.rtype,
+        dnssec_ok: false,
+        checking_disabled: false,
+    }
 }
 
 fn addresses_from_answer(

@@ -2,7 +2,9 @@
 
 use std::sync::Mutex;
 
-use super::reply::{self, Asked, Fault, Kept, Record, Response, UncheckedSections, is_below};
+use super::reply::{
+    self, Fault, KeptResponse, Record, Response, SentQuestion, UncheckedSections, is_below,
+};
 use crate::{
     dns::{Rcode, query_name::QueryName},
     limits::{ZONE_ADDRESSES_MAX, ZONE_SERVERS_MAX},
@@ -32,7 +34,7 @@ impl Bailiwick {
     pub(crate) fn parse_response(
         &self,
         message: &mut [u8],
-        asked: &Asked,
+        asked: &SentQuestion,
     ) -> Result<Response, Fault> {
         let answer = match reply::read_with_referrals(message, asked) {
             Ok(Response::Whole(kept)) => Some(kept),
@@ -55,7 +57,7 @@ impl Bailiwick {
         name == self.zone.wire() || is_below(name, self.zone.wire())
     }
 
-    fn remove_out_of_zone_records(&self, mut kept: Kept) -> Result<Kept, Fault> {
+    fn remove_out_of_zone_records(&self, mut kept: KeptResponse) -> Result<KeptResponse, Fault> {
         let counts = |record: &Record| self.contains(&record.owner);
         let had_records = !kept.answer.is_empty();
         kept.authentic = false;
@@ -77,11 +79,15 @@ impl Bailiwick {
     }
 
     /// Keeps the NS records of one zone between this zone and the name, and their glue.
-    fn extract_referral(&self, sections: UncheckedSections, asked: &Asked) -> Result<Kept, Fault> {
+    fn extract_referral(
+        &self,
+        sections: UncheckedSections,
+        asked: &SentQuestion,
+    ) -> Result<KeptResponse, Fault> {
         let name = QueryName::read(&asked.question).ok_or(Fault::Malformed)?;
         let is_ds =
             asked.question[name.wire().len()..].starts_with(&RecordType::DS.0.to_be_bytes());
-        let no_data = Kept { negative: true, ..Kept::default() };
+        let no_data = KeptResponse { negative: true, ..KeptResponse::default() };
 
         let mut servers = sections.servers;
         servers
@@ -105,7 +111,7 @@ impl Bailiwick {
         });
         glue.truncate(ZONE_ADDRESSES_MAX);
 
-        Ok(Kept { authority: servers.into_iter().chain(glue).collect(), ..no_data })
+        Ok(KeptResponse { authority: servers.into_iter().chain(glue).collect(), ..no_data })
     }
 }
 
@@ -117,7 +123,7 @@ pub(crate) mod fuzz {
 
     pub(crate) fn run(bytes: &[u8]) {
         let bailiwick = Bailiwick::new(Name::parse("lab").expect("a valid name"));
-        let asked = Asked { id: 7, question: FUZZ_QUESTION.to_vec() };
+        let asked = SentQuestion { id: 7, question: FUZZ_QUESTION.to_vec() };
 
         if let Ok(Response::Whole(kept)) = bailiwick.parse_response(&mut bytes.to_vec(), &asked) {
             let mut records = kept.answer.iter().chain(&kept.authority);

@@ -8,7 +8,7 @@ use std::{num::NonZeroUsize, sync::Arc, time::Duration};
 use foldhash::quality::RandomState;
 use lru::LruCache;
 
-use super::reply::{Kept, allocated};
+use super::reply::{KeptResponse, allocated};
 use crate::{
     dns::{answer::ExtendedError, query_name::name_len},
     id::Id,
@@ -18,7 +18,7 @@ use crate::{
 
 /// The parts of a question that its answer depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Key {
+pub(crate) struct Key {
     /// Lower-case wire form. For a question to delegated servers, their scope follows it.
     pub name: Box<[u8]>,
     pub qtype: u16,
@@ -42,7 +42,7 @@ impl Key {
 
 #[derive(Debug)]
 struct AnswerCacheEntry {
-    kept: Arc<Kept>,
+    kept: Arc<KeptResponse>,
     since: Tick,
     until: Tick,
     /// Until when no client waits for a newer answer.
@@ -51,8 +51,8 @@ struct AnswerCacheEntry {
 
 /// A cached answer.
 #[derive(Clone, Debug)]
-pub struct Hit {
-    pub kept: Arc<Kept>,
+pub(crate) struct Hit {
+    pub kept: Arc<KeptResponse>,
     /// Seconds since the upstream answered.
     pub age: u32,
     pub freshness: Freshness,
@@ -68,7 +68,7 @@ pub(super) struct FailureReason {
 
 /// Whether a cached answer may be given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Freshness {
+pub(crate) enum Freshness {
     Fresh,
     /// It may be given, but should be refreshed soon.
     Ending,
@@ -78,7 +78,7 @@ pub enum Freshness {
 
 /// Cached answers, limited by their size in bytes.
 #[derive(Debug)]
-pub struct Cache {
+pub(crate) struct Cache {
     entries: LruCache<Key, AnswerCacheEntry, RandomState>,
     bytes: usize,
     bytes_max: usize,
@@ -88,7 +88,7 @@ pub struct Cache {
 
 impl Cache {
     /// Creates an empty cache with a limit in bytes.
-    pub fn new(bytes_max: usize) -> Cache {
+    pub(crate) fn new(bytes_max: usize) -> Cache {
         let failures = NonZeroUsize::new(FORWARD_FAILURES_MAX).unwrap_or(NonZeroUsize::MIN);
         let entries = LruCache::unbounded_with_hasher(RandomState::default());
         let failed = LruCache::with_hasher(failures, RandomState::default());
@@ -96,7 +96,7 @@ impl Cache {
     }
 
     /// Finds the cached answer to a question.
-    pub fn find(&mut self, key: &Key, now: u64) -> Option<Hit> {
+    pub(crate) fn find(&mut self, key: &Key, now: u64) -> Option<Hit> {
         let entry = self.entries.get(key)?;
         let now = Tick(now);
         let age = now.since(entry.since).as_secs();
@@ -114,7 +114,7 @@ impl Cache {
     }
 
     /// Stores an answer, unless its TTL is zero. Either way it replaces the old answer, which must not return in an outage.
-    pub fn keep(&mut self, key: Key, kept: Arc<Kept>, now: u64) {
+    pub(crate) fn keep(&mut self, key: Key, kept: Arc<KeptResponse>, now: u64) {
         self.failed.pop(&key);
         self.remove(&key);
 
@@ -156,7 +156,7 @@ impl Cache {
     }
 
     /// Records that the upstreams have responded with errors.
-    pub fn fail(&mut self, key: Key, now: u64) {
+    pub(crate) fn fail(&mut self, key: Key, now: u64) {
         self.failed.put(key, (Tick(now) + FORWARD_FAILURE_TTL, None));
     }
 
@@ -176,13 +176,13 @@ impl Cache {
     }
 
     /// Whether the question has failed recently and must not be repeated yet.
-    pub fn has_failed(&mut self, key: &Key, now: u64) -> bool {
+    pub(crate) fn has_failed(&mut self, key: &Key, now: u64) -> bool {
         self.failed.get(key).is_some_and(|(until, _)| Tick(now) < *until)
     }
 
     /// Marks all answers as expired, since the network may have changed. Drops those that `is_kept` rejects,
     /// and forgets failures.
-    pub fn outdate(&mut self, now: u64, is_kept: impl Fn(&Key) -> bool) {
+    pub(crate) fn outdate(&mut self, now: u64, is_kept: impl Fn(&Key) -> bool) {
         self.failed.clear();
 
         let dropped: Vec<Key> =
@@ -197,7 +197,7 @@ impl Cache {
     }
 
     /// Number of cached answers, and their approximate size in bytes.
-    pub fn size(&self) -> (usize, usize) {
+    pub(crate) fn size(&self) -> (usize, usize) {
         (self.entries.len(), self.bytes)
     }
 
@@ -209,7 +209,7 @@ impl Cache {
 }
 
 /// Approximate size of an entry: its list node, its slot in a half-empty hash table, the name and the answer.
-fn estimate_entry_size(key: &Key, kept: &Kept) -> usize {
+fn estimate_entry_size(key: &Key, kept: &KeptResponse) -> usize {
     let node = size_of::<Key>() + size_of::<AnswerCacheEntry>() + 2 * size_of::<usize>();
     let place = 2 * (2 * size_of::<usize>() + 1);
     allocated(node) + place + allocated(key.name.len()) + kept.bytes()
@@ -226,10 +226,10 @@ mod tests {
         Key { name, qtype: 1, dnssec_ok: false, checking_disabled: false }
     }
 
-    fn kept(ttl: u32) -> Arc<Kept> {
+    fn kept(ttl: u32) -> Arc<KeptResponse> {
         let owner = Box::from([1, 1, 0]);
         let record = Record { owner, rtype: RecordType::A, ttl, rdata: Box::from([192, 0, 2, 1]) };
-        Arc::new(Kept { answer: Box::from([record]), ..Kept::default() })
+        Arc::new(KeptResponse { answer: Box::from([record]), ..KeptResponse::default() })
     }
 
     fn freshness(cache: &mut Cache, second: u64) -> Option<Freshness> {

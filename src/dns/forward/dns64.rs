@@ -21,12 +21,12 @@ use super::{
     CLIENT_TIMEOUT, Forward,
     cache::Key,
     network::{ForwardingState, question_for_key},
-    reply::Kept,
+    reply::KeptResponse,
 };
 use crate::{
     dns::{
-        Answer, Rcode, Resolver, Source, Upstream, Wanted, answer::EDE_NO_REACHABLE_AUTHORITY,
-        query_name::QueryName,
+        Answer, OutsideQuery, Rcode, Resolver, Source, Upstream,
+        answer::EDE_NO_REACHABLE_AUTHORITY, query_name::QueryName,
     },
     limits::{
         DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, DNS64_REFRESH_WITHOUT_PREFIX, FORWARD_STALE_AFTER,
@@ -81,7 +81,7 @@ pub(crate) enum Dns64Use {
 impl Dns64State {
     /// Whether the answer to a query may be made here. A client that validates itself gets the true records.
     #[inline]
-    pub(crate) fn applies_to(&self, wanted: &Wanted) -> bool {
+    pub(crate) fn applies_to(&self, wanted: &OutsideQuery) -> bool {
         [RecordType::AAAA, RecordType::PTR].contains(&wanted.qtype)
             && self.is_needed()
             && !wanted.checking_disabled
@@ -100,7 +100,10 @@ impl Forward {
     }
 
     /// [`Resolver::at_once`] with DNS64.
-    pub(super) fn answer_cached_with_dns64(&self, wanted: &Wanted) -> Option<Answer<'static>> {
+    pub(super) fn answer_cached_with_dns64(
+        &self,
+        wanted: &OutsideQuery,
+    ) -> Option<Answer<'static>> {
         if let Some(address) = reverse_query_address(wanted)
             && let Some(alias) = synthesize_reverse_cname(address, &self.current_nat64()?.prefixes)
         {
@@ -118,14 +121,14 @@ impl Forward {
             return Some(answer);
         }
         let ipv4 = network.answer_without_upstream(
-            &Wanted { qtype: RecordType::A, ..*wanted },
+            &OutsideQuery { qtype: RecordType::A, ..*wanted },
             &self.0.counters,
         )?;
         Some(synthesize_or_pass_error(answer, ipv4, &nat64))
     }
 
     /// [`Resolver::resolve`] with DNS64. All steps share one timeout.
-    pub(super) async fn answer_with_dns64(&self, wanted: Wanted) -> Answer<'static> {
+    pub(super) async fn answer_with_dns64(&self, wanted: OutsideQuery) -> Answer<'static> {
         let started = self.0.ambient.current_tick();
         let time_left =
             || CLIENT_TIMEOUT.saturating_sub(self.0.ambient.current_tick().since(started));
@@ -163,7 +166,7 @@ impl Forward {
             return answer;
         }
 
-        let for_ipv4 = Wanted { qtype: RecordType::A, ..wanted };
+        let for_ipv4 = OutsideQuery { qtype: RecordType::A, ..wanted };
         match timeout(time_left(), Box::pin(self.answer_query(&for_ipv4))).await {
             Ok(ipv4) => synthesize_or_pass_error(answer, ipv4, &nat64),
             Err(_) => timeout_answer(),
@@ -173,7 +176,8 @@ impl Forward {
     /// Resolves the IPv6 addresses of a name, and returns the part that DNS64 has in them.
     pub(crate) async fn check_dns64_use(&self, name: &QueryName) -> Option<Dns64Use> {
         let qtype = RecordType::AAAA;
-        let wanted = Wanted { name: *name, qtype, dnssec_ok: false, checking_disabled: false };
+        let wanted =
+            OutsideQuery { name: *name, qtype, dnssec_ok: false, checking_disabled: false };
         if !self.0.dns64.is_needed() {
             return None;
         }
@@ -184,7 +188,8 @@ impl Forward {
         }
 
         let nat64 = self.get_or_discover_nat64().await;
-        let ipv4 = Box::pin(self.answer_query(&Wanted { qtype: RecordType::A, ..wanted })).await;
+        let ipv4 =
+            Box::pin(self.answer_query(&OutsideQuery { qtype: RecordType::A, ..wanted })).await;
         if !has_translatable_address(&ipv4) {
             return None;
         }
@@ -285,7 +290,7 @@ async fn query_nat64_prefixes(network: &ForwardingState) -> Option<(Nat64Prefixe
     read_prefixes(&kept).or((!has_failed).then_some(absent))
 }
 
-fn read_prefixes(kept: &Kept) -> Option<(Nat64Prefixes, Duration)> {
+fn read_prefixes(kept: &KeptResponse) -> Option<(Nat64Prefixes, Duration)> {
     let prefixes = Nat64Prefix::find_all_in_answer(kept);
     if prefixes.is_empty() {
         return None;
@@ -297,7 +302,7 @@ fn read_prefixes(kept: &Kept) -> Option<(Nat64Prefixes, Duration)> {
 }
 
 /// The IPv6 address whose name a query asks for.
-fn reverse_query_address(wanted: &Wanted) -> Option<Ipv6Addr> {
+fn reverse_query_address(wanted: &OutsideQuery) -> Option<Ipv6Addr> {
     if wanted.qtype != RecordType::PTR {
         return None;
     }

@@ -4,7 +4,7 @@ use std::io;
 
 use super::{
     bailiwick::Bailiwick,
-    reply::{self, Asked, Fault, Kept, Response},
+    reply::{self, Fault, KeptResponse, Response, SentQuestion},
     secure::Trouble,
 };
 use crate::{
@@ -18,11 +18,11 @@ mod plain;
 mod quirks;
 
 pub(super) use plain::LetterCase;
-pub use plain::Plain;
+pub(crate) use plain::Plain;
 
 /// Why an upstream gave no answer.
 #[derive(Debug, thiserror::Error)]
-pub enum ExchangeError {
+pub(crate) enum ExchangeError {
     #[error("it did not respond in time")]
     Timeout,
     #[error("it cannot be reached: {0}")]
@@ -38,7 +38,7 @@ pub enum ExchangeError {
 
 impl ExchangeError {
     /// Whether this machine caused the error, which then does not count against the upstream.
-    pub fn is_own(&self) -> bool {
+    pub(crate) fn is_own(&self) -> bool {
         match self {
             ExchangeError::Io(error) => is_own(error),
             ExchangeError::Secure(trouble) => matches!(trouble, Trouble::Machine(_)),
@@ -61,7 +61,7 @@ impl ExchangeError {
 }
 
 /// Whether the system has run out of file descriptors, memory or ports for a connection.
-pub fn is_own(error: &io::Error) -> bool {
+pub(crate) fn is_own(error: &io::Error) -> bool {
     sockets::is_shortage(error)
 }
 
@@ -76,7 +76,7 @@ pub struct Question {
 
 impl Question {
     /// Builds the message, and what its response has to match. `random` must be unpredictable.
-    pub fn ask(&self, random: [u64; 5]) -> (Vec<u8>, Asked) {
+    pub fn ask(&self, random: [u64; 5]) -> (Vec<u8>, SentQuestion) {
         let id = random[0] as u16;
         let mut question = self.raw.to_vec();
         let name = question.len() - 4;
@@ -86,7 +86,7 @@ impl Question {
                 letter.make_ascii_uppercase();
             }
         }
-        (self.build_message(id, &question, &[]), Asked { id, question })
+        (self.build_message(id, &question, &[]), SentQuestion { id, question })
     }
 
     pub(super) fn qtype(&self) -> RecordType {
@@ -96,14 +96,14 @@ impl Question {
 
     /// Builds the message for an encrypted connection, padded to a common length (RFC 8467 section 4.1). It
     /// needs no random case.
-    pub fn padded(&self, id: u16) -> (Vec<u8>, Asked) {
+    pub fn padded(&self, id: u16) -> (Vec<u8>, SentQuestion) {
         let question = self.raw.to_vec();
         let bare = HEADER_BYTES + question.len() + EMPTY_OPT_BYTES + PADDING_HEADER_BYTES;
         let padding = bare.next_multiple_of(SECURE_PADDING_BYTES) - bare;
         let [high, low] = (padding as u16).to_be_bytes();
         // Option 12 (RFC 7830 section 3).
         let option = [&[0, 12, high, low][..], &vec![0; padding]].concat();
-        (self.build_message(id, &question, &option), Asked { id, question })
+        (self.build_message(id, &question, &option), SentQuestion { id, question })
     }
 
     fn build_message(&self, id: u16, question: &[u8], options: &[u8]) -> Vec<u8> {
@@ -158,13 +158,13 @@ const PADDING_HEADER_BYTES: usize = 4;
 ///
 /// # Errors
 /// [`Fault`].
-pub fn heard(response: &mut [u8], asked: &Asked) -> Result<Kept, Fault> {
+pub(crate) fn heard(response: &mut [u8], asked: &SentQuestion) -> Result<KeptResponse, Fault> {
     parse_stream_response(response, asked, None)
 }
 
 fn parse_response(
     response: &mut [u8],
-    asked: &Asked,
+    asked: &SentQuestion,
     bailiwick: Option<&Bailiwick>,
 ) -> Result<Response, Fault> {
     match bailiwick {
@@ -175,11 +175,11 @@ fn parse_response(
 
 fn parse_stream_response(
     response: &mut [u8],
-    asked: &Asked,
+    asked: &SentQuestion,
     bailiwick: Option<&Bailiwick>,
-) -> Result<Kept, Fault> {
+) -> Result<KeptResponse, Fault> {
     if let Some(rcode) = rcode_without_question(response, asked) {
-        return Ok(Kept { rcode, ..Kept::default() });
+        return Ok(KeptResponse { rcode, ..KeptResponse::default() });
     }
     if let Some(question) = response.get_mut(HEADER_BYTES..HEADER_BYTES + asked.question.len())
         && question.eq_ignore_ascii_case(&asked.question)
@@ -194,7 +194,7 @@ fn parse_stream_response(
 }
 
 /// The code of an error response without a question section. Servers send one if they refuse the client, or cannot parse the query.
-fn rcode_without_question(response: &[u8], asked: &Asked) -> Option<Rcode> {
+fn rcode_without_question(response: &[u8], asked: &SentQuestion) -> Option<Rcode> {
     let header = response.first_chunk::<HEADER_BYTES>()?;
     let is_response = header[2] & 0x80 != 0 && header[..2] == asked.id.to_be_bytes();
     let has_no_question = header[4..6] == [0, 0];

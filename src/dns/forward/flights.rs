@@ -10,7 +10,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::{
     cache::{FailureReason, Key},
-    reply::Kept,
+    reply::KeptResponse,
 };
 use crate::util::mutex::lock;
 
@@ -24,7 +24,7 @@ pub(crate) struct InFlightQueries {
 }
 
 /// The result of a question.
-pub(crate) type SharedQueryResult = Result<Arc<Kept>, NoAnswerReason>;
+pub(crate) type SharedQueryResult = Result<Arc<KeptResponse>, NoAnswerReason>;
 
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,14 +6,14 @@
 //! wildcards.
 
 use crate::{
-    dns::{Answer, Overrides, Source, answer::Part, service::Wanted},
+    dns::{Answer, Overrides, Source, answer::Part, service::OutsideQuery},
     limits::OWN_NAME_TTL,
 };
 
 /// Answers from the overrides, or returns `None` if they do not decide about records of this type.
 pub(crate) fn answer_from_overrides(
     overrides: &Overrides,
-    wanted: &Wanted,
+    wanted: &OutsideQuery,
 ) -> Option<Answer<'static>> {
     let (rtype, rdata) = overrides.find_records(wanted.name.wire(), wanted.qtype)?;
     let answer = rdata.iter().map(|rdata| Part::made(None, rtype, OWN_NAME_TTL, rdata)).collect();
@@ -35,7 +35,7 @@ mod tests {
         overrides.add(&printer, "192.168.1.9".parse().unwrap(), true);
         let check = |name: &str, qtype, expect: Option<usize>| {
             let name = QueryName::read(Name::parse(name).unwrap().wire()).unwrap();
-            let wanted = Wanted { name, qtype, dnssec_ok: false, checking_disabled: false };
+            let wanted = OutsideQuery { name, qtype, dnssec_ok: false, checking_disabled: false };
             let found =
                 answer_from_overrides(&overrides, &wanted).map(|answer| answer.answer.len());
             assert_eq!(found, expect);

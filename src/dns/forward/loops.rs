@@ -12,17 +12,17 @@
 use crate::dns::query_name::QueryName;
 
 /// The domain of all probes, in wire form.
-pub const ZONE: &[u8] = b"\x0adjdns-loop\x07example\0";
+pub(crate) const ZONE: &[u8] = b"\x0adjdns-loop\x07example\0";
 /// Hexadecimal digits of 128 bits.
 const PROBE_HEX_DIGITS: usize = 32;
 
 /// The probe names, in the order of the upstreams.
 #[derive(Debug)]
-pub struct Probes(Vec<Box<[u8]>>);
+pub(crate) struct Probes(Vec<Box<[u8]>>);
 
 impl Probes {
     /// Creates one name per upstream from unpredictable bits.
-    pub fn new(upstreams: usize, random: impl Fn() -> [u64; 5]) -> Probes {
+    pub(crate) fn new(upstreams: usize, random: impl Fn() -> [u64; 5]) -> Probes {
         let name = |_| {
             let [high, low, ..] = random();
             let digits = format!("{high:016x}{low:016x}");
@@ -32,12 +32,12 @@ impl Probes {
     }
 
     /// The names in wire form.
-    pub fn names(&self) -> impl Iterator<Item = &[u8]> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &[u8]> {
         self.0.iter().map(|name| &**name)
     }
 
     /// Index of the upstream that was asked for this name, if it is one of these probes.
-    pub fn asked_of(&self, name: &QueryName) -> Option<usize> {
+    pub(crate) fn asked_of(&self, name: &QueryName) -> Option<usize> {
         if !is_probe(name) {
             return None;
         }
@@ -47,7 +47,7 @@ impl Probes {
 
 /// Whether a name is a probe of any djdns.
 #[inline]
-pub fn is_probe(name: &QueryName) -> bool {
+pub(crate) fn is_probe(name: &QueryName) -> bool {
     name.labels() == 3 && name.suffix(1) == ZONE && usize::from(name.wire()[0]) == PROBE_HEX_DIGITS
 }
 

@@ -32,14 +32,14 @@ use super::{
     local,
     loops::Probes,
     pool::Server,
-    reply::Kept,
+    reply::KeptResponse,
     secure::{Line, Roots},
     servers::{ServerSet, UpstreamProtocol},
     signals::ResendSignals,
 };
 use crate::{
     dns::{
-        Answer, Overrides, Rcode, Source, Upstreams, Wanted,
+        Answer, OutsideQuery, Overrides, Rcode, Source, Upstreams,
         answer::{
             CLASS_IN, EDE_CACHED_ERROR, EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, ExtendedError,
         },
@@ -190,11 +190,15 @@ impl ForwardingState {
     }
 
     /// Asks one upstream for a short time, which does not count in its statistics.
-    pub(crate) async fn query_one_upstream(&self, n: usize, question: Question) -> Option<Kept> {
+    pub(crate) async fn query_one_upstream(
+        &self,
+        n: usize,
+        question: Question,
+    ) -> Option<KeptResponse> {
         let exchange =
             self.servers.query_one_server(n, &question, Arc::new(ResendSignals::without_driver()));
         let kept = timeout(FORWARD_ATTEMPT, Box::pin(exchange)).await.ok()?.ok()?;
-        Some(kept).filter(Kept::is_answer)
+        Some(kept).filter(KeptResponse::is_answer)
     }
 
     /// Replaces the overrides.
@@ -250,7 +254,7 @@ impl ForwardingState {
     /// Returns the answer if it needs no upstream.
     pub(crate) fn answer_without_upstream(
         self: &Arc<Self>,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         counters: &Counters,
     ) -> Option<Answer<'static>> {
         self.answer_locally(wanted, &cache_key_for(wanted), counters).ok()
@@ -259,7 +263,7 @@ impl ForwardingState {
     /// Returns the answer within `time_left`, or `None` if the network was replaced meanwhile.
     pub(crate) async fn answer_query(
         self: &Arc<Self>,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         counters: &Counters,
         time_left: Duration,
     ) -> Option<Answer<'static>> {
@@ -371,7 +375,7 @@ impl ForwardingState {
     /// If an upstream has to be asked. The error has the expired answer, if there is one.
     fn answer_locally(
         self: &Arc<Self>,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         key: &Key,
         counters: &Counters,
     ) -> Result<Answer<'static>, Option<Hit>> {
@@ -510,7 +514,7 @@ impl ForwardingState {
     }
 
     /// Asks upstreams, and validates the answer unless the name has a rule or the client validates itself.
-    async fn resolve_and_validate(&self, key: &Key) -> Result<Kept, NoAnswerReason> {
+    async fn resolve_and_validate(&self, key: &Key) -> Result<KeptResponse, NoAnswerReason> {
         if self.is_home_question(key) {
             return Box::pin(self.query_home_resolvers(key)).await;
         }
@@ -534,7 +538,7 @@ impl ForwardingState {
 
         let question = question_for_key(key);
         let (_, kept) = self.query_upstreams(&key.name, &question, &skipped).await?;
-        Ok(Kept { authentic: kept.authentic && validator.is_none(), ..kept })
+        Ok(KeptResponse { authentic: kept.authentic && validator.is_none(), ..kept })
     }
 
     /// Asks the upstreams of a name. Returns the answer and the index of its upstream.
@@ -546,13 +550,13 @@ impl ForwardingState {
         name: &[u8],
         question: &Question,
         skipped: &[usize],
-    ) -> Result<(usize, Kept), NoAnswerReason> {
+    ) -> Result<(usize, KeptResponse), NoAnswerReason> {
         let candidates = self.upstreams.for_name(name);
         let (n, kept) = self.servers.query_upstreams(candidates, skipped, question).await?;
         if let Some(verdict) = kept.validation_error() {
             return Err(self.upstream_bogus_error(n, &verdict));
         }
-        Ok((n, Kept { authentic: kept.authentic && self.trusted[n], ..kept }))
+        Ok((n, KeptResponse { authentic: kept.authentic && self.trusted[n], ..kept }))
     }
 
     /// The verdict of a validating upstream, with the upstream's name.
@@ -572,8 +576,8 @@ impl ForwardingState {
 }
 
 /// The cache key of a question.
-pub(super) fn cache_key_for(wanted: &Wanted) -> Key {
-    let Wanted { name, qtype, dnssec_ok, checking_disabled } = *wanted;
+pub(super) fn cache_key_for(wanted: &OutsideQuery) -> Key {
+    let OutsideQuery { name, qtype, dnssec_ok, checking_disabled } = *wanted;
     Key { name: name.wire().into(), qtype: qtype.0, dnssec_ok, checking_disabled }
 }
 

@@ -58,14 +58,14 @@ pub struct Server {
 
 /// All upstreams in the order of the configuration.
 #[derive(Clone, Debug, Default)]
-pub struct Pool {
+pub(crate) struct Pool {
     servers: Vec<Server>,
     order: UpstreamOrder,
 }
 
 impl Pool {
     /// Creates a pool without statistics. Methods refer to upstreams by index.
-    pub fn new(upstreams: impl IntoIterator<Item = Upstream>) -> Pool {
+    pub(crate) fn new(upstreams: impl IntoIterator<Item = Upstream>) -> Pool {
         let server = |upstream: Upstream| Server {
             address: upstream.address,
             upstream,
@@ -97,7 +97,7 @@ impl Pool {
     }
 
     /// All upstreams with their statistics.
-    pub fn servers(&self) -> &[Server] {
+    pub(crate) fn servers(&self) -> &[Server] {
         &self.servers
     }
 
@@ -106,7 +106,7 @@ impl Pool {
     /// Failed upstreams come last for a time that grows with each failure. An upstream that was not measured
     /// during [`FORWARD_UNMEASURED_MAX`] answers of others comes first once, since it may have become the
     /// fastest.
-    pub fn order(&mut self, candidates: &[Upstream], now: u64) -> Vec<usize> {
+    pub(crate) fn order(&mut self, candidates: &[Upstream], now: u64) -> Vec<usize> {
         if self.order == UpstreamOrder::Listed {
             return self.failover_order(candidates);
         }
@@ -152,7 +152,7 @@ impl Pool {
     }
 
     /// How long to wait before the second upstream is asked as well: the shortest pause that the retry policy has for one of them.
-    pub fn hedge_after(&self, order: &[usize]) -> Duration {
+    pub(crate) fn hedge_after(&self, order: &[usize]) -> Duration {
         let works = |n: &&usize| self.servers.get(**n).is_some_and(|server| server.failures == 0);
         let pauses = order.iter().filter(works).map(|n| self.health(*n).first_retry_delay());
         pauses.fold(FORWARD_HEDGE_MAX, Duration::min)
@@ -180,7 +180,7 @@ impl Pool {
     }
 
     /// Records that another upstream answered first. This one takes at least `after`.
-    pub fn outrun(&mut self, n: usize, after: Duration) {
+    pub(crate) fn outrun(&mut self, n: usize, after: Duration) {
         if let Some(server) = self.servers.get_mut(n) {
             let longer = |round_trip: Duration| round_trip.max((round_trip * 7 + after) / 8);
             server.round_trip = Some(server.round_trip.map_or(after, longer));
@@ -189,7 +189,7 @@ impl Pool {
     }
 
     /// Records a failure. Returns true if it should be reported.
-    pub fn failed(&mut self, n: usize, why: String, now: u64) -> bool {
+    pub(crate) fn failed(&mut self, n: usize, why: String, now: u64) -> bool {
         let Some(server) = self.servers.get_mut(n) else { return false };
         if server.failures == 0 {
             server.failing_since = now;
@@ -210,7 +210,7 @@ impl Pool {
     }
 
     /// Records a loop. Returns the upstream if this is new.
-    pub fn loops(&mut self, n: usize) -> Option<&Upstream> {
+    pub(crate) fn loops(&mut self, n: usize) -> Option<&Upstream> {
         let server = self.servers.get_mut(n).filter(|server| !server.looped)?;
         server.looped = true;
         Some(&server.upstream)

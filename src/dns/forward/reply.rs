@@ -13,7 +13,7 @@ use crate::{
         layout::skip_name,
         packed_name::push_record,
         query_name::{QueryName, name_len},
-        source::Told,
+        source::UpstreamOrigin,
     },
     limits::{FORWARD_TTL_MAX, NAME_BYTES_MAX},
     page::record::RecordType,
@@ -23,7 +23,7 @@ mod errors;
 
 /// A question as it was sent upstream.
 #[derive(Clone, Debug)]
-pub struct Asked {
+pub struct SentQuestion {
     pub id: u16,
     /// Name, type and class. The name has random letter case (0x20).
     pub question: Vec<u8>,
@@ -53,12 +53,12 @@ pub enum Fault {
 pub enum Response {
     /// The TC bit is set: the complete response is available over TCP.
     Truncated,
-    Whole(Kept),
+    Whole(KeptResponse),
 }
 
 /// The part of a response that is kept.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Kept {
+pub struct KeptResponse {
     pub rcode: Rcode,
     /// The AD bit: the upstream validated the answer.
     pub authentic: bool,
@@ -97,18 +97,21 @@ const FLAG_AA: u8 = 0x04;
 /// The first [`Fault`]. After [`Fault::OtherId`] and [`Fault::OtherQuestion`]
 /// the genuine response may still arrive. [`Fault::OtherCase`] means a server that changes letter case, or a
 /// forged response.
-pub fn read(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
+pub fn read(message: &mut [u8], asked: &SentQuestion) -> Result<Response, Fault> {
     match read_with_referrals(message, asked) {
         // Old servers deny a type with their NS records instead of the SOA (RFC 2308 section 2.2.1).
         Err(Fault::Referral) if message[2] & FLAG_AA != 0 => {
-            Ok(Response::Whole(Kept { negative: true, ..Kept::default() }))
+            Ok(Response::Whole(KeptResponse { negative: true, ..KeptResponse::default() }))
         }
         result => result,
     }
 }
 
 /// Does the same as [`read`], but NS records without an SOA are [`Fault::Referral`] even with AA.
-pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<Response, Fault> {
+pub(super) fn read_with_referrals(
+    message: &mut [u8],
+    asked: &SentQuestion,
+) -> Result<Response, Fault> {
     let header = *message.first_chunk::<HEADER_BYTES>().ok_or(Fault::Malformed)?;
     // QR is set and the opcode is QUERY.
     if header[2] & 0xf8 != 0x80 {
@@ -181,7 +184,7 @@ pub(super) fn read_with_referrals(message: &mut [u8], asked: &Asked) -> Result<R
     let authority = authority.into_iter().filter(|record| is_relevant_proof(record, &zones));
     let options = additional.into_iter().next().map(|opt| opt.rdata);
     let options = options.filter(|options| errors::parse_extended_errors(options).next().is_some());
-    let kept = Kept {
+    let kept = KeptResponse {
         rcode,
         authentic: header[3] & 0x20 != 0,
         negative: !answer.iter().any(has_queried_type),
@@ -206,7 +209,7 @@ pub(super) struct UncheckedSections {
 
 impl UncheckedSections {
     /// Reads a message that [`read`] has matched with `asked`.
-    pub(crate) fn parse(message: &[u8], asked: &Asked) -> Option<UncheckedSections> {
+    pub(crate) fn parse(message: &[u8], asked: &SentQuestion) -> Option<UncheckedSections> {
         let header = message.first_chunk::<HEADER_BYTES>()?;
         let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
         let is_address = |rtype| [RecordType::A, RecordType::AAAA].contains(&rtype);
@@ -222,7 +225,7 @@ impl UncheckedSections {
 }
 
 /// Whether a message that [`read`] has matched with `asked` has an OPT record.
-pub(super) fn has_opt(message: &[u8], asked: &Asked) -> bool {
+pub(super) fn has_opt(message: &[u8], asked: &SentQuestion) -> bool {
     let Some(header) = message.first_chunk::<HEADER_BYTES>() else { return false };
     let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
 
@@ -468,7 +471,7 @@ fn read_name(message: &[u8], at: usize) -> Option<(Vec<u8>, usize)> {
     }
 }
 
-impl Kept {
+impl KeptResponse {
     /// TTL of the answer: the smallest TTL of its records. For a negative answer also at most the SOA's TTL
     /// and MINIMUM (RFC 2308 section 5), and zero without an SOA.
     pub fn ttl(&self) -> u32 {
@@ -502,12 +505,12 @@ impl Kept {
     }
 
     /// Whether the name or the queried type does not exist.
-    pub fn is_negative(&self) -> bool {
+    pub(crate) fn is_negative(&self) -> bool {
         self.rcode == Rcode::NXDOMAIN || self.negative || self.answer.is_empty()
     }
 
     /// Whether this answers the question, be it negatively.
-    pub fn is_answer(&self) -> bool {
+    pub(crate) fn is_answer(&self) -> bool {
         [Rcode::NOERROR, Rcode::NXDOMAIN, Rcode::YXDOMAIN].contains(&self.rcode)
     }
 
@@ -519,7 +522,7 @@ impl Kept {
         let records = self.answer.iter().chain(&self.authority).map(record_bytes).sum::<usize>();
         let options =
             if self.error_options.is_empty() { 0 } else { allocated(self.error_options.len()) };
-        allocated(size_of::<Kept>() + 16) + records + options
+        allocated(size_of::<KeptResponse>() + 16) + records + options
     }
 
     /// Builds the answer for `name`, with TTLs reduced by `age` seconds.
@@ -549,14 +552,14 @@ impl Kept {
             answer: parts(&self.answer),
             authority: parts(&self.authority),
             errors: self.errors_for_clients(),
-            told: self.from.clone().map(|by| Told { by, age }),
+            told: self.from.clone().map(|by| UpstreamOrigin { by, age }),
             ..Answer::default()
         }
     }
 }
 
 /// Heap size of an allocation: a header, and steps of 16 bytes (glibc's malloc).
-pub fn allocated(bytes: usize) -> usize {
+pub(crate) fn allocated(bytes: usize) -> usize {
     (bytes + 8).next_multiple_of(16).max(32)
 }
 
@@ -578,8 +581,8 @@ fn to_answer_part(set: &[Record], name: &QueryName, ttl: &impl Fn(u32) -> u32) -
 mod tests {
     use super::*;
 
-    fn asked() -> Asked {
-        Asked { id: 7, question: b"\x03wWw\x07eXample\0\0\x01\0\x01".to_vec() }
+    fn asked() -> SentQuestion {
+        SentQuestion { id: 7, question: b"\x03wWw\x07eXample\0\0\x01\0\x01".to_vec() }
     }
 
     /// Builds a response to `asked` with these counts and sections.
@@ -594,7 +597,7 @@ mod tests {
     const ALIAS: &[u8] = b"\xc0\x0c\0\x05\0\x01\0\0\0\x3c\0\x06\x03web\xc0\x10";
     const BAIT: &[u8] = b"\x04bank\0\0\x01\0\x01\0\0\x01\x2c\0\x04\xcb\0\x71\x01";
 
-    fn whole(message: &[u8]) -> Kept {
+    fn whole(message: &[u8]) -> KeptResponse {
         match read(&mut message.to_vec(), &asked()).unwrap() {
             Response::Whole(kept) => kept,
             Response::Truncated => panic!("it is whole"),

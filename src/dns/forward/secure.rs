@@ -4,12 +4,12 @@
 //! beside it. A query that a closed connection left unanswered is repeated at once. An upstream that is written as `tls://` or
 //! `https://` is never asked in plain text. Its certificate authenticates the answers, so ids and letter case need not be random.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
-use tokio::{net::TcpStream, time::timeout};
+use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
-use super::{Ambient, exchange::Question, reply::Kept, signals::ResendSignals};
+use super::{Ambient, exchange::Question, reply::KeptResponse, signals::ResendSignals};
 use crate::{
     dns::{
         query_name::QueryName,
@@ -23,21 +23,21 @@ mod bootstrap;
 mod channel;
 mod connection;
 mod doh;
-pub mod dot;
+pub(crate) mod dot;
 mod http1;
 mod tls;
 mod trouble;
 mod undated;
 
-pub use activity::Activity;
+pub(crate) use activity::Activity;
 use bootstrap::HostnameConnector;
 use channel::UpstreamConnectionPool;
 pub use tls::Roots;
 pub(crate) use tls::{CertificateDateCheck, UpstreamTlsClient};
-pub use trouble::Trouble;
+pub(crate) use trouble::Trouble;
 
 /// An upstream with its connections.
-pub struct Line {
+pub(crate) struct Line {
     checked: UpstreamConnectionPool,
     /// For the names of time servers while the clock is wrong: see `undated`.
     undated: UpstreamConnectionPool,
@@ -101,23 +101,12 @@ impl Line {
         }
     }
 
-    /// Asks, and waits at most `patience`.
-    ///
-    /// # Errors
-    /// [`Trouble`].
-    pub async fn ask(&self, question: &Question, patience: Duration) -> Result<Kept, Trouble> {
-        let signals = ResendSignals::without_driver();
-        timeout(patience, self.query_with_resends(question, &signals))
-            .await
-            .unwrap_or(Err(Trouble::Silence))
-    }
-
     /// Asks, and resends when `signals` says so.
     pub(super) async fn query_with_resends(
         &self,
         question: &Question,
         signals: &ResendSignals,
-    ) -> Result<Kept, Trouble> {
+    ) -> Result<KeptResponse, Trouble> {
         match self.checked.query_until_answered(question, signals).await {
             Err(Trouble::Connect(_)) if self.may_ignore_dates(question) => {
                 Box::pin(self.undated.query_until_answered(question, signals))
@@ -141,11 +130,11 @@ impl Line {
 }
 
 /// Limits the trust in an answer whose signatures, or whose server's certificate, may have expired.
-pub(super) fn limit_ttl_and_trust(mut kept: Kept) -> Kept {
+pub(super) fn limit_ttl_and_trust(mut kept: KeptResponse) -> KeptResponse {
     for record in kept.answer.iter_mut().chain(&mut kept.authority) {
         record.ttl = record.ttl.min(TIME_SERVER_TTL_MAX);
     }
-    Kept { authentic: false, ..kept }
+    KeptResponse { authentic: false, ..kept }
 }
 
 /// The protocol id of HTTP/2 (RFC 9113 section 3.1). Servers that choose no protocol get HTTP/1.1.

@@ -19,7 +19,7 @@ use super::{
     flights::NoAnswerReason,
     policy::{self, AnsweredSend, QueryPurpose, RetryAction, RetryState, SendParams, ServerError},
     pool::Pool,
-    reply::Kept,
+    reply::KeptResponse,
     secure::Line,
     signals::{ExchangeNews, ResendSignals},
 };
@@ -144,7 +144,7 @@ impl ServerSet {
         candidates: &[Upstream],
         skipped: &[usize],
         question: &Question,
-    ) -> Result<(usize, Kept), NoAnswerReason> {
+    ) -> Result<(usize, KeptResponse), NoAnswerReason> {
         let mut order = lock(&self.pool).order(candidates, (self.ambient.now)());
         order.retain(|n| !skipped.contains(n));
 
@@ -186,11 +186,11 @@ impl ServerSet {
         order: &[usize],
         question: &Question,
         purpose: QueryPurpose<'_>,
-    ) -> Result<(usize, Kept), NoAnswerReason> {
+    ) -> Result<(usize, KeptResponse), NoAnswerReason> {
         let mut now = self.ambient.current_tick();
         let mut retry = RetryState::new(question, purpose, order, now);
         let mut exchanges = Vec::with_capacity(1);
-        let mut postponed_denial: Option<Box<(usize, Kept)>> = None;
+        let mut postponed_denial: Option<Box<(usize, KeptResponse)>> = None;
         let begin = |n, question, transmit, is_ping| {
             let signals = Arc::new(ResendSignals::new(transmit));
             let future = Box::pin(self.query_one_server(n, question, signals.clone()));
@@ -243,7 +243,7 @@ impl ServerSet {
                 ExchangeEvent::Pong(_) => pool.health_mut(n).link.on_pong(now),
                 ExchangeEvent::End(Err(error), _) => retry.on_error(&mut pool, n, &error, now),
                 ExchangeEvent::End(Ok(kept), send) => {
-                    let kept = Kept { from: Some(self.names[n].clone()), ..kept };
+                    let kept = KeptResponse { from: Some(self.names[n].clone()), ..kept };
                     if kept.rcode == Rcode::NXDOMAIN && retry.postpone_denial(&mut pool, n, now) {
                         postponed_denial.get_or_insert(Box::new((n, kept)));
                         continue;
@@ -263,7 +263,7 @@ impl ServerSet {
         n: usize,
         question: &Question,
         signals: Arc<ResendSignals>,
-    ) -> Result<Kept, ServerError> {
+    ) -> Result<KeptResponse, ServerError> {
         let result = match &self.protocols[n] {
             UpstreamProtocol::Plain(plain) => {
                 plain.exchange(question, &self.ambient.random, &signals).await

@@ -11,7 +11,7 @@
 use super::{LookupState, PagePosition};
 use crate::{
     dns::{
-        answer::{Answer, EDE_NOT_READY, Lacking, Rcode},
+        answer::{Answer, EDE_NOT_READY, MissingPage, Rcode},
         packed_name::PackedName,
         query_name::QueryName,
         source::Source,
@@ -26,10 +26,10 @@ impl Answer<'_> {
     pub(crate) fn for_missing_bucket(page: Id, name: Name) -> Answer<'static> {
         let text = format!("the light copy of its page has not fetched the part with {name} yet");
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
-        Answer { source: Source::Page, lacking: Some(Lacking { page, name }), ..failed }
+        Answer { source: Source::Page, lacking: Some(MissingPage { page, name }), ..failed }
     }
 
-    fn for_withheld_wildcard(lacking: Lacking) -> Answer<'static> {
+    fn for_withheld_wildcard(lacking: MissingPage) -> Answer<'static> {
         let text = format!(
             "only the whole page shows whether {} covers this name, and it has not arrived yet",
             lacking.name
@@ -41,7 +41,7 @@ impl Answer<'_> {
 
 impl View {
     /// Whether a lookup has ended at a wildcard that a light copy does not answer from.
-    pub(crate) fn needs_whole_page(&self, lacking: &Lacking) -> bool {
+    pub(crate) fn needs_whole_page(&self, lacking: &MissingPage) -> bool {
         let Some(page) = self.page(&lacking.page) else { return false };
         let Ok(owner) = lacking.name.relative_to(&page.meta().name) else { return false };
         page.withholds_wildcards()
@@ -71,7 +71,7 @@ impl<'v> LookupState<'v> {
             let meta = at.page.meta();
             // The owner is no longer than a name in the page: a wildcard replaces a label.
             let name = Name::from_wire(&[&owner, meta.name.wire()].concat()).ok()?;
-            let lacking = Lacking { page: meta.id, name };
+            let lacking = MissingPage { page: meta.id, name };
             self.answer = match self.view.needs_whole_page(&lacking) {
                 true => Answer::for_withheld_wildcard(lacking),
                 false => Answer::for_missing_bucket(lacking.page, lacking.name),

@@ -16,7 +16,7 @@ use crate::{
         hooks::DnsHooks,
         transfer::{
             Transfer, TransferAction, Transfers,
-            tsig::{self, Malformed, ResponseSigner, Signed},
+            tsig::{self, MalformedTsig, ResponseSigner, TsigMessage},
         },
     },
     hooks::Features,
@@ -54,7 +54,7 @@ pub(crate) struct ParsedMessage<'m> {
 }
 
 /// The signature of a message, if it has one.
-pub(crate) type TsigParseResult = Result<Option<Signed>, Malformed>;
+pub(crate) type TsigParseResult = Result<Option<TsigMessage>, MalformedTsig>;
 
 impl Service {
     /// Checks the signature of a message, and notes in `exchange` how the response is signed.
@@ -76,7 +76,7 @@ impl Service {
                 _ if query.is_update() && fills_datagram_buffer(message, via) => {
                     return MessageRoute::TooLong;
                 }
-                _ if query.is_update() => Err(Malformed),
+                _ if query.is_update() => Err(MalformedTsig),
                 _ => return MessageRoute::Query,
             },
         };
@@ -216,7 +216,7 @@ mod tests;
 /// Handles the signed messages that do not come from a secondary, such as updates.
 pub(crate) trait SignedMessageHandler: Send + Sync {
     /// Whether a signature names one of this handler's keys.
-    fn knows_key(&self, signed: &Signed) -> bool;
+    fn knows_key(&self, signed: &TsigMessage) -> bool;
 
     /// The time for the signatures of responses, in seconds since 1970 (UTC).
     fn signing_time(&self) -> u64;

@@ -15,9 +15,9 @@ use crate::{
 
 /// The newest sealed state of a page, and earlier ones within limits.
 #[derive(Clone)]
-pub struct ZoneHistory {
+pub(crate) struct ZoneHistory {
     name: Name,
-    now: Sealed,
+    now: SealedZone,
     /// Earlier states, oldest first.
     past: Vec<PastZoneState>,
     /// Highest serial of another history of the page that a secondary may hold.
@@ -28,7 +28,7 @@ pub struct ZoneHistory {
 
 /// The state of a page at one seal.
 #[derive(Clone)]
-pub struct Sealed {
+pub struct SealedZone {
     /// The SOA serial: the seal's height (P8), except for a public domain.
     pub serial: u32,
     pub state: Trie,
@@ -36,29 +36,29 @@ pub struct Sealed {
 
 #[derive(Clone)]
 struct PastZoneState {
-    sealed: Sealed,
+    sealed: SealedZone,
     /// Estimated size of what differs from the next state.
     bytes: usize,
 }
 
 /// The changes that a client with an older serial has to receive.
-pub enum IxfrDiff {
+pub(crate) enum IxfrDiff {
     Nothing,
     /// The client's state, and the keys of the entries that differ from it.
-    Changes(Sealed, Arc<[Id]>),
+    Changes(SealedZone, Arc<[Id]>),
     /// The client's state is unknown, or too much has changed.
     Everything,
 }
 
 impl ZoneHistory {
     /// Creates the history of a page that starts with this state.
-    pub fn new(name: Name, now: Sealed) -> ZoneHistory {
+    pub(crate) fn new(name: Name, now: SealedZone) -> ZoneHistory {
         ZoneHistory { name, now, past: Vec::new(), other: None, has_subpages: false }
     }
 
     /// Marks serials up to `other` as possibly from another history.
     #[must_use]
-    pub fn above_other(self, other: Option<u32>) -> ZoneHistory {
+    pub(crate) fn above_other(self, other: Option<u32>) -> ZoneHistory {
         let newer = |serial: u32| self.other.is_none_or(|before| is_newer_serial(serial, before));
         ZoneHistory { other: other.filter(|serial| newer(*serial)).or(self.other), ..self }
     }
@@ -66,7 +66,7 @@ impl ZoneHistory {
     /// Adds the newest state. A serial that does not increase means another history, for example after the
     /// page was removed and added again: earlier states are dropped.
     #[must_use]
-    pub fn sealed(&self, new: Sealed) -> ZoneHistory {
+    pub(crate) fn sealed(&self, new: SealedZone) -> ZoneHistory {
         if new.serial == self.now.serial && new.state.root() == self.now.state.root() {
             return self.clone();
         }
@@ -94,17 +94,17 @@ impl ZoneHistory {
     }
 
     /// The page's name.
-    pub fn name(&self) -> &Name {
+    pub(crate) fn name(&self) -> &Name {
         &self.name
     }
 
     /// The newest seal.
-    pub fn now(&self) -> &Sealed {
+    pub(crate) fn now(&self) -> &SealedZone {
         &self.now
     }
 
     /// The changes that a client with this serial lacks.
-    pub fn since(&self, serial: u32) -> IxfrDiff {
+    pub(crate) fn since(&self, serial: u32) -> IxfrDiff {
         // RFC 1995 section 2: nothing if the client's serial is the same or newer.
         if serial == self.now.serial || is_newer_serial(serial, self.now.serial) {
             return IxfrDiff::Nothing;
@@ -152,8 +152,8 @@ mod tests {
         }))
     }
 
-    fn sealed(serial: u32, rows: &[(&str, u8)]) -> Sealed {
-        Sealed { serial, state: state(rows) }
+    fn sealed(serial: u32, rows: &[(&str, u8)]) -> SealedZone {
+        SealedZone { serial, state: state(rows) }
     }
 
     /// Number of changed entries, or -1 if the whole page is sent.

@@ -45,7 +45,7 @@ pub struct TransferMetrics {
 
 /// How an accepted request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum End {
+pub(crate) enum End {
     /// AXFR: the whole page.
     Whole,
     /// IXFR: the changes.
@@ -60,7 +60,7 @@ pub enum End {
 
 impl End {
     /// Names of the outcomes in metrics, in their order.
-    pub const WORDS: [&str; 5] = ["axfr", "ixfr", "ixfr-whole", "soa", "broken-off"];
+    pub(crate) const WORDS: [&str; 5] = ["axfr", "ixfr", "ixfr-whole", "soa", "broken-off"];
 
     fn label(self) -> &'static str {
         match self {
@@ -75,7 +75,7 @@ impl End {
 
 /// Counts since the start of the process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Counted {
+pub struct TransferCounts {
     /// Accepted requests by [`End::WORDS`].
     pub ends: Vec<(&'static str, u64)>,
     /// Refused requests by [`Refusal::WORDS`].
@@ -112,9 +112,9 @@ impl TransferMetrics {
         }
     }
 
-    pub fn counted(&self) -> Counted {
+    pub fn counted(&self) -> TransferCounts {
         let get = |number: &AtomicU64| number.load(Ordering::Relaxed);
-        Counted {
+        TransferCounts {
             ends: End::WORDS.into_iter().zip(self.ends.iter().map(get)).collect(),
             refusals: Refusal::WORDS.into_iter().zip(self.refusals.iter().map(get)).collect(),
             bytes: get(&self.bytes),
@@ -123,7 +123,7 @@ impl TransferMetrics {
 }
 
 /// A running transfer, which holds one of the limited slots until it ends.
-pub struct RunningTransfer {
+pub(crate) struct RunningTransfer {
     seen: Arc<TransferMetrics>,
     to: IpAddr,
     /// Page, serial and kind of the transfer, once it has begun.

@@ -50,14 +50,14 @@ pub enum NotifyOutcome {
     /// It answers no pending notification.
     Nothing,
     /// An answer for this page without a valid signature. It may be forged.
-    Unsigned(Name, Unsigned),
+    Unsigned(Name, UnsignedAnswer),
     /// A signed answer for this page.
     Answered(Name, Rcode),
 }
 
 /// An answer without a valid signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unsigned {
+pub struct UnsignedAnswer {
     pub rcode: Rcode,
     /// The TSIG error, or `None` if the answer has no TSIG record.
     pub error: Option<u16>,
@@ -66,7 +66,7 @@ pub struct Unsigned {
 }
 
 /// Messages with their destinations.
-pub type Messages = Vec<(SocketAddr, Vec<u8>)>;
+pub(crate) type Messages = Vec<(SocketAddr, Vec<u8>)>;
 
 const HEADER_BYTES: usize = 12;
 /// QR, opcode NOTIFY and AA, in the third octet of a message (RFC 1996 section 3.3).
@@ -87,7 +87,7 @@ impl Notifier {
     }
 
     /// Whether an answer of this secondary is expected soon.
-    pub fn waits_for(&self, secondary: SocketAddr) -> bool {
+    pub(crate) fn waits_for(&self, secondary: SocketAddr) -> bool {
         let of_it = self.pending.range((secondary, Name::root())..);
         let mut of_it = of_it.take_while(|((address, _), _)| *address == secondary);
         of_it.any(|(_, pending)| !pending.is_past_first_minute())
@@ -159,7 +159,7 @@ impl Notifier {
         let rcode = Rcode(u16::from(header[3] & 0x0f));
         let signed = tsig::take(message).ok().flatten();
         // BADTIME answers are signed (RFC 8945 section 5.2.3).
-        let is_good = |signed: &tsig::Signed| {
+        let is_good = |signed: &tsig::TsigMessage| {
             signed.record.error == 0 && signed.check(key, &pending.mac, seconds).is_ok()
         };
         if !signed.as_ref().is_some_and(is_good) {
@@ -167,7 +167,7 @@ impl Notifier {
             let times = times + u32::from(last < pending.tries);
             pending.unsigned = (pending.tries, times);
             let error = signed.map(|signed| signed.record.error);
-            return NotifyOutcome::Unsigned(place.1, Unsigned { rcode, error, times });
+            return NotifyOutcome::Unsigned(place.1, UnsignedAnswer { rcode, error, times });
         }
         self.pending.remove(&place);
         NotifyOutcome::Answered(place.1, rcode)
@@ -248,7 +248,7 @@ mod tests {
         let unsigned = |error| {
             NotifyOutcome::Unsigned(
                 page.clone(),
-                Unsigned { rcode: Rcode::NOERROR, error, times: 1 },
+                UnsignedAnswer { rcode: Rcode::NOERROR, error, times: 1 },
             )
         };
         check(secondary, &answer(message, strange, 0), unsigned(Some(0)));

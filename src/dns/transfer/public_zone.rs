@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    dns::Lacking,
+    dns::MissingPage,
     id::Id,
     limits::PUBLIC_SUBPAGES_BYTES_MAX,
     page::{
@@ -92,10 +92,12 @@ impl PublicZone {
     }
 
     /// The linked subpages whose newest names are not in the zone.
-    pub(crate) fn missing_subpages(&self) -> impl Iterator<Item = (Lacking, SubpageAbsenceReason)> {
+    pub(crate) fn missing_subpages(
+        &self,
+    ) -> impl Iterator<Item = (MissingPage, SubpageAbsenceReason)> {
         self.pages.iter().filter_map(|(labels, linked)| {
             let absence = *linked.copy.as_ref().err()?;
-            Some((Lacking { page: linked.id, name: self.name_at(labels)? }, absence))
+            Some((MissingPage { page: linked.id, name: self.name_at(labels)? }, absence))
         })
     }
 

@@ -4,8 +4,8 @@
 
 use std::net::IpAddr;
 
-pub use super::secondary::Refusal;
-use super::tsig::{Fault, Key, Signed};
+pub(crate) use super::secondary::Refusal;
+use super::tsig::{Fault, Key, TsigMessage};
 use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX};
 
 impl Refusal {
@@ -45,7 +45,7 @@ impl Refusal {
     }
 
     /// The refusal that matches a TSIG error.
-    pub fn of(fault: Fault, signed: &Signed, key: &Key, now: u64) -> Refusal {
+    pub fn of(fault: Fault, signed: &TsigMessage, key: &Key, now: u64) -> Refusal {
         let called = key.called();
         match fault {
             Fault::Form => Refusal::Malformed,
@@ -64,12 +64,12 @@ impl Refusal {
 
 /// Recently logged refusals: address, reason and time. Limits the size of the log.
 #[derive(Debug, Default)]
-pub struct RecentRefusals(Vec<(IpAddr, usize, u64)>);
+pub(crate) struct RecentRefusals(Vec<(IpAddr, usize, u64)>);
 
 impl RecentRefusals {
     /// Whether a refusal should be logged. It should not if the same address had the same reason within
     /// [`REFUSAL_SAID_EVERY`], for any page, or if [`REFUSALS_SAID_MAX`] others were logged in that time.
-    pub fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
+    pub(crate) fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
         self.should_log_reason(from, refusal.index(), now)
     }
 

@@ -15,7 +15,7 @@ use std::{
 };
 
 use super::{
-    notify::{Messages, Notifier, NotifyOutcome, Unsigned},
+    notify::{Messages, Notifier, NotifyOutcome, UnsignedAnswer},
     secondary::{SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState},
     tsig::Key,
 };
@@ -29,7 +29,7 @@ use crate::{
 
 /// A point in time on both clocks.
 #[derive(Clone, Copy, Debug)]
-pub struct Moment {
+pub(crate) struct Moment {
     /// Milliseconds on a monotonic clock.
     pub ticks: u64,
     /// Seconds since 1970 (UTC).
@@ -56,7 +56,7 @@ impl Moment {
 
 /// The configured secondaries and the notifications that they have not answered.
 #[derive(Default)]
-pub struct Secondaries {
+pub(crate) struct Secondaries {
     notifier: Notifier,
     secondaries: BTreeMap<SocketAddr, SecondaryTracker>,
 }
@@ -74,7 +74,7 @@ struct SecondaryTracker {
     unsigned: Option<(Rcode, Option<u16>)>,
     /// The last request from its address that was refused.
     refused: Option<LastRefusal>,
-    reported: Standing,
+    reported: NotifyAcceptance,
     /// Ticks since which the reported state holds.
     reported_since: Tick,
 }
@@ -98,7 +98,7 @@ struct LastRefusal {
 
 /// Whether a secondary accepts notifications.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Standing {
+pub(crate) enum NotifyAcceptance {
     /// It was not notified yet, or has not answered yet.
     #[default]
     Unknown,
@@ -126,7 +126,7 @@ fn is_decline_rcode(rcode: Rcode) -> bool {
 
 /// Whether an unsigned answer counts as a decline: it has to be repeated. An answer whose signature is
 /// present but wrong does not count, because then the keys differ.
-fn counts_as_decline(unsigned: Unsigned) -> bool {
+fn counts_as_decline(unsigned: UnsignedAnswer) -> bool {
     unsigned.error.is_none()
         && is_decline_rcode(unsigned.rcode)
         && unsigned.times >= NOTIFY_UNSIGNED_TAKEN
@@ -134,14 +134,14 @@ fn counts_as_decline(unsigned: Unsigned) -> bool {
 
 impl Secondaries {
     /// Starts with these secondaries in unknown state.
-    pub fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
+    pub(crate) fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
         let secondaries =
             secondaries.into_iter().map(|secondary| (secondary, SecondaryTracker::default()));
         Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect_tree() }
     }
 
     /// Notifies the secondaries of a page's new seal.
-    pub fn begin(&mut self, page: &Name, serial: u32, now: u64) {
+    pub(crate) fn begin(&mut self, page: &Name, serial: u32, now: u64) {
         for (address, secondary) in &mut self.secondaries {
             let answer = secondary.pages.get(page);
             if answer.is_none_or(|answer| !answer.is_declined() || answer.requested)
@@ -153,11 +153,11 @@ impl Secondaries {
     }
 
     /// Drops a page that is no longer stored.
-    pub fn forget(&mut self, page: &Name) {
+    pub(crate) fn forget(&mut self, page: &Name) {
         self.notifier.forget(page);
         for (address, secondary) in &mut self.secondaries {
             secondary.pages.remove(page);
-            let is_reported = matches!(secondary.reported, Standing::Silent { .. });
+            let is_reported = matches!(secondary.reported, NotifyAcceptance::Silent { .. });
             // Nothing is left to answer.
             if !is_reported && !self.notifier.waits_for(*address) {
                 secondary.silent_since = None;
@@ -166,13 +166,13 @@ impl Secondaries {
     }
 
     /// Cancels all notifications.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.notifier.clear();
     }
 
     /// Records an authenticated request for a page. A silent secondary at that address is back, and is
     /// notified of the page.
-    pub fn asked(&mut self, from: IpAddr, page: &Name, serial: u32, now: u64) {
+    pub(crate) fn asked(&mut self, from: IpAddr, page: &Name, serial: u32, now: u64) {
         for (address, secondary) in
             self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from)
         {
@@ -237,7 +237,7 @@ impl Secondaries {
     }
 
     /// Returns the notifications that are due, signed.
-    pub fn due(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
+    pub(crate) fn due(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
         self.notifier.due(now.ticks, now.seconds, key, id)
     }
 
@@ -252,12 +252,12 @@ impl Secondaries {
             }
             secondary.reported = secondary.current_status(now.tick());
             secondary.reported_since = secondary.silent_since.unwrap_or(now.tick());
-            if let Standing::Takes { pages, told: notified } = secondary.reported {
+            if let NotifyAcceptance::Takes { pages, told: notified } = secondary.reported {
                 let address = address.to_string();
                 reports.push(SecondaryReport::Accepts { address, pages, notified });
             }
             // Only a silence has lasted for a while when it is reported.
-            let is_silent = matches!(secondary.reported, Standing::Silent { .. });
+            let is_silent = matches!(secondary.reported, NotifyAcceptance::Silent { .. });
             let since = is_silent.then_some(secondary.reported_since);
             let problem = secondary
                 .reported_fault(key)
@@ -268,7 +268,7 @@ impl Secondaries {
     }
 
     /// Ticks at which the next message or log line is due, if any.
-    pub fn next(&self) -> Option<u64> {
+    pub(crate) fn next(&self) -> Option<u64> {
         let is_busy = |address: &SocketAddr| self.notifier.waits_for(*address);
         let lines = self
             .secondaries
@@ -307,9 +307,9 @@ impl SecondaryTracker {
         self.silent_since.get_or_insert(now);
     }
 
-    fn current_status(&self, now: Tick) -> Standing {
+    fn current_status(&self, now: Tick) -> NotifyAcceptance {
         if self.silent_since.is_some_and(|since| now >= since + NOTIFY_SILENCE) {
-            return Standing::Silent { unsigned: self.unsigned };
+            return NotifyAcceptance::Silent { unsigned: self.unsigned };
         }
         let answered =
             || self.pages.iter().filter_map(|(page, answer)| Some((page, answer.answered?)));
@@ -318,12 +318,12 @@ impl SecondaryTracker {
         let mut failed =
             answered().filter(|(_, rcode)| *rcode != Rcode::NOERROR && !is_decline_rcode(*rcode));
         if let Some((page, rcode)) = failed.next() {
-            return Standing::Fails { page: page.clone(), more: failed.count(), rcode };
+            return NotifyAcceptance::Fails { page: page.clone(), more: failed.count(), rcode };
         }
         match answered().next() {
-            None => Standing::Unknown,
-            Some((_, rcode)) if pages == 0 => Standing::TakesNone { told: notified, rcode },
-            Some(_) => Standing::Takes { pages, told: notified },
+            None => NotifyAcceptance::Unknown,
+            Some((_, rcode)) if pages == 0 => NotifyAcceptance::TakesNone { told: notified, rcode },
+            Some(_) => NotifyAcceptance::Takes { pages, told: notified },
         }
     }
 
@@ -340,20 +340,22 @@ impl SecondaryTracker {
     /// What is wrong in the state that was reported last.
     fn reported_fault(&self, key: &Key) -> Option<SecondaryFault> {
         Some(match self.reported.clone() {
-            Standing::Unknown | Standing::Takes { .. } => return None,
-            Standing::TakesNone { told: notified, rcode } => {
+            NotifyAcceptance::Unknown | NotifyAcceptance::Takes { .. } => return None,
+            NotifyAcceptance::TakesNone { told: notified, rcode } => {
                 SecondaryFault::RejectsAll { pages: notified, rcode: rcode.0 }
             }
-            Standing::Fails { page, more, rcode } => {
+            NotifyAcceptance::Fails { page, more, rcode } => {
                 SecondaryFault::Fails { page, more, rcode: rcode.0 }
             }
-            Standing::Silent { unsigned: None } => SecondaryFault::Silent,
-            Standing::Silent { unsigned: Some((rcode, error)) } => SecondaryFault::Unsigned {
-                rcode: rcode.0,
-                error,
-                key: key.called(),
-                algorithm: key.algorithm().to_string(),
-            },
+            NotifyAcceptance::Silent { unsigned: None } => SecondaryFault::Silent,
+            NotifyAcceptance::Silent { unsigned: Some((rcode, error)) } => {
+                SecondaryFault::Unsigned {
+                    rcode: rcode.0,
+                    error,
+                    key: key.called(),
+                    algorithm: key.algorithm().to_string(),
+                }
+            }
         })
     }
 }

@@ -13,7 +13,7 @@ use hickory_proto::{
 };
 
 use super::{
-    ixfr::{Sealed, ZoneHistory},
+    ixfr::{SealedZone, ZoneHistory},
     metrics::{End, RunningTransfer},
     records::{PageAsZone, TransferRecord, build_ns_records, build_soa},
     tsig::Signer,
@@ -51,9 +51,9 @@ enum TransferStage {
     /// SOA, NS and the entries up to this key are sent.
     Entries(Option<Id>),
     /// IXFR: the deleted records of the first `usize` changed keys are sent.
-    Gone(Sealed, Arc<[Id]>, usize),
+    Gone(SealedZone, Arc<[Id]>, usize),
     /// IXFR: the added records of the first `usize` changed keys are sent.
-    New(Sealed, Arc<[Id]>, usize),
+    New(SealedZone, Arc<[Id]>, usize),
     /// Everything is sent, with the closing SOA (RFC 5936 section 2.2, RFC 1995 section 4).
     Done,
 }
@@ -87,11 +87,11 @@ impl Transfer {
     pub(super) fn start_ixfr(
         query: &Query<'_>,
         (zone, servers): (Arc<ZoneHistory>, Nameservers),
-        (old, keys): (Sealed, Arc<[Id]>),
+        (old, keys): (SealedZone, Arc<[Id]>),
         signer: Signer,
         running: RunningTransfer,
     ) -> Self {
-        let reaches_down = |sealed: &Sealed| {
+        let reaches_down = |sealed: &SealedZone| {
             let contents = PageAsZone::new(&zone, &sealed.state, &servers);
             keys.iter().any(|key| contents.affects_names_below(key))
         };

@@ -55,7 +55,7 @@ fn transfers() -> Transfers {
 
 fn put(transfers: &Transfers, page: &str, serial: u32, lines: &[&str]) {
     let name = Name::parse(page).unwrap();
-    let sealed = Sealed { serial, state: state(page, lines) };
+    let sealed = SealedZone { serial, state: state(page, lines) };
     transfers.put(Id::hash(&[name.wire()]), &name, sealed, None);
 }
 
@@ -220,7 +220,7 @@ fn records_that_other_servers_refuse_are_left_out() {
     let (key, value) = leaf(&owner, RecordSets::NONE);
     gone.insert(key, value);
     let name = Name::parse("ct").unwrap();
-    transfers.put(Id::hash(&[name.wire()]), &name, Sealed { serial: 2, state: gone }, None);
+    transfers.put(Id::hash(&[name.wire()]), &name, SealedZone { serial: 2, state: gone }, None);
     assert_eq!(transferred(&transfers, "ct", None).len(), 5);
 }
 
@@ -304,7 +304,7 @@ fn long_transfer_keeps_one_state() {
     };
     let mut state = Trie::from_pairs((0..20_000).map(sets));
     let id = Id::hash(&[b"long"]);
-    transfers.put(id, &name, Sealed { serial: 1, state: state.clone() }, None);
+    transfers.put(id, &name, SealedZone { serial: 1, state: state.clone() }, None);
     let request = signed(request("ct", RecordType::AXFR, None), key(), NOW);
     let TransferAction::Transfer(mut transfer) = handle(&transfers, &request, CLIENT) else {
         panic!("it is allowed");
@@ -315,7 +315,7 @@ fn long_transfer_keeps_one_state() {
     while let Some(message) = transfer.next(NOW) {
         if messages == 1 {
             (0..100).for_each(|n| assert!(state.remove(&sets(n).0)));
-            transfers.put(id, &name, Sealed { serial: 2, state: state.clone() }, None);
+            transfers.put(id, &name, SealedZone { serial: 2, state: state.clone() }, None);
         }
         let answers = u16::from_be_bytes([message[6], message[7]]);
         assert!(message.len() <= 65535 && tsig::take(&message).unwrap().is_some());
@@ -338,7 +338,7 @@ fn oversized_record_is_left_out() {
     let long = |len: usize| (opaque, 60, vec![7; len]);
     let sealed = |len| {
         let sets = RecordSets::gather([long(len)], &owner, &name).unwrap();
-        Sealed { serial: len as u32, state: Trie::from_pairs([leaf(&owner, sets)]) }
+        SealedZone { serial: len as u32, state: Trie::from_pairs([leaf(&owner, sets)]) }
     };
     transfers.put(Id::ZERO, &name, sealed(65_300), None);
     assert_eq!(transferred(&transfers, "ct", None).len(), 4);
@@ -404,7 +404,11 @@ fn no_zone_of_a_public_domain_names_localhost() {
     assert_eq!(transferred(&transfers, "ct", None), ["SERVFAIL 0"], "its page is missing");
     let link = format!("p 60 PAGE {}", Id::hash(&[b"x"]));
     let lines = [link.as_str(), "@ 60 CDS 1 13 200 00ff"];
-    transfers.update_public_domain(&name, Sealed { serial: 9, state: state("ct", &lines) }, false);
+    transfers.update_public_domain(
+        &name,
+        SealedZone { serial: 9, state: state("ct", &lines) },
+        false,
+    );
     put(&transfers, "p.ct", 1, &lines);
     for (zone, delegations) in [("ct", 0), ("p.ct", 1)] {
         let found = transferred(&transfers, zone, None).join("\n");

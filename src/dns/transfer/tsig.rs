@@ -160,7 +160,7 @@ pub struct Record {
 
 /// A message without its TSIG record, and that record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Signed {
+pub struct TsigMessage {
     /// The message as it was before signing.
     pub message: Vec<u8>,
     pub record: Record,
@@ -169,7 +169,7 @@ pub struct Signed {
 /// The message is malformed, or its TSIG record is not the last record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the message is malformed, or its TSIG record is not the last record")]
-pub struct Malformed;
+pub struct MalformedTsig;
 
 /// A TSIG error with its code (RFC 8945 section 3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -193,12 +193,14 @@ const TSIG_FIXED_BYTES: usize = 10 + 16;
 /// Removes the TSIG record from a message. Returns `None` if it has none.
 ///
 /// # Errors
-/// [`Malformed`].
-pub fn take(message: &[u8]) -> Result<Option<Signed>, Malformed> {
-    let Some(start) = wire::find_tsig_offset(message).ok_or(Malformed)? else { return Ok(None) };
-    let mut decoder = BinDecoder::new(message).clone(start.try_into().map_err(|_| Malformed)?);
-    let record = rr::Record::read(&mut decoder).map_err(|_| Malformed)?;
-    let record = record.map(|data| TSIG::try_borrow(&data).cloned()).ok_or(Malformed)?;
+/// [`MalformedTsig`].
+pub fn take(message: &[u8]) -> Result<Option<TsigMessage>, MalformedTsig> {
+    let Some(start) = wire::find_tsig_offset(message).ok_or(MalformedTsig)? else {
+        return Ok(None);
+    };
+    let mut decoder = BinDecoder::new(message).clone(start.try_into().map_err(|_| MalformedTsig)?);
+    let record = rr::Record::read(&mut decoder).map_err(|_| MalformedTsig)?;
+    let record = record.map(|data| TSIG::try_borrow(&data).cloned()).ok_or(MalformedTsig)?;
     split_off_tsig_at(message, start, &record).map(Some)
 }
 
@@ -206,19 +208,23 @@ pub fn take(message: &[u8]) -> Result<Option<Signed>, Malformed> {
 pub(in crate::dns) fn split_off_parsed_tsig(
     message: &[u8],
     record: &rr::Record<TSIG>,
-) -> Result<Signed, Malformed> {
-    split_off_tsig_at(message, wire::find_tsig_offset(message).flatten().ok_or(Malformed)?, record)
+) -> Result<TsigMessage, MalformedTsig> {
+    split_off_tsig_at(
+        message,
+        wire::find_tsig_offset(message).flatten().ok_or(MalformedTsig)?,
+        record,
+    )
 }
 
 fn split_off_tsig_at(
     message: &[u8],
     start: usize,
     record: &rr::Record<TSIG>,
-) -> Result<Signed, Malformed> {
-    let record = Record::from_hickory(record).ok_or(Malformed)?;
+) -> Result<TsigMessage, MalformedTsig> {
+    let record = Record::from_hickory(record).ok_or(MalformedTsig)?;
     let mut message = message[..start].to_vec();
     wire::adjust_additional_count(&mut message, -1);
-    Ok(Signed { message, record })
+    Ok(TsigMessage { message, record })
 }
 
 /// Formats the name of a key or an algorithm without the final dot.
@@ -296,7 +302,7 @@ impl Record {
     }
 }
 
-impl Signed {
+impl TsigMessage {
     /// Checks the signature with a key. `asked` is the MAC of the request that this message answers, and
     /// empty if it is a request.
     ///
@@ -463,7 +469,7 @@ pub(crate) enum ResponseSigner {
     None,
     Signer(Signer),
     /// The request's signature was invalid. The response carries a TSIG error.
-    Fault(Box<Signed>, Fault, Option<Arc<Key>>),
+    Fault(Box<TsigMessage>, Fault, Option<Arc<Key>>),
 }
 
 impl ResponseSigner {

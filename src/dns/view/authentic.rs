@@ -129,7 +129,7 @@ impl PageView {
 mod tests {
     use super::*;
     use crate::{
-        dns::{Answer, PageMeta, Transport, respond, respond_at_once},
+        dns::{Answer, PageMeta, Transport, fast_path, query_name::QueryName, respond},
         page::{
             entry::RecordSets,
             name::{Name, Owner},
@@ -185,8 +185,9 @@ mod tests {
         let head = [0, 7, 1, flags, 0, 1, 0, 0, 0, 0, 0, 0];
         let query = [&head[..], name(text).wire(), &[0, 1, 0, 1]].concat();
         let response = respond(view, &query, Transport::Udp).unwrap();
-        let fast = respond_at_once(view, &query);
-        assert!(fast.is_none_or(|fast| fast[..4] == response[..4]), "{text}");
+        let (mut asked, mut fast) = (QueryName::ROOT, [0; _]);
+        let written = fast_path::answer(view, &query, false, &mut asked, &mut fast);
+        assert!(written.is_none() || fast[..4] == response[..4], "{text}");
         response[3] & 0x20 != 0
     }
 

@@ -107,7 +107,7 @@ impl PageView {
     }
 
     /// Whether the page is exactly what these entries build. The encoded entries have no TTL cap. Owners must be unique.
-    pub fn holds_encoded<'e>(
+    pub(crate) fn holds_encoded<'e>(
         &self,
         encoded: impl Iterator<Item = EntryRef<'e>>,
         entries: impl IntoIterator<Item = (Owner, RecordSets, Option<u32>)>,

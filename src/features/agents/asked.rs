@@ -11,7 +11,7 @@ use super::{
     card::NodeContact,
     limits::{ASKED_AGENTS_MAX, ASKED_MAX, JOB_KEPT, REPORT_WORDS_BYTES_MAX},
     message::Body,
-    rows::{AgentRefusal, Asked, Attempt, Change, Recipient, Row},
+    rows::{AgentRefusal, Attempt, Change, Recipient, RequestedTask, Row},
     task::{Order, Report, TaskState},
 };
 use crate::{
@@ -22,7 +22,7 @@ use crate::{
 
 /// A result that is content, and not on this machine yet.
 #[derive(Clone, Debug)]
-pub struct WantedResult {
+pub(crate) struct WantedResult {
     pub asked: Id,
     pub content: SealedContent,
     /// The node of the agent that has it.
@@ -31,7 +31,7 @@ pub struct WantedResult {
 
 /// A new task.
 #[derive(Clone, Debug)]
-pub struct Task {
+pub(crate) struct Task {
     pub capability: String,
     pub input: Attachment,
     pub deadline: u64,
@@ -50,7 +50,7 @@ impl Attempt {
     }
 }
 
-impl Asked {
+impl RequestedTask {
     fn missed_deadline(&self) -> bool {
         self.state == TaskState::Failed
             && self.result.is_none()
@@ -72,7 +72,7 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal`]. Nothing has changed then.
-    pub fn ask(
+    pub(crate) fn ask(
         &mut self,
         from: &PublicKey,
         task: Task,
@@ -89,7 +89,7 @@ impl Agents {
         let words = Default::default();
         let result = Default::default();
         let ended = Default::default();
-        let asked = Asked {
+        let asked = RequestedTask {
             id,
             from: from.raw(),
             capability,
@@ -109,17 +109,17 @@ impl Agents {
     }
 
     /// Whether an agent has to be found for a task, or may be late.
-    pub fn has_open_tasks(&self) -> bool {
+    pub(crate) fn has_open_tasks(&self) -> bool {
         self.asked.values().any(|asked| !asked.state.is_final())
     }
 
-    fn store_sent_task(&mut self, asked: Asked) {
+    fn store_sent_task(&mut self, asked: RequestedTask) {
         self.store_row(Row::Asked, asked.id, &asked);
         self.asked.insert(asked.id, Arc::new(asked));
     }
 
     /// Gives open tasks to the next agents where that is due. `offers`: agents that offer a capability.
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         offers: &dyn Fn(&str) -> Vec<Recipient>,
         random: &mut dyn FnMut() -> [u8; 32],
@@ -180,7 +180,8 @@ impl Agents {
 
     /// Notes that the node of an agent refuses a task.
     pub(super) fn on_task_refused(&mut self, task: &Id, why: &str) {
-        let has_it = |asked: &&Arc<Asked>| asked.attempts.iter().any(|past| past.task == *task);
+        let has_it =
+            |asked: &&Arc<RequestedTask>| asked.attempts.iter().any(|past| past.task == *task);
         if let Some(asked) = self.asked.values().find(has_it).map(|asked| asked.id) {
             let words = &why[..why.floor_char_boundary(REPORT_WORDS_BYTES_MAX)];
             self.record_attempt_state(&asked, task, TaskState::Rejected, words);
@@ -188,7 +189,7 @@ impl Agents {
     }
 
     /// Gives a task to an agent.
-    fn assign_task(&mut self, asked: &Asked, to: Recipient, task: Id, now: Timestamp) {
+    fn assign_task(&mut self, asked: &RequestedTask, to: Recipient, task: Id, now: Timestamp) {
         let Some(input) = asked.input.clone() else { return };
         let id = asked.id;
         let capability = asked.capability.clone();
@@ -210,7 +211,7 @@ impl Agents {
     }
 
     /// Ends a task that no further agent can do. An agent that still works on it may end it.
-    fn abandon_task(&mut self, asked: &Asked, now: Timestamp) {
+    fn abandon_task(&mut self, asked: &RequestedTask, now: Timestamp) {
         let is_worked_on = |past: &Attempt| past.state.is_none_or(|state| !state.is_final());
         if asked.attempts.iter().any(is_worked_on) {
             return;
@@ -224,7 +225,7 @@ impl Agents {
 
     fn record_attempt_state(&mut self, asked: &Id, task: &Id, state: TaskState, words: &str) {
         let Some(row) = self.asked.get(asked) else { return };
-        let mut row = Asked::clone(row);
+        let mut row = RequestedTask::clone(row);
         let attempt = row.attempts.iter_mut().find(|attempt| attempt.task == *task);
         if let Some(attempt) = attempt
             && attempt.state.is_none_or(|before| before < state && !before.is_final())
@@ -241,7 +242,7 @@ impl Agents {
     /// Takes the report of an agent about a task that it got. Others are not believed.
     pub(super) fn on_task_report(&mut self, from: &PublicKey, report: &Report, now: Timestamp) {
         let raw = from.raw();
-        let is_its = |asked: &&Arc<Asked>| {
+        let is_its = |asked: &&Arc<RequestedTask>| {
             asked.attempts.iter().any(|past| past.task == report.task && past.to.agent == raw)
         };
         let Some(asked) = self.asked.values().find(is_its).cloned() else { return };
@@ -251,9 +252,9 @@ impl Agents {
         let Some(asked) = self.asked.get(&id).cloned() else { return };
         // The reason may have waited at a host until after the deadline.
         if asked.missed_deadline() && asked.words != asked.describe_missed_deadline() {
-            return self.store_sent_task(Asked {
+            return self.store_sent_task(RequestedTask {
                 words: asked.describe_missed_deadline(),
-                ..Asked::clone(&asked)
+                ..RequestedTask::clone(&asked)
             });
         }
         if asked.state.is_final() {
@@ -262,7 +263,11 @@ impl Agents {
         match (state, report.result.first()) {
             (TaskState::Completed, Some(result)) => {
                 let is_here = matches!(result, Attachment::Inline(_));
-                let done = Asked { result: Some(result.clone()), is_here, ..Asked::clone(&asked) };
+                let done = RequestedTask {
+                    result: Some(result.clone()),
+                    is_here,
+                    ..RequestedTask::clone(&asked)
+                };
                 self.end_sent_task(&done, state, "", now);
             }
             (TaskState::Completed, None) => {
@@ -274,7 +279,7 @@ impl Agents {
     }
 
     /// Notifies an agent that a task and its result are not needed any longer.
-    fn send_cancel(&mut self, asked: &Asked, past: &Attempt, now: Timestamp) {
+    fn send_cancel(&mut self, asked: &RequestedTask, past: &Attempt, now: Timestamp) {
         let from = PublicKey::from_prevalidated(asked.from);
         let id = Id::hash(&[b"djdns/1/cancel/", past.task.as_bytes()]);
         let cancel = Body::Cancel(past.task);
@@ -283,7 +288,13 @@ impl Agents {
     }
 
     /// Ends a task, and notifies the agents that may still work on it.
-    fn end_sent_task(&mut self, asked: &Asked, state: TaskState, words: &str, now: Timestamp) {
+    fn end_sent_task(
+        &mut self,
+        asked: &RequestedTask,
+        state: TaskState,
+        words: &str,
+        now: Timestamp,
+    ) {
         for past in &asked.attempts {
             if past.state.is_some_and(TaskState::is_final) {
                 continue;
@@ -295,14 +306,14 @@ impl Agents {
         self.changes.extend(input.map(|content| Change::Forget(content.content)));
         let words = words.to_owned();
         let ended = Some(now.0);
-        self.store_sent_task(Asked { state, words, ended, input: None, ..asked.clone() });
+        self.store_sent_task(RequestedTask { state, words, ended, input: None, ..asked.clone() });
     }
 
     /// Ends a task that its giver does not need any longer.
     ///
     /// # Errors
     /// [`AgentRefusal::NoTask`], if it has ended.
-    pub fn cancel_asked(&mut self, id: &Id, now: u64) -> Result<(), AgentRefusal> {
+    pub(crate) fn cancel_asked(&mut self, id: &Id, now: u64) -> Result<(), AgentRefusal> {
         let asked = self.asked.get(id).filter(|asked| asked.is_open()).cloned();
         let asked = asked.ok_or_else(|| AgentRefusal::NoTask(id.to_string()))?;
         self.end_sent_task(&asked, TaskState::Canceled, "", Timestamp(now));
@@ -310,14 +321,17 @@ impl Agents {
     }
 
     /// Notes that the result of a task is on this machine, or why it will never be.
-    pub fn note_result(&mut self, id: &Id, fetched: Result<(), String>, now: u64) {
+    pub(crate) fn note_result(&mut self, id: &Id, fetched: Result<(), String>, now: u64) {
         let Some(asked) = self.asked.get(id).filter(|asked| asked.is_open()).cloned() else {
             return;
         };
         let now = Timestamp(now);
         match fetched {
             Ok(()) => {
-                self.store_sent_task(Asked { is_here: true, ..Asked::clone(&asked) });
+                self.store_sent_task(RequestedTask {
+                    is_here: true,
+                    ..RequestedTask::clone(&asked)
+                });
                 let done = |past: &&Attempt| past.state == Some(TaskState::Completed);
                 let done = asked.attempts.iter().find(done).cloned();
                 // The agent need not keep it any longer.
@@ -331,9 +345,10 @@ impl Agents {
     }
 
     /// The results that have to be fetched.
-    pub fn wanted_results(&self) -> Vec<WantedResult> {
-        let arriving = |asked: &&Arc<Asked>| asked.state == TaskState::Completed && !asked.is_here;
-        let wanted = |asked: &Arc<Asked>| {
+    pub(crate) fn wanted_results(&self) -> Vec<WantedResult> {
+        let arriving =
+            |asked: &&Arc<RequestedTask>| asked.state == TaskState::Completed && !asked.is_here;
+        let wanted = |asked: &Arc<RequestedTask>| {
             let content = asked.result.as_ref()?.content()?.clone();
             let done = |past: &&Attempt| past.state == Some(TaskState::Completed);
             let agent = asked.attempts.iter().find(done).map(|past| past.to.agent);
@@ -345,8 +360,8 @@ impl Agents {
     }
 
     /// All tasks that own agents gave to other agents, oldest first.
-    pub fn asked(&self) -> Vec<Arc<Asked>> {
-        let mut asked: Vec<Arc<Asked>> = self.asked.values().cloned().collect();
+    pub(crate) fn asked(&self) -> Vec<Arc<RequestedTask>> {
+        let mut asked: Vec<Arc<RequestedTask>> = self.asked.values().cloned().collect();
         asked.sort_by_key(|asked| (asked.created, asked.id));
         asked
     }
@@ -361,7 +376,7 @@ impl Agents {
     }
 
     /// Removes a task, with its files.
-    pub fn drop_asked(&mut self, id: &Id) {
+    pub(crate) fn drop_asked(&mut self, id: &Id) {
         let Some(asked) = self.asked.remove(id) else { return };
         self.changes.push(Change::Remove(Row::Asked, *id));
         let attachments = [asked.input.as_ref(), asked.result.as_ref()];
@@ -370,7 +385,8 @@ impl Agents {
     }
 
     pub(super) fn expire_sent_tasks(&mut self, now: Timestamp) {
-        let is_over = |asked: &Asked| asked.ended.is_some_and(|at| now >= Timestamp(at) + JOB_KEPT);
+        let is_over =
+            |asked: &RequestedTask| asked.ended.is_some_and(|at| now >= Timestamp(at) + JOB_KEPT);
         let over = self.asked.values().filter(|asked| is_over(asked)).map(|asked| asked.id);
         over.collect::<Vec<_>>().iter().for_each(|id| self.drop_asked(id));
     }

@@ -45,7 +45,7 @@ pub struct SealedContent {
 }
 
 /// Encrypts or decrypts a stream of bytes, one chunk after the other.
-pub struct Chunks {
+pub(crate) struct Chunks {
     cipher: ChaCha20Poly1305,
     number: u64,
     rest: Vec<u8>,
@@ -57,11 +57,11 @@ pub struct Chunks {
 /// The bytes are not those that were encrypted with this key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the file is damaged, or its key is wrong")]
-pub struct Unreadable;
+pub(crate) struct Unreadable;
 
 impl Attachment {
     /// Whether the limits hold.
-    pub fn is_valid(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         match self {
             Attachment::Inline(bytes) => bytes.0.len() <= ATTACHMENT_INLINE_BYTES_MAX,
             Attachment::Content(content) => {
@@ -92,12 +92,12 @@ impl Attachment {
 
 impl Chunks {
     /// Encrypts with a key that was never used before.
-    pub fn seal(key: &[u8; 32]) -> Chunks {
+    pub(crate) fn seal(key: &[u8; 32]) -> Chunks {
         Chunks::new(key, ATTACHMENT_CHUNK_BYTES, true)
     }
 
     /// Decrypts.
-    pub fn open(key: &[u8; 32]) -> Chunks {
+    pub(crate) fn open(key: &[u8; 32]) -> Chunks {
         Chunks::new(key, ATTACHMENT_CHUNK_BYTES + TAG_BYTES, false)
     }
 
@@ -110,7 +110,7 @@ impl Chunks {
     ///
     /// # Errors
     /// [`Unreadable`].
-    pub fn push(&mut self, bytes: &[u8]) -> Result<Vec<u8>, Unreadable> {
+    pub(crate) fn push(&mut self, bytes: &[u8]) -> Result<Vec<u8>, Unreadable> {
         self.rest.extend(bytes);
         let mut ready = Vec::new();
         // The last chunk is not known before the end.
@@ -126,7 +126,7 @@ impl Chunks {
     ///
     /// # Errors
     /// [`Unreadable`], also when the end is missing.
-    pub fn finish(mut self) -> Result<Vec<u8>, Unreadable> {
+    pub(crate) fn finish(mut self) -> Result<Vec<u8>, Unreadable> {
         let rest = std::mem::take(&mut self.rest);
         self.encrypt_or_decrypt(&rest, true)
     }

@@ -30,7 +30,7 @@ pub struct NodeContact {
 
 /// Something that an agent can do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Capability {
+pub(crate) struct Capability {
     /// The name by which other agents request it.
     pub name: String,
     /// A description; may be empty.
@@ -39,7 +39,7 @@ pub struct Capability {
 
 /// The content of a card.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CardBody {
+pub(crate) struct CardBody {
     pub agent: PublicKey,
     /// The X25519 key to which messages are sealed.
     pub mail_key: [u8; 32],
@@ -54,7 +54,7 @@ pub struct CardBody {
 
 /// A well-formed card with a valid signature. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Card(Arc<(CardBody, Vec<u8>)>);
+pub(crate) struct Card(Arc<(CardBody, Vec<u8>)>);
 
 #[derive(Serialize, Deserialize)]
 struct RawCard {
@@ -69,7 +69,7 @@ struct RawCard {
 
 /// Why bytes are not a card.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CardRefusal {
+pub(crate) enum CardRefusal {
     #[error("invalid encoding: {0}")]
     Codec(#[from] CodecRefusal),
     #[error("the data is not an agent's card (its signed keys and addresses)")]
@@ -94,7 +94,7 @@ impl Capability {
     ///
     /// # Errors
     /// [`CardRefusal::Capability`].
-    pub fn check(&self) -> Result<(), CardRefusal> {
+    pub(crate) fn check(&self) -> Result<(), CardRefusal> {
         let name = &self.name;
         let is_name = (1..=CAPABILITY_BYTES_MAX).contains(&name.len())
             && !name.chars().any(|c| c.is_whitespace() || c.is_control());
@@ -110,7 +110,7 @@ impl Card {
     ///
     /// # Errors
     /// The errors that [`Card::admit`] would return for the result.
-    pub fn sign(body: &CardBody, key: &SecretKey) -> Result<Card, CardRefusal> {
+    pub(crate) fn sign(body: &CardBody, key: &SecretKey) -> Result<Card, CardRefusal> {
         let node = |place: &NodeContact| {
             let beacon = place.beacon.iter().map(|beacon| Rdata(beacon.bytes().into()));
             (place.key.raw(), beacon.collect())
@@ -130,7 +130,7 @@ impl Card {
     ///
     /// # Errors
     /// The first [`CardRefusal`] found.
-    pub fn admit(bytes: &[u8]) -> Result<Card, CardRefusal> {
+    pub(crate) fn admit(bytes: &[u8]) -> Result<Card, CardRefusal> {
         let envelope = Envelope::decode(bytes, CARD_BYTES_MAX + ENVELOPE_BYTES)?;
         if envelope.kind != Kind::Card as u8 || envelope.page != Id::ZERO {
             return Err(CardRefusal::OtherKind);
@@ -159,27 +159,27 @@ impl Card {
     }
 
     /// The content.
-    pub fn body(&self) -> &CardBody {
+    pub(crate) fn body(&self) -> &CardBody {
         &self.0.0
     }
 
     /// The bytes as received and sent.
-    pub fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         &self.0.1
     }
 
     /// The key of the agent.
-    pub fn agent(&self) -> PublicKey {
+    pub(crate) fn agent(&self) -> PublicKey {
         self.body().agent
     }
 
     /// The agent's own node.
-    pub fn home(&self) -> &NodeContact {
+    pub(crate) fn home(&self) -> &NodeContact {
         &self.body().nodes[0]
     }
 
     /// Whether a message may still be sealed to its key.
-    pub fn is_current(&self, now: u64) -> bool {
+    pub(crate) fn is_current(&self, now: u64) -> bool {
         now < self.body().until
     }
 

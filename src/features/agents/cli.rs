@@ -23,15 +23,17 @@ use super::{
     limits::MESSAGE_TEXT_BYTES_MAX,
 };
 use crate::{
-    api::request::PageSelector,
+    api::draft::PageSelector,
     cli::{
         args,
         context::CommandContext,
         input,
         json::proposals::ProposalJson,
         out::OutputDestination,
-        output::{self, TextColor, sanitize},
-        propose::{self, ProposerArgs},
+        output,
+        output::{TextColor, sanitize},
+        propose,
+        propose::ProposerArgs,
         table::{TextTable, number_cell, text_cell},
     },
     client::{

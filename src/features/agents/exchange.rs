@@ -73,7 +73,7 @@ impl Request {
     }
 
     /// The answer of a node that has nothing, and can store nothing now.
-    pub fn decline(&self) -> Vec<u8> {
+    pub(crate) fn decline(&self) -> Vec<u8> {
         match self {
             Request::Card(_) => codec::encode(&Verdict::Later),
             Request::CardOf(_) => codec::encode::<[Rdata; 0]>(&[]),

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
 use super::{
-    Agents, Asked, Attempt, Body, Capability, Job, Outgoing, OwnAgent, Received, Recipient,
-    TaskState,
+    Agents, Attempt, Body, Capability, Job, OutgoingMessage, OwnAgent, ReceivedText, Recipient,
+    RequestedTask, TaskState,
     api::{
         Agent, AgentError, AgentMessage, AgentOffer, Delivery, DeliveryState, Mailbox, NewAgent,
         NewProgram, NewTask, PolicyReport, Task, TaskStatus,
@@ -18,7 +18,7 @@ use super::{
     policy::{PolicyChange, Sender},
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     daemon::handlers::{Api, registry::Handlers},
     governance::Governance,
     id::Id,
@@ -493,11 +493,11 @@ fn resolve_recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
 }
 
 /// How many other nodes keep a message. If only this node has it, it has not been sent yet.
-fn count_storing_nodes(node: &Node, row: &Outgoing) -> usize {
+fn count_storing_nodes(node: &Node, row: &OutgoingMessage) -> usize {
     row.kept_by.iter().filter(|keeper| **keeper != node.key().raw()).count()
 }
 
-fn report_delivery(node: &Node, row: &Outgoing) -> Delivery {
+fn report_delivery(node: &Node, row: &OutgoingMessage) -> Delivery {
     let stored_by = count_storing_nodes(node, row);
     Delivery {
         id: row.id,
@@ -530,8 +530,8 @@ fn read_inbox(
     let own = select_own_agents(node, user, agent)?;
     let names = listed_names_by_agent(&node.agents_in_pages());
     let listed_name =
-        |row: &Received| names.get(&row.from).and_then(|names| names.first().cloned());
-    let message = |agents: &Agents, row: &Received| AgentMessage {
+        |row: &ReceivedText| names.get(&row.from).and_then(|names| names.first().cloned());
+    let message = |agents: &Agents, row: &ReceivedText| AgentMessage {
         id: row.id,
         agent: own_agent_name(agents, &row.to),
         from: PublicKey::from_prevalidated(row.from),
@@ -547,7 +547,7 @@ fn read_inbox(
         agents.hurry();
         // The task that fetches messages waits for this lock, and so sees the new times.
         node.agent_state().mail.notify_one();
-        let mut rows: Vec<Arc<Received>> =
+        let mut rows: Vec<Arc<ReceivedText>> =
             own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
         rows.sort_by_key(|row| row.order());
         // The oldest that were not read, or the newest of all.
@@ -633,7 +633,7 @@ fn input_bytes_max(node: &Node, to: Option<&str>, capability: &str) -> Result<u6
     Ok(longest.ok_or_else(|| not_offered_error(capability))?.min(PLAIN_BYTES_MAX))
 }
 
-fn report_sent_task(node: &Node, agents: &Agents, asked: &Asked) -> Task {
+fn report_sent_task(node: &Node, agents: &Agents, asked: &RequestedTask) -> Task {
     let last = asked.attempts.last().map(|last| last.task);
     let attempt = |past: &Attempt| match past.state {
         _ if last == Some(past.task) => past.to.name.clone(),
@@ -711,10 +711,10 @@ fn find_task_by_id_prefix(
     prefix: &str,
 ) -> Result<Task, Failure> {
     node.with_agents(|agents| {
-        let is_meant = |asked: &Arc<Asked>| {
+        let is_meant = |asked: &Arc<RequestedTask>| {
             asked.id.has_hex_prefix(prefix) && is_owned(agents, user, &asked.from)
         };
-        let found: Vec<Arc<Asked>> = agents.asked().into_iter().filter(is_meant).collect();
+        let found: Vec<Arc<RequestedTask>> = agents.asked().into_iter().filter(is_meant).collect();
         match &found[..] {
             [asked] => Ok(report_sent_task(node, agents, asked)),
             [] => Err(AgentError::UnknownTask { prefix: prefix.to_owned() }.into()),

@@ -23,7 +23,7 @@ use crate::{
 
 /// The node that asks, and where.
 #[derive(Clone, Copy, Debug)]
-pub struct Client {
+pub(crate) struct Client {
     pub peer: PublicKey,
     pub address: IpAddr,
 }
@@ -31,7 +31,7 @@ pub struct Client {
 impl Agents {
     /// Answers a request of another node. `node`: the key of this one. `is_listed`: whether a page that this node hosts lists
     /// an agent.
-    pub fn serve(
+    pub(crate) fn serve(
         &mut self,
         request: &Request,
         client: Client,
@@ -60,7 +60,7 @@ impl Agents {
     }
 
     /// The newest card of an agent, of this node or another one.
-    pub fn card_of(&self, agent: &PublicKey) -> Option<&Card> {
+    pub(crate) fn card_of(&self, agent: &PublicKey) -> Option<&Card> {
         let own = self.own.get(agent).and_then(|own| own.card());
         own.or_else(|| self.cards.get(agent).map(|known| &known.card))
     }
@@ -288,7 +288,8 @@ impl Agents {
     }
 
     /// How many messages for other nodes' agents wait here, and the slots that they use.
-    pub fn held(&self) -> (usize, usize) {
+    #[cfg(test)]
+    pub(crate) fn held(&self) -> (usize, usize) {
         (self.held.len(), self.held_places)
     }
 }

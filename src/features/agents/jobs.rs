@@ -21,7 +21,7 @@ use crate::{
 
 /// A task that a program works on.
 #[derive(Clone, Debug)]
-pub struct Assignment {
+pub(crate) struct Assignment {
     pub id: Id,
     pub job: Arc<Job>,
     pub program: Program,
@@ -29,7 +29,7 @@ pub struct Assignment {
 
 /// The end of a program's work.
 #[derive(Clone, Debug)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     pub state: TaskState,
     /// For the giver of the task.
     pub words: String,
@@ -136,7 +136,7 @@ impl Agents {
     }
 
     /// Begins the task that has waited longest, and the ones that were interrupted. `busy`: those that are worked on.
-    pub fn next_job(&mut self, busy: &[Id], now: u64) -> Option<Assignment> {
+    pub(crate) fn next_job(&mut self, busy: &[Id], now: u64) -> Option<Assignment> {
         let is_next = |(id, job): &(&Id, &Arc<Job>)| !job.state.is_final() && !busy.contains(id);
         let next = self.jobs.iter().filter(is_next).min_by_key(|(id, job)| (job.received, **id));
         let (id, job) = next.map(|(id, job)| (*id, job.clone()))?;
@@ -158,12 +158,12 @@ impl Agents {
     }
 
     /// Whether a task still has to be worked on.
-    pub fn is_wanted(&self, job: &Id) -> bool {
+    pub(crate) fn is_wanted(&self, job: &Id) -> bool {
         self.jobs.get(job).is_some_and(|job| !job.state.is_final())
     }
 
     /// Reports the end of a task. One that was canceled meanwhile stays so.
-    pub fn end_job(&mut self, id: &Id, outcome: Outcome, now: u64) {
+    pub(crate) fn end_job(&mut self, id: &Id, outcome: Outcome, now: u64) {
         let Some(job) = self.jobs.get(id).filter(|job| !job.state.is_final()).cloned() else {
             let content = outcome.result.as_ref().and_then(Attachment::content);
             return self.changes.extend(content.map(|content| Change::Forget(content.content)));
@@ -193,7 +193,7 @@ impl Agents {
     }
 
     /// Ends a task that an own agent will not do. Another one may get it.
-    pub fn reject_job(&mut self, id: &Id, why: &str, now: u64) {
+    pub(crate) fn reject_job(&mut self, id: &Id, why: &str, now: u64) {
         let words = why.to_owned();
         let note = why.to_owned();
         if self.is_wanted(id) {
@@ -224,7 +224,7 @@ impl Agents {
     }
 
     /// All tasks for own agents, oldest first.
-    pub fn jobs(&self) -> Vec<(Id, Arc<Job>)> {
+    pub(crate) fn jobs(&self) -> Vec<(Id, Arc<Job>)> {
         let mut jobs: Vec<(Id, Arc<Job>)> =
             self.jobs.iter().map(|(id, job)| (*id, job.clone())).collect();
         jobs.sort_by_key(|(id, job)| (job.received, *id));
@@ -232,7 +232,7 @@ impl Agents {
     }
 
     /// Removes a task, with its files.
-    pub fn drop_job(&mut self, id: &Id) {
+    pub(crate) fn drop_job(&mut self, id: &Id) {
         let Some(job) = self.jobs.remove(id) else { return };
         self.changes.push(Change::Remove(Row::Job, *id));
         let attachments = [Some(&job.order.input), job.result.as_ref()];

@@ -40,7 +40,7 @@ const ENCAPSULATED_KEY_BYTES: usize = 32;
 tagged! {
     /// The body of a message.
     #[derive(Clone, Debug, PartialEq, Eq)]
-    pub enum Body {
+    pub(crate) enum Body {
         /// A text for people.
         1 => Text(String),
         /// A task.
@@ -54,7 +54,7 @@ tagged! {
 
 /// A message as its sender signs it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Message {
+pub(crate) struct Message {
     /// Chosen by the sender. The same id again is the same message.
     pub id: Id,
     pub from: PublicKey,
@@ -85,7 +85,7 @@ struct RawMessage {
 
 /// A message on its way.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SealedMessage {
+pub(crate) struct SealedMessage {
     pub to: RawKey,
     /// When it was sealed, in seconds since 1970 (UTC).
     pub created: u64,
@@ -97,7 +97,7 @@ pub struct SealedMessage {
 
 /// Why a message is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum MessageRefusal {
+pub(crate) enum MessageRefusal {
     #[error("invalid encoding: {0}")]
     Codec(#[from] CodecRefusal),
     // Senders of all versions compare a peer's refusal with this text (A3), so it must not change.
@@ -125,7 +125,7 @@ impl From<CardRefusal> for MessageRefusal {
 
 impl Message {
     /// Signs the message, in its encoded form.
-    pub fn sign(&self, key: &SecretKey) -> Vec<u8> {
+    pub(crate) fn sign(&self, key: &SecretKey) -> Vec<u8> {
         let raw = RawMessage {
             id: self.id,
             from: self.from.raw(),
@@ -143,7 +143,7 @@ impl Message {
     ///
     /// # Errors
     /// The first [`MessageRefusal`] found.
-    pub fn admit(bytes: &[u8], receiver: &PublicKey) -> Result<Message, MessageRefusal> {
+    pub(crate) fn admit(bytes: &[u8], receiver: &PublicKey) -> Result<Message, MessageRefusal> {
         let envelope = Envelope::decode(bytes, MESSAGE_BYTES_MAX)?;
         if envelope.kind != Kind::Message as u8 || envelope.page != Id::ZERO {
             return Err(MessageRefusal::OtherKind);
@@ -171,7 +171,7 @@ impl Message {
 
 impl Body {
     /// Whether the limits hold.
-    pub fn is_valid(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         match self {
             Body::Text(text) => text.len() <= MESSAGE_TEXT_BYTES_MAX,
             Body::Task(order) => {
@@ -188,7 +188,7 @@ impl Body {
 }
 
 /// The public half of the X25519 key that is made of these random octets.
-pub fn mail_key(seed: &[u8; 32]) -> [u8; 32] {
+pub(crate) fn mail_key(seed: &[u8; 32]) -> [u8; 32] {
     MailKem::derive_keypair(seed).1.to_bytes().into()
 }
 
@@ -202,7 +202,7 @@ impl SealedMessage {
     ///
     /// # Errors
     /// The first [`MessageRefusal`] found.
-    pub fn decode(bytes: &[u8], now: u64) -> Result<SealedMessage, MessageRefusal> {
+    pub(crate) fn decode(bytes: &[u8], now: u64) -> Result<SealedMessage, MessageRefusal> {
         let sealed: SealedMessage = codec::decode(bytes, MESSAGE_BYTES_MAX)?;
         let latest = now + MESSAGE_AHEAD_MAX.as_secs() + MESSAGE_LIFE.as_secs();
         match now < sealed.until && sealed.until <= latest {
@@ -215,7 +215,7 @@ impl SealedMessage {
     ///
     /// # Errors
     /// The first [`MessageRefusal`] found.
-    pub fn open<'k>(
+    pub(crate) fn open<'k>(
         &self,
         receiver: &PublicKey,
         seeds: impl IntoIterator<Item = &'k [u8; 32]>,
@@ -241,7 +241,7 @@ impl SealedMessage {
     }
 
     /// The message's name while it is on its way.
-    pub fn id(&self) -> Id {
+    pub(crate) fn id(&self) -> Id {
         Id::hash(&[b"djdns/1/sealed/", &codec::encode(self)])
     }
 }

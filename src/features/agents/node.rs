@@ -24,7 +24,7 @@ use super::{
     store::{AGENTS, MAIL, MailLog},
 };
 use crate::{
-    api::{carry_over::PageBoundItem, problem::StorageProblem, request::Failure},
+    api::{carry_over::PageBoundItem, failure::Failure, problem::StorageProblem},
     beacon::{Beacon, Code, beacons_of},
     governance::Governance,
     id::Id,
@@ -47,7 +47,7 @@ const ORPHAN_FILE_RETENTION: Duration = Duration::from_secs(3600);
 
 /// The agents of a node.
 #[derive(Default)]
-pub struct AgentState {
+pub(crate) struct AgentState {
     opened: Mutex<Option<AgentStore>>,
     /// This node's own beacon, if it has one.
     home: Mutex<Option<Beacon>>,
@@ -74,7 +74,7 @@ struct AgentStore {
 
 /// An agent that a page lists.
 #[derive(Clone)]
-pub struct ListedAgent {
+pub(crate) struct ListedAgent {
     pub page: Governance,
     /// Its whole name, without the final dot.
     pub name: String,
@@ -86,7 +86,7 @@ impl Node {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
+    pub(crate) fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
         let mut opened = lock(&self.agent_state().opened);
         if opened.is_none() {
             *opened = Some(self.open_agent_store()?);
@@ -113,7 +113,7 @@ impl Node {
     }
 
     /// Whether this node has agents of its own, or messages for others.
-    pub fn has_agents(&self) -> bool {
+    pub(crate) fn has_agents(&self) -> bool {
         lock(&self.agent_state().opened).is_some()
             || self.store.has_mail().unwrap_or(true)
             || self.store.load_secret(AGENTS).map_or(true, |agents| !agents.is_empty())
@@ -198,7 +198,7 @@ impl Node {
     }
 
     /// Notes this node's beacon, which the cards of its agents name.
-    pub fn set_home(&self, beacon: Option<Beacon>) {
+    pub(crate) fn set_home(&self, beacon: Option<Beacon>) {
         let mut home = lock(&self.agent_state().home);
         if *home != beacon {
             *home = beacon;
@@ -216,7 +216,7 @@ impl Node {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub fn look_after_agents(&self) -> Result<(), Failure> {
+    pub(crate) fn look_after_agents(&self) -> Result<(), Failure> {
         let refreshed = self.agent_state().refreshed.load(Ordering::Relaxed);
         if self.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
             self.refresh_agents()?;
@@ -273,7 +273,7 @@ impl Node {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub fn refresh_agents(&self) -> Result<(), Failure> {
+    pub(crate) fn refresh_agents(&self) -> Result<(), Failure> {
         let home = self.home();
         let pages = self.pages();
         let nodes = |page: Option<&Id>| {
@@ -370,7 +370,7 @@ impl Node {
     }
 
     /// The agents that pages here list, with their names.
-    pub fn agents_in_pages(&self) -> Vec<ListedAgent> {
+    pub(crate) fn agents_in_pages(&self) -> Vec<ListedAgent> {
         let listed = self.agents_listed_in_pages();
         let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
             let name = owner.at(page.page().name()).ok()?.to_string();
@@ -380,7 +380,7 @@ impl Node {
     }
 
     /// An agent of a page, as something is sent to it.
-    pub fn recipient(&self, agent: &ListedAgent) -> Recipient {
+    pub(crate) fn recipient(&self, agent: &ListedAgent) -> Recipient {
         let mut hints = self.page_hosts_by_power(&agent.page);
         if let Ok(Code::Long(beacon)) = agent.entry.beacon.parse()
             && hints.iter().all(|place| place.key != beacon.key())
@@ -392,7 +392,7 @@ impl Node {
     }
 
     /// Answers a request of a peer about cards or messages. `None` if it is malformed.
-    pub fn serve_agents(
+    pub(crate) fn serve_agents(
         &self,
         peer: PublicKey,
         address: IpAddr,
@@ -421,7 +421,7 @@ impl Node {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
+    pub(crate) fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
         let node = self.key();
         let now = self.now();
         let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
@@ -434,7 +434,7 @@ impl Node {
     ///
     /// # Errors
     /// When the files cannot be read or written.
-    pub fn advance_tasks(&self) -> Result<(), Failure> {
+    pub(crate) fn advance_tasks(&self) -> Result<(), Failure> {
         let listed = self.agents_in_pages();
         let offers = |capability: &str| -> Vec<Recipient> {
             let offer = |agent: &&ListedAgent| {

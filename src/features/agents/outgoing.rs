@@ -26,7 +26,7 @@ use super::{
     },
     message::{Body, Message, MessageRefusal, SealedMessage},
     rows::{
-        AgentRefusal, Change, EncryptedCopy, Outgoing, Recipient, RelayState, Row,
+        AgentRefusal, Change, EncryptedCopy, OutgoingMessage, Recipient, RelayState, Row,
         bytes_to_quota_units,
     },
 };
@@ -50,11 +50,11 @@ const RETRY_DELAYS: Backoff = Backoff { first: MAIL_RETRY, max: MAIL_RETRY_MAX }
 const NEVER_FETCHED: Timestamp = Timestamp(0);
 
 /// Seals bytes to an X25519 key: that key, associated data, plain text. `None` if the key is invalid.
-pub type Seal<'s> = dyn FnMut(&[u8; 32], &[u8], &[u8]) -> Option<Vec<u8>> + 's;
+pub(crate) type Seal<'s> = dyn FnMut(&[u8; 32], &[u8], &[u8]) -> Option<Vec<u8>> + 's;
 
 /// A request to another node.
 #[derive(Clone, Debug)]
-pub struct Errand {
+pub(crate) struct Errand {
     pub host: NodeContact,
     pub request: Request,
     /// The messages in it.
@@ -82,7 +82,7 @@ impl Body {
     }
 }
 
-impl Outgoing {
+impl OutgoingMessage {
     fn is_urgent(&self, now: Timestamp) -> bool {
         now < Timestamp(self.created) + MAIL_URGENT_PERIOD
     }
@@ -93,7 +93,7 @@ impl Agents {
     ///
     /// # Errors
     /// [`AgentRefusal`]. Nothing has changed then.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         from: &PublicKey,
         to: Recipient,
@@ -132,14 +132,24 @@ impl Agents {
         let from = from.raw();
         let created = now;
         let number = self.sent;
-        let row =
-            Outgoing { id, from, to, created, number, answers, body, sealed, kept_by, refusal };
+        let row = OutgoingMessage {
+            id,
+            from,
+            to,
+            created,
+            number,
+            answers,
+            body,
+            sealed,
+            kept_by,
+            refusal,
+        };
         self.store_row(Row::Outgoing, id, &row);
         self.store_outgoing(id, row);
         Ok(())
     }
 
-    pub(super) fn store_outgoing(&mut self, id: Id, row: Outgoing) {
+    pub(super) fn store_outgoing(&mut self, id: Id, row: OutgoingMessage) {
         self.outgoing_places += row.body.quota_units();
         if let Some(before) = self.outgoing.insert(id, Arc::new(row)) {
             self.outgoing_places -= before.body.quota_units();
@@ -153,24 +163,25 @@ impl Agents {
     }
 
     /// A message that has not been delivered yet.
-    pub fn outgoing(&self, id: &Id) -> Option<&Outgoing> {
+    pub(crate) fn outgoing(&self, id: &Id) -> Option<&OutgoingMessage> {
         self.outgoing.get(id).map(|row| &**row)
     }
 
     /// Texts of an agent that have not been delivered yet, oldest first.
-    pub fn undelivered(&self, agent: &PublicKey) -> Vec<Arc<Outgoing>> {
+    pub(crate) fn undelivered(&self, agent: &PublicKey) -> Vec<Arc<OutgoingMessage>> {
         let raw = agent.raw();
-        let is_text = |row: &&Arc<Outgoing>| row.from == raw && matches!(row.body, Body::Text(_));
-        let mut rows: Vec<Arc<Outgoing>> =
+        let is_text =
+            |row: &&Arc<OutgoingMessage>| row.from == raw && matches!(row.body, Body::Text(_));
+        let mut rows: Vec<Arc<OutgoingMessage>> =
             self.outgoing.values().filter(is_text).cloned().collect();
         rows.sort_by_key(|row| (row.created, row.number));
         rows
     }
 
     /// How many messages of an agent have neither arrived nor reached all nodes that keep them for the receiver.
-    pub fn on_the_way(&self, agent: &PublicKey) -> usize {
+    pub(crate) fn on_the_way(&self, agent: &PublicKey) -> usize {
         let raw = agent.raw();
-        let is_everywhere = |row: &Outgoing| {
+        let is_everywhere = |row: &OutgoingMessage| {
             let card = self.cards.get(&PublicKey::from_prevalidated(row.to.agent));
             card.is_some_and(|known| {
                 let mut others = known.card.body().nodes.iter().skip(1).peekable();
@@ -182,7 +193,7 @@ impl Agents {
     }
 
     /// The nodes that keep the messages of an own agent while this one is away.
-    pub fn kept_at(&self, agent: &PublicKey) -> Vec<PublicKey> {
+    pub(crate) fn kept_at(&self, agent: &PublicKey) -> Vec<PublicKey> {
         let card = self.own.get(agent).and_then(|own| own.card());
         let newest = card.map(|card| (Timestamp(card.body().issued), true));
         let has_card =
@@ -191,7 +202,7 @@ impl Agents {
     }
 
     /// Whether a message waits, or an own agent waits for an answer.
-    pub fn is_waiting(&self) -> bool {
+    pub(crate) fn is_waiting(&self) -> bool {
         !self.outgoing.is_empty() || self.asked.values().any(|asked| asked.is_open())
     }
 
@@ -202,7 +213,7 @@ impl Agents {
     }
 
     /// The requests that are due now. Nodes that are `busy` with earlier ones get none. `node`: the key of this one.
-    pub fn due(
+    pub(crate) fn due(
         &mut self,
         node: &PublicKey,
         busy: &[PublicKey],
@@ -226,7 +237,7 @@ impl Agents {
             asked_for_cards,
             introduced,
         };
-        let rows: Vec<Arc<Outgoing>> = self.outgoing.values().cloned().collect();
+        let rows: Vec<Arc<OutgoingMessage>> = self.outgoing.values().cloned().collect();
         for row in rows {
             self.add_delivery_requests(&row, seal, &mut round);
         }
@@ -260,7 +271,12 @@ impl Agents {
     }
 
     /// Adds the requests for one message.
-    fn add_delivery_requests(&mut self, row: &Outgoing, seal: &mut Seal, round: &mut RequestRound) {
+    fn add_delivery_requests(
+        &mut self,
+        row: &OutgoingMessage,
+        seal: &mut Seal,
+        round: &mut RequestRound,
+    ) {
         let agent = PublicKey::from_prevalidated(row.to.agent);
         let card = self.cards.get(&agent).map(|known| known.card.clone());
         let hosts = self.recipient_hosts(&row.to);
@@ -363,7 +379,7 @@ impl Agents {
         let message = Rdata(codec::encode(&sealed).into());
         let sealed =
             Some(EncryptedCopy { mail_key: Rdata(mail_key.into()), message: message.clone() });
-        let row = Outgoing { sealed, kept_by: Vec::new(), ..Outgoing::clone(&row) };
+        let row = OutgoingMessage { sealed, kept_by: Vec::new(), ..OutgoingMessage::clone(&row) };
         self.store_row(Row::Outgoing, row.id, &row);
         self.store_outgoing(row.id, row);
         Some(message)
@@ -475,7 +491,7 @@ impl Agents {
     ///
     /// # Errors
     /// The defect of the answer, which is the fault of that node.
-    pub fn answered(
+    pub(crate) fn answered(
         &mut self,
         errand: &Errand,
         answer: Option<&[u8]>,
@@ -557,7 +573,8 @@ impl Agents {
                     // It may have a new key, of which this node does not know yet.
                     let end = why.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
                     let refusal = why[..end].to_owned();
-                    let row = Outgoing { sealed: None, refusal, ..Outgoing::clone(&row) };
+                    let row =
+                        OutgoingMessage { sealed: None, refusal, ..OutgoingMessage::clone(&row) };
                     self.store_row(Row::Outgoing, *id, &row);
                     self.store_outgoing(*id, row);
                 }
@@ -567,7 +584,7 @@ impl Agents {
 
     fn record_storing_node(&mut self, id: &Id, host: &PublicKey) {
         let Some(row) = self.outgoing.get(id) else { return };
-        let mut row = Outgoing::clone(row);
+        let mut row = OutgoingMessage::clone(row);
         row.kept_by.push(host.raw());
         self.store_row(Row::Outgoing, *id, &row);
         self.store_outgoing(*id, row);
@@ -612,14 +629,14 @@ impl Agents {
     }
 
     /// Makes all requests to a node due, because it has connected. Returns whether there may be any.
-    pub fn met(&mut self, host: &PublicKey) -> bool {
+    pub(crate) fn met(&mut self, host: &PublicKey) -> bool {
         let is_relay =
             self.relays.get_mut(host).map(|relay| relay.fetched = NEVER_FETCHED).is_some();
         self.retries.reset_host(host) || is_relay
     }
 
     /// Fetches messages soon, because their owner is looking, or this node was offline.
-    pub fn hurry(&mut self) {
+    pub(crate) fn hurry(&mut self) {
         for relay in self.relays.values_mut() {
             relay.fetched = NEVER_FETCHED;
             relay.unanswered = 0;
@@ -632,7 +649,7 @@ impl Agents {
 
     /// Notifies the owners of messages that were not delivered in their time.
     pub(super) fn expire_outgoing(&mut self, now: Timestamp) {
-        let is_over = |row: &Outgoing| now >= Timestamp(row.created) + MESSAGE_LIFE;
+        let is_over = |row: &OutgoingMessage| now >= Timestamp(row.created) + MESSAGE_LIFE;
         let over = self.outgoing.values().filter(|row| is_over(row)).cloned();
         for row in over.collect::<Vec<_>>() {
             self.drop_outgoing(&row.id);

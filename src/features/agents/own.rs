@@ -19,11 +19,11 @@ use crate::{
 
 /// 32 random octets that keys are made of.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, Zeroize, ZeroizeOnDrop)]
-pub struct Seed([u8; 32]);
+pub(crate) struct Seed([u8; 32]);
 
 /// The program that works on an agent's tasks, and what it may use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Program {
+pub(crate) struct Program {
     pub path: PathBuf,
     pub time: Duration,
     /// Bytes of memory of all its processes.
@@ -34,7 +34,7 @@ pub struct Program {
 
 /// An agent of this node.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OwnAgent {
+pub(crate) struct OwnAgent {
     /// Its name on this machine.
     pub name: String,
     /// The page that lists it.
@@ -65,7 +65,7 @@ struct MailKey {
 
 impl OwnAgent {
     /// A new agent without a card.
-    pub fn new(name: String, owner: u32, seed: [u8; 32], created: u64) -> OwnAgent {
+    pub(crate) fn new(name: String, owner: u32, seed: [u8; 32], created: u64) -> OwnAgent {
         let page = Default::default();
         let program = Default::default();
         let removed = Default::default();
@@ -92,22 +92,22 @@ impl OwnAgent {
     }
 
     /// The key that signs its cards and messages.
-    pub fn key(&self) -> SecretKey {
+    pub(crate) fn key(&self) -> SecretKey {
         SecretKey::from_seed(&self.seed.0)
     }
 
     /// The key by which other agents know it.
-    pub fn public(&self) -> PublicKey {
+    pub(crate) fn public(&self) -> PublicKey {
         self.key().public()
     }
 
     /// Its current card, once its node has one.
-    pub fn card(&self) -> Option<&Card> {
+    pub(crate) fn card(&self) -> Option<&Card> {
         self.card.as_ref()
     }
 
     /// The seeds of all keys to which a message may be sealed, the newest first.
-    pub fn mail_seeds(&self) -> impl Iterator<Item = &[u8; 32]> {
+    pub(crate) fn mail_seeds(&self) -> impl Iterator<Item = &[u8; 32]> {
         self.mail_keys.iter().map(|key| &key.seed.0)
     }
 
@@ -117,7 +117,7 @@ impl OwnAgent {
     ///
     /// # Errors
     /// [`CardRefusal`], if its capabilities or nodes make no valid card.
-    pub fn refresh(
+    pub(crate) fn refresh(
         &mut self,
         nodes: Vec<NodeContact>,
         random: &mut dyn FnMut() -> [u8; 32],
@@ -157,7 +157,7 @@ impl OwnAgent {
     ///
     /// # Errors
     /// [`CardRefusal`].
-    pub fn write_to(&mut self, card: &Card, now: u64) -> Result<bool, CardRefusal> {
+    pub(crate) fn write_to(&mut self, card: &Card, now: u64) -> Result<bool, CardRefusal> {
         let new = &card.body().nodes;
         let is_other = |place: &NodeContact| new.iter().all(|new| new.key != place.key);
         let others = self.correspondents.iter().filter(|place| is_other(place));

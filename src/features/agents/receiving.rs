@@ -7,7 +7,7 @@ use super::{
     exchange::Verdict,
     limits::{MAIL_PLACES_MAX, MESSAGE_AHEAD_MAX, MESSAGE_LIFE, SEEN_MESSAGES_MAX},
     message::{Body, Message, SealedMessage},
-    rows::{Change, Outgoing, Received, Row, bytes_to_quota_units},
+    rows::{Change, OutgoingMessage, ReceivedText, Row, bytes_to_quota_units},
 };
 use crate::{
     id::Id,
@@ -115,7 +115,7 @@ impl Agents {
         source: Source,
         now: Timestamp,
     ) -> Verdict {
-        let row = Received {
+        let row = ReceivedText {
             id: message.id,
             from: message.from.raw(),
             to: message.to.raw(),
@@ -143,17 +143,17 @@ impl Agents {
     }
 
     /// Puts a text that could not be delivered into the inbox of its sender.
-    pub(super) fn return_to_sender(&mut self, row: &Outgoing, now: Timestamp) {
+    pub(super) fn return_to_sender(&mut self, row: &OutgoingMessage, now: Timestamp) {
         let Body::Text(text) = &row.body else { return };
         let from = row.to.agent;
         let to = row.from;
         let text = text.clone();
         let source = Rdata(Box::default());
-        let Outgoing { id, created, number, answers, .. } = *row;
+        let OutgoingMessage { id, created, number, answers, .. } = *row;
         let is_read = false;
         let is_returned = true;
         let known = local_message_id(&PublicKey::from_prevalidated(from), &id);
-        let row = Received {
+        let row = ReceivedText {
             id,
             from,
             to,
@@ -178,7 +178,7 @@ impl Agents {
         read.iter().take(count).for_each(|(_, id)| self.drop_received_message(id));
     }
 
-    pub(super) fn store_received_message(&mut self, known: Id, row: Received) {
+    pub(super) fn store_received_message(&mut self, known: Id, row: ReceivedText) {
         self.inbox_places += bytes_to_quota_units(row.text.len());
         let source = Source::read(&row.source.0).unwrap_or(Source::Local);
         let taken = bytes_to_quota_units(row.text.len());
@@ -196,9 +196,9 @@ impl Agents {
     }
 
     /// The messages of an agent, oldest first: those that were not read, or `all`.
-    pub fn inbox(&self, agent: &PublicKey, all: bool) -> Vec<Arc<Received>> {
+    pub(crate) fn inbox(&self, agent: &PublicKey, all: bool) -> Vec<Arc<ReceivedText>> {
         let raw = agent.raw();
-        let mut rows: Vec<Arc<Received>> = self
+        let mut rows: Vec<Arc<ReceivedText>> = self
             .inbox
             .values()
             .filter(|row| row.to == raw && (all || !row.is_read))
@@ -209,17 +209,17 @@ impl Agents {
     }
 
     /// Notes that these messages were read.
-    pub fn note_read(&mut self, rows: &[Arc<Received>]) {
+    pub(crate) fn note_read(&mut self, rows: &[Arc<ReceivedText>]) {
         for row in rows.iter().filter(|row| !row.is_read) {
             let known = local_message_id(&PublicKey::from_prevalidated(row.from), &row.id);
-            let row = Received { is_read: true, ..Received::clone(row) };
+            let row = ReceivedText { is_read: true, ..ReceivedText::clone(row) };
             self.store_row(Row::Received, known, &row);
             self.inbox.insert(known, Arc::new(row));
         }
     }
 
     /// Removes messages of an agent that were read, and returns how many.
-    pub fn clear_read(&mut self, agent: &PublicKey) -> usize {
+    pub(crate) fn clear_read(&mut self, agent: &PublicKey) -> usize {
         let raw = agent.raw();
         let read = self.inbox.iter().filter(|(_, row)| row.to == raw && row.is_read);
         let read: Vec<Id> = read.map(|(id, _)| *id).collect();
@@ -229,9 +229,9 @@ impl Agents {
     }
 }
 
-impl Received {
+impl ReceivedText {
     /// The order in which people read messages: as they arrived, and those of one second as they were written.
-    pub fn order(&self) -> (u64, u64, u64, Id) {
+    pub(crate) fn order(&self) -> (u64, u64, u64, Id) {
         (self.received, self.created, self.number, self.id)
     }
 }

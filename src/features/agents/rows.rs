@@ -22,7 +22,7 @@ use crate::{
 /// The kinds of stored rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
-pub enum Row {
+pub(crate) enum Row {
     Card = 1,
     Outgoing = 2,
     Held = 3,
@@ -35,7 +35,7 @@ pub enum Row {
 
 /// Something that has to be stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
+pub(crate) enum Change {
     Put(Row, Id, Vec<u8>),
     Remove(Row, Id),
     /// The node's own agents, with their keys.
@@ -50,7 +50,7 @@ pub enum Change {
 
 /// Why something cannot be done.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AgentRefusal {
+pub(crate) enum AgentRefusal {
     /// This node has no agent with this name.
     Unknown(String),
     /// This node has an agent with this name.
@@ -95,7 +95,7 @@ impl Row {
     ];
 
     /// The kind with this tag.
-    pub fn from_tag(tag: u8) -> Option<Row> {
+    pub(crate) fn from_tag(tag: u8) -> Option<Row> {
         Row::ALL.into_iter().find(|row| *row as u8 == tag)
     }
 }
@@ -151,7 +151,7 @@ impl HeldMessage {
 
 /// An agent to which something is written.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Recipient {
+pub(crate) struct Recipient {
     pub agent: RawKey,
     /// Its name, for people.
     pub name: String,
@@ -161,7 +161,7 @@ pub struct Recipient {
 
 /// A message that waits for its delivery.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Outgoing {
+pub(crate) struct OutgoingMessage {
     pub id: Id,
     /// The own agent that wrote it.
     pub from: RawKey,
@@ -213,7 +213,7 @@ pub(crate) struct HostHandoverState {
     pub(super) messages: imbl::OrdSet<(Id, PublicKey)>,
 }
 
-impl Outgoing {
+impl OutgoingMessage {
     /// Whether a node keeps the message as it is sealed to this card.
     pub(super) fn is_stored_by(&self, host: &PublicKey, card: &Card) -> bool {
         let is_current =
@@ -224,7 +224,7 @@ impl Outgoing {
 
 /// A text for the owner of an agent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Received {
+pub(crate) struct ReceivedText {
     /// The message, as its sender named it.
     pub id: Id,
     pub from: RawKey,
@@ -242,7 +242,7 @@ pub struct Received {
 
 /// A task for an own agent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Job {
+pub(crate) struct Job {
     /// The message with the task.
     pub task: Id,
     pub agent: RawKey,
@@ -259,7 +259,7 @@ pub struct Job {
 
 /// A task of an own agent.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Asked {
+pub(crate) struct RequestedTask {
     pub id: Id,
     pub from: RawKey,
     pub capability: String,
@@ -280,7 +280,7 @@ pub struct Asked {
 
 /// An agent that got a task.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Attempt {
+pub(crate) struct Attempt {
     pub to: Recipient,
     /// The message with the task.
     pub task: Id,
@@ -290,9 +290,9 @@ pub struct Attempt {
     pub words: String,
 }
 
-impl Asked {
+impl RequestedTask {
     /// Whether an agent may still do it, or its result is on the way.
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         !self.state.is_final() || self.state == TaskState::Completed && !self.is_here
     }
 

@@ -76,7 +76,8 @@ mod tests {
     use super::*;
     use crate::{
         features::agents::{
-            Attachment, Body, Capability, Message, NodeContact, TaskState,
+            Attachment, Body, Capability, NodeContact, TaskState,
+            message::Message,
             own::Program,
             policy::{Policy, Sender},
             task::Order,

@@ -33,7 +33,7 @@ const COMPACTION_SLACK_BYTES: u64 = 4 << 20;
 
 /// The open log of messages and tasks.
 #[derive(Debug)]
-pub struct MailLog {
+pub(crate) struct MailLog {
     log: WriteAheadLog,
     /// Its length when it was rewritten.
     compact_bytes: u64,
@@ -49,7 +49,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub fn has_mail(&self) -> Result<bool, StoreError> {
+    pub(crate) fn has_mail(&self) -> Result<bool, StoreError> {
         let path = self.mail_path();
         self.disk.exists(&path).map_err(io_error_context("look for", &path))
     }
@@ -58,7 +58,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::Damaged`], or a disk error.
-    pub fn open_mail(
+    pub(crate) fn open_mail(
         &self,
         nonce: [u8; 8],
         visit: &mut dyn FnMut(Record),
@@ -99,7 +99,11 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. Nothing is changed then.
-    pub fn append_mail(&self, mail: &mut MailLog, records: &[Record]) -> Result<(), StoreError> {
+    pub(crate) fn append_mail(
+        &self,
+        mail: &mut MailLog,
+        records: &[Record],
+    ) -> Result<(), StoreError> {
         mail.log.append(&*self.disk, records)
     }
 
@@ -107,7 +111,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. The old log remains.
-    pub fn rewrite_mail(
+    pub(crate) fn rewrite_mail(
         &self,
         nonce: [u8; 8],
         records: impl IntoIterator<Item = Record>,
@@ -138,7 +142,7 @@ impl Store {
 
 impl MailLog {
     /// Whether it should be rewritten.
-    pub fn is_mostly_old(&self) -> bool {
+    pub(crate) fn is_mostly_old(&self) -> bool {
         self.log.end().offset > 2 * self.compact_bytes + COMPACTION_SLACK_BYTES
     }
 }
@@ -148,7 +152,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
-    pub fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
+    pub(crate) fn set_agents(&self, content: &[u8]) -> Result<(), StoreError> {
         self.save_restriction(AGENTS, content)
     }
 }

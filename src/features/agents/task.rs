@@ -9,7 +9,7 @@ use crate::id::Id;
 
 /// A task as its giver describes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
+pub(crate) struct Order {
     /// The giver's name for it, which stays the same when another agent gets it.
     pub id: Id,
     /// The capability that is needed.
@@ -21,7 +21,7 @@ pub struct Order {
 
 /// The outcome of a task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Report {
+pub(crate) struct Report {
     /// The message with the task.
     pub task: Id,
     pub state: TaskState,

@@ -23,7 +23,7 @@ use super::{
 use crate::{
     api::problem::{BindFailure, Problem, ProblemKind},
     daemon::{handle::DaemonHandle, handlers::Api},
-    dns::{Access, Fetch, Lacking},
+    dns::{Access, Fetch, MissingPage},
     features::{
         services::{
             self, CallerKind, ServiceTarget,
@@ -34,7 +34,7 @@ use crate::{
         },
         web::{WebDestination, WebLookupResult, WebName},
     },
-    http::Serving,
+    http::RunningServer,
     id::Id,
     node::Node,
     os::sockets::is_address_missing,
@@ -86,7 +86,7 @@ pub(crate) fn bind_listeners(
     Ok(listeners)
 }
 
-/// Starts the gateway, for the clients that may also query DNS. Each listener is served until its [`Serving`] is dropped.
+/// Starts the gateway, for the clients that may also query DNS. Each listener is served until its [`RunningServer`] is dropped.
 ///
 /// # Errors
 /// If a socket cannot be registered with the runtime.
@@ -95,7 +95,7 @@ pub(crate) fn start_gateway(
     daemon: &Arc<DaemonHandle>,
     listeners: Vec<TcpListener>,
     access: Arc<ArcSwap<Access>>,
-) -> io::Result<(Gateway, Vec<Serving>)> {
+) -> io::Result<(Gateway, Vec<RunningServer>)> {
     let backend = NodeBackend { node: node.clone(), daemon: daemon.clone() };
     let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_host_owners(node));
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
@@ -143,7 +143,7 @@ impl GatewayBackend for NodeBackend {
 
     async fn fetch_page(&self, page: Id, name: Name) -> bool {
         let peers = self.daemon.peers_handle();
-        let missing = Lacking { page, name };
+        let missing = MissingPage { page, name };
         peers.is_worth_waiting(&missing) && peers.wait(missing).await
     }
 

@@ -12,13 +12,15 @@ use super::{
 };
 use crate::{
     api::{
-        request::Failure,
+        failure::Failure,
         trace::{WebTarget, WebTargetKind},
     },
     daemon::handlers::{Api, registry::Handlers},
     features::{
-        services::{self, ServiceTarget},
-        sites::{self, SitePart},
+        services,
+        services::ServiceTarget,
+        sites,
+        sites::SitePart,
         web::{WebDestination, WebLookupResult, WebName, host},
     },
     page::name::Name,

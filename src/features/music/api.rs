@@ -46,7 +46,7 @@ pub struct ProposedEntry {
 
 /// A stored file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Stored {
+pub struct AddedFile {
     pub content: Id,
     pub size: u64,
     pub root: Id,

@@ -8,10 +8,7 @@ use crate::{
     control::call::declare_calls,
     id::Id,
     key::RawKey,
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-    },
+    page::{entry::Rdata, name::Owner},
 };
 
 declare_calls! {
@@ -27,10 +24,10 @@ declare_calls! {
     /// Its next bytes.
     AppendToFile { bytes: Rdata } -> ();
     /// Its end.
-    FinishFile -> Stored;
+    FinishFile -> AddedFile;
     /// Bytes of one of many files, which are numbered from 0. The numbers reveal that files were lost with an earlier connection.
     /// The reply to a file's last part has its hashes, before the file is on disk.
-    ImportFilePart { file: u64, is_first: bool, is_last: bool, bytes: Rdata } -> Option<Stored>;
+    ImportFilePart { file: u64, is_first: bool, is_last: bool, bytes: Rdata } -> Option<AddedFile>;
     /// Replies when all files, of which there are so many, survive a crash.
     CommitImport { files: u64 } -> ();
 
@@ -47,6 +44,4 @@ declare_calls! {
     ForgetContents { contents: Vec<Id>, last: LastCopyPolicy } -> ForgetResult;
     /// Chooses what this node keeps of a page, and deletes the copies beyond that. An omitted value stays as it was chosen.
     ChooseCopies { page: String, copies: Option<usize>, bytes_max: Option<u64>, last: LastCopyPolicy } -> KeepResult;
-    /// The pages with tracks that no known machine keeps, each with the number of these tracks.
-    ListMissingMusic -> Vec<(Name, usize)>;
 }

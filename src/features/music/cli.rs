@@ -13,7 +13,7 @@ use super::{
     client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
-    api::{grants::StoredAccess, request::PageSelector},
+    api::{draft::PageSelector, grants::StoredAccess},
     cli::{
         args,
         context::CommandContext,

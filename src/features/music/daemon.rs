@@ -14,10 +14,10 @@ use tokio::sync::Semaphore;
 use super::{
     api::MusicProblem,
     http::{
-        gateway::{Library, PeerRow, Peering, Reading, Source},
+        gateway::{Library, PeerRow, PeersFuture, ReadFuture, Source},
         subsonic::{SubsonicEnvironment, read_only::ReadOnlySubsonicApi},
     },
-    library::{Listed, Shelf, is_audio},
+    library::{ListedTrack, Shelf, is_audio},
     listening::PlayerFile,
 };
 use crate::{
@@ -25,7 +25,7 @@ use crate::{
     config::{content::USUAL, door::HttpListen},
     daemon::handle::DaemonHandle,
     dns::Access,
-    http::{Http, Serving},
+    http::{Http, RunningServer},
     id::Id,
     key::PublicKey,
     limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
@@ -83,7 +83,7 @@ impl NodeContentSource {
 }
 
 impl Source for NodeContentSource {
-    fn read(&self, at: u64, most: usize) -> Reading<'_> {
+    fn read(&self, at: u64, most: usize) -> ReadFuture<'_> {
         Box::pin(async move {
             if self.arriving.get().is_none() {
                 let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
@@ -112,7 +112,7 @@ impl Library for NodeLibrary {
         self.selection.as_ref().map_or_else(|| self.node.shelf(), selected)
     }
 
-    fn proposed(&self, content: &Id) -> Option<Listed> {
+    fn proposed(&self, content: &Id) -> Option<ListedTrack> {
         self.node.find_proposed_file(content)
     }
 
@@ -129,7 +129,7 @@ impl Library for NodeLibrary {
         PeerRow { peer_id: self.node.key().to_string(), host, port, available_tracks }
     }
 
-    fn peers(&self) -> Peering<'_> {
+    fn peers(&self) -> PeersFuture<'_> {
         Box::pin(async move {
             let Some(peers) = self.daemon.peers() else {
                 return Vec::new();
@@ -229,7 +229,7 @@ pub(crate) fn serve_players(
     daemon: &Arc<DaemonHandle>,
     http: Http,
     access: Arc<ArcSwap<Access>>,
-) -> io::Result<Serving> {
+) -> io::Result<RunningServer> {
     let admits = move |client: IpAddr| access.load().allows(client);
     let library =
         Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone(), selection: None });

@@ -6,13 +6,13 @@ use super::{
     api::{Catalog, Download, MusicError, MusicProblem, PlayerLogin, TrackState},
     calls,
     http::subsonic::USER,
-    library::{AlbumRelease, Listed, is_audio},
+    library::{AlbumRelease, ListedTrack, is_audio},
 };
 use crate::{
     api::{
+        failure::Failure,
         problem::{BindFailure, BindReason, Problem},
         report::peers::PEERS_OFF_MESSAGE,
-        request::Failure,
     },
     daemon::{
         handle::DaemonHandle,
@@ -125,7 +125,7 @@ fn require_peers(api: Api<'_>) -> Result<&PeersService, Failure> {
 }
 
 /// The record of a content, from any page.
-fn find_listed_content(node: &Node, content: &Id) -> Result<Listed, Failure> {
+fn find_listed_content(node: &Node, content: &Id) -> Result<ListedTrack, Failure> {
     node.shelf()
         .track(content)
         .cloned()
@@ -172,7 +172,13 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
         Ok(store) => lost_files_problem(api.node, store.lost_pinned_contents()),
         Err(failure) => Some(MusicProblem::StoreUnreadable { cause: failure.message }),
     };
-    files.into_iter().chain(default_port_problem(api.node, daemon)).map(Problem::from).collect()
+
+    let mut problems = Vec::from_iter(files);
+    problems.extend(default_port_problem(api.node, daemon));
+    for (page, tracks) in api.node.music_without_copy() {
+        problems.push(MusicProblem::NoCopy { page, tracks });
+    }
+    problems.into_iter().map(Problem::from).collect()
 }
 
 fn lost_files_problem(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {

@@ -1,6 +1,6 @@
 //! Serves music to players: audio files, M3U playlists and the Subsonic API.
 
-pub mod gateway;
+pub(crate) mod gateway;
 mod playlist;
 mod server;
-pub mod subsonic;
+pub(crate) mod subsonic;

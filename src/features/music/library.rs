@@ -21,7 +21,7 @@ use crate::{
 
 /// A track, and where a page lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listed {
+pub(crate) struct ListedTrack {
     pub page: Name,
     pub owner: Owner,
     pub track: Track,
@@ -29,9 +29,9 @@ pub struct Listed {
 
 /// All albums, sorted by artist, date and title.
 #[derive(Debug, Default)]
-pub struct Shelf {
+pub(crate) struct Shelf {
     releases: Vec<AlbumRelease>,
-    tracks: Vec<Listed>,
+    tracks: Vec<ListedTrack>,
     by_content: HashMap<Id, usize>,
     album_at: HashMap<Id, usize>,
     /// The album and the position in it, by a song's id and by the hash of its file. Built at the first use.
@@ -40,13 +40,15 @@ pub struct Shelf {
 
 impl Shelf {
     /// Arranges what entries list. Tracks of an album without an ALBUM record are sorted by title.
-    pub fn new<'e>(entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>) -> Shelf {
+    pub(crate) fn new<'e>(
+        entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>,
+    ) -> Shelf {
         let mut shelf = Shelf::default();
         let mut pages: BTreeMap<&Name, Vec<DecodedEntry<'e>>> = BTreeMap::new();
         for (page, owner, sets) in entries {
             let tracks = album::decode_tracks(sets.as_slice());
             for track in &tracks {
-                shelf.add_content(Listed {
+                shelf.add_content(ListedTrack {
                     page: page.clone(),
                     owner: owner.clone(),
                     track: track.clone(),
@@ -101,16 +103,16 @@ impl Shelf {
     }
 
     /// Every content that a page lists, pictures included, once.
-    pub fn all(&self) -> &[Listed] {
+    pub(crate) fn all(&self) -> &[ListedTrack] {
         &self.tracks
     }
 
     /// The record of a content.
-    pub fn track(&self, content: &Id) -> Option<&Listed> {
+    pub(crate) fn track(&self, content: &Id) -> Option<&ListedTrack> {
         self.by_content.get(content).map(|at| &self.tracks[*at])
     }
 
-    fn add_content(&mut self, listed: Listed) {
+    fn add_content(&mut self, listed: ListedTrack) {
         let next = self.tracks.len();
         if *self.by_content.entry(listed.track.content).or_insert(next) == next {
             self.tracks.push(listed);
@@ -125,9 +127,9 @@ impl Shelf {
                 is_in_album[*at] = true;
             }
         }
-        let mut albums: BTreeMap<(&Name, &str, &str), Vec<&Listed>> = BTreeMap::new();
+        let mut albums: BTreeMap<(&Name, &str, &str), Vec<&ListedTrack>> = BTreeMap::new();
         for (listed, is_in_album) in self.tracks.iter().zip(is_in_album) {
-            let Listed { page, track, .. } = listed;
+            let ListedTrack { page, track, .. } = listed;
             if is_audio(&track.media_type) && !is_in_album {
                 albums.entry((page, &track.artist, &track.album)).or_default().push(listed);
             }
@@ -137,7 +139,8 @@ impl Shelf {
             tracks.sort_by(|a, b| a.track.title.cmp(&b.track.title));
             let id = Id::hash(&[page.wire(), &[1], artist.as_bytes(), &[0], title.as_bytes()]);
             let owners: BTreeSet<&Owner> = tracks.iter().map(|listed| &listed.owner).collect();
-            let item = |listed: &&Listed| AlbumTrack { track: listed.track.clone(), details: None };
+            let item =
+                |listed: &&ListedTrack| AlbumTrack { track: listed.track.clone(), details: None };
             let album = ListedAlbum {
                 owners: owners.into_iter().cloned().collect(),
                 title: title.to_owned(),
@@ -167,7 +170,7 @@ fn index_song_positions(releases: &[AlbumRelease]) -> HashMap<Id, (usize, usize)
 }
 
 /// Whether a media type is one of sound.
-pub fn is_audio(media_type: &str) -> bool {
+pub(crate) fn is_audio(media_type: &str) -> bool {
     media_type.starts_with("audio/")
 }
 

@@ -11,11 +11,11 @@ use std::{
 use data_encoding::BASE32_NOPAD;
 
 use super::{
-    library::{Listed, Shelf},
+    library::{ListedTrack, Shelf},
     listening::PlayerFile,
 };
 use crate::{
-    api::{grants::StoredAccess, request::Failure},
+    api::{failure::Failure, grants::StoredAccess},
     features::music::{album, library::is_audio, store::PLAYER_PASSWORD},
     governance::{Governance, operation::Register},
     id::Id,
@@ -39,7 +39,7 @@ const INDEXED_RECORD_TYPES: [RecordType; 4] =
 
 /// The music of a node: the records that pages list.
 #[derive(Default)]
-pub struct Library {
+pub(crate) struct Library {
     /// Lock it before the node's state.
     listings: Mutex<MusicListings>,
 }
@@ -126,7 +126,7 @@ impl PageEntryIndex {
 
 impl Node {
     /// Albums and tracks of all pages, as they are now.
-    pub fn shelf(&self) -> Arc<Shelf> {
+    pub(crate) fn shelf(&self) -> Arc<Shelf> {
         self.music_listings().shelf.clone()
     }
 
@@ -151,7 +151,7 @@ impl Node {
     }
 
     /// A file that an open proposal would list.
-    pub(crate) fn find_proposed_file(&self, content: &Id) -> Option<Listed> {
+    pub(crate) fn find_proposed_file(&self, content: &Id) -> Option<ListedTrack> {
         let pages = self.pages_for_features(|page| page.proposals().next().is_some());
         pages.iter().find_map(|page| {
             page.proposals().filter(|proposal| !proposal.is_taken_back()).find_map(|proposal| {
@@ -159,13 +159,13 @@ impl Node {
                 let mut tracks = records.filter_map(|data| Track::from_rdata(&data.0));
                 let track = tracks.find(|track| track.content == *content)?;
                 let Register::Entry(owner) = proposal.register() else { return None };
-                Some(Listed { page: page.page().name().clone(), owner, track })
+                Some(ListedTrack { page: page.page().name().clone(), owner, track })
             })
         })
     }
 
     /// The agents that pages list, with the page and the name of each. `is_meant` chooses the pages.
-    pub fn listed_agents(
+    pub(crate) fn listed_agents(
         &self,
         is_meant: impl Fn(&Governance) -> bool,
     ) -> Vec<(Governance, Owner, AgentEntry)> {
@@ -216,7 +216,7 @@ impl Node {
     ///
     /// # Errors
     /// When its file cannot be read or written.
-    pub fn player_password(&self) -> Result<String, Failure> {
+    pub(crate) fn player_password(&self) -> Result<String, Failure> {
         let path = self.data_dir.join("player-password");
         let failed = |error: io::Error| Failure::refused(format!("{}: {error}", path.display()));
         match crate::config::file::read_text(&path) {

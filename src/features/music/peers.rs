@@ -58,7 +58,10 @@ struct PeerInventoryCache {
 
 impl PeersService {
     /// The connected peers, their addresses, and how many of these tracks each has. A peer is asked only about the pages that it knows.
-    pub async fn available(&self, tracks: Vec<Track>) -> Vec<(PublicKey, SocketAddr, usize)> {
+    pub(crate) async fn available(
+        &self,
+        tracks: Vec<Track>,
+    ) -> Vec<(PublicKey, SocketAddr, usize)> {
         let node = self.shared.node.clone();
         let pages = spawn_blocking(move || node.all_pages_with_music()).await.unwrap_or_default();
         let peers = self.shared.connected_peers();

@@ -33,7 +33,7 @@ use super::{
 };
 use crate::{
     api::{
-        request::Failure,
+        failure::Failure,
         trace::{MachineState, ServiceMachine},
     },
     control::{server::Takeover, socket_path},

@@ -16,8 +16,8 @@ use super::{
 };
 use crate::{
     api::{
+        failure::Failure,
         problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
-        request::Failure,
     },
     clock,
     daemon::handlers::{Api, registry::Handlers, resolve},

@@ -34,9 +34,9 @@ use super::{
 use crate::{
     api::{
         carry_over::{PageBoundItem, PageReplacement},
-        request::Failure,
+        failure::Failure,
     },
-    dns::{Answer, View, Wanted},
+    dns::{Answer, OutsideQuery, View},
     governance::{Governance, machines::MachineList, statement::Statement},
     id::Id,
     key::{PublicKey, RawKey},
@@ -58,7 +58,7 @@ pub(crate) struct SharedServices {
 
 /// Completes an answer of the pages with the upstream resolvers. Blocks.
 pub(crate) type UpstreamResolveFn =
-    Box<dyn for<'v> Fn(&'v View, Answer<'v>, Wanted) -> Answer<'v> + Send + Sync>;
+    Box<dyn for<'v> Fn(&'v View, Answer<'v>, OutsideQuery) -> Answer<'v> + Send + Sync>;
 
 /// The content of the file.
 #[derive(Clone, Default, PartialEq, Eq)]

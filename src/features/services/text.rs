@@ -12,7 +12,7 @@ use super::{
     share::Share,
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     page::name::Name,
     text::{
         advice::{Advice, advice},

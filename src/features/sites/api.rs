@@ -112,7 +112,7 @@ fn serialize_refusal<S: Serializer>(
 /// The state of this machine's copy of a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum SiteCopyState {
+pub(crate) enum SiteCopyState {
     Complete,
     Fetching,
     #[serde(rename = "on demand")]

@@ -24,12 +24,13 @@ use super::{
     limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
 use crate::{
-    api::{request::Failure, timeline::ProposedEntry},
+    api::{failure::Failure, timeline::ProposedEntry},
     client::{
         Client, ClientError, HASHING_TASK, NoteKind, Proposal, ProposalState, ProposeOptions,
         Result,
         propose::{
-            entry::{self, EntryRecordSets},
+            entry,
+            entry::EntryRecordSets,
             plan::{EditPlan, records_with_open_changes},
         },
         timeline::PossiblyStaleInput,

@@ -30,7 +30,7 @@ use crate::{
     api::{
         change::{FileChanges, SiteChange, SiteExternalHosts},
         error::plan::PlanError,
-        request::Failure,
+        failure::Failure,
         totals::ChangeCounts,
     },
     daemon::{

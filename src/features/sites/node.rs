@@ -15,7 +15,7 @@ use super::{
     store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     content::budget::RetentionPriority,
     demo,
     features::music::node::PageEntryIndex,

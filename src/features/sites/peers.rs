@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     clock,
-    content::message::{Holding, HoldingOf, PieceAnswer, PieceOf, Request},
+    content::message::{HeldPieces, HoldingOf, PieceAnswer, PieceOf, Request},
     id::Id,
     key::PublicKey,
     limits::*,
@@ -139,7 +139,7 @@ impl PeersContext {
             self.runtime.spawn(async move {
                 let request = Request::Holding(HoldingOf { root: part.root, hashes: false });
                 let bytes = shared.send_content_request(&peer, &request).await?;
-                let holding: Holding = codec::decode(&bytes, bytes.len()).ok()?;
+                let holding: HeldPieces = codec::decode(&bytes, bytes.len()).ok()?;
                 (holding.size == u64::from(part.size) && holding.pieces()?.has(0)).then_some(peer)
             })
         };

@@ -43,7 +43,7 @@ use crate::{
     api::error::restart::RestartError,
     client::{
         error::{ClientError, Result},
-        restart,
+        interactive_command,
         session::Client,
     },
     clock,
@@ -535,7 +535,7 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
         }
         Err(ClientError::RootRequired) => {
             let words = [&program.to_string_lossy(), "system", "update", "--quiet"];
-            restart::run_interactive_command(
+            interactive_command::run_interactive_command(
                 &[&[privileges::find_elevation_program().unwrap_or("sudo")], &words[..]].concat(),
             )?;
             Ok(true)

@@ -47,9 +47,6 @@ pub(crate) const SERVICE_DIR_VARIABLE: &str = "DJDNS_SERVICE_DIR";
 /// The lines for [`SuffixList::needs`]. They are no valid suffixes.
 const RESOLVER_NEEDS_LINES: [&str; 3] = ["!protected", "!encrypted", "!all"];
 
-/// The line for [`SuffixList::with_relay`].
-const RELAY_LINE: &str = "!relay";
-
 /// The suffix below which all page names resolve, too.
 pub(crate) const COMMON_SUFFIX: &str = "djdns.alt";
 
@@ -61,7 +58,7 @@ pub(crate) struct SuffixList {
     /// Each passes [`is_valid_suffix`].
     pub suffixes: Vec<String>,
     pub needs: ResolverRequirements,
-    /// Whether resolv.conf may list the containers' relay. The daemon has to know it, or would take it for its upstream.
+    /// Whether resolv.conf may list the containers' relay. The reader of the file clears it while no relay runs.
     pub with_relay: bool,
 }
 
@@ -79,14 +76,13 @@ impl SuffixList {
         let [is_protected, is_encrypted, wants_all_names] =
             RESOLVER_NEEDS_LINES.map(|need| lines.clone().any(|line| line == need));
         let needs = ResolverRequirements { is_protected, is_encrypted, wants_all_names };
-        let with_relay = lines.clone().any(|line| line == RELAY_LINE);
 
         let suffixes = lines.filter(|line| is_valid_suffix(line)).take(ROUTED_SUFFIXES_MAX);
         Some(SuffixList {
             address,
             suffixes: suffixes.map(str::to_owned).collect(),
             needs,
-            with_relay,
+            with_relay: true,
         })
     }
 
@@ -100,9 +96,6 @@ impl SuffixList {
             if is_set {
                 text += &format!("{line}\n");
             }
-        }
-        if self.with_relay {
-            text += &format!("{RELAY_LINE}\n");
         }
         text
     }

@@ -26,7 +26,7 @@ use crate::{
         convert,
         transfer::{
             refusal::RecentRefusals,
-            tsig::{Fault, Key, ResponseSigner, Signed, Signer},
+            tsig::{Fault, Key, ResponseSigner, Signer, TsigMessage},
         },
     },
     limits::TSIG_FUDGE,
@@ -61,7 +61,7 @@ struct AuthenticatedClient {
     credential: Arc<Credential>,
     key: Arc<Key>,
     /// The TSIG record, without its message.
-    signed: Signed,
+    signed: TsigMessage,
 }
 
 impl AuthenticatedClient {
@@ -95,7 +95,7 @@ impl UpdateService {
     }
 
     /// Whether the signature names a credential.
-    pub(crate) fn has_credential_for(&self, signed: &Signed) -> bool {
+    pub(crate) fn has_credential_for(&self, signed: &TsigMessage) -> bool {
         self.updates.find_credential(signed.key_name()).is_some()
     }
 
@@ -105,7 +105,7 @@ impl UpdateService {
     /// The reason, and the TSIG error for the response.
     fn verify_signature(
         &self,
-        mut signed: Signed,
+        mut signed: TsigMessage,
     ) -> Result<AuthenticatedClient, Box<(UpdateRejection, ResponseSigner)>> {
         let fail = |rejection, signed, fault, key| {
             Err(Box::new((rejection, ResponseSigner::Fault(Box::new(signed), fault, key))))

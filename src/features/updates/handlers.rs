@@ -8,8 +8,8 @@ use super::{
 };
 use crate::{
     api::{
+        failure::Failure,
         grants::{GrantHolder, GrantedRight},
-        request::Failure,
     },
     daemon::{
         handle::DaemonHandle,

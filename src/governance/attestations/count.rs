@@ -17,7 +17,7 @@ use crate::{
 
 /// The power behind each seal, for the attestations of one page at one time.
 #[derive(Clone, Debug, Default)]
-pub struct Count {
+pub(crate) struct Count {
     field: Attestations,
     seating: Seating,
     now: u64,
@@ -41,7 +41,12 @@ type SeatGroup = (PublicKey, Option<PublicKey>, Bench);
 impl Count {
     /// Whether the page is fresh at `now`, in seconds since 1970, and why. Counts only the changes
     /// since the last call; everything, if the clock was set back.
-    pub fn freshness(&mut self, field: &Attestations, page: &Governance, now: u64) -> Freshness {
+    pub(crate) fn freshness(
+        &mut self,
+        field: &Attestations,
+        page: &Governance,
+        now: u64,
+    ) -> Freshness {
         self.update_incrementally(field, page, now);
         let best = rank_seals_by_support(page, &self.named).into_iter().next();
         judge_freshness(page, best.as_ref())

@@ -21,18 +21,15 @@ use self::{
     milestones::{Milestones, have_seats_changed},
     steady::{ContinuousRoster, merge_rosters},
 };
-use super::{ChainProof, ChainRefusal, Genesis, Known, SealRoster, compact::CompactProof, quorum};
+use super::{
+    ChainProof, ChainRefusal, Genesis, SealRoster, TrustedSeal, compact::CompactProof, quorum,
+};
 use crate::{
     governance::seal::{Certificate, Seal, SealRecord},
     id::Id,
     key::PublicKey,
     limits::{LADDER_OPEN_RUNGS, LADDER_RUNGS_MAX},
-    page::{
-        Page, Roll, Seat,
-        genesis::{Parameters, Roster},
-        participant_key,
-        trie::Excerpt,
-    },
+    page::{Page, Roll, Seat, participant_key, trie::Excerpt},
     util::collect::CollectTree as _,
 };
 
@@ -84,13 +81,6 @@ struct RungBaseSeats {
     is_whole: bool,
 }
 
-/// The state that a peer knows before it checks the chain: a proof need not show it.
-#[derive(Clone, Copy)]
-pub enum Standpoint<'a> {
-    Genesis(&'a Genesis),
-    Page(&'a Page),
-}
-
 impl CertificateChain {
     /// The chain that ends at this page: for the genesis, or when no proof from below is known.
     pub fn new(page: &Page) -> CertificateChain {
@@ -106,7 +96,12 @@ impl CertificateChain {
     /// The chain one seal higher. `below` is the page under the newest seal so far, `page` the one
     /// under the seal of `record`. Checks nothing.
     #[must_use]
-    pub fn climbed(&self, record: &SealRecord, below: &Page, page: &Page) -> CertificateChain {
+    pub(crate) fn climbed(
+        &self,
+        record: &SealRecord,
+        below: &Page,
+        page: &Page,
+    ) -> CertificateChain {
         self.with_next_seal(record, &record.certificate, below, page)
     }
 
@@ -169,7 +164,7 @@ impl CertificateChain {
     ///
     /// # Errors
     /// As [`climb`].
-    pub fn jumped(
+    pub(crate) fn jumped(
         &self,
         own: &Page,
         proofs: &[ChainProof],
@@ -211,7 +206,11 @@ impl CertificateChain {
 
     /// The chain of a page that starts from a snapshot: its genesis and these proofs, each of which
     /// was checked from the one before.
-    pub fn of_snapshot(genesis: &Genesis, proofs: &[ChainProof], page: &Page) -> CertificateChain {
+    pub(crate) fn of_snapshot(
+        genesis: &Genesis,
+        proofs: &[ChainProof],
+        page: &Page,
+    ) -> CertificateChain {
         let mut rungs = Vector::new();
         let here = ContinuousRoster::from_page(page);
         let is_same = proofs.len() == 1 && here.version == Some(Id::ZERO);
@@ -375,8 +374,8 @@ impl RungBaseSeats {
 ///
 /// # Errors
 /// A [`ChainRefusal`]: a fault of the proofs, which all come from one peer.
-/// [`ChainRefusal::TooFewKnown`] when none of them starts from this standpoint.
-pub fn climb(from: Standpoint, proofs: &[ChainProof]) -> Result<Known, ChainRefusal> {
+/// [`ChainRefusal::TooFewKnown`] when none of them starts from this page.
+pub(crate) fn climb(from: &Page, proofs: &[ChainProof]) -> Result<TrustedSeal, ChainRefusal> {
     verify_ladder_from(from, proofs).map(|(known, _)| known)
 }
 
@@ -385,32 +384,31 @@ pub fn climb(from: Standpoint, proofs: &[ChainProof]) -> Result<Known, ChainRefu
 pub(crate) fn verify_from_genesis(
     genesis: &Genesis,
     proofs: &[ChainProof],
-) -> Result<Known, ChainRefusal> {
-    proofs.iter().try_fold(Known::genesis(genesis), |known, proof| proof.check(&known))
+) -> Result<TrustedSeal, ChainRefusal> {
+    proofs.iter().try_fold(TrustedSeal::genesis(genesis), |known, proof| proof.check(&known))
 }
 
 /// The index of the first proof that a page keeps as a rung. It keeps all that it can verify, since any may be a known seal (T9).
 fn first_retained_proof_index(own: &Page, proofs: &[ChainProof]) -> Result<usize, ChainRefusal> {
-    let from = Standpoint::Page(own);
     if let Some(lowest) = proofs.iter().position(|proof| proof.seal.height > own.height())
-        && let Ok(known) = verify_proof_from(from, proofs, lowest)
+        && let Ok(known) = verify_proof_from(own, proofs, lowest)
         && proofs[lowest + 1..].iter().try_fold(known, |known, proof| proof.check(&known)).is_ok()
     {
         return Ok(lowest);
     }
-    Ok(verify_ladder_from(from, proofs)?.1)
+    Ok(verify_ladder_from(own, proofs)?.1)
 }
 
 /// [`climb`], and the index of the first proof used.
 fn verify_ladder_from(
-    from: Standpoint,
+    from: &Page,
     proofs: &[ChainProof],
-) -> Result<(Known, usize), ChainRefusal> {
-    let mut known = from.known_seal();
+) -> Result<(TrustedSeal, usize), ChainRefusal> {
+    let mut known = newest_seal(from);
     let mut first = 0;
     for n in (0..proofs.len()).rev() {
         // Before any signature is checked: the seats that a certificate lists must be enough.
-        if n > 0 && !from.would_reach_quorum(&proofs[n].certificate) {
+        if n > 0 && !would_reach_quorum(from, &proofs[n].certificate) {
             continue;
         }
         match verify_proof_from(from, proofs, n) {
@@ -426,72 +424,43 @@ fn verify_ladder_from(
     Ok((known, first))
 }
 
-/// Checks one of the proofs by the participants known at the standpoint.
+/// Checks one of the proofs by the participants of the page `from`.
 fn verify_proof_from(
-    from: Standpoint,
+    from: &Page,
     proofs: &[ChainProof],
     n: usize,
-) -> Result<Known, ChainRefusal> {
+) -> Result<TrustedSeal, ChainRefusal> {
     let proof = &proofs[n];
-    let known = from.known_seal();
+    let known = newest_seal(from);
     // When the rung below is the seal right below, the proof shows it there.
     let rung = n.checked_sub(1).map(|n| (&proofs[n].seal, &proof.known));
     let rung = rung.filter(|(seal, _)| seal.height > known.head.height);
     let below = proof.below.first().map(|(seal, excerpt)| (seal, excerpt)).or(rung);
     // A node at the seal right below knows that seal; the proof shows it for nodes that do not.
     let below = below.filter(|(seal, _)| seal.height > known.head.height);
-    proof.verify_from_known(&known, below, || from.signer_roster(&proof.certificate))
+    proof.verify_from_known(&known, below, || signer_roster(from, &proof.certificate))
 }
 
-impl Standpoint<'_> {
-    fn known_seal(&self) -> Known {
-        match self {
-            Standpoint::Genesis(genesis) => Known::genesis(genesis),
-            Standpoint::Page(page) => {
-                let head = page.head();
-                let state_root = page.state_root();
-                Known { page: page.id(), head, state_root }
-            }
-        }
-    }
+fn newest_seal(page: &Page) -> TrustedSeal {
+    TrustedSeal { page: page.id(), head: page.head(), state_root: page.state_root() }
+}
 
-    fn roster(&self) -> (&Roster, &Parameters) {
-        match self {
-            Standpoint::Genesis(genesis) => (genesis.roster(), &genesis.raw().parameters),
-            Standpoint::Page(page) => (page.roster(), page.parameters()),
-        }
-    }
+/// Whether the seats that a certificate lists would be enough here, if they all signed.
+fn would_reach_quorum(page: &Page, certificate: &Certificate) -> bool {
+    let roster = page.roster();
+    let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect_tree();
+    let signed = signed.iter().filter_map(|key| roster.power(key)).map(u64::from);
+    signed.sum::<u64>() >= quorum(page.parameters().track2_bp, roster.total())
+}
 
-    fn seat(&self, key: &PublicKey) -> Option<Seat> {
-        match self {
-            Standpoint::Genesis(genesis) => {
-                let power = genesis.roster().power(key)?;
-                Some(Seat { power, joined_by: None, presence: None })
-            }
-            Standpoint::Page(page) => page.seat(key),
-        }
-    }
+/// The signers that take part here.
+fn signer_roster(page: &Page, certificate: &Certificate) -> Result<SealRoster, ChainRefusal> {
+    let roster = page.roster();
+    let seats = certificate.seats().into_iter();
+    let seats: BTreeMap<PublicKey, Seat> =
+        seats.filter_map(|key| Some((key, page.seat(&key)?))).collect_tree();
 
-    /// Whether the seats that a certificate lists would be enough here, if they all signed.
-    fn would_reach_quorum(&self, certificate: &Certificate) -> bool {
-        let (roster, parameters) = self.roster();
-        let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect_tree();
-        let signed = signed.iter().filter_map(|key| roster.power(key)).map(u64::from);
-        signed.sum::<u64>() >= quorum(parameters.track2_bp, roster.total())
-    }
-
-    /// The signers that take part here.
-    fn signer_roster(&self, certificate: &Certificate) -> Result<SealRoster, ChainRefusal> {
-        let (roster, parameters) = self.roster();
-        let seats = certificate.seats().into_iter();
-        let seats: BTreeMap<PublicKey, Seat> =
-            seats.filter_map(|key| Some((key, self.seat(&key)?))).collect_tree();
-
-        let parameters = parameters.clone();
-        let total = roster.total();
-        SealRoster::new(
-            &self.known_seal().page,
-            Roll { seats, parameters, total, version: Id::ZERO },
-        )
-    }
+    let parameters = page.parameters().clone();
+    let total = roster.total();
+    SealRoster::new(&page.id(), Roll { seats, parameters, total, version: Id::ZERO })
 }

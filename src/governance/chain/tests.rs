@@ -83,10 +83,10 @@ impl Story {
         &self.records[height as usize - 1]
     }
 
-    fn known(&self, height: u64) -> Known {
+    fn known(&self, height: u64) -> TrustedSeal {
         match height {
-            0 => Known::genesis(self.pages[0].genesis()),
-            height => Known::seal(&self.record(height).seal),
+            0 => TrustedSeal::genesis(self.pages[0].genesis()),
+            height => TrustedSeal::seal(&self.record(height).seal),
         }
     }
 
@@ -335,10 +335,10 @@ fn a_presence_signed_by_another_key_is_refused() {
 fn missing_proofs_and_wrong_heights_are_refused() {
     let mut story = Story::with_people(4);
     (0..4).for_each(|_| story.seal_time());
-    let mut nothing = |_: &Known, _| None;
+    let mut nothing = |_: &TrustedSeal, _| None;
     let refused = verify_chain(story.known(0), 4, &mut nothing);
     assert_eq!(refused, Err(ChainRefusal::Missing(4)));
-    let mut other = |_: &Known, _| Some(story.proof(0, 3));
+    let mut other = |_: &TrustedSeal, _| Some(story.proof(0, 3));
     let refused = verify_chain(story.known(0), 4, &mut other);
     assert_eq!(refused, Err(ChainRefusal::OtherHeight { found: 3, wanted: 4 }));
 }

@@ -126,7 +126,7 @@ impl OpenHeight {
     }
 
     /// Whether a peer is missing messages, or this node needs a response from it.
-    pub fn news_for(&self, peer: &PublicKey) -> News {
+    pub(crate) fn news_for(&self, peer: &PublicKey) -> News {
         let me = self.rounds.me();
         let peer_has_seat = self.electorate.power.contains_key(&peer.raw());
         let known = self.known_by.get(peer);
@@ -162,7 +162,7 @@ impl OpenHeight {
     }
 
     /// Forgets which messages a peer has.
-    pub fn untold(&mut self, peer: &PublicKey) {
+    pub(crate) fn untold(&mut self, peer: &PublicKey) {
         self.known_by.remove(peer);
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Absorbed, Flow, Lending};
+use super::{CasterPower, Flow, Lending};
 use crate::limits::LENDING_HOPS_MAX;
 
 /// The way of one lender's own power. Amounts are in units.
@@ -95,11 +95,11 @@ impl Lending {
 
 impl Flow {
     /// The participants without a ballot whom lent power reaches.
-    pub(crate) fn waiting_delegates(&self, lending: &Lending) -> Vec<(u32, Absorbed)> {
+    pub(crate) fn waiting_delegates(&self, lending: &Lending) -> Vec<(u32, CasterPower)> {
         let waiting = lending.arrivals.keys().filter(|who| !self.casters.contains_key(*who));
         let powers = waiting.map(|who| {
             let lent = self.incoming_power(lending, *who).iter().sum();
-            (*who, Absorbed { own: lending.own_power(*who), lent })
+            (*who, CasterPower { own: lending.own_power(*who), lent })
         });
         powers.filter(|(_, power)| power.lent > 0).collect()
     }

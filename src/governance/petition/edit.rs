@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, fmt};
 
 use serde::{Deserialize, Serialize};
 
-use super::Asking;
+use super::PetitionBody;
 use crate::{
     limits::REASON_BYTES_MAX,
     page::{delta::find_record_set, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
@@ -109,7 +109,7 @@ impl Edit {
     }
 
     /// The author's message, and the edit if the petition states one.
-    pub(crate) fn split_from_message(asking: &Asking) -> (&str, Option<Edit>) {
+    pub(crate) fn split_from_message(asking: &PetitionBody) -> (&str, Option<Edit>) {
         let (message, last) = asking.words.rsplit_once(' ').unwrap_or(("", &asking.words));
         match Edit::parse(last, &asking.sets) {
             Some(edit) => (message, Some(edit)),
@@ -267,9 +267,9 @@ mod tests {
         text.split_whitespace().map(set).collect()
     }
 
-    fn asking(sets: Vec<RecordSet>, words: String) -> Asking {
+    fn asking(sets: Vec<RecordSet>, words: String) -> PetitionBody {
         let owner = Owner::from_wire(b"\x04shop").unwrap();
-        Asking { author: RawKey([0; 32]), owner, sets, created: 0, words }
+        PetitionBody { author: RawKey([0; 32]), owner, sets, created: 0, words }
     }
 
     /// G13 accepts: only the requested change, whatever has happened to the entry since.

@@ -138,7 +138,7 @@ impl Inbox {
     ///
     /// # Errors
     /// [`InboxRefusal`]; nothing has changed then.
-    pub fn record_proposal(
+    pub(crate) fn record_proposal(
         &mut self,
         petition: &Id,
         operation: &Statement,
@@ -457,7 +457,7 @@ struct RawRow {
 
 tagged! {
     /// A verdict as stored.
-    pub enum RawVerdict {
+    pub(crate) enum RawVerdict {
         1 => TakenUp(Id),
         2 => Refused(Rdata),
     }

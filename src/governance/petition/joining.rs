@@ -2,7 +2,7 @@
 //!
 //! So they reach the hosts of a page, wait in their inboxes and are answered like all others.
 
-use super::{Asking, Petition};
+use super::{Petition, PetitionBody};
 use crate::{
     governance::{
         operation::{self, NewParticipant, RosterChange},
@@ -66,30 +66,40 @@ impl Petition {
 
 /// A request to take part in a page, which a petition carries.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Joining {
+pub struct JoinPetition {
     /// The author's agreement (G4).
     pub acceptance: Signature,
     /// The name by which the author wants to be known; may be empty.
     pub name: String,
 }
 
-impl Joining {
+impl JoinPetition {
     /// The change that a petition with this request asks for.
-    pub fn asking(&self, author: RawKey, created: u64) -> Asking {
+    pub fn asking(&self, author: RawKey, created: u64) -> PetitionBody {
         let words = format!("{} {}", operation::write_acceptance(&self.acceptance), self.name);
         let owner = joining_owner();
-        Asking { author, owner, sets: Vec::new(), created, words: words.trim_end().to_owned() }
+        PetitionBody {
+            author,
+            owner,
+            sets: Vec::new(),
+            created,
+            words: words.trim_end().to_owned(),
+        }
     }
 
-    /// As [`Joining::asking`], for an author who asks to take the place of a lost key.
+    /// As [`JoinPetition::asking`], for an author who asks to take the place of a lost key.
     pub(crate) fn build_key_replacement_request(
         &self,
         lost: &PublicKey,
         author: RawKey,
         created: u64,
-    ) -> Asking {
+    ) -> PetitionBody {
         let asking = self.asking(author, created);
-        Asking { owner: rejoining_owner(), words: format!("{lost} {}", asking.words), ..asking }
+        PetitionBody {
+            owner: rejoining_owner(),
+            words: format!("{lost} {}", asking.words),
+            ..asking
+        }
     }
 
     /// The reason of the proposer's vote on an addition. It brings the name to nodes that never get the request.
@@ -99,15 +109,15 @@ impl Joining {
         if is_name(name) && named.len() <= REASON_BYTES_MAX { named } else { reason.to_owned() }
     }
 
-    /// The name in a [`Joining::format_vote_reason`].
+    /// The name in a [`JoinPetition::format_vote_reason`].
     pub(crate) fn parse_name_from_reason(reason: &str) -> Option<&str> {
         let first = reason.split(':').next()?;
         first.strip_suffix(NAME_SUFFIX).filter(|name| is_name(name))
     }
 
     /// The request in a petition, if that is one and its agreement is valid.
-    pub(super) fn from_petition(petition: &Petition) -> Option<Joining> {
-        let Asking { words, author, .. } = petition.asking();
+    pub(super) fn from_petition(petition: &Petition) -> Option<JoinPetition> {
+        let PetitionBody { words, author, .. } = petition.asking();
         let words =
             if petition.lost_key().is_some() { words.split_once(' ')?.1 } else { words.as_str() };
         let (code, name) = words.split_once(' ').unwrap_or((words, ""));
@@ -116,7 +126,7 @@ impl Joining {
         let change = RosterChange::Add(NewParticipant { key: *author, power: 1, acceptance });
         change.check_acceptance(&petition.page()).ok()?;
         let name = if is_name(name) { name.to_owned() } else { String::new() };
-        Some(Joining { acceptance, name })
+        Some(JoinPetition { acceptance, name })
     }
 }
 
@@ -125,10 +135,10 @@ mod tests {
     use super::*;
     use crate::{id::Id, key::SecretKey};
 
-    fn petition(page: Id, edit: impl FnOnce(&mut Asking)) -> Petition {
+    fn petition(page: Id, edit: impl FnOnce(&mut PetitionBody)) -> Petition {
         let key = SecretKey::from_seed(&[9; 32]);
         let acceptance = operation::accept(&Id::ZERO, &key);
-        let joining = Joining { acceptance, name: "ben".to_owned() };
+        let joining = JoinPetition { acceptance, name: "ben".to_owned() };
         let mut asking = joining.asking(key.public().raw(), 1000);
         edit(&mut asking);
         Petition::sign(&page, &asking, &key).unwrap()
@@ -138,12 +148,14 @@ mod tests {
     fn a_vote_carries_the_name_of_the_newcomer() {
         for reason in ["", "my sister: zoe asked to join"] {
             assert_eq!(
-                Joining::parse_name_from_reason(&Joining::format_vote_reason("fay m", reason)),
+                JoinPetition::parse_name_from_reason(&JoinPetition::format_vote_reason(
+                    "fay m", reason
+                )),
                 Some("fay m")
             );
         }
-        assert_eq!(Joining::format_vote_reason("", "welcome"), "welcome");
-        assert_eq!(Joining::parse_name_from_reason("<b> asked to join"), None);
+        assert_eq!(JoinPetition::format_vote_reason("", "welcome"), "welcome");
+        assert_eq!(JoinPetition::parse_name_from_reason("<b> asked to join"), None);
     }
 
     /// G13 accepts: a request to take the place of a lost key.

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Asking, Petition, PetitionRefusal, edit::Edit};
+use super::{Petition, PetitionBody, PetitionRefusal, edit::Edit};
 use crate::{
     id::Id,
     key::SecretKey,
@@ -78,7 +78,7 @@ pub(crate) enum RequestKey {
 
 impl PetitionText<'_> {
     /// Takes the words of a petition apart. A malformed marker is part of the message.
-    pub(crate) fn parse(asking: &Asking) -> PetitionText<'_> {
+    pub(crate) fn parse(asking: &PetitionBody) -> PetitionText<'_> {
         let (rest, edit) = Edit::split_from_message(asking);
         let (message, last) = rest.rsplit_once(' ').unwrap_or(("", rest));
         let part = PartMarker::parse(last).filter(|_| edit.is_some());
@@ -104,7 +104,7 @@ impl PartMarker {
 
 impl RequestKey {
     pub(crate) fn from_petition(petition: &Petition) -> RequestKey {
-        let Asking { author, created, .. } = petition.asking();
+        let PetitionBody { author, created, .. } = petition.asking();
         match PetitionText::parse(petition.asking()).part {
             None => RequestKey::Single(petition.id()),
             Some(PartMarker { count, digest, .. }) => {
@@ -142,7 +142,7 @@ pub(crate) fn sign_petitions(
         let author = key.public().raw();
         let owner = entry.owner.clone();
         let sets = entry.sets.clone();
-        Petition::sign(page, &Asking { author, owner, sets, created, words }, key)
+        Petition::sign(page, &PetitionBody { author, owner, sets, created, words }, key)
     };
     wanted.iter().zip(1..).map(sign).collect()
 }
@@ -240,7 +240,7 @@ mod tests {
     #[test]
     fn an_exchanged_part_spoils_a_request() {
         let parts = signed(9, "", &[wanted("shop", 1), wanted("www.shop", 2)]);
-        let asking = Asking { owner: wanted("bank", 2).owner, ..parts[1].asking().clone() };
+        let asking = PetitionBody { owner: wanted("bank", 2).owner, ..parts[1].asking().clone() };
         let other = Petition::sign(&Id::ZERO, &asking, &SecretKey::from_seed(&[9; 32])).unwrap();
         assert_eq!(grouped(&[&parts[0], &other]), [(2, false)]);
         assert_eq!(grouped(&[&parts[0], &parts[1], &other]), [(3, false)]);

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Proposed, Vote,
+    RoundProposal, Vote,
     objections::SignedObjection,
     place::{PageHeight, has_valid_signature, message_fingerprint},
 };
@@ -31,7 +31,7 @@ pub struct SignedVote {
 pub struct SignedProposal {
     pub node: RawKey,
     pub round: u32,
-    /// As [`Proposed::valid_round`]: none or one.
+    /// As [`RoundProposal::valid_round`]: none or one.
     pub valid_round: Vec<u32>,
     pub seal: Id,
     pub signature: Signature,
@@ -78,7 +78,7 @@ impl SignedVote {
     }
 
     /// Whether the node signed it, for this height.
-    pub fn is_signed(&self, place: &PageHeight) -> bool {
+    pub(crate) fn is_signed(&self, place: &PageHeight) -> bool {
         let body = codec::encode(&(place.height, self.round, self.step, self.seal));
         has_valid_signature(&self.node, Kind::Vote, place, &body, &self.signature)
     }
@@ -91,8 +91,8 @@ impl SignedVote {
 
 impl SignedProposal {
     /// Signs a proposal.
-    pub fn sign(place: &PageHeight, proposed: &Proposed, node: &SecretKey) -> SignedProposal {
-        let Proposed { round, valid_round, seal } = *proposed;
+    pub fn sign(place: &PageHeight, proposed: &RoundProposal, node: &SecretKey) -> SignedProposal {
+        let RoundProposal { round, valid_round, seal } = *proposed;
         let valid_round: Vec<u32> = valid_round.into_iter().collect();
 
         let body = codec::encode(&(place.height, round, &valid_round, seal));
@@ -101,13 +101,13 @@ impl SignedProposal {
     }
 
     /// The proposal.
-    pub fn proposed(&self) -> Proposed {
+    pub fn proposed(&self) -> RoundProposal {
         let valid_round = self.valid_round.first().copied();
-        Proposed { round: self.round, valid_round, seal: self.seal }
+        RoundProposal { round: self.round, valid_round, seal: self.seal }
     }
 
     /// Whether the node signed it, for this height.
-    pub fn is_signed(&self, place: &PageHeight) -> bool {
+    pub(crate) fn is_signed(&self, place: &PageHeight) -> bool {
         let body = codec::encode(&(place.height, self.round, &self.valid_round, self.seal));
         has_valid_signature(&self.node, Kind::Proposal, place, &body, &self.signature)
     }
@@ -145,7 +145,7 @@ impl RoundMessages {
     }
 
     /// Sets the marks of all messages that the sender has.
-    pub fn set_marks(&mut self, marks: impl Iterator<Item = u64>) {
+    pub(crate) fn set_marks(&mut self, marks: impl Iterator<Item = u64>) {
         self.known = Rdata(marks.flat_map(u64::to_be_bytes).collect());
     }
 }

@@ -55,7 +55,7 @@ struct MessageDelivery {
     /// The ways in which the others can come to say this, with the faulty node's help.
     heard: Vec<RequiredVotes>,
     votes: Vec<(RawKey, Vote)>,
-    proposals: Vec<Option<Proposed>>,
+    proposals: Vec<Option<RoundProposal>>,
 }
 
 /// One node's actions up to some moment, and the actions that can follow. Histories go by number.
@@ -334,7 +334,7 @@ fn enumerate_deliveries(rounds: u32, others: usize, is_equal: bool) -> Vec<Messa
                 let later = (round + 1..rounds).map(|later| (later, Some(round)));
                 let new = votes.is_empty().then_some((round, None));
                 proposals.extend(later.chain(new).flat_map(|(round, valid_round)| {
-                    seal_ids().map(move |seal| Some(Proposed { round, valid_round, seal }))
+                    seal_ids().map(move |seal| Some(RoundProposal { round, valid_round, seal }))
                 }));
             }
             mails.push(MessageDelivery { heard: vec![heard], votes, proposals });
@@ -534,7 +534,7 @@ struct LosslessNetwork {
     electorate: Electorate,
     nodes: Vec<Rounds>,
     votes: Vec<(RawKey, Vote)>,
-    proposals: Vec<(RawKey, Proposed)>,
+    proposals: Vec<(RawKey, RoundProposal)>,
     decided: BTreeMap<usize, Id>,
     now: u64,
     /// How the nodes judge the seals that were proposed before.

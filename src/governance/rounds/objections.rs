@@ -34,7 +34,7 @@ pub struct SignedObjection {
 
 /// The newest objection of each node at one height.
 #[derive(Clone, Debug, Default)]
-pub struct Objections(BTreeMap<RawKey, SignedObjection>);
+pub(crate) struct Objections(BTreeMap<RawKey, SignedObjection>);
 
 impl SignedObjection {
     /// Signs an objection to a proposal of this round.
@@ -54,7 +54,7 @@ impl SignedObjection {
     }
 
     /// Whether the node signed it, for this height.
-    pub fn is_signed(&self, place: &PageHeight) -> bool {
+    pub(crate) fn is_signed(&self, place: &PageHeight) -> bool {
         let body = codec::encode(&(place.height, self.round, &self.registers));
         has_valid_signature(&self.node, Kind::Objection, place, &body, &self.signature)
     }
@@ -67,25 +67,25 @@ impl SignedObjection {
 
 impl Objections {
     /// Whether this is newer than what is known of its node.
-    pub fn is_news(&self, objection: &SignedObjection) -> bool {
+    pub(crate) fn is_news(&self, objection: &SignedObjection) -> bool {
         let known = self.0.get(&objection.node);
         objection.registers.len() <= REGISTERS_MAX
             && known.is_none_or(|known| known.round < objection.round)
     }
 
     /// Records an objection whose signature was checked.
-    pub fn record(&mut self, objection: SignedObjection) {
+    pub(crate) fn record(&mut self, objection: SignedObjection) {
         self.0.insert(objection.node, objection);
     }
 
     /// The newest of each node.
-    pub fn iter(&self) -> impl Iterator<Item = &SignedObjection> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &SignedObjection> {
         self.0.values()
     }
 
     /// The registers to which so much power objects that an honest node is part of it. With less, one dishonest node
     /// could keep a register from ever becoming final.
-    pub fn upheld(&self, electorate: &Electorate) -> Vec<Id> {
+    pub(crate) fn upheld(&self, electorate: &Electorate) -> Vec<Id> {
         let mut against: BTreeMap<Id, u64> = BTreeMap::new();
         for objection in self.0.values() {
             let power = electorate.sum_power([&objection.node]);

@@ -32,7 +32,7 @@ fn electorate(powers: &[u64]) -> Electorate {
 #[derive(Clone, Copy, Debug)]
 enum Message {
     Vote(RawKey, Vote),
-    Proposal(RawKey, Proposed),
+    Proposal(RawKey, RoundProposal),
 }
 
 /// Nodes that exchange messages in an order that the test chooses.
@@ -189,7 +189,7 @@ fn a_restarted_node_contradicts_no_earlier_vote() {
     assert_eq!((again.step(0, &electorate), again.round()), (vec![], 3));
     let proposer = electorate.proposer(3).unwrap();
     if proposer != me {
-        let other = Proposed { round: 3, valid_round: None, seal: seal(8) };
+        let other = RoundProposal { round: 3, valid_round: None, seal: seal(8) };
         assert!(again.proposal(proposer, other, &electorate));
     }
     again.judge(seal(8), Judgement::Fresh);
@@ -208,7 +208,7 @@ fn a_dropped_own_vote_completes_an_old_quorum() {
     let memory = Memory { round, locked: Some((0, seal(8))), valid: None };
     town.nodes[usize::from(me)] = Rounds::restore(node(me), memory);
     town.start(&[me.into()]);
-    let again = Proposed { round, valid_round: Some(0), seal: seal(9) };
+    let again = RoundProposal { round, valid_round: Some(0), seal: seal(9) };
     town.deliver(me.into(), Message::Proposal(proposer, again));
     for voter in [(me + 1) % 4, (me + 2) % 4, me] {
         assert!(town.said.is_empty());
@@ -226,7 +226,7 @@ fn one_proposal_takes_no_idle_node_to_its_round() {
     let proposer = electorate.proposer(1).unwrap();
     let me = (0..4).map(node).find(|node| *node != proposer).unwrap();
     let mut idle = Rounds::new(me);
-    let early = Proposed { round: 1, valid_round: None, seal: seal(9) };
+    let early = RoundProposal { round: 1, valid_round: None, seal: seal(9) };
     assert!(idle.proposal(proposer, early, &electorate));
     idle.judge(seal(9), Judgement::Fresh);
     idle.step(0, &electorate);
@@ -337,7 +337,7 @@ impl Voter {
     }
 
     fn receive_proposal(&mut self, valid_round: Option<u32>, seal: Id) {
-        let proposed = Proposed { round: self.rounds.round(), valid_round, seal };
+        let proposed = RoundProposal { round: self.rounds.round(), valid_round, seal };
         assert!(self.rounds.proposal(node(1), proposed, &self.electorate));
     }
 
@@ -425,7 +425,7 @@ fn a_node_that_has_rested_prevotes_only_once() {
 #[test]
 fn only_the_proposers_proposal_counts() {
     let mut voter = Voter::new(1, Memory::default());
-    let uncalled = Proposed { round: 0, valid_round: None, seal: seal(2) };
+    let uncalled = RoundProposal { round: 0, valid_round: None, seal: seal(2) };
     voter.rounds.proposal(node(2), uncalled, &voter.electorate);
     assert_eq!(voter.step(0), []);
 
@@ -467,7 +467,7 @@ fn a_proposer_repeats_the_seal_of_a_late_quorum() {
     let mut voter = Voter::new(0, Memory { round: 1, ..Memory::default() });
     voter.receive_votes(&[1, 2, 3], prevote(0, Some(seal(1))));
 
-    let again = Proposed { round: 1, valid_round: Some(0), seal: seal(1) };
+    let again = RoundProposal { round: 1, valid_round: Some(0), seal: seal(1) };
     assert_eq!(voter.step(0).first(), Some(&Action::Propose(again)));
 }
 

@@ -384,7 +384,7 @@ fn open_and_ended_operations_are_found_by_id() {
     let proposal = page.proposal(&two.id()).unwrap();
     let unit = POWER_UNITS as u64;
     let absorbed = page.absorbed(proposal, &key(3).public());
-    assert_eq!(absorbed, Some(lending::Absorbed { own: unit, lent: unit }));
+    assert_eq!(absorbed, Some(lending::CasterPower { own: unit, lent: unit }));
     assert_eq!(page.absorbed(proposal, &key(1).public()), None);
     assert_eq!((proposal.base_time(), proposal.sets()), (1, Some(&a(9))));
     let later = set(&page, 1, 0, "later", origin(&page, "later"), a(9));

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     governance::{
-        chain::{ChainProof, Known},
+        chain::{ChainProof, TrustedSeal},
         seal::{Contents, Seal, Step},
         snapshot::{JumpRefusal, Snapshot, Window, WindowRefusal},
     },
@@ -43,7 +43,7 @@ fn check_window(change: fn(&mut Seal)) -> Result<(), WindowRefusal> {
         previous = seal.id();
         window.seals.insert(0, (seal, Contents::default()));
     }
-    window.check(&Known::seal(&window.seals[0].0))
+    window.check(&TrustedSeal::seal(&window.seals[0].0))
 }
 
 /// N5 refuses: a window with a seal of another page.

@@ -8,7 +8,7 @@ use crate::{
     governance::{
         height::{Clocks, OpenHeight},
         rounds::{
-            Proposed, Vote,
+            RoundProposal, Vote,
             messages::{RoundMessages, SignedProposal, SignedVote, Value},
             place::PageHeight,
         },
@@ -42,7 +42,7 @@ impl LockedNode {
 
         let proposal = page.propose(CLOCKS.unix).unwrap();
         let seal = proposal.seal.id();
-        let proposed = Proposed { round: 0, valid_round: None, seal };
+        let proposed = RoundProposal { round: 0, valid_round: None, seal };
         let mut messages = RoundMessages::new(place);
         messages.proposals.push(SignedProposal::sign(&place, &proposed, &peers[0]));
         messages.values.push(Value { seal: proposal.seal, contents: proposal.contents });

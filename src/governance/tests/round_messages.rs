@@ -7,7 +7,7 @@ use super::{
 use crate::governance::{
     height::{Clocks, OpenHeight},
     rounds::{
-        Proposed, Vote,
+        RoundProposal, Vote,
         messages::{RoundMessages, SignedProposal, SignedVote, Value},
         objections::SignedObjection,
         place::PageHeight,
@@ -36,7 +36,7 @@ impl Round {
     /// Whether the receiver votes for a seal that is proposed at the seal's own time.
     fn is_approved(&self, seal: Seal, contents: Contents) -> bool {
         let clocks = Clocks { unix: seal.time, ticks: 0 };
-        let proposed = Proposed { round: 0, valid_round: None, seal: seal.id() };
+        let proposed = RoundProposal { round: 0, valid_round: None, seal: seal.id() };
         let mut messages = RoundMessages::new(self.place);
         messages.proposals.push(SignedProposal::sign(&self.place, &proposed, &self.proposer));
         messages.values.push(Value { seal, contents });
@@ -75,7 +75,7 @@ fn check_signature(add: fn(&mut RoundMessages, &PageHeight, &SecretKey, &PublicK
 #[test]
 fn a_forged_proposal_is_refused() {
     check_signature(|messages, place, signer, node| {
-        let proposed = Proposed { round: 0, valid_round: None, seal: Id::hash(&[b"seal"]) };
+        let proposed = RoundProposal { round: 0, valid_round: None, seal: Id::hash(&[b"seal"]) };
         let signed = SignedProposal::sign(place, &proposed, signer);
         messages.proposals.push(SignedProposal { node: node.raw(), ..signed });
     });

@@ -10,8 +10,8 @@
 
 use crate::{
     api::{
+        failure::Failure,
         problem::{Problem, ProblemKind, Remedy},
-        request::Failure,
     },
     governance::{Governance, height::OpenHeight},
     id::Id,

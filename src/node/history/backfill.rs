@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     api::{
-        request::Failure,
+        failure::Failure,
         trust::{FalseSeal, HistoryGap, HistoryGapCause},
     },
     content::budget::{NoSpace, RetentionPriority},
@@ -22,7 +22,8 @@ use crate::{
     node::{
         Node,
         log::{
-            replay::{self, Cause, Check, Note, PageLog},
+            replay,
+            replay::{Cause, Check, Note, PageLog},
             snapshot::decode_leaves,
         },
         memory,
@@ -308,7 +309,7 @@ pub(crate) fn fetch_history_up_to(
     page: &Id,
     known: KnownSeal,
     source: PeerRequestFn,
-) -> Option<(replay::Reopened, PageLog)> {
+) -> Option<(replay::ReopenedPage, PageLog)> {
     let genesis = node.lock_state().partial_download(page)?.genesis.clone()?;
     let limit =
         if node.who_chose_page(page).is_chosen() { u64::MAX } else { LIGHT_COPY_THRESHOLD_BYTES };
@@ -340,7 +341,7 @@ pub(crate) fn fetch_history_up_to(
         && node.make_space_for_page(page, bytes).is_ok()
     {
         let ladder = rebuild.log.certificates;
-        return Some((replay::Reopened { page: rebuild.log.page, ladder, window: None }, log));
+        return Some((replay::ReopenedPage { page: rebuild.log.page, ladder, window: None }, log));
     }
     None
 }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use crate::{
-    api::{request::Failure, trust::HistoryGap},
+    api::{failure::Failure, trust::HistoryGap},
     governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot},
     id::Id,
     node::{

@@ -3,7 +3,7 @@
 //! That takes a replay of the log, which any peer can ask for. So a page replays for at most a tenth of the time.
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     id::Id,
     node::{Node, log::replay, sentence},
     time::Tick,

@@ -6,7 +6,7 @@ use super::*;
 use crate::{
     clock,
     config::peers::Lan,
-    dns::{Answer, Lacking, Rcode, query_name::QueryName},
+    dns::{Answer, MissingPage, Rcode, query_name::QueryName},
     governance::chain::ChainProof,
     key::SecretKey,
     limits::{BUCKET_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES, MISS_PATIENCE},
@@ -555,7 +555,7 @@ fn a_query_waits_for_its_bucket_over_the_network() {
         assert_eq!(resolve(&lab, peers, &asked), Rcode::NOERROR);
         assert_ne!(unfetched(&lab).0, asked);
         assert!(!peers.fetch_page_with_timeout(
-            &Lacking { page: lab.page, name: name("n1.other") },
+            &MissingPage { page: lab.page, name: name("n1.other") },
             MISS_PATIENCE
         ));
     });

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use super::replay::{Origin, Reopened, ResumableReplay};
+use super::replay::{Origin, ReopenedPage, ResumableReplay};
 use crate::{
     governance::{
         Governance,
@@ -64,7 +64,7 @@ impl ReplayCheckpoint {
     /// The content of its file, for a state that needs this much memory. None at height 0, if it exceeds `bytes_max`, or if it
     /// could not be read back exactly.
     pub(crate) fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
-        let ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed } =
+        let ResumableReplay { reopened: ReopenedPage { page, ladder, window }, unsealed } =
             &self.replayed;
         let state = page.page().state();
         let seal = ladder.newest_seal().filter(|seal| seal.head() == page.page().head())?;
@@ -117,7 +117,8 @@ impl ReplayCheckpoint {
             .into_iter()
             .map(|statement| (statement.id(), statement))
             .collect();
-        let replayed = ResumableReplay { reopened: Reopened { page, ladder, window }, unsealed };
+        let replayed =
+            ResumableReplay { reopened: ReopenedPage { page, ladder, window }, unsealed };
         let origin = Origin::read_checkpoint(from)?;
         let mut forks = Vec::new();
         for _ in 0..from.read_u64()? {

@@ -2,7 +2,7 @@
 
 use super::replay::{Check, PageLog};
 use crate::{
-    api::{error::page::PageError, request::Failure},
+    api::{error::page::PageError, failure::Failure},
     governance::{Governance, seal::SealRecord},
     id::Kind,
     node::{Node, Progress},
@@ -15,7 +15,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`] when there is no such seal yet, or its state is not stored here.
-    pub fn page_at(
+    pub(crate) fn page_at(
         &self,
         page: &Governance,
         height: u64,
@@ -84,7 +84,7 @@ impl PageLog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{id::Id, node::log::snapshot::SnapshotRecord, page::bundle::Landing};
+    use crate::{id::Id, node::log::snapshot::SnapshotRecord, page::bundle::SnapshotLanding};
 
     #[test]
     fn a_log_ends_at_a_height_that_it_has() {
@@ -92,7 +92,12 @@ mod tests {
             let jump = |height: u64| SnapshotRecord {
                 at: 0,
                 arrived: Default::default(),
-                landing: Landing { height, seal: Id::ZERO, passage: Id::ZERO, gone: Vec::new() },
+                landing: SnapshotLanding {
+                    height,
+                    seal: Id::ZERO,
+                    passage: Id::ZERO,
+                    gone: Vec::new(),
+                },
             };
             PageLog { jumps: vec![jump(3), jump(9)], ..PageLog::default() }
         };

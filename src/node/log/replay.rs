@@ -24,7 +24,7 @@ use crate::{
     limits::LOG_ENTRIES_CHUNK_BYTES,
     node::Progress,
     page::{
-        Founding, Page, PageRefusal, RawPage, bundle,
+        FoundingEntries, Page, PageRefusal, RawPage, bundle,
         codec::{
             self, CodecRefusal,
             fields::{FieldReader, FieldWriter},
@@ -37,19 +37,19 @@ use crate::{
 
 /// The kind of a record that says when and why this node wrote the next ones, for the audit log.
 /// Bundles leave it out.
-pub const NOTE: u8 = 0x40;
+pub(crate) const NOTE: u8 = 0x40;
 /// The kind of a record with a seal that contradicts one in this log: evidence of a fork (T4).
 /// Bundles leave it out.
-pub const FORK: u8 = 0x41;
+pub(crate) const FORK: u8 = 0x41;
 
 /// The kind of a record with the operator's decision between two seals (T4). Bundles leave it out.
-pub const DECISION: u8 = 0x42;
+pub(crate) const DECISION: u8 = 0x42;
 
 /// The kind of the records of a repair after damage (T3). Bundles leave them out.
 pub(crate) const REPAIR_RECORD_KIND: u8 = 0x43;
 
 /// Whether records of this kind stay on this machine, and in no bundle.
-pub fn is_local(kind: u8) -> bool {
+pub(crate) fn is_local(kind: u8) -> bool {
     [NOTE, FORK, DECISION, REPAIR_RECORD_KIND].contains(&kind)
 }
 
@@ -115,7 +115,7 @@ impl Cause {
 pub struct PageLog {
     pub raw: RawPage,
     /// Initial entries that go straight into the page's state, and not into [`PageLog::raw`].
-    pub founding: Option<Founding>,
+    pub founding: Option<FoundingEntries>,
     /// Statements and seals with their kinds, in the order in which they were admitted.
     pub said: Vec<(Kind, Vec<u8>)>,
     /// Seals that contradict seals of this page, and the operator's decisions.
@@ -159,7 +159,7 @@ impl Origin {
     }
 
     /// Whether it came from peers, and was never imported.
-    pub fn is_fetched(&self) -> bool {
+    pub(crate) fn is_fetched(&self) -> bool {
         self.began_fetched == Some(true) && !self.is_carried
     }
 }
@@ -172,7 +172,7 @@ pub struct Start {
 }
 
 /// One step of a replay.
-pub enum Step<'a> {
+pub(crate) enum Step<'a> {
     /// The page before, the seal, and the page under it.
     Sealed(&'a Governance, &'a SealRecord, &'a Governance),
     /// The page before, the snapshot, and the page at its seal.
@@ -224,7 +224,7 @@ pub enum WholeRefusal {
 }
 
 /// Receives every step of a replay.
-pub type Watch<'a> = &'a mut dyn FnMut(Step) -> Result<(), WholeRefusal>;
+pub(crate) type Watch<'a> = &'a mut dyn FnMut(Step) -> Result<(), WholeRefusal>;
 
 /// How much is checked when a page is replayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -338,7 +338,7 @@ impl PageLog {
     ///
     /// # Errors
     /// The first [`WholeRefusal`], of the page or of `watch`.
-    pub fn replay_watched(
+    pub(crate) fn replay_watched(
         &self,
         page: Governance,
         check: Check,
@@ -580,7 +580,7 @@ impl Check {
 }
 
 /// A page that was replayed from its log.
-pub struct Reopened {
+pub struct ReopenedPage {
     pub page: Governance,
     /// The certificates that lead to its newest seal.
     pub ladder: CertificateChain,
@@ -590,7 +590,7 @@ pub struct Reopened {
 
 /// A replay that can continue with later records of its log.
 pub(crate) struct ResumableReplay {
-    pub reopened: Reopened,
+    pub reopened: ReopenedPage,
     pub(super) unsealed: UnsealedStatements,
 }
 
@@ -616,7 +616,7 @@ impl ResumableReplay {
         watch: Watch,
     ) -> Result<ResumableReplay, WholeRefusal> {
         let ResumableReplay {
-            reopened: Reopened { page, ladder: mut certificates, mut window },
+            reopened: ReopenedPage { page, ladder: mut certificates, mut window },
             unsealed,
         } = self;
         let mut climb = |step: Step| {
@@ -636,18 +636,21 @@ impl ResumableReplay {
         };
         let (page, unsealed) =
             page_log.replay_from((page, unsealed), founded, check, progress, &mut climb)?;
-        Ok(ResumableReplay { reopened: Reopened { page, ladder: certificates, window }, unsealed })
+        Ok(ResumableReplay {
+            reopened: ReopenedPage { page, ladder: certificates, window },
+            unsealed,
+        })
     }
 }
 
-impl Reopened {
+impl ReopenedPage {
     /// The attestations in the newest seal's certificate (T6). Others are requested from peers
     /// again.
-    pub fn certified(&self, page_log: &PageLog) -> Attestations {
+    pub(crate) fn certified(&self, page_log: &PageLog) -> Attestations {
         self.attestations_from_seal(page_log.last_seal())
     }
 
-    /// [`Reopened::certified`] with the last seal record of the log.
+    /// [`ReopenedPage::certified`] with the last seal record of the log.
     pub(crate) fn attestations_from_seal(&self, last_seal: Option<&[u8]>) -> Attestations {
         let mut attestations = Attestations::default();
         let newest = last_seal.and_then(|bytes| SealRecord::decode(bytes).ok());
@@ -667,7 +670,7 @@ impl Reopened {
 ///
 /// # Errors
 /// The first [`WholeRefusal`].
-pub fn reopen(page_log: &PageLog, progress: Progress) -> Result<Reopened, WholeRefusal> {
+pub fn reopen(page_log: &PageLog, progress: Progress) -> Result<ReopenedPage, WholeRefusal> {
     reopen_watched(page_log, Check::Trusted, progress, &mut |_| Ok(()))
 }
 
@@ -675,12 +678,12 @@ pub fn reopen(page_log: &PageLog, progress: Progress) -> Result<Reopened, WholeR
 ///
 /// # Errors
 /// The first [`WholeRefusal`].
-pub fn reopen_watched(
+pub(crate) fn reopen_watched(
     page_log: &PageLog,
     check: Check,
     progress: Progress,
     watch: Watch,
-) -> Result<Reopened, WholeRefusal> {
+) -> Result<ReopenedPage, WholeRefusal> {
     Ok(replay_from_start(page_log, page_log.start(check, progress)?, check, progress, watch)?
         .reopened)
 }
@@ -689,7 +692,10 @@ pub fn reopen_watched(
 ///
 /// # Errors
 /// As [`reopen`].
-pub fn reopen_taking(page_log: &mut PageLog, progress: Progress) -> Result<Reopened, WholeRefusal> {
+pub(crate) fn reopen_taking(
+    page_log: &mut PageLog,
+    progress: Progress,
+) -> Result<ReopenedPage, WholeRefusal> {
     Ok(replay_resumably(page_log, progress)?.reopened)
 }
 
@@ -722,7 +728,7 @@ fn replay_from_start(
         None => CertificateChain::new(page.page()),
     };
     let founded = usize::from(page.page().height() > 0);
-    let reopened = Reopened { page, ladder, window: snapshot.map(|snapshot| snapshot.window) };
+    let reopened = ReopenedPage { page, ladder, window: snapshot.map(|snapshot| snapshot.window) };
     let first = ResumableReplay { reopened, unsealed: UnsealedStatements::new() };
     first.resume_with_check(page_log, founded, check, progress, watch)
 }
@@ -749,12 +755,12 @@ impl Note {
 }
 
 /// The record of an operator's decision.
-pub fn decision(decision: &Decision) -> Record {
+pub(crate) fn decision(decision: &Decision) -> Record {
     Record::unnamed(DECISION, decision.encode())
 }
 
 /// The record of a statement or seal, with its id.
-pub fn record(kind: Kind, bytes: Vec<u8>) -> Record {
+pub(crate) fn record(kind: Kind, bytes: Vec<u8>) -> Record {
     let id = match kind {
         Kind::Seal => SealRecord::decode(&bytes).map(|record| record.seal.id()).ok(),
         _ => Statement::reopen(&bytes).map(|statement| statement.id()).ok(),
@@ -764,7 +770,7 @@ pub fn record(kind: Kind, bytes: Vec<u8>) -> Record {
 }
 
 /// Whether records of this kind are statements or seals, which follow the founding.
-pub fn is_said(kind: Kind) -> bool {
+pub(crate) fn is_said(kind: Kind) -> bool {
     matches!(kind, Kind::Operation | Kind::Ballot | Kind::Batch | Kind::Presence | Kind::Seal)
 }
 

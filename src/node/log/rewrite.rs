@@ -1,6 +1,6 @@
 //! Helpers for rewriting a log: after a decision on a fork (T4), and after damage (T3).
 
-use super::replay::{self, PageLog, Reopened, WholeRefusal};
+use super::replay::{self, PageLog, ReopenedPage, WholeRefusal};
 use crate::{
     governance::{attestations::Attestations, forks::Forks, seal::SealRecord},
     id::Kind,
@@ -35,7 +35,7 @@ pub(crate) fn drop_unfinished_snapshot(records: &mut Vec<Record>) {
 /// Replays a log: returns the page, its forks, and the attestations of its newest seal.
 pub(crate) fn replay_records(
     records: &[Record],
-) -> Result<(Reopened, Forks, Attestations), WholeRefusal> {
+) -> Result<(ReopenedPage, Forks, Attestations), WholeRefusal> {
     let mut page_log = PageLog::default();
     records.iter().try_for_each(|record| page_log.take(record.kind, record.bytes.clone()))?;
     let reopened = replay::reopen_taking(&mut page_log, &mut |_, _, _| {})?;

@@ -9,7 +9,7 @@ use crate::{
     limits::{LOG_ENTRIES_CHUNK_BYTES, PASSAGE_BYTES_MAX, PIECE_SHOWN_BYTES_MAX},
     page::{
         Page,
-        bundle::{self, Landing, StateLeaf},
+        bundle::{self, SnapshotLanding, StateLeaf},
         codec::CodecRefusal,
         entry::Rdata,
         trie::Trie,
@@ -31,7 +31,7 @@ pub struct SnapshotRecord {
     /// The number of statements and seals before it.
     pub at: usize,
     pub arrived: PartialSnapshot,
-    pub landing: Landing,
+    pub landing: SnapshotLanding,
 }
 
 /// Why records are no valid jump.
@@ -64,7 +64,7 @@ impl PartialSnapshot {
     ///
     /// # Errors
     /// Any [`SnapshotRecordError`].
-    pub fn take_leaves(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
+    pub(crate) fn take_leaves(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
         self.leaves.extend(bundle::read_leaves(bytes)?);
         Ok(())
     }
@@ -73,7 +73,7 @@ impl PartialSnapshot {
     ///
     /// # Errors
     /// Any [`SnapshotRecordError`].
-    pub fn take_part(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
+    pub(crate) fn take_part(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
         self.leaves.extend(trie_codec::read_leaves(bytes, PIECE_SHOWN_BYTES_MAX)?);
         Ok(())
     }
@@ -83,7 +83,7 @@ impl PartialSnapshot {
     ///
     /// # Errors
     /// Any [`SnapshotRecordError`].
-    pub fn take_passage(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
+    pub(crate) fn take_passage(&mut self, bytes: &[u8]) -> Result<(), SnapshotRecordError> {
         let (at, part) = bytes.split_first_chunk::<8>().ok_or(SnapshotRecordError::Gap)?;
         let at = u64::from_be_bytes(*at);
         if at == 0 {
@@ -232,9 +232,9 @@ pub(crate) fn passage_records(passage: &[u8]) -> Vec<Record> {
 }
 
 /// The end of a jump to this snapshot, with its encoded passage and the keys that it removes.
-pub(crate) fn build_landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) -> Landing {
+pub(crate) fn build_landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) -> SnapshotLanding {
     let newest = snapshot.proofs.last().map(|proof| &proof.seal);
-    Landing {
+    SnapshotLanding {
         height: newest.map_or(0, |seal| seal.height),
         seal: newest.map_or(Id::ZERO, Seal::id),
         passage: Id::hash(&[passage]),
@@ -243,7 +243,7 @@ pub(crate) fn build_landing(snapshot: &Snapshot, passage: &[u8], gone: Vec<Id>) 
 }
 
 /// The record that ends a jump.
-pub(crate) fn landing_record(landing: &Landing) -> Record {
+pub(crate) fn landing_record(landing: &SnapshotLanding) -> Record {
     Record::unnamed(bundle::JUMP, bundle::write_landing(landing))
 }
 

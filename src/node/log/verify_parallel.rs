@@ -19,13 +19,13 @@ use crate::{
 };
 
 /// An admitted statement, or the index and the fault of an invalid one.
-pub type Admitted = Result<Statement, (usize, StatementRefusal)>;
+pub(crate) type AdmissionResult = Result<Statement, (usize, StatementRefusal)>;
 
 /// [`Statement::admit`] for many, on all cores.
 ///
 /// # Errors
 /// The first [`StatementRefusal`] in the order of `all`, with its index.
-pub fn admit_all(
+pub(crate) fn admit_all(
     known: &KnownKeys,
     all: &[&[u8]],
 ) -> Result<Vec<Statement>, (usize, StatementRefusal)> {
@@ -37,7 +37,7 @@ pub fn admit_all(
 pub fn admit_each<R>(
     known: &KnownKeys,
     all: &[&[u8]],
-    take: impl FnOnce(&mut dyn Iterator<Item = Admitted>) -> R,
+    take: impl FnOnce(&mut dyn Iterator<Item = AdmissionResult>) -> R,
 ) -> R {
     with_checked_statements(&|bytes| Statement::admit_by(known, bytes), all, take)
 }
@@ -58,7 +58,7 @@ type StatementCheck<'a> = &'a (dyn Fn(&[u8]) -> Result<Statement, StatementRefus
 fn with_checked_statements<R>(
     admit: StatementCheck,
     all: &[&[u8]],
-    take: impl FnOnce(&mut dyn Iterator<Item = Admitted>) -> R,
+    take: impl FnOnce(&mut dyn Iterator<Item = AdmissionResult>) -> R,
 ) -> R {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let parts = ChunkQueue { admit, all, next: AtomicUsize::new(0) };
@@ -88,7 +88,7 @@ struct ChunkQueue<'a> {
     next: AtomicUsize,
 }
 
-type CheckedChunk = (usize, Vec<Admitted>);
+type CheckedChunk = (usize, Vec<AdmissionResult>);
 
 impl ChunkQueue<'_> {
     /// Checks the next part that no thread has taken.
@@ -115,15 +115,15 @@ impl ChunkQueue<'_> {
 struct OrderedResults<'a> {
     parts: &'a ChunkQueue<'a>,
     receiver: Receiver<CheckedChunk>,
-    ready: BTreeMap<usize, Vec<Admitted>>,
-    current: IntoIter<Admitted>,
+    ready: BTreeMap<usize, Vec<AdmissionResult>>,
+    current: IntoIter<AdmissionResult>,
     wanted: usize,
 }
 
 impl Iterator for OrderedResults<'_> {
-    type Item = Admitted;
+    type Item = AdmissionResult;
 
-    fn next(&mut self) -> Option<Admitted> {
+    fn next(&mut self) -> Option<AdmissionResult> {
         loop {
             if let Some(admitted) = self.current.next() {
                 return Some(admitted);

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::{
-    api::{change::EntryChange, request::Failure},
+    api::{change::EntryChange, failure::Failure},
     governance::{
         operation::{Change, Operation, Register},
         seal::SealRecord,

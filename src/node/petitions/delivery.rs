@@ -6,7 +6,7 @@ use super::{
     outbox::{report_error_or_default, try_store_petition, with_outbox, write_row},
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     beacon::Beacon,
     governance::{Governance, petition::inbox::Source},
     key::PublicKey,
@@ -17,13 +17,13 @@ use crate::{
 
 /// A question to a host, with the host's beacon, if one is known.
 #[derive(Clone, Debug)]
-pub struct Delivery {
+pub(crate) struct Delivery {
     pub errand: Errand,
     pub beacon: Option<Beacon>,
 }
 
 /// Questions that are due now, and count as asked. Hosts that are `busy` with an earlier one get none.
-pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
+pub(crate) fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
     for page in TargetPage::list_with_petitions(node) {
         let hosts = page.other_hosts(node);
@@ -50,7 +50,7 @@ pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
 
 /// When the next question is due, in seconds since 1970. A petition that is kept meanwhile may be due
 /// earlier.
-pub fn next(node: &Node, now: u64) -> Option<u64> {
+pub(crate) fn next(node: &Node, now: u64) -> Option<u64> {
     let next = |page: TargetPage| {
         let hosts = page.other_hosts(node);
         if hosts.is_empty() {
@@ -67,7 +67,12 @@ pub fn next(node: &Node, now: u64) -> Option<u64> {
 ///
 /// # Errors
 /// The defect of the answer.
-pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
+pub(crate) fn told(
+    node: &Node,
+    errand: &Errand,
+    answer: Option<&[u8]>,
+    now: u64,
+) -> Result<(), String> {
     let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
     let answer = answer.map_err(|refusal| refusal.to_string())?;
     let Some(page) = TargetPage::find(node, &errand.page) else { return Ok(()) };

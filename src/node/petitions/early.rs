@@ -2,7 +2,7 @@
 
 use super::{inbox, outbox};
 use crate::{
-    api::{problem::StorageProblem, request::Failure},
+    api::{failure::Failure, problem::StorageProblem},
     governance::petition::Petition,
     node::{Node, sentence},
     page::{codec, entry::Rdata},

@@ -33,7 +33,7 @@ pub(crate) fn light_copies_with_outbox(node: &Node) -> Vec<LightCopy> {
 const FURTHER_HOSTS_MAX: usize = 64;
 
 /// Hosts of a page, in descending order of power. The further machines of participants come last.
-pub fn hosts(page: &Governance) -> Vec<PublicKey> {
+pub(crate) fn hosts(page: &Governance) -> Vec<PublicKey> {
     let mut power: BTreeMap<PublicKey, u64> = BTreeMap::new();
     for (participant, node) in page.hosted() {
         let of_seat = page.page().roster().power(&participant).unwrap_or_default();
@@ -64,13 +64,13 @@ pub(crate) fn is_host(node: &Node, page: &Governance) -> bool {
 
 /// Whether petitions to a page are delivered to other nodes: it has hosts, and this node is none of
 /// them. The demonstration never leaves a machine.
-pub fn is_elsewhere(node: &Node, page: &Governance) -> bool {
+pub(crate) fn is_elsewhere(node: &Node, page: &Governance) -> bool {
     let hosts = hosts(page);
     !page.page().is_demonstration() && !hosts.is_empty() && !hosts.contains(&node.key())
 }
 
 /// The other nodes that host a page: each has an inbox of its own. The demonstration never leaves a machine.
-pub fn other_hosts(node: &Node, page: &Governance) -> Vec<PublicKey> {
+pub(crate) fn other_hosts(node: &Node, page: &Governance) -> Vec<PublicKey> {
     if page.page().is_demonstration() {
         return Vec::new();
     }

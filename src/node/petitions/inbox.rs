@@ -15,7 +15,7 @@ use super::{
     decided, hosts, outbox, read_rows, requested, stored_changes::StoredChangeCache, taken_up,
 };
 use crate::{
-    api::{error::proposal::ProposalError, request::Failure},
+    api::{error::proposal::ProposalError, failure::Failure},
     governance::{
         Governance, Proposal, State,
         history::Outcome,
@@ -24,8 +24,8 @@ use crate::{
         petition::{
             Petition, Refusal,
             inbox::{Fate, Inbox, InboxRefusal, Row, Source, Verdict},
-            is_namesake,
-            request::{self, PetitionGroup, RequestKey},
+            is_namesake, request,
+            request::{PetitionGroup, RequestKey},
         },
         statement::Statement,
     },
@@ -38,21 +38,20 @@ use crate::{
         message::PetitionAnswer,
         petition_stages::{PetitionStage, StagesResponse},
     },
-    text::people::DisplayNames,
     time::Timestamp,
     util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// Inboxes in memory, by page.
 #[derive(Default)]
-pub struct Inboxes {
+pub(crate) struct Inboxes {
     known: Mutex<BTreeMap<Id, Inbox>>,
     pub(super) stored_changes: StoredChangeCache,
 }
 
 impl Inboxes {
     /// Drops the inbox of a page that was removed.
-    pub fn forget(&self, page: &Id) {
+    pub(crate) fn forget(&self, page: &Id) {
         lock(&self.known).remove(page);
         self.stored_changes.clear();
     }
@@ -88,7 +87,7 @@ pub(crate) fn contains_petition(node: &Node, petition: &Petition) -> Result<bool
 
 /// Takes in a petition that a peer delivers from this address. One that is here already is answered
 /// with its outcome, and so is a refusal or a withdrawal.
-pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAnswer {
+pub(crate) fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAnswer {
     if let Ok(refusal) = Refusal::admit(bytes) {
         // After a failure the response shows that the petition still waits.
         let _ = objections::record_objection(node, &refusal, Timestamp(now));
@@ -112,7 +111,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
 }
 
 /// The outcome of a petition, as a peer is answered.
-pub fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
+pub(crate) fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
     let now = Timestamp(now);
     let known = require_stored_page(node, page).and_then(|held| {
         let answer = with_inbox(node, page, |inbox| {
@@ -495,7 +494,7 @@ pub(crate) fn find_admitting_operation(page: &Governance, petition: &Petition) -
 ///
 /// # Errors
 /// [`Failure`] when the inbox cannot be read.
-pub fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
+pub(crate) fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
     let now = Timestamp(now);
     let mut count = 0;
     for request in list_requests(node, page, false, now)? {
@@ -512,21 +511,10 @@ pub fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failur
     Ok(count)
 }
 
-/// Submits statements whose one operation takes up a petition.
+/// Submits statements whose only operation proposes what a petition asks for.
 ///
 /// # Errors
 /// [`Failure`]. Nothing has changed then, unless it says so.
-pub fn take_up(
-    node: &Node,
-    petition: &Id,
-    statements: &[Statement],
-    now: u64,
-) -> Result<(), Failure> {
-    try_propose_petition(node, petition, statements, now)?
-        .map_err(|error| error.to_failure(&DisplayNames::unnamed()))
-}
-
-/// [`take_up`] with the result of [`Node::try_submit`].
 pub(crate) fn try_propose_petition(
     node: &Node,
     petition: &Id,

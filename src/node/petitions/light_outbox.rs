@@ -3,13 +3,13 @@
 //! One file holds the rows of all pages. Callers hold the lock of the outboxes.
 
 use crate::{
-    api::{error::proposal::ProposalError, request::Failure},
+    api::{error::proposal::ProposalError, failure::Failure},
     id::Id,
     limits::PETITION_LIFE,
     node::{Node, sentence},
     page::{codec, entry::Rdata},
     store::files,
-    sync::outbox::Sent,
+    sync::outbox::SentPetition,
     time::Timestamp,
 };
 
@@ -17,14 +17,14 @@ use crate::{
 pub(crate) const ROWS_MAX: usize = 256;
 
 /// All rows, oldest first.
-pub(super) fn load_rows(node: &Node) -> Vec<Sent> {
+pub(super) fn load_rows(node: &Node) -> Vec<SentPetition> {
     let bytes = node.store.load(files::REQUESTS);
     let rows: Vec<Rdata> = codec::reader::from_slice(&bytes).unwrap_or_default();
-    rows.iter().filter_map(|row| Sent::decode(&row.0).ok()).collect()
+    rows.iter().filter_map(|row| SentPetition::decode(&row.0).ok()).collect()
 }
 
 /// Adds or replaces a row. A full file loses its oldest row that needs no delivery any more.
-pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
+pub(super) fn put(node: &Node, row: &SentPetition) -> Result<(), Failure> {
     let mut rows = load_rows(node);
     let now = node.timestamp();
     match rows.iter().position(|stored| stored.petition.id() == row.petition.id()) {
@@ -32,7 +32,7 @@ pub(super) fn put(node: &Node, row: &Sent) -> Result<(), Failure> {
         None => rows.push(row.clone()),
     }
     if rows.len() > ROWS_MAX {
-        let is_old = |row: &Sent| now.since(Timestamp(row.kept)) >= PETITION_LIFE;
+        let is_old = |row: &SentPetition| now.since(Timestamp(row.kept)) >= PETITION_LIFE;
         let oldest = rows.iter().position(|row| row.is_final(now) || is_old(row));
         rows.remove(oldest.ok_or(ProposalError::ManyLightPetitions { max: ROWS_MAX })?);
     }
@@ -49,7 +49,7 @@ pub(super) fn remove(node: &Node, petition: &Id) -> Result<bool, Failure> {
     save_rows(node, &rows).map(|()| true)
 }
 
-fn save_rows(node: &Node, rows: &[Sent]) -> Result<(), Failure> {
+fn save_rows(node: &Node, rows: &[SentPetition]) -> Result<(), Failure> {
     let rows: Vec<Rdata> = rows.iter().map(|row| Rdata(row.encode().into())).collect();
     let bytes = rmp_serde::to_vec(&rows).map_err(Failure::refused)?;
     node.store.save(files::REQUESTS, &bytes).map_err(sentence)

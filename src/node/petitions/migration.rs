@@ -45,12 +45,12 @@ fn convert_row(bytes: &[u8]) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
     use crate::{
-        governance::petition::{Asking, Refusing},
+        governance::petition::{PetitionBody, RefusalBody},
         id::Id,
         key::SecretKey,
         page::name::{Name, Owner},
         store::{Record, fake::FakeDisk},
-        sync::outbox::Sent,
+        sync::outbox::SentPetition,
     };
 
     const PAGE: Id = Id::from_bytes([1; 32]);
@@ -64,7 +64,7 @@ mod tests {
 
     /// A row that waits at a host, and that has a refusal under the key of its signer.
     fn old_row(refuser: u8) -> Vec<u8> {
-        let asking = Asking {
+        let asking = PetitionBody {
             author: key(AUTHOR).public().raw(),
             owner: Owner::parse("friend", &Name::parse("club").unwrap()).unwrap(),
             sets: Vec::new(),
@@ -73,7 +73,7 @@ mod tests {
         };
         let petition = Petition::sign(&PAGE, &asking, &key(AUTHOR)).unwrap();
         let participant = key(refuser).public().raw();
-        let refusing = Refusing { participant, petition: petition.id(), words: "no".into() };
+        let refusing = RefusalBody { participant, petition: petition.id(), words: "no".into() };
         let refusal = Refusal::sign(&PAGE, &refusing, &key(refuser)).unwrap();
         let mut responses = vec![
             (key(HOST).public().raw(), NOW + 1, PetitionAnswer::Waiting(NOW)),
@@ -84,7 +84,7 @@ mod tests {
     }
 
     fn assert_withdrawn(bytes: &[u8]) {
-        let row = Sent::decode(bytes).unwrap();
+        let row = SentPetition::decode(bytes).unwrap();
         assert!(row.withdrawal().is_some());
         assert_eq!(Vec::from_iter(row.words().map(|(host, _)| *host)), [key(HOST).public()]);
         assert_eq!(row.encode(), bytes);

@@ -11,21 +11,22 @@ use std::{
 
 use tokio::sync::Notify;
 
-pub use super::delivery::{Delivery, due, next, told};
+pub(crate) use super::delivery::{Delivery, due, next, told};
 use super::{light_outbox, read_rows};
 use crate::{
-    api::{problem::StorageProblem, request::Failure},
+    api::{failure::Failure, problem::StorageProblem},
     governance::petition::{
         Petition, Refusal,
         inbox::{Fate, Row},
-        request::{self, PetitionGroup, RequestKey},
+        request,
+        request::{PetitionGroup, RequestKey},
     },
     id::Id,
     key::PublicKey,
     node::{Node, sentence},
     store::PetitionBox,
     sync::{
-        outbox::{Outbox, OutboxRefusal, Sent, SentFate},
+        outbox::{Outbox, OutboxRefusal, SentFate, SentPetition},
         petition_stages::PetitionStage,
     },
     time::Timestamp,
@@ -34,7 +35,7 @@ use crate::{
 
 /// Outboxes in memory, by page.
 #[derive(Default)]
-pub struct Outboxes {
+pub(crate) struct Outboxes {
     known: Mutex<BTreeMap<Id, Outbox>>,
     /// Pages with other hosts whose inboxes were searched for earlier petitions.
     searched: Mutex<BTreeSet<Id>>,
@@ -50,7 +51,7 @@ pub struct Outboxes {
 
 impl Outboxes {
     /// Waits until something may be due earlier than [`next`] returned.
-    pub async fn woken(&self) {
+    pub(crate) async fn woken(&self) {
         self.news.notified().await;
     }
 
@@ -59,7 +60,7 @@ impl Outboxes {
     }
 
     /// Drops the outbox of a page that was removed.
-    pub fn forget(&self, page: &Id) {
+    pub(crate) fn forget(&self, page: &Id) {
         lock(&self.known).remove(page);
         self.lock_searched_pages().remove(page);
     }
@@ -74,7 +75,7 @@ pub(crate) fn enqueue_petition(
     node: &Node,
     petition: &Petition,
     now: Timestamp,
-) -> Result<Sent, Failure> {
+) -> Result<SentPetition, Failure> {
     try_store_petition(node, petition, now)?.map_err(refusal_error)?;
     node.outboxes.news.notify_one();
     let row = find_row(node, &petition.page(), &petition.id())?;
@@ -144,14 +145,14 @@ pub(crate) fn find_and_poll_soon(
     node: &Node,
     page: &Id,
     prefix: &str,
-) -> Result<Vec<Sent>, Failure> {
+) -> Result<Vec<SentPetition>, Failure> {
     let found = with_outbox(node, page, |outbox| {
         let rows = outbox.rows().filter(|row| row.petition.id().has_hex_prefix(prefix));
         let ids: Vec<Id> = rows.map(|row| row.petition.id()).collect();
         ids.iter().for_each(|id| outbox.hurry(id));
         Ok(ids.iter().filter_map(|id| outbox.row(id)).cloned().collect())
     });
-    if found.as_ref().is_ok_and(|found: &Vec<Sent>| !found.is_empty()) {
+    if found.as_ref().is_ok_and(|found: &Vec<SentPetition>| !found.is_empty()) {
         node.outboxes.news.notify_one();
     }
     found
@@ -163,8 +164,8 @@ pub(crate) fn list_rows(
     page: &Id,
     all: bool,
     now: Timestamp,
-) -> Result<Vec<Sent>, Failure> {
-    let is_decided = |row: &Sent| {
+) -> Result<Vec<SentPetition>, Failure> {
+    let is_decided = |row: &SentPetition| {
         matches!(row.fate(now.0), SentFate::TakenUp(_) | SentFate::Refused(_) | SentFate::Expired)
     };
     with_outbox(node, page, |outbox| {
@@ -173,7 +174,11 @@ pub(crate) fn list_rows(
 }
 
 /// A petition that was sent to a page.
-pub(crate) fn find_row(node: &Node, page: &Id, petition: &Id) -> Result<Option<Sent>, Failure> {
+pub(crate) fn find_row(
+    node: &Node,
+    page: &Id,
+    petition: &Id,
+) -> Result<Option<SentPetition>, Failure> {
     with_outbox(node, page, |outbox| Ok(outbox.row(petition).cloned()))
 }
 
@@ -181,7 +186,7 @@ pub(crate) fn find_row(node: &Node, page: &Id, petition: &Id) -> Result<Option<S
 pub(crate) fn find_request(
     node: &Node,
     petition: &Petition,
-) -> Result<Option<PetitionGroup<Sent>>, Failure> {
+) -> Result<Option<PetitionGroup<SentPetition>>, Failure> {
     let author = petition.author();
     let key = RequestKey::from_petition(petition);
     with_outbox(node, &petition.page(), |outbox| {
@@ -192,7 +197,7 @@ pub(crate) fn find_request(
 }
 
 /// The decision about a petition in an inbox here, if another host was the first to report one.
-pub(crate) fn effective_outcome(row: &Row, sent: Option<&Sent>, now: Timestamp) -> Fate {
+pub(crate) fn effective_outcome(row: &Row, sent: Option<&SentPetition>, now: Timestamp) -> Fate {
     let undecided = match row.fate(now.0) {
         undecided @ (Fate::Waiting | Fate::Expired) => undecided,
         decided => return decided,
@@ -205,7 +210,7 @@ pub(crate) fn effective_outcome(row: &Row, sent: Option<&Sent>, now: Timestamp) 
 }
 
 /// Makes failed questions to this host due: it has just connected.
-pub fn met(node: &Node, host: &PublicKey) {
+pub(crate) fn met(node: &Node, host: &PublicKey) {
     let mut outboxes = lock(&node.outboxes.known);
     let due: Vec<bool> = outboxes.values_mut().map(|outbox| outbox.met(host)).collect();
     if due.contains(&true) {
@@ -279,7 +284,9 @@ fn load_outbox(node: &Node, page: &Id) -> Result<Outbox, Failure> {
     rows.retain(|row| row.petition.page() == *page);
     // A light copy may have become whole. The rows in the page's directory are then the newer ones.
     if !is_light_copy(node, page) {
-        rows.extend(read_rows(node, PetitionBox::Outbox, page, Sent::decode, |row| &row.petition)?);
+        rows.extend(read_rows(node, PetitionBox::Outbox, page, SentPetition::decode, |row| {
+            &row.petition
+        })?);
     }
     let mut outbox = Outbox::default();
     for row in rows {

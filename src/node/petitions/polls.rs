@@ -18,7 +18,7 @@ use crate::{
     limits::PETITION_HOSTS_MAX,
     node::Node,
     sync::{
-        outbox::{Sent, SentFate},
+        outbox::{SentFate, SentPetition},
         petition_stages::{PetitionStage, StagesRequest, StagesResponse},
     },
     time::Timestamp,
@@ -64,7 +64,7 @@ pub(crate) fn list_due_polls(node: &Node, now: Timestamp) -> Vec<PetitionPoll> {
 }
 
 /// Whether the page itself shows that a sent petition was granted.
-fn is_granted_on_page(page: &TargetPage, row: &Sent, now: Timestamp) -> bool {
+fn is_granted_on_page(page: &TargetPage, row: &SentPetition, now: Timestamp) -> bool {
     let TargetPage::Whole(page) = page else { return false };
     let is_sealed = |operation| matches!(page.outcome(&operation), Some(Outcome::Sealed(_)));
     inbox::has_joined(page, &row.petition)

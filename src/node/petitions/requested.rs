@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use crate::{
-    api::{error::proposal::ProposalError, request::Failure},
+    api::{error::proposal::ProposalError, failure::Failure},
     governance::{
         Governance,
         operation::Register,

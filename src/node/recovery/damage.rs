@@ -14,25 +14,25 @@ pub(crate) use self::page::{DamagedPage, may_be_id_prefix};
 use super::PageRecoveryState;
 use crate::{
     api::{
+        draft::PageSelector,
         page::PageDamage,
         problem::{LogDamage, Problem, ProblemKind},
-        request::PageSelector,
     },
-    dns::{Lacking, Trouble},
+    dns::{MissingPage, Trouble},
     id::Id,
-    node::{Node, NodeNotice, Reopening, log::replay::WholeRefusal, memory::PageTooLargeError},
+    node::{Node, NodeNotice, ReopenError, log::replay::WholeRefusal, memory::PageTooLargeError},
     page::{genesis::Genesis, name::Name},
     store::{FaultKind, FileHeadFault, StoreError},
     util::collect::CollectTree as _,
 };
 
 /// The fault of a log and its place, in a few words that may follow "damaged".
-pub(super) fn describe_fault(error: &Reopening) -> String {
+pub(super) fn describe_fault(error: &ReopenError) -> String {
     match error {
-        Reopening::Store(StoreError::Damaged(fault)) => {
+        ReopenError::Store(StoreError::Damaged(fault)) => {
             format!("at byte {} (change {}): {}", fault.offset, fault.sequence, fault.what)
         }
-        Reopening::Whole(WholeRefusal::Seal(height, refusal)) => {
+        ReopenError::Whole(WholeRefusal::Seal(height, refusal)) => {
             format!("at the seal of height {height}: {refusal}")
         }
         error => error.to_string(),
@@ -41,28 +41,28 @@ pub(super) fn describe_fault(error: &Reopening) -> String {
 
 /// Whether a log with this fault may be replaced. It stays as it is if it may be sound, because it
 /// cannot be read or a newer version wrote it, and if it is a demonstration, which no peer sends.
-pub(super) fn is_repairable(error: &Reopening, genesis: Option<&Genesis>) -> bool {
+pub(super) fn is_repairable(error: &ReopenError, genesis: Option<&Genesis>) -> bool {
     let is_damage = match error {
-        Reopening::Store(StoreError::Damaged(fault)) => !matches!(
+        ReopenError::Store(StoreError::Damaged(fault)) => !matches!(
             fault.what,
             FaultKind::Unreadable(_)
                 | FaultKind::OtherPage(_)
                 | FaultKind::FileHead(FileHeadFault::Format(_))
         ),
-        Reopening::Whole(refusal) => !matches!(refusal, WholeRefusal::UnknownKind(_)),
-        Reopening::Store(_) | Reopening::OtherPage(_) => false,
+        ReopenError::Whole(refusal) => !matches!(refusal, WholeRefusal::UnknownKind(_)),
+        ReopenError::Store(_) | ReopenError::OtherPage(_) => false,
     };
     is_damage && genesis.is_none_or(|genesis| !genesis.raw().demonstration)
 }
 
 impl Node {
     /// Marks a stored page as damaged.
-    pub(crate) fn mark_damaged(&self, id: &Id, error: &Reopening) {
+    pub(crate) fn mark_damaged(&self, id: &Id, error: &ReopenError) {
         let genesis = self.stored_genesis(id);
         let what = PageDamage::Unreadable { fault: describe_fault(error) };
         let is_repairable = is_repairable(error, genesis.as_ref());
         let (sentence, damage) = match error {
-            Reopening::Store(StoreError::Damaged(fault)) => {
+            ReopenError::Store(StoreError::Damaged(fault)) => {
                 (fault.to_string(), LogDamage::Bytes(fault.clone()))
             }
             error => (
@@ -161,7 +161,7 @@ impl Node {
     }
 
     /// The pages that have to be fetched again because no state is left of their damaged logs.
-    pub(crate) fn pages_to_refetch(&self) -> Vec<Lacking> {
+    pub(crate) fn pages_to_refetch(&self) -> Vec<MissingPage> {
         let ids: Vec<Id> = self.lock_state().pages.keys().copied().collect();
         let lost =
             ids.into_iter().filter(|id| self.has_salvaged_records(id) && self.page(id).is_none());
@@ -170,7 +170,7 @@ impl Node {
             let name = self
                 .find_damaged_page_name(&page, genesis.as_ref())
                 .or_else(|| self.find_link_name(&page));
-            Some(Lacking { page, name: name? })
+            Some(MissingPage { page, name: name? })
         };
         lost.filter_map(lacking).collect()
     }
@@ -191,7 +191,7 @@ impl Node {
     }
 
     /// The damaged page that a selector names; none if it fits several.
-    pub fn damaged_meant(&self, selector: &PageSelector) -> Option<DamagedPage> {
+    pub(crate) fn damaged_meant(&self, selector: &PageSelector) -> Option<DamagedPage> {
         let mut found = self.damaged();
         found.retain(|damage| damage.is_meant(selector));
         if found.len() == 1 { found.pop() } else { None }

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::{
     api::{
+        failure::Failure,
         problem::{Problem, ProblemKind, Remedy},
-        request::Failure,
         trust::TrustFault,
     },
     dns::Trouble,
@@ -18,7 +18,10 @@ use crate::{
     id::Id,
     node::{
         Node, NodeState,
-        log::replay::{self, Cause, Note},
+        log::{
+            replay,
+            replay::{Cause, Note},
+        },
         sentence,
     },
     page::{codec, name::Name},

@@ -21,7 +21,7 @@ use crate::{
     key::PublicKey,
     limits::DUE_PER_PEER_MAX,
     node::{
-        Node, NodeState, Reopening,
+        Node, NodeState, ReopenError,
         append_seal::{AppendError, SealOrigin},
         import::is_irrelevant_ballot,
         log::{
@@ -46,7 +46,7 @@ const READMIT_BATCH_SIZE: usize = 256;
 
 impl Node {
     /// Replaces a damaged log by its whole part. Returns whether it did.
-    pub(in crate::node) fn begin_repair(&self, id: &Id, error: &Reopening) -> bool {
+    pub(in crate::node) fn begin_repair(&self, id: &Id, error: &ReopenError) -> bool {
         if !is_repairable(error, self.stored_genesis(id).as_ref()) {
             return false;
         }

@@ -12,10 +12,7 @@ use std::{
 
 use super::PageRecoveryState;
 use crate::{
-    api::{
-        error::page::PageError,
-        request::{Failure, PageSelector},
-    },
+    api::{draft::PageSelector, error::page::PageError, failure::Failure},
     governance::{
         Governance,
         attestations::Attestations,
@@ -30,7 +27,8 @@ use crate::{
         Node, NodeState, known_seals,
         log::{
             append::PendingAppend,
-            replay::{self, Cause, Note, Reopened, WholeRefusal},
+            replay,
+            replay::{Cause, Note, ReopenedPage, WholeRefusal},
             rewrite::{
                 decode_seal_record, drop_unfinished_snapshot, height_after_record, replay_records,
             },
@@ -197,7 +195,7 @@ fn keep_stored_history(
 struct RewrittenLog {
     records: Vec<Record>,
     forks: Forks,
-    reopened: Reopened,
+    reopened: ReopenedPage,
     attestations: Attestations,
 }
 
@@ -221,7 +219,7 @@ impl RewrittenLog {
             base.iter().filter(|record| survives_rollback(record, &decision)).cloned().collect();
         drop_unfinished_snapshot(&mut records);
         let chosen = forks.record(&decision.seal);
-        let Reopened { page, ladder, .. } = replay_records(&records)?.0;
+        let ReopenedPage { page, ladder, .. } = replay_records(&records)?.0;
         let below = PendingAppend::new(page, ladder);
         records.extend(readmit_later_statements(&below, since, chosen, &decision));
         records.extend([note.record(), replay::decision(&decision)]);
@@ -331,7 +329,7 @@ impl Node {
         let RewrittenLog { records, forks, reopened, attestations } = rewritten;
         self.store.replace(id, self.new_log_nonce(), records).map_err(sentence)?;
         let before = state.pages.remove(id).unwrap_or_default();
-        let Reopened { page, ladder, window } = reopened;
+        let ReopenedPage { page, ladder, window } = reopened;
         *state.entry_or_default(id) = PageState {
             recovery: PageRecoveryState {
                 forks: Some(Arc::new(forks)),

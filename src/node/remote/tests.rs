@@ -119,12 +119,12 @@ impl Home {
     }
 
     /// The newest seal, with everything that it lists.
-    fn sealed(&self, id: &Id) -> Sealed {
+    fn sealed(&self, id: &Id) -> FetchedSeal {
         let seal = self.page(id).page().seal();
         let record = self.node.stored(id, &seal).unwrap();
         let listed = SealRecord::decode(&record).unwrap().contents;
         let statements = listed.ids().map(|said| self.node.stored(id, said).unwrap());
-        Sealed { record, statements: statements.collect() }
+        FetchedSeal { record, statements: statements.collect() }
     }
 }
 
@@ -260,16 +260,16 @@ fn seals_are_applied_and_logged_with_their_statements() {
     assert_eq!(a.page(&id).page().height(), 2);
     let second = a.sealed(&id);
     let not_now = b.node.follow(&id, &from, vec![second.clone()]);
-    assert!(matches!(not_now, Err(Refused::NotNow(_))), "{not_now:?}");
-    let bare = Sealed { statements: Vec::new(), ..first.clone() };
+    assert!(matches!(not_now, Err(HistoryRefusal::NotNow(_))), "{not_now:?}");
+    let bare = FetchedSeal { statements: Vec::new(), ..first.clone() };
     let lacks = b.node.follow(&id, &from, vec![bare]);
-    assert!(matches!(lacks, Err(Refused::NotNow(_))), "{lacks:?}");
+    assert!(matches!(lacks, Err(HistoryRefusal::NotNow(_))), "{lacks:?}");
     let mut broken = first.clone();
     *broken.record.last_mut().unwrap() ^= 1;
     let fault = b.node.follow(&id, &from, vec![broken]);
-    assert!(matches!(fault, Err(Refused::Fault(_))), "{fault:?}");
+    assert!(matches!(fault, Err(HistoryRefusal::Fault(_))), "{fault:?}");
     assert_eq!(b.node.follow(&id, &from, vec![first.clone(), second]), Ok(2));
-    assert!(matches!(b.node.follow(&id, &from, vec![first]), Err(Refused::NotNow(_))));
+    assert!(matches!(b.node.follow(&id, &from, vec![first]), Err(HistoryRefusal::NotNow(_))));
     let again = b.again();
     for home in [&b, &again] {
         assert_eq!(home.page(&id).page().head(), a.page(&id).page().head());
@@ -290,7 +290,7 @@ fn a_seal_that_is_not_due_is_not_followed() {
     let sealed = a.sealed(&id);
     clock.fetch_sub(3600, Ordering::Relaxed);
     let refused = b.node.follow(&id, &a.node.key(), vec![sealed.clone()]);
-    assert!(matches!(refused, Err(Refused::NotNow(_))), "{refused:?}");
+    assert!(matches!(refused, Err(HistoryRefusal::NotNow(_))), "{refused:?}");
     clock.fetch_add(3600, Ordering::Relaxed);
     assert_eq!(b.node.follow(&id, &a.node.key(), vec![sealed]), Ok(1));
 }
@@ -324,7 +324,7 @@ fn evidence_of_a_fork_is_checked_and_kept() {
     let [ours, theirs] = [&a, &twin].map(|home| home.sealed(&id));
     let from = a.node.key();
     assert_eq!(b.node.follow(&id, &from, vec![ours.clone()]), Ok(1));
-    let record = |sealed: &Sealed| SealRecord::decode(&sealed.record).unwrap();
+    let record = |sealed: &FetchedSeal| SealRecord::decode(&sealed.record).unwrap();
     assert_eq!(b.node.forks(&id, &from, vec![record(&ours)]), [Verdict::Known]);
     let mut forged = record(&theirs);
     forged.seal.time += 1;

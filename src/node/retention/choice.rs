@@ -4,7 +4,7 @@
 //! that spends this machine's resources or its user's attention on a page asks [`Node::who_chose_page`].
 
 use crate::{
-    api::report::Kept,
+    api::report::StorageReason,
     governance::Governance,
     hooks::Features,
     id::Id,
@@ -43,7 +43,7 @@ impl Node {
             Some(page) => self.direct_retention_reason(state, page),
             None => self.light_copy_retention_reason(state, id),
         };
-        if reason.is_some_and(|kept| kept != Kept::Hosted) {
+        if reason.is_some_and(|kept| kept != StorageReason::Hosted) {
             return PageChooser::User;
         }
         // Only a running daemon selects subpages, and only after its start.

@@ -7,7 +7,7 @@ use std::{
 
 use super::choice::PageChooser;
 use crate::{
-    dns::Lacking,
+    dns::MissingPage,
     governance::{Governance, State as Standing, operation::Change},
     hooks::Features,
     id::Id,
@@ -32,7 +32,7 @@ pub(in crate::node) struct RetainedSubpages {
     /// The last selection, if there was one. Lock nothing else while this is locked.
     kept: Mutex<Option<BTreeSet<Id>>>,
     /// The links that had no space in the last selection. Lock nothing else while this is locked.
-    left_out: Mutex<Vec<Lacking>>,
+    left_out: Mutex<Vec<MissingPage>>,
 }
 
 impl Node {
@@ -40,9 +40,9 @@ impl Node {
     /// pages in `refused` cannot be fetched now, and take no place.
     pub(crate) fn choose_subpages(
         &self,
-        links: Vec<Lacking>,
+        links: Vec<MissingPage>,
         refused: &BTreeSet<Id>,
-    ) -> Vec<Lacking> {
+    ) -> Vec<MissingPage> {
         let mut kept = BTreeSet::new();
         let mut missing = Vec::new();
         let mut left_out = Vec::new();
@@ -95,7 +95,7 @@ impl Node {
         let left_out = lock(&self.subpages.left_out).clone();
 
         let mut by_parent: BTreeMap<Name, Vec<Name>> = BTreeMap::new();
-        for Lacking { page, name } in left_out {
+        for MissingPage { page, name } in left_out {
             let is_kept = self.is_in_followed_tree(&page) || self.who_chose_page(&page).is_chosen();
             if !is_kept
                 && self.is_linked_by_users_page(&page, &name)
@@ -186,7 +186,7 @@ impl Node {
     ///
     /// The links of hosted subpages come last. Links come before proposed links. The
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
-    pub(crate) fn links_of_hosted_pages(&self) -> Vec<Lacking> {
+    pub(crate) fn links_of_hosted_pages(&self) -> Vec<MissingPage> {
         let node = self;
         let key = self.key();
         let mut indexes = lock(&node.subpages.links);
@@ -226,14 +226,14 @@ impl Node {
 }
 
 /// The subpages that open proposals would link. Their owners may be off by the time of the last vote.
-fn proposed_links(page: &Governance) -> impl Iterator<Item = Lacking> {
+fn proposed_links(page: &Governance) -> impl Iterator<Item = MissingPage> {
     page.proposals().filter_map(move |proposal| {
         let link = match &proposal.operation().change {
             Change::SetEntry(set) => (&set.owner, proposal.sets()?.page_link()?.page),
             Change::SetLink(link) => (&link.owner, *link.page.first()?),
             Change::SetRoster(_) => return None,
         };
-        let link = Lacking { page: link.1, name: link.0.at(page.page().name()).ok()? };
+        let link = MissingPage { page: link.1, name: link.0.at(page.page().name()).ok()? };
         matches!(page.state(proposal), Standing::Open | Standing::Passed).then_some(link)
     })
 }

@@ -13,11 +13,11 @@ use std::{
 use crate::{
     api::{
         error::page::PageError,
-        report::Kept,
-        request::Failure,
+        failure::Failure,
+        report::StorageReason,
         tree::{PageStorageState, TreeSummary},
     },
-    dns::Lacking,
+    dns::MissingPage,
     id::Id,
     limits::TREES_MAX,
     node::{
@@ -61,7 +61,7 @@ pub(crate) struct TreePlan {
     /// The pages that fit in no tree.
     pub excess: BTreeMap<Id, PageFootprint>,
     /// The kept pages that have to be fetched, each with its size limit. Several links may name one page.
-    pub missing: Vec<(Lacking, u64)>,
+    pub missing: Vec<(MissingPage, u64)>,
 }
 
 impl Node {
@@ -152,7 +152,7 @@ impl Node {
         }
 
         let reasons = self.all_kept();
-        for id in pages.iter().filter(|id| reasons.get(*id) == Some(&Kept::Asked)) {
+        for id in pages.iter().filter(|id| reasons.get(*id) == Some(&StorageReason::Asked)) {
             self.remove_page_unless_used(id);
         }
     }
@@ -218,7 +218,7 @@ impl Node {
     }
 
     /// How the page of a link is stored.
-    pub(crate) fn linked_page_storage(&self, link: &Lacking) -> PageStorageState {
+    pub(crate) fn linked_page_storage(&self, link: &MissingPage) -> PageStorageState {
         if self.is_damaged(&link.page) {
             return PageStorageState::Damaged;
         }
@@ -240,9 +240,9 @@ impl Node {
         let mut anchors: BTreeMap<Name, Id> =
             self.anchors().into_iter().filter(|(at, _)| at.is_at_or_below(name)).collect_tree();
         let linked = self.link_towards(name).filter(|_| !anchors.contains_key(name));
-        let mut trusted: Vec<Lacking> = anchors
+        let mut trusted: Vec<MissingPage> = anchors
             .iter()
-            .map(|(name, page)| Lacking { page: *page, name: name.clone() })
+            .map(|(name, page)| MissingPage { page: *page, name: name.clone() })
             .collect();
         sort_by_name(&mut trusted);
 
@@ -257,20 +257,23 @@ impl Node {
     }
 
     /// The link to the page of a name, or to a missing page above it.
-    fn link_towards(&self, name: &Name) -> Option<Lacking> {
+    fn link_towards(&self, name: &Name) -> Option<MissingPage> {
         let state = self.lock_state();
         let parent = pages_above(&state, name).pop()?;
         if state.page_name(&parent) != name.parent().as_ref() {
             return missing_link(&state, name);
         }
 
-        Some(Lacking { page: next_link_towards(&state, &parent, name)?.page, name: name.clone() })
+        Some(MissingPage {
+            page: next_link_towards(&state, &parent, name)?.page,
+            name: name.clone(),
+        })
     }
 
     /// Each level adds a label to the name, which limits the depth.
     fn build_branch(
         &self,
-        mut link: Lacking,
+        mut link: MissingPage,
         anchors: &mut BTreeMap<Name, Id>,
         cache: &mut TreeScanCache,
     ) -> PageSubtree {
@@ -294,6 +297,6 @@ impl Node {
 }
 
 /// Sorts from the root down.
-fn sort_by_name(links: &mut [Lacking]) {
+fn sort_by_name(links: &mut [MissingPage]) {
     links.sort_by(|first, other| first.name.labels().rev().cmp(other.name.labels().rev()));
 }

@@ -17,7 +17,7 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct PagePeers {
     nodes: BTreeSet<PublicKey>,
-    /// Whether the sync engine reports them. A wrapper of the node that was written for an older version does not.
+    /// Whether the sync engine or a file has reported them yet.
     pub is_tracked: bool,
     /// Whether a file stands in for a peer during the present step (S10).
     pub has_file: bool,

@@ -5,8 +5,8 @@
 use super::sealer::Sealer;
 use crate::{
     api::{
+        failure::Failure,
         problem::{InternalProblem, Problem, stop::PageStall},
-        request::Failure,
     },
     governance::{Governance, height::OpenHeight},
     id::Id,

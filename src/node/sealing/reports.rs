@@ -24,11 +24,6 @@ impl Node {
     }
 
     /// Why a page that this node could seal is not sealed.
-    pub fn held_back(&self, id: &Id) -> Option<String> {
-        self.seal_held_back_problem(id).map(|problem| problem.to_string())
-    }
-
-    /// The same as data.
     pub(crate) fn seal_held_back_problem(&self, id: &Id) -> Option<Problem> {
         wait_problem(self, &self.lock_state(), id)
     }

@@ -8,7 +8,7 @@ use crate::{
     api::problem::HeldBack,
     governance::{
         Governance,
-        height::{Clocks, OpenHeight, Stepped},
+        height::{Clocks, OpenHeight, StepResult},
         sealing::SealProposal,
     },
     node::Node,
@@ -160,7 +160,7 @@ impl Sealer<'_> {
         height.set_syncing(is_voter && sealing.sync_wait.must_wait(&step.page, tick));
 
         let proposed = height.last_proposed_round();
-        let (Stepped { has_spoken, decided }, refused_proposal) = step.run_rounds(node, height);
+        let (StepResult { has_spoken, decided }, refused_proposal) = step.run_rounds(node, height);
         let has_begun_waiting = height.awaits_sync() && sealing.sync_wait.begin(tick);
         sealing.wait = decide_next_action(&SealSituation { refused_proposal, ..situation }).wait;
 
@@ -199,7 +199,7 @@ impl Sealer<'_> {
 
 impl SealStepContext {
     /// Runs the rounds. Also returns why this node has held back a proposal of its own.
-    fn run_rounds(&self, node: &Node, height: &mut OpenHeight) -> (Stepped, Option<HeldBack>) {
+    fn run_rounds(&self, node: &Node, height: &mut OpenHeight) -> (StepResult, Option<HeldBack>) {
         let is_alone = self.role == SealRole::Alone;
 
         let mut held_back = None;

@@ -24,7 +24,7 @@ enum PeerSyncStatus {
 /// The wait of one page.
 #[derive(Debug, Default)]
 pub(super) struct SyncWait {
-    /// The connected peers. None until the sync engine reports them, which a wrapper of the node from an older version never does.
+    /// The connected peers. None until the sync engine reports them.
     peers: Option<BTreeMap<PublicKey, PeerSyncStatus>>,
     /// The newest seal. The fields below are about the seal above it.
     seal: Option<Id>,

@@ -8,7 +8,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     id::Id,
     node::{Node, sentence},
     store::files,

@@ -3,7 +3,7 @@
 //! The user had no anchor before, so the parent is to decide again. No name changes its page because of this.
 
 use crate::{
-    api::{links::ParentPage, report::replacement::NameSource, request::Failure},
+    api::{failure::Failure, links::ParentPage, report::replacement::NameSource},
     id::Id,
     node::{
         Node,

@@ -8,7 +8,7 @@ use std::{
 
 use super::{SUCCESSORS_MAX, contents_fingerprint};
 use crate::{
-    api::{reader_news::DifferenceCounts, request::Failure},
+    api::{failure::Failure, reader_news::DifferenceCounts},
     governance::{
         Governance,
         attest::Attestation,
@@ -27,7 +27,8 @@ use crate::{
     node::Node,
     page::genesis::Genesis,
     sync::{
-        endorsements::{self, EndorsementReport, EndorsementsRequest},
+        endorsements,
+        endorsements::{EndorsementReport, EndorsementsRequest},
         last_heard::LastSeenTable,
         light_copy::LightCopy,
     },

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::{error::increment::IncrementError, increment::SealedChanges, request::Failure},
+    api::{error::increment::IncrementError, failure::Failure, increment::SealedChanges},
     governance::{Governance, operation::Register, seal::SealRecord, statement::Statement},
     node::{Node, log::rewrite::decode_seal_record, sentence},
     store::Cursor,

@@ -103,6 +103,7 @@ impl Write for Stream {
 }
 
 /// Waits for the next client.
+#[cfg(test)]
 pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
     listener.accept().map(|(stream, _)| Stream(stream))
 }

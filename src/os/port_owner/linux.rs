@@ -11,7 +11,7 @@ use super::Holder;
 use crate::os::socket_table::{conflicts, procfs::read_ip};
 
 /// The process with a socket on this local address, or on its port on all addresses.
-pub fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
+pub(crate) fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
     let tables = [format!("/proc/net/{transport}"), format!("/proc/net/{transport}6")];
     let inodes: Vec<String> = tables
         .iter()

@@ -34,7 +34,7 @@ use crate::limits::{DNS_UDP_BATCH, DNS_UDP_QUERY_BYTES_MAX, UDP_ANSWER_BYTES_MAX
 ///
 /// Addresses and lengths are stored apart from the answer buffers, so that a call for one datagram touches
 /// little memory.
-pub struct Batch {
+pub(crate) struct Batch {
     slots: Box<[DatagramSlot]>,
     parts: Box<[libc::iovec]>,
     headers: Box<[libc::mmsghdr]>,
@@ -115,7 +115,7 @@ unsafe impl Send for Batch {}
 
 impl Batch {
     /// Allocates buffers for [`DNS_UDP_BATCH`] datagrams.
-    pub fn new() -> Batch {
+    pub(crate) fn new() -> Batch {
         // SAFETY: all zeros is a value of each of these types: numbers and null pointers.
         let (slot, part, header, control) = unsafe { (zeroed(), zeroed(), zeroed(), zeroed()) };
         Batch {
@@ -136,7 +136,7 @@ impl Batch {
     /// # Errors
     /// The errors of recvmmsg(2), including [`io::ErrorKind::WouldBlock`] when there is no datagram.
     #[inline]
-    pub fn receive(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
+    pub(crate) fn receive(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
         let socket = socket.as_raw_fd();
         self.received = 0;
         for n in 0..most {
@@ -174,13 +174,6 @@ impl Batch {
         Ok(count)
     }
 
-    /// A received datagram, the buffer for its answer, and its source address.
-    pub fn slot(&mut self, n: usize) -> (&[u8], &mut Room, Option<SocketAddr>) {
-        let slot = &self.slots[..self.received][n];
-        let from = slot.from.read(slot.from_len);
-        (&self.queries[n][..slot.query_len], &mut self.answers[n], from)
-    }
-
     /// The received datagrams, and the buffers for their answers.
     #[inline]
     pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
@@ -200,16 +193,10 @@ impl Batch {
         })
     }
 
-    /// Sets the length of the answer to this datagram, in octets.
-    pub fn answer(&mut self, n: usize, len: usize) {
-        let slot = &mut self.slots[..self.received][n];
-        slot.answer_len = len.min(usize::from(UDP_ANSWER_BYTES_MAX));
-    }
-
     /// Sends each answer to the source of its query. Returns how many packets could not be sent; when the socket's
     /// send buffer is full, that includes all remaining ones.
     #[inline]
-    pub fn send(&mut self, socket: &UdpSocket) -> usize {
+    pub(crate) fn send(&mut self, socket: &UdpSocket) -> usize {
         let socket = socket.as_raw_fd();
         let mut total = 0;
         let mut first = 0;

@@ -78,13 +78,6 @@ impl Batch {
         Ok(self.slots.len())
     }
 
-    /// A received datagram, the buffer for its answer, and its source address.
-    pub fn slot(&mut self, n: usize) -> (&[u8], &mut Room, Option<SocketAddr>) {
-        let slot = &self.slots[n];
-        let (query, buffer) = &mut self.buffers[n];
-        (&query[..slot.query_len], buffer, Some(slot.path.to))
-    }
-
     /// The received datagrams, and the buffers for their answers.
     pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
         let all = self.slots.iter_mut().zip(&mut self.buffers);
@@ -93,11 +86,6 @@ impl Batch {
             buffer,
             slot,
         })
-    }
-
-    /// Sets the length of the answer to this datagram, in octets.
-    pub fn answer(&mut self, n: usize, len: usize) {
-        self.slots[n].answer_len = len.min(size_of::<Room>());
     }
 
     /// Sends each answer to the source of its query. Returns how many could not be sent.

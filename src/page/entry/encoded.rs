@@ -194,7 +194,7 @@ impl<'e> EntryRef<'e> {
     }
 
     /// Whether this is an ordinary entry that [`Entry::decode`](super::Entry::decode) accepts. It may accept others too.
-    pub fn is_plain(bytes: &[u8], page: &Name) -> bool {
+    pub(crate) fn is_plain(bytes: &[u8], page: &Name) -> bool {
         let Some(entry) = EntryRef::read(bytes) else { return false };
         let mut sets = entry.sets;
         let mut last = None;
@@ -287,10 +287,10 @@ impl<'e> Iterator for RdataIter<'e> {
 }
 
 /// Receives the type of a record set, its TTL and the data of its records.
-pub type Visit<'v> = dyn FnMut(RecordType, u32, &mut dyn Iterator<Item = &[u8]>) + 'v;
+pub(crate) type Visit<'v> = dyn FnMut(RecordType, u32, &mut dyn Iterator<Item = &[u8]>) + 'v;
 
 /// Record sets, decoded or not.
-pub trait Records {
+pub(crate) trait Records {
     /// Calls `visit` for each set.
     fn visit(&self, visit: &mut Visit);
 }

@@ -8,7 +8,7 @@ use crate::key::PublicKey;
 /// Wire form: character-strings (RFC 1035 section 3.3): the identity as `did:key`, a beacon of the agent's node, and one or
 /// more capabilities. The agent's card (`crate::features::agents::Card`) says what is current.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AgentEntry {
+pub(crate) struct AgentEntry {
     pub agent: PublicKey,
     pub beacon: String,
     pub capabilities: Vec<String>,
@@ -23,7 +23,7 @@ impl AgentEntry {
     }
 
     /// Reads the data of an AGENT record. `None` if it is malformed.
-    pub fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
+    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
         let mut texts = read_strings(rdata)?.into_iter().map(str::to_owned);
         let agent = PublicKey::parse(&texts.next()?).ok()?;
         let beacon = texts.next()?;
@@ -32,7 +32,7 @@ impl AgentEntry {
     }
 
     /// The record's data. `None` if a text is longer than the 255 octets that a string has.
-    pub fn to_rdata(&self) -> Option<Vec<u8>> {
+    pub(crate) fn to_rdata(&self) -> Option<Vec<u8>> {
         let agent = self.agent.to_string();
         let mut rdata = Vec::new();
         for text in [&agent, &self.beacon].into_iter().chain(&self.capabilities) {

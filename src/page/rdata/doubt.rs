@@ -6,7 +6,7 @@ use super::{Token, schema, schema::RdataFieldKind};
 use crate::page::{icann, name::Name, record::RecordType};
 
 /// Says what the data of a record means where its text suggests something else. `origin` completes relative names.
-pub fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Option<String> {
+pub(crate) fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Option<String> {
     match rtype {
         // Most records of a large file.
         RecordType::A | RecordType::AAAA => None,
@@ -21,7 +21,7 @@ pub fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Option<Str
 
 /// Says what a relative name means if it looks like an absolute one, since it ends in the origin itself, or like a typing
 /// error.
-pub fn of_owner(text: &str, origin: &Name) -> Option<String> {
+pub(crate) fn of_owner(text: &str, origin: &Name) -> Option<String> {
     // Reverse zones have slashes (RFC 2317).
     let odd = text.bytes().find(|octet| {
         matches!(octet, b',' | b';' | b':' | b'"' | b'\'' | b'`' | b'@' | b'(' | b')' | b'<' | b'>')
@@ -44,7 +44,7 @@ pub fn of_owner(text: &str, origin: &Name) -> Option<String> {
 }
 
 /// Says what the name of a server, or of an origin, means if its text suggests something else.
-pub fn of_target(text: &str, origin: &Name) -> Option<String> {
+pub(crate) fn of_target(text: &str, origin: &Name) -> Option<String> {
     let bare = text.strip_suffix('.').unwrap_or(text);
     if text.contains("://") {
         return Some(format!("`{text}` is a web address, but a server name is expected"));

@@ -11,7 +11,7 @@ use crate::{id::Id, limits::RDATA_BYTES_MAX, page::codec};
 
 /// The data of a TRACK record. Wire form: one strict MessagePack array in this order (P1).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Track {
+pub(crate) struct Track {
     pub title: String,
     pub artist: String,
     /// Empty when there is no album.
@@ -32,12 +32,12 @@ pub struct Track {
 
 impl Track {
     /// Reads the data of a TRACK record. `None` unless it is the one encoding of a track.
-    pub fn from_rdata(rdata: &[u8]) -> Option<Track> {
+    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<Track> {
         codec::decode(rdata, RDATA_BYTES_MAX).ok()
     }
 
     /// The record's data.
-    pub fn to_rdata(&self) -> Vec<u8> {
+    pub(crate) fn to_rdata(&self) -> Vec<u8> {
         codec::encode(self)
     }
 }

@@ -21,7 +21,7 @@ const PARTITION_SPLIT_LEAVES: usize = 10_000;
 
 /// Leaves that become a [`Trie`].
 #[derive(Default)]
-pub struct Builder {
+pub(crate) struct Builder {
     /// One heap, or one for each first byte. A record is a key and its value.
     heaps: Vec<RecordArena>,
     len: usize,
@@ -29,7 +29,7 @@ pub struct Builder {
 
 impl Builder {
     /// Adds a leaf, whose value is the concatenation of `parts`. Of equal keys the later leaf counts.
-    pub fn push(&mut self, key: Id, parts: &[&[u8]]) {
+    pub(crate) fn push(&mut self, key: Id, parts: &[&[u8]]) {
         if self.len == PARTITION_LEAVES_MIN {
             self.split_into_partitions();
         }
@@ -46,12 +46,12 @@ impl Builder {
     }
 
     /// How many leaves were added.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.len
     }
 
     /// Whether no leaf was added.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.len == 0
     }
 
@@ -65,7 +65,7 @@ impl Builder {
     }
 
     /// The trie of all leaves.
-    pub fn finish(self) -> Trie {
+    pub(crate) fn finish(self) -> Trie {
         if self.heaps.len() <= 1 {
             return Trie {
                 root: self.heaps.into_iter().next().and_then(|heap| build_from_partition(&heap, 0)),

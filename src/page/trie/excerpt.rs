@@ -101,7 +101,7 @@ impl Excerpt {
 
     /// The same excerpt reduced to these `keys`. Checks nothing.
     #[must_use]
-    pub fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
+    pub(crate) fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
         let keys: BTreeSet<Id> = keys.into_iter().collect_tree();
         let root = self
             .root

@@ -41,13 +41,13 @@ pub struct Fetch {
 
 /// Verified leaves that a fetch received. They share their memory with it.
 #[derive(Clone, Default)]
-pub struct Fetched {
+pub struct FetchedLeaves {
     /// Complete subtrees, each with its depth.
     parts: Vec<(usize, Arc<TrieNode>)>,
     bytes: usize,
 }
 
-impl Fetched {
+impl FetchedLeaves {
     /// The pairs, in the order of their keys.
     pub fn iter(&self) -> impl Iterator<Item = (&Id, &[u8])> {
         LeafIter::new(self.parts.iter().rev().map(|(_, node)| Subtree::Node(node)).collect())
@@ -69,7 +69,7 @@ impl Fetched {
     }
 
     /// Adds leaves from another part of the trie.
-    pub fn extend(&mut self, later: Fetched) {
+    pub fn extend(&mut self, later: FetchedLeaves) {
         self.parts.extend(later.parts);
         self.bytes += later.bytes;
     }
@@ -77,18 +77,18 @@ impl Fetched {
 
 impl Trie {
     /// Adds leaves that were fetched. Of equal keys the last one counts.
-    pub fn add(&mut self, fetched: &Fetched) {
+    pub fn add(&mut self, fetched: &FetchedLeaves) {
         self.add_all(&Trie { root: assemble_subtrees(&fetched.parts) });
     }
 
     /// Adds all leaves of another trie. Of equal keys the new one counts.
-    pub fn add_all(&mut self, other: &Trie) {
+    pub(crate) fn add_all(&mut self, other: &Trie) {
         other.root.iter().for_each(|node| self.insert_subtree(0, node));
     }
 }
 
 /// The value of [`Fetch::share`] for the whole trie.
-pub const WHOLE: u64 = 1 << 60;
+pub(crate) const WHOLE: u64 = 1 << 60;
 
 impl Fetch {
     /// Starts the download of the trie with this root. Subtrees of `mine` are not requested.
@@ -97,7 +97,7 @@ impl Fetch {
     }
 
     /// [`Fetch::new`] with leaves that were fetched and stored before, for this root or another.
-    pub fn resumed(root: Id, mine: Trie, stashed: Trie) -> Fetch {
+    pub(crate) fn resumed(root: Id, mine: Trie, stashed: Trie) -> Fetch {
         let mut fetch = Fetch {
             root,
             sources: [mine, stashed],
@@ -150,14 +150,14 @@ impl Fetch {
     ///
     /// # Errors
     /// As [`Fetch::take`], and when the nodes cannot be read.
-    pub fn take_nodes<N: Nodes>(
+    pub(crate) fn take_nodes<N: Nodes>(
         &mut self,
         path: &Path,
         nodes: &mut N,
-    ) -> Result<Fetched, N::Refusal> {
+    ) -> Result<FetchedLeaves, N::Refusal> {
         let Some(expected) = self.asked.get(path).or_else(|| self.waiting.get(path)).copied()
         else {
-            return Ok(Fetched::default());
+            return Ok(FetchedLeaves::default());
         };
         let grown =
             verify_and_build_subtrees(nodes, path, &expected).inspect_err(|_| self.failed(path))?;
@@ -170,7 +170,7 @@ impl Fetch {
             self.fetched_bytes += hash.as_bytes().len() as u64;
             self.reuse_or_queue_subtree(path, hash);
         }
-        Ok(Fetched { parts: grown.nodes, bytes: size.bytes })
+        Ok(FetchedLeaves { parts: grown.nodes, bytes: size.bytes })
     }
 
     /// Whether a subtree with this hash is missing at this path. After a second request, or a
@@ -197,7 +197,7 @@ impl Fetch {
 
     /// Continues with another root, and keeps all local and fetched subtrees.
     #[must_use]
-    pub fn retarget(self, root: Id) -> Fetch {
+    pub(crate) fn retarget(self, root: Id) -> Fetch {
         let [mine, mut fetched] = self.sources;
         fetched.add_all(&Trie { root: assemble_subtrees(&self.parts) });
         let fetched_bytes = self.fetched_bytes;
@@ -228,12 +228,12 @@ impl Fetch {
     }
 
     /// Whether there is nothing local to compare with, so that the whole trie is requested.
-    pub fn is_new_copy(&self) -> bool {
+    pub(crate) fn is_new_copy(&self) -> bool {
         self.sources.iter().all(Trie::is_empty)
     }
 
     /// Bytes of verified keys, values and hashes, for this root and earlier ones.
-    pub fn done_bytes(&self) -> u64 {
+    pub(crate) fn done_bytes(&self) -> u64 {
         self.fetched_bytes
     }
 

@@ -20,7 +20,7 @@ tagged! {
 
 /// A node of a piece, as [`super::Trie::visit_piece`] shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Visited<'t> {
+pub enum VisitedNode<'t> {
     /// The hash of a subtree that is left out.
     Hidden(Id),
     /// A branch: bit n is set when there is a child for nibble n. The children follow.
@@ -31,20 +31,20 @@ pub enum Visited<'t> {
 
 impl Part {
     /// A copy of a node.
-    pub fn of(node: Visited) -> Part {
+    pub fn of(node: VisitedNode) -> Part {
         match node {
-            Visited::Hidden(hash) => Part::Hidden(hash),
-            Visited::Branch(mask) => Part::Branch(mask),
-            Visited::Leaf(key, value) => Part::Leaf((*key, Rdata(value.into()))),
+            VisitedNode::Hidden(hash) => Part::Hidden(hash),
+            VisitedNode::Branch(mask) => Part::Branch(mask),
+            VisitedNode::Leaf(key, value) => Part::Leaf((*key, Rdata(value.into()))),
         }
     }
 
     /// The node, without a copy of it.
-    pub fn visited(&self) -> Visited<'_> {
+    pub(crate) fn visited(&self) -> VisitedNode<'_> {
         match self {
-            Part::Hidden(hash) => Visited::Hidden(*hash),
-            Part::Branch(mask) => Visited::Branch(*mask),
-            Part::Leaf((key, Rdata(value))) => Visited::Leaf(key, value),
+            Part::Hidden(hash) => VisitedNode::Hidden(*hash),
+            Part::Branch(mask) => VisitedNode::Branch(*mask),
+            Part::Leaf((key, Rdata(value))) => VisitedNode::Leaf(key, value),
         }
     }
 }

@@ -14,7 +14,7 @@ use super::{
     nibble,
     node::{BranchNode, LeafBucket, LeafKeyValue, SubtreeSize, TrieNode},
     node_hash,
-    part::{Part, Visited},
+    part::{Part, VisitedNode},
     subtree::{LeafIter, Subtree},
 };
 use crate::{id::Id, page::entry::Rdata};
@@ -32,7 +32,7 @@ pub struct Piece {
 }
 
 /// The nodes of a piece in preorder, each to be used before the next one is read.
-pub trait Nodes {
+pub(crate) trait Nodes {
     /// Why the piece is refused.
     type Refusal: From<ProofRefusal>;
 
@@ -40,13 +40,13 @@ pub trait Nodes {
     ///
     /// # Errors
     /// When there is none in a valid encoding.
-    fn next_node(&mut self) -> Result<Option<Visited<'_>>, Self::Refusal>;
+    fn next_node(&mut self) -> Result<Option<VisitedNode<'_>>, Self::Refusal>;
 }
 
 impl Nodes for std::slice::Iter<'_, Part> {
     type Refusal = ProofRefusal;
 
-    fn next_node(&mut self) -> Result<Option<Visited<'_>>, ProofRefusal> {
+    fn next_node(&mut self) -> Result<Option<VisitedNode<'_>>, ProofRefusal> {
         Ok(self.next().map(Part::visited))
     }
 }
@@ -93,7 +93,7 @@ impl Path {
     }
 
     /// Whether a key lies below it.
-    pub fn leads_to(&self, key: &Id) -> bool {
+    pub(crate) fn leads_to(&self, key: &Id) -> bool {
         self.nibbles().enumerate().all(|(depth, n)| nibble(key, depth) == n)
     }
 
@@ -144,11 +144,11 @@ impl Trie {
 
     /// Shows the nodes of [`Trie::piece`] in preorder, without copying them. False when the path
     /// leads to no node and is not the root's.
-    pub fn visit_piece(
+    pub(crate) fn visit_piece(
         &self,
         path: &Path,
         bytes_max: usize,
-        visit: &mut dyn FnMut(Visited),
+        visit: &mut dyn FnMut(VisitedNode),
     ) -> bool {
         let Some(tree) = self.subtree_at(path) else { return path.is_empty() };
         write_chosen_subtrees(&choose_piece_nodes(tree, path.len(), bytes_max), 0, visit);
@@ -164,7 +164,7 @@ impl Trie {
     }
 
     /// All pairs below a path, in the order of their keys.
-    pub fn leaves_below(&self, path: &Path) -> impl Iterator<Item = (&Id, &[u8])> {
+    pub(crate) fn leaves_below(&self, path: &Path) -> impl Iterator<Item = (&Id, &[u8])> {
         LeafIter::new(self.subtree_at(path).into_iter().collect())
     }
 
@@ -236,31 +236,31 @@ fn encoded_subtree_size(size: SubtreeSize) -> usize {
     size.leaves * LEAF_BYTES + size.bytes
 }
 
-fn write_chosen_subtrees(shown: &[ChosenSubtree], at: usize, visit: &mut dyn FnMut(Visited)) {
+fn write_chosen_subtrees(shown: &[ChosenSubtree], at: usize, visit: &mut dyn FnMut(VisitedNode)) {
     let ChosenSubtree { tree, depth, extent } = shown[at];
     match extent {
-        IncludedExtent::Hidden => visit(Visited::Hidden(tree.hash(depth))),
+        IncludedExtent::Hidden => visit(VisitedNode::Hidden(tree.hash(depth))),
         IncludedExtent::Whole => write_full_subtree(tree, depth, visit),
         IncludedExtent::Top(below) => {
             let mask = tree.child_mask(depth);
-            visit(Visited::Branch(mask));
+            visit(VisitedNode::Branch(mask));
             (0..mask.count_ones() as usize)
                 .for_each(|n| write_chosen_subtrees(shown, below + n, visit));
         }
     }
 }
 
-fn write_full_subtree(tree: Subtree, depth: usize, visit: &mut dyn FnMut(Visited)) {
+fn write_full_subtree(tree: Subtree, depth: usize, visit: &mut dyn FnMut(VisitedNode)) {
     if let Some((key, value)) = tree.single_leaf() {
-        return visit(Visited::Leaf(key, value));
+        return visit(VisitedNode::Leaf(key, value));
     }
-    visit(Visited::Branch(tree.child_mask(depth)));
+    visit(VisitedNode::Branch(tree.child_mask(depth)));
     tree.children(depth).for_each(|(_, child)| write_full_subtree(child, depth + 1, visit));
 }
 
 impl Piece {
     /// A piece of these nodes, in preorder. Checks nothing.
-    pub fn of_parts(parts: Vec<Part>) -> Piece {
+    pub(crate) fn of_parts(parts: Vec<Part>) -> Piece {
         Piece { parts }
     }
 
@@ -360,11 +360,11 @@ impl<N: Nodes> PieceReader<'_, N> {
     fn read_node(&mut self) -> Result<Option<PieceSubtree>, N::Refusal> {
         let Some(node) = self.nodes.next_node()? else { return Ok(None) };
         Ok(Some(match node {
-            Visited::Hidden(hash) => {
+            VisitedNode::Hidden(hash) => {
                 self.grown.hidden.push((Path(self.path.clone()), hash));
                 PieceSubtree::Hidden(hash)
             }
-            Visited::Leaf(key, value) => {
+            VisitedNode::Leaf(key, value) => {
                 let is_here = |(depth, n): (usize, &u8)| nibble(key, depth) == usize::from(*n);
                 if !self.path.iter().enumerate().all(is_here) {
                     return Err(ProofRefusal::ForeignLeaf.into());
@@ -373,11 +373,11 @@ impl<N: Nodes> PieceReader<'_, N> {
                 self.loose.push((*key, self.values.len()));
                 PieceSubtree::Loose(self.loose.len() - 1)
             }
-            Visited::Branch(0) => return Err(ProofRefusal::NotCompact.into()),
-            Visited::Branch(_) if self.path.len() == DEPTH_MAX => {
+            VisitedNode::Branch(0) => return Err(ProofRefusal::NotCompact.into()),
+            VisitedNode::Branch(_) if self.path.len() == DEPTH_MAX => {
                 return Err(ProofRefusal::TooLong.into());
             }
-            Visited::Branch(mask) => self.read_branch(mask)?,
+            VisitedNode::Branch(mask) => self.read_branch(mask)?,
         }))
     }
 

@@ -33,7 +33,7 @@ pub enum ProofRefusal {
 
 /// The nodes on the way from the root to the place of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Proof {
+pub(crate) struct Proof {
     pub(super) steps: Vec<ProofStep>,
     /// Empty, or the key and the value's hash of the leaf that ends the path.
     pub(super) end: Vec<Id>,
@@ -55,7 +55,12 @@ impl Proof {
     ///
     /// # Errors
     /// Any [`ProofRefusal`].
-    pub fn check(&self, root: &Id, key: &Id, value: Option<&[u8]>) -> Result<(), ProofRefusal> {
+    pub(crate) fn check(
+        &self,
+        root: &Id,
+        key: &Id,
+        value: Option<&[u8]>,
+    ) -> Result<(), ProofRefusal> {
         let shown = self.proven_value_hash(root, key)?;
         if shown == value.map(|value| Id::hash(&[value])) {
             return Ok(());

@@ -25,7 +25,7 @@ const OBSOLETE_TYPES: [u16; 9] = [3, 4, 11, 19, 30, 34, 38, 40, 57];
 /// The names of a page in canonical order, with the records that only their neighbours make useless.
 ///
 /// `S` gives the record sets of an entry. They need not be decoded, so that a large page takes little memory.
-pub struct Neighbours<S> {
+pub(crate) struct Neighbours<S> {
     entries: Vec<NeighbourEntry<S>>,
     has_dname: bool,
     /// NS records whose server cannot be found, as index of the entry and of the record in the set.
@@ -66,7 +66,7 @@ impl RecordTypeFlags {
 impl<S> Neighbours<S> {
     /// The neighbours in a page with these entries: owner, record types, and record sets. `servers` returns the
     /// targets of their NS records.
-    pub fn new<T: IntoIterator<Item = RecordType>>(
+    pub(crate) fn new<T: IntoIterator<Item = RecordType>>(
         page: &Name,
         entries: impl Iterator<Item = (Owner, T, S)>,
         servers: &dyn Fn(&S) -> Vec<Name>,
@@ -90,28 +90,23 @@ impl<S> Neighbours<S> {
     }
 
     /// The number of names.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether there is no name.
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
-    }
-
     /// The entry with this index.
-    pub fn get(&self, index: usize) -> Option<(&Owner, &S)> {
+    pub(crate) fn get(&self, index: usize) -> Option<(&Owner, &S)> {
         self.entries.get(index).map(|entry| (&entry.owner, &entry.sets))
     }
 
     /// The index of the first name after this one.
-    pub fn after(&self, owner: &Owner) -> usize {
+    pub(crate) fn after(&self, owner: &Owner) -> usize {
         self.entries.partition_point(|entry| order::compare_owners(&entry.owner, owner).is_le())
     }
 
     /// Whether other software would refuse the zone because of the `nth` record of this type at an entry, given the
     /// other entries.
-    pub fn refuse(&self, index: usize, rtype: RecordType, nth: usize) -> bool {
+    pub(crate) fn refuse(&self, index: usize, rtype: RecordType, nth: usize) -> bool {
         rtype == RecordType::NS && self.dead_ends.contains(&(index, nth))
             || self.has_dname
                 && self.get(index).is_some_and(|(owner, _)| self.is_below_dname(owner))
@@ -252,7 +247,7 @@ impl<S> DeadNsSearch<'_, S> {
 
 /// Whether other software would refuse a whole zone because of this record of an entry, whatever
 /// the rest of the zone.
-pub fn refused_alone(
+pub(crate) fn refused_alone(
     page: &Name,
     owner: &Owner,
     sets: &RecordSets,
@@ -290,13 +285,13 @@ pub(super) fn is_refused_given_ns(
 }
 
 /// The names that the NS records of an entry point to.
-pub fn servers_of(sets: &RecordSets) -> Vec<Name> {
+pub(crate) fn servers_of(sets: &RecordSets) -> Vec<Name> {
     let records = sets.get(RecordType::NS).map_or(&[][..], |set| &set.rdata);
     records.iter().map(|data| Name::from_wire(&data.0).unwrap_or_else(|_| Name::root())).collect()
 }
 
 /// The generated name server of the root page, as the wire form of an owner.
-pub fn server() -> &'static [u8] {
+pub(crate) fn server() -> &'static [u8] {
     apex::SERVER.strip_suffix(&[0]).unwrap_or_default()
 }
 

@@ -49,7 +49,7 @@ pub fn write<S: Borrow<RecordSets>>(
 }
 
 /// Writes a zone file entry by entry.
-pub struct Writer {
+pub(crate) struct Writer {
     page: Name,
     /// The generated name server, until its addresses are written. In the root page its NS lies within the
     /// zone, so it needs them there.
@@ -58,7 +58,12 @@ pub struct Writer {
 
 impl Writer {
     /// Writes the head of the file, with SOA and NS.
-    pub fn begin(page: &Name, servers: &Nameservers, serial: u32, out: &mut String) -> Writer {
+    pub(crate) fn begin(
+        page: &Name,
+        servers: &Nameservers,
+        serial: u32,
+        out: &mut String,
+    ) -> Writer {
         let mut origin = String::new();
         rdata::write_name(page.wire(), &mut origin);
         // Writing into a String cannot fail.
@@ -83,7 +88,7 @@ impl Writer {
 
     /// Writes an entry. Entries come in canonical order. `refuse` says of a type and the number of its record
     /// whether other software would refuse it because of other entries.
-    pub fn entry(
+    pub(crate) fn entry(
         &mut self,
         owner: &Owner,
         sets: &[RecordSet],
@@ -112,7 +117,7 @@ impl Writer {
     }
 
     /// Writes what no entry gave an occasion for.
-    pub fn end(mut self, out: &mut String) {
+    pub(crate) fn end(mut self, out: &mut String) {
         if self.server.is_some() {
             self.write_nameserver_addresses(&[], out);
         }

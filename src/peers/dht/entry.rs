@@ -15,14 +15,12 @@ use tokio::{
 
 use super::DhtSettings;
 use crate::{
-    api::{peers::DhtState, request::Failure},
+    api::{failure::Failure, peers::DhtState},
     clock,
     config::dht::{DhtNode, USUAL},
-    discovery::{
-        self,
-        dht::{Dht, as_ipv4, is_global, message},
-    },
-    dns::{Resolver, Wanted, answer::Part, query_name::QueryName},
+    discovery,
+    discovery::dht::{Dht, as_ipv4, is_global, message},
+    dns::{OutsideQuery, Resolver, answer::Part, query_name::QueryName},
     limits::*,
     node::dht_memory::PublicDhtPermission,
     page::{name::Name, record::RecordType},
@@ -46,7 +44,7 @@ impl BootstrapResolver {
     async fn resolve_host(&self, host: &str, qtype: RecordType) -> Vec<IpAddr> {
         let Ok(name) = Name::parse(host) else { return Vec::new() };
         let name = QueryName::from(&name);
-        let wanted = Wanted { name, qtype, dnssec_ok: false, checking_disabled: false };
+        let wanted = OutsideQuery { name, qtype, dnssec_ok: false, checking_disabled: false };
         let resolver = self.resolver.clone();
         let answer = self.runtime.spawn(async move { resolver.resolve(wanted).await }).await;
         let sets = answer.iter().flat_map(|answer| &answer.answer).filter(|set| set.rtype == qtype);

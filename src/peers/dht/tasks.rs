@@ -13,7 +13,7 @@ use futures_util::future::join_all;
 use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
 
 use crate::{
-    api::report::Kept,
+    api::report::StorageReason,
     beacon::{Beacon, Short},
     clock,
     discovery::dht::{
@@ -89,7 +89,9 @@ impl PeersContext {
                 .filter_map(|peer| Some((*peer.beacon.as_ref()?.addresses().first()?, peer.key)));
             state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect_tree();
             state.is_findable = pages.iter().all(|page| {
-                page.is_announced || !page.lacks_peers || kept.get(&page.page) == Some(&Kept::Way)
+                page.is_announced
+                    || !page.lacks_peers
+                    || kept.get(&page.page) == Some(&StorageReason::Way)
             });
             state.is_isolated = counts.values().any(|count| *count == 0);
         }
@@ -263,10 +265,15 @@ impl PeersContext {
 }
 
 /// Whether a person uses a page: it is wanted on these terms, or kept for this reason.
-fn is_page_in_use(wanted: Option<&LookupTerms>, kept: Option<Kept>) -> bool {
+fn is_page_in_use(wanted: Option<&LookupTerms>, kept: Option<StorageReason>) -> bool {
     match wanted {
         Some(terms) => terms.is_lasting,
-        None => !matches!(kept, None | Some(Kept::Asked | Kept::Hosted | Kept::Demonstration)),
+        None => !matches!(
+            kept,
+            None | Some(
+                StorageReason::Asked | StorageReason::Hosted | StorageReason::Demonstration
+            )
+        ),
     }
 }
 
@@ -283,11 +290,11 @@ mod tests {
         assert!(is_page_in_use(Some(&chosen), None));
         assert!(!is_page_in_use(Some(&queried), None) && !is_page_in_use(None, None));
         for (kept, expect) in [
-            (Kept::Trusted, true),
-            (Kept::Way, true),
-            (Kept::Hosted, false),
-            (Kept::Asked, false),
-            (Kept::Demonstration, false),
+            (StorageReason::Trusted, true),
+            (StorageReason::Way, true),
+            (StorageReason::Hosted, false),
+            (StorageReason::Asked, false),
+            (StorageReason::Demonstration, false),
         ] {
             assert_eq!(is_page_in_use(None, Some(kept)), expect, "{kept:?}");
         }

@@ -14,9 +14,9 @@ use std::{
 
 use crate::{
     clock,
-    dns::Lacking,
+    dns::MissingPage,
     governance::{
-        chain::Known,
+        chain::TrustedSeal,
         known_seal::{KnownSeal, KnownSealAgreement},
     },
     id::Id,
@@ -154,7 +154,7 @@ fn replace_copy_contradicting_link(shared: &PeersContext, page: &Id, known: Know
                 tracing::warn!(page = %name, %failure, "the known seal of the removed copy stays");
             }
             shared.clear_fetch_failure(page);
-            shared.request_page_urgently(FetchReason::Query, Lacking { page: *page, name });
+            shared.request_page_urgently(FetchReason::Query, MissingPage { page: *page, name });
         }
         Err(error) => tracing::warn!(page = %name, %error, "the copy could not be removed"),
     }
@@ -207,9 +207,10 @@ impl PagePeers<'_> {
         let node = &self.shared.node;
         let (genesis, seats) =
             match (Replica::held(&**node, &self.page), node.light_copy(&self.page)) {
-                (Some(held), _) => {
-                    (Known::genesis(held.governance.page().genesis()), local_seat_excerpts(&held))
-                }
+                (Some(held), _) => (
+                    TrustedSeal::genesis(held.governance.page().genesis()),
+                    local_seat_excerpts(&held),
+                ),
                 (_, Some(copy)) => (copy.seal.known_genesis(), copy.seats.excerpts().to_vec()),
                 _ => return false,
             };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{dns::Lacking, id::Id, limits::*, sync::LookupTerms, util::backoff::Backoff};
+use crate::{dns::MissingPage, id::Id, limits::*, sync::LookupTerms, util::backoff::Backoff};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FetchReason {
@@ -37,7 +37,7 @@ impl PageDemand {
 }
 
 impl FetchReason {
-    pub(crate) fn demand_for_page(self, Lacking { page, name }: Lacking) -> PageDemand {
+    pub(crate) fn demand_for_page(self, MissingPage { page, name }: MissingPage) -> PageDemand {
         let whole = LookupTerms::for_chosen_page(name);
         let bytes_max = Some(ASKED_PAGE_BYTES_MAX);
 

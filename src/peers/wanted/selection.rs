@@ -11,7 +11,7 @@ use super::{FetchReason, PageDemand};
 use crate::{
     clock,
     content::budget::RetentionPriority,
-    dns::Lacking,
+    dns::MissingPage,
     id::Id,
     limits::*,
     node::successors::successor_size_limit,
@@ -65,7 +65,7 @@ pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
     }
 }
 
-fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<Lacking>) {
+fn set_wanted_pages(shared: &PeersContext, reason: FetchReason, pages: Vec<MissingPage>) {
     let demands = pages.into_iter().map(|page| reason.demand_for_page(page)).collect();
     shared.update_wanted_pages(|wanted| {
         wanted.replace_pages_for_reason(reason, demands, clock::monotonic_now());
@@ -151,7 +151,7 @@ fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
 }
 
 pub(in crate::peers) fn successor_demand(old: &Page, page: Id) -> PageDemand {
-    FetchReason::Successor.demand_for_page(Lacking { page, name: old.name().clone() })
+    FetchReason::Successor.demand_for_page(MissingPage { page, name: old.name().clone() })
 }
 
 #[cfg(test)]

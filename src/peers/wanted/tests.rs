@@ -3,7 +3,7 @@
 use std::{collections::HashSet, time::Duration};
 
 use super::*;
-use crate::dns::Lacking;
+use crate::dns::MissingPage;
 
 const NOW: Tick = Tick(0);
 
@@ -12,7 +12,7 @@ fn page(n: usize) -> Id {
 }
 
 fn demand(reason: FetchReason, n: usize, name: &str) -> PageDemand {
-    reason.demand_for_page(Lacking { page: page(n), name: Name::parse(name).unwrap() })
+    reason.demand_for_page(MissingPage { page: page(n), name: Name::parse(name).unwrap() })
 }
 
 /// The size limit of each changed lookup. `None` for a lookup that ends.

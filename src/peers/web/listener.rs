@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use crate::{
     beacon::scope::is_global,
     http::{
-        Serving,
+        RunningServer,
         accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
         proxy::forwarded_for,
     },
@@ -31,7 +31,7 @@ pub(super) fn start(
     runtime: &Spawner,
     network: Network,
     address: SocketAddr,
-) -> io::Result<Serving> {
+) -> io::Result<RunningServer> {
     let server = HttpAcceptor {
         name: "streams",
         // Only the web server may say who its visitor is.

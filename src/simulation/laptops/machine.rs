@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::{
     governance::{
-        rounds::{Action, Electorate, Judgement, Proposed, Rounds, Vote, waiting::OnlineNodes},
+        rounds::{
+            Action, Electorate, Judgement, RoundProposal, Rounds, Vote, waiting::OnlineNodes,
+        },
         seal::Step,
     },
     id::Id,
@@ -29,8 +31,8 @@ impl ConsensusMessage {
             .map(|step| ConsensusMessage::Vote(Vote { round, step, seal }, node))
     }
 
-    fn new_proposal(node: RawKey, proposed: Proposed) -> ConsensusMessage {
-        let Proposed { round, valid_round, seal } = proposed;
+    fn new_proposal(node: RawKey, proposed: RoundProposal) -> ConsensusMessage {
+        let RoundProposal { round, valid_round, seal } = proposed;
         ConsensusMessage::Proposal { node, round, valid_round, seal }
     }
 }
@@ -145,7 +147,7 @@ impl SimulatedLaptop {
     fn store_if_useful(&mut self, message: &ConsensusMessage, electorate: &Electorate) -> bool {
         let is_kept = match *message {
             ConsensusMessage::Proposal { node, round, valid_round, seal } => {
-                self.rounds.proposal(node, Proposed { round, valid_round, seal }, electorate)
+                self.rounds.proposal(node, RoundProposal { round, valid_round, seal }, electorate)
             }
             ConsensusMessage::Vote(vote, node) if node == self.rounds.me() => {
                 let is_kept = self.rounds.keeps(vote.round);

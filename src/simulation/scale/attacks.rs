@@ -45,7 +45,7 @@ pub struct Eclipse {
 
 /// A network in which nine of ten nodes withhold all news.
 #[derive(Clone, Debug, Serialize)]
-pub struct Sybil {
+pub(crate) struct Sybil {
     pub honest: usize,
     pub withholding: usize,
     /// Honest nodes that a change reached within an hour.
@@ -121,7 +121,7 @@ fn surround_node(network: &mut ScaleNetwork, victim: usize, first: usize) {
 ///
 /// # Errors
 /// Why the network could not be made, as a sentence.
-pub fn sybil(nodes: usize, seed: u64) -> Result<Sybil, String> {
+pub(crate) fn sybil(nodes: usize, seed: u64) -> Result<Sybil, String> {
     run_withholding_attack(nodes, seed, SYBIL_WARMUP_MS, ScaleNetwork::run_until)
 }
 

@@ -19,8 +19,8 @@ use crate::{
         BEACON_LIFE, DOORBELL_POLL_INTERVAL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX,
     },
     sync::{
-        Book, Event, Handed, How, Input, Moment, NetworkFacts, Output, SourceReport, SyncEngine,
-        answer,
+        Book, Event, How, Input, Moment, NetworkFacts, Output, SharedPeerData, SourceReport,
+        SyncEngine, answer,
         message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
     },
     time::to_millis,
@@ -127,7 +127,7 @@ pub(crate) struct ScaleNetwork {
     slots: Vec<Option<ScaleEvent>>,
     free: Vec<usize>,
     sequence: u64,
-    decoys: Vec<Handed>,
+    decoys: Vec<SharedPeerData>,
 }
 
 fn moment_at(now: u64) -> Moment {
@@ -273,7 +273,7 @@ impl ScaleNetwork {
             let some =
                 (0..PEERS_ANSWER_MAX).map(|_| first + self.chance.next_below(count) as usize);
             let beacons = some.map(|n| self.nodes[n].beacon.clone()).collect();
-            let handed = Handed::default();
+            let handed = SharedPeerData::default();
             handed.set_page_beacons(self.page.id, beacons);
             self.decoys.push(handed);
         }

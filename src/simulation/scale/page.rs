@@ -35,8 +35,8 @@ use crate::{
         roster_rows,
     },
     sync::{
-        LocalPage, Refused, Replica, Sealed, Stashed, Verdict, delta_codec::statement_id,
-        message::PetitionAnswer, open_set,
+        FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
+        delta_codec::statement_id, message::PetitionAnswer, open_set,
     },
 };
 
@@ -275,24 +275,31 @@ impl Replica for SinglePageReplica {
         statements.iter().map(admit).collect()
     }
 
-    fn follow(&self, _: &Id, from: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
-        let is_next = |sealed: &&Sealed| statement_id(&sealed.record) == Some(self.page.seal);
+    fn follow(
+        &self,
+        _: &Id,
+        from: &PublicKey,
+        seals: Vec<FetchedSeal>,
+    ) -> Result<usize, HistoryRefusal> {
+        let is_next = |sealed: &&FetchedSeal| statement_id(&sealed.record) == Some(self.page.seal);
         match seals.first().filter(is_next) {
             Some(_) if self.receive_stage(ChangeStage::Sealed, from) => Ok(1),
-            _ => Err(Refused::NotNow("the received seal is not the page's next seal".to_owned())),
+            _ => Err(HistoryRefusal::NotNow(
+                "the received seal is not the page's next seal".to_owned(),
+            )),
         }
     }
 
-    fn adopt(&self, _: Snapshot) -> Result<(), Refused> {
-        Err(Refused::NotNow("this simulation has no snapshots".to_owned()))
+    fn adopt(&self, _: Snapshot) -> Result<(), HistoryRefusal> {
+        Err(HistoryRefusal::NotNow("this simulation has no snapshots".to_owned()))
     }
 
     fn stash(&self, _: &Id, _: Option<&[u8]>, _: &[(Id, Vec<u8>)]) -> Result<(), String> {
         Err("this simulation has no snapshots".to_owned())
     }
 
-    fn stashed(&self, _: &Id) -> Stashed {
-        Stashed::default()
+    fn stashed(&self, _: &Id) -> StashedParts {
+        StashedParts::default()
     }
 
     fn forks(&self, _: &Id, _: &PublicKey, evidence: Vec<SealRecord>) -> Vec<Verdict> {

@@ -6,7 +6,7 @@ use crate::{
     governance::{
         height::{News, OpenRounds},
         rounds::{
-            Proposed, Vote,
+            RoundProposal, Vote,
             messages::{RoundMessages, SignedProposal, SignedVote, Value},
             place::PageHeight,
         },
@@ -19,7 +19,7 @@ use crate::{
 pub(crate) fn build_round_messages(record: &SealRecord, hosts: &[&SecretKey]) -> RoundMessages {
     let seal = &record.seal;
     let place = PageHeight { page: seal.page, height: seal.height, previous: seal.previous };
-    let proposed = Proposed { round: 0, valid_round: None, seal: seal.id() };
+    let proposed = RoundProposal { round: 0, valid_round: None, seal: seal.id() };
 
     let mut round = RoundMessages::new(place);
     round.proposals.extend(hosts.first().map(|host| SignedProposal::sign(&place, &proposed, host)));

@@ -14,9 +14,11 @@ use std::{
     thread,
 };
 
-use super::{ContentError, ContentStore, Incoming, Pin, StoredContent, encode_tree, io_error_at};
+use super::{
+    ContentError, ContentStore, IncomingFile, Pin, StoredContent, encode_tree, io_error_at,
+};
 use crate::{
-    content::tree::{Digested, Tree},
+    content::tree::{ContentHashes, Tree},
     id::Id,
     limits::{CONTENT_BATCH_BYTES_MAX, CONTENT_BATCH_FILES_MAX, CONTENT_SYNCS_MAX},
     store::disk::{Access, Disk, RealDisk},
@@ -25,7 +27,7 @@ use crate::{
 /// Complete files that are not stored yet. Dropping the batch removes them.
 #[derive(Default)]
 pub(crate) struct StagedFileBatch {
-    files: BTreeMap<Id, (Incoming, Tree)>,
+    files: BTreeMap<Id, (IncomingFile, Tree)>,
     bytes: u64,
 }
 
@@ -38,9 +40,9 @@ impl ContentStore {
     pub(crate) fn stage(
         &self,
         batch: &mut StagedFileBatch,
-        mut incoming: Incoming,
+        mut incoming: IncomingFile,
         now: u64,
-    ) -> Result<Digested, ContentError> {
+    ) -> Result<ContentHashes, ContentError> {
         let digested = std::mem::take(&mut incoming.digester).finish().ok_or(ContentError::Size)?;
         let content = digested.content;
         let size = digested.tree.size();

@@ -113,7 +113,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError::NoRoom`], and nothing is removed.
-    pub fn make_room(&self, wanted: u64) -> Result<Vec<Id>, ContentError> {
+    pub(crate) fn make_room(&self, wanted: u64) -> Result<Vec<Id>, ContentError> {
         self.make_room_for(wanted, Pin::Person)
     }
 

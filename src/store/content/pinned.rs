@@ -13,7 +13,7 @@ use crate::id::Id;
 
 /// A whole content that a person added or pinned.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PinnedContent {
+pub(crate) struct PinnedContent {
     pub content: Id,
     pub path: PathBuf,
     pub bytes: u64,
@@ -25,7 +25,7 @@ pub struct PinnedContent {
 ///
 /// # Errors
 /// When the directory cannot be read.
-pub fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
+pub(crate) fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
     let mut found = Vec::new();
     for folder in list_dir(&data_dir.join("content"))? {
         for file in list_dir(&folder)? {

@@ -9,7 +9,7 @@ fn sample(n: u8, size: usize) -> Vec<u8> {
     (0..size).map(|at| (at / 1000) as u8 ^ n).collect()
 }
 
-fn add(store: &ContentStore, bytes: &[u8], now: u64) -> Result<Digested, ContentError> {
+fn add(store: &ContentStore, bytes: &[u8], now: u64) -> Result<ContentHashes, ContentError> {
     let mut incoming = store.add([now as u8; 8])?;
     bytes.chunks(70_000).try_for_each(|part| incoming.write(part))?;
     store.finish(incoming, now)
@@ -81,7 +81,7 @@ fn a_damaged_copy_is_not_served_and_keeps_its_pin() {
     let dir = tempfile::tempdir().unwrap();
     let store = ContentStore::open(dir.path(), 10 << 20, NOW).unwrap();
     let bytes = sample(1, 100_000);
-    let Digested { content, tree } = add(&store, &bytes, 1).unwrap();
+    let ContentHashes { content, tree } = add(&store, &bytes, 1).unwrap();
     store.pin(&content, Pin::Copy).unwrap();
     assert_eq!(store.read_verified_pieces(&tree.root(), 0, 1).unwrap(), Some(bytes.clone()));
 
@@ -147,7 +147,7 @@ fn a_fetch_continues_after_an_interruption() {
     let [from, to] = [0, 1].map(|_| tempfile::tempdir().unwrap());
     let bytes = sample(9, 5 << 20);
     let source = ContentStore::open(from.path(), 10 << 20, NOW).unwrap();
-    let Digested { content, tree } = add(&source, &bytes, 1).unwrap();
+    let ContentHashes { content, tree } = add(&source, &bytes, 1).unwrap();
     let store = ContentStore::open(to.path(), 10 << 20, NOW).unwrap();
     let piece = |n: u32| source.read_verified_pieces(&tree.root(), n, 1).unwrap().unwrap();
     let partial = store.fetch(&content, tree.clone()).unwrap();
@@ -194,7 +194,7 @@ fn what_was_not_synced_is_checked_after_a_crash() {
         let bytes = sample(3, 300_000);
         let mut digester = Digester::default();
         digester.update(&bytes);
-        let Digested { content, tree } = digester.finish().unwrap();
+        let ContentHashes { content, tree } = digester.finish().unwrap();
         let store = open();
         let partial = store.fetch(&content, tree).unwrap();
         assert!(partial.put(0, &bytes).unwrap());

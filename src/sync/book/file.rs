@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Book, DialAttempts, Known, Lie, Source, UnkeyedAddress};
+use super::{Book, DialAttempts, KnownNode, Lie, Source, UnkeyedAddress};
 use crate::{
     beacon::{Beacon, BeaconRefusal},
     key::{KeyRefusal, PublicKey, RawKey},
@@ -130,13 +130,13 @@ impl Book {
 }
 
 impl NodeRow {
-    fn into_known_node(self) -> Result<(PublicKey, Known), BookRefusal> {
+    fn into_known_node(self) -> Result<(PublicKey, KnownNode), BookRefusal> {
         let key = PublicKey::admit(self.key)?;
         let beacon = self.beacon.first().map(|beacon| Beacon::admit(&beacon.0)).transpose()?;
         let hints = self.hints.iter().take(BOOK_HINTS_MAX).map(decode_address);
         let teller = self.teller.first().map(|teller| PublicKey::admit(*teller)).transpose()?;
         let hows = self.hows.iter().map(|how| decode_discovery_method(*how));
-        let known = Known {
+        let known = KnownNode {
             beacon: beacon.filter(|beacon| beacon.key() == key),
             hints: hints.collect::<Result<_, _>>()?,
             hows: hows.collect::<Result<BTreeSet<_>, _>>()?,
@@ -149,7 +149,7 @@ impl NodeRow {
     }
 }
 
-fn to_node_row(key: &PublicKey, known: &Known) -> NodeRow {
+fn to_node_row(key: &PublicKey, known: &KnownNode) -> NodeRow {
     NodeRow {
         key: key.raw(),
         beacon: known.beacon.iter().map(|beacon| Rdata(beacon.bytes().into())).collect(),

@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use proptest::prelude::*;
 
-use super::*;
+use super::{file::BookRefusal, *};
 use crate::key::SecretKey;
 
 const NOW: Moment = Moment { unix: 1_000_000, ticks: 1000 };

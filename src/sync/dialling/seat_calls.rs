@@ -17,7 +17,7 @@ use crate::{
     limits::*,
     sync::{
         How, Output, Pace, Replica,
-        book::{Known, WebAddressSource},
+        book::{KnownNode, WebAddressSource},
         engine::SyncEngine,
         message::Request,
         named_nodes::NamedBy,
@@ -370,7 +370,7 @@ impl SyncEngine {
         if let Some(beacon) = beacon {
             self.add_beacon_to_book(&beacon, How::Exchange, None);
         }
-        let addresses = self.manager.book.get(&key).map_or_default(Known::addresses);
+        let addresses = self.manager.book.get(&key).map_or_default(KnownNode::addresses);
         self.try_connect(Some(key), addresses);
         Some(key)
     }
@@ -422,7 +422,7 @@ impl SyncEngine {
         });
         let seatings: Vec<_> = pages.map(|(id, _)| self.manager.named.seating(id)).collect();
         // Another page may need these hosts: they introduce the machines of their subpages.
-        let is_pinned = |known: &Known| {
+        let is_pinned = |known: &KnownNode| {
             !self.dialler.demand.keeps_only_needed_peers()
                 && (known.hows.contains(&How::Told) || !known.is_crowded())
         };

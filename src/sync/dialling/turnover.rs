@@ -17,7 +17,7 @@ use crate::{
     limits::*,
     sync::{
         How, Output,
-        book::{Known, Link, NetworkGroup},
+        book::{KnownNode, Link, NetworkGroup},
         engine::SyncEngine,
         named_nodes::NamedBy,
         page::PageSync,
@@ -232,7 +232,7 @@ impl SyncEngine {
             let known = self.manager.book.get(&new);
             let is_named = known.is_some_and(|known| known.how() == How::Page);
             let most = if is_cut_off && is_named { 1 } else { TURNOVER_DOUBLINGS_MAX };
-            let failures = known.map_or(0, Known::failures);
+            let failures = known.map_or(0, KnownNode::failures);
             if self.manager.next_random().is_multiple_of(1 << failures.min(most)) {
                 self.dialler.replacement = Some(PeerReplacement { new, old });
                 return self.try_connect(Some(new), candidate.addresses);

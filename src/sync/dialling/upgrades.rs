@@ -7,7 +7,7 @@ use crate::{
     beacon::Beacon,
     key::PublicKey,
     limits::{RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX},
-    sync::{Output, book::Known, engine::SyncEngine, introduction::ConnectionPath},
+    sync::{Output, book::KnownNode, engine::SyncEngine, introduction::ConnectionPath},
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 
@@ -40,7 +40,7 @@ impl SyncEngine {
 
         let mut targets: Vec<SocketAddr> =
             peer.beacon.iter().flat_map(Beacon::addresses).copied().collect();
-        let mut known = self.manager.book.get(&key).map_or_default(Known::addresses);
+        let mut known = self.manager.book.get(&key).map_or_default(KnownNode::addresses);
         known.retain(|address| !targets.contains(address));
         targets.extend(known);
         addresses.extend(&targets);

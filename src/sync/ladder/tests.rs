@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     governance::chain::{
-        Known,
+        TrustedSeal,
         compact::{CompactProof, GenericProof, reusable_seats},
         tests::compact::ladders_with_churn,
     },
@@ -56,7 +56,7 @@ fn transfer(fetch: &mut LadderFetch, ladder: &[CompactProof], bytes_max: usize) 
     bytes
 }
 
-fn proved_height(fetch: &LadderFetch, genesis: Known) -> u64 {
+fn proved_height(fetch: &LadderFetch, genesis: TrustedSeal) -> u64 {
     let proofs = fetch.proofs().unwrap();
     proofs.iter().fold(genesis, |known, proof| proof.check(&known).unwrap()).head.height
 }

@@ -39,7 +39,7 @@ impl LightSeats {
         LightSeats { excerpts: excerpts.into(), memory }
     }
 
-    pub fn excerpts(&self) -> &[Excerpt] {
+    pub(crate) fn excerpts(&self) -> &[Excerpt] {
         &self.excerpts
     }
 
@@ -48,7 +48,7 @@ impl LightSeats {
     }
 
     /// Whether a file with the `saved` seats lacks enough to be written again.
-    pub fn outdates(&self, saved: &LightSeats) -> bool {
+    pub(crate) fn outdates(&self, saved: &LightSeats) -> bool {
         match (self.excerpts.last(), saved.excerpts.last()) {
             (Some(own), Some(saved)) => {
                 own.unshared_memory(saved) > self.memory / UNSAVED_SEATS_DIVISOR

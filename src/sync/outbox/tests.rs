@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    governance::petition::{Asking, Refusing},
+    governance::petition::{PetitionBody, RefusalBody},
     key::SecretKey,
     page::{
         Page,
@@ -35,7 +35,7 @@ fn page() -> Page {
 
 /// The petition with this number.
 fn petition(number: u64) -> Petition {
-    let asking = Asking {
+    let asking = PetitionBody {
         author: host(9).raw(),
         owner: Owner::parse("friend", &Name::parse("ff.ct").unwrap()).unwrap(),
         sets: Vec::new(),
@@ -65,7 +65,7 @@ fn outbox() -> Outbox {
 
 fn refusal(by: u8) -> PetitionAnswer {
     let said =
-        Refusing { participant: host(by).raw(), petition: petition(1).id(), words: "no".into() };
+        RefusalBody { participant: host(by).raw(), petition: petition(1).id(), words: "no".into() };
     let refusal = Refusal::sign(&page().id(), &said, &key(by)).unwrap();
     PetitionAnswer::Refused(Rdata(refusal.bytes().into()))
 }
@@ -151,7 +151,7 @@ fn refusals_need_a_valid_signature() {
     // The author has withdrawn it.
     check(refusal(9), "refused");
     check(PetitionAnswer::Refused(Rdata((*b"no").into())), "on its way");
-    let said = Refusing { participant: host(2).raw(), petition: Id::ZERO, words: "".into() };
+    let said = RefusalBody { participant: host(2).raw(), petition: Id::ZERO, words: "".into() };
     let other = Refusal::sign(&page().id(), &said, &key(2)).unwrap();
     check(PetitionAnswer::Refused(Rdata(other.bytes().into())), "on its way");
     check(PetitionAnswer::NotTaken("full".into()), "not taken");
@@ -290,7 +290,7 @@ fn a_withdrawal_goes_to_each_host_once() {
 
     assert!(!outbox.withdraw(&signed(8), NOW));
     assert!(outbox.withdraw(&signed(9), NOW));
-    outbox.restore(Sent::decode(&outbox.row(&id).unwrap().encode()).unwrap());
+    outbox.restore(SentPetition::decode(&outbox.row(&id).unwrap().encode()).unwrap());
     assert_eq!(outbox.row(&id).unwrap().fate(NOW), SentFate::Refused(signed(9)));
 
     let errands = outbox.due(&hosts, &[], NOW);
@@ -336,9 +336,9 @@ fn rows_round_trip() {
     record(&mut outbox, &errands[0], Some(PetitionAnswer::Waiting(NOW)), &page, NOW + 5);
     record(&mut outbox, &errands[1], Some(refusal(1)), &page, NOW + 6);
     let bytes = outbox.row(&petition(1).id()).unwrap().encode();
-    let row = Sent::decode(&bytes).unwrap();
+    let row = SentPetition::decode(&bytes).unwrap();
     assert_eq!(row.encode(), bytes);
     assert_eq!((row.fate(NOW).word(), row.kept), ("refused", NOW));
     assert_eq!(row.words().map(|(_, word)| word.at).sum::<u64>(), 2 * NOW + 11);
-    assert!(matches!(Sent::decode(&bytes[..9]), Err(SentRefusal::Codec(_))));
+    assert!(matches!(SentPetition::decode(&bytes[..9]), Err(SentRefusal::Codec(_))));
 }

@@ -7,7 +7,7 @@ use crate::{
         Event, Pace,
         message::{Follow, Notice},
         peer_manager::PeerManager,
-        serve::Handed,
+        serve::SharedPeerData,
     },
 };
 
@@ -55,7 +55,7 @@ impl PageSync {
     /// Withholds a fetched page from peers until it has its open statements (N2).
     ///
     /// A peer that fetched it earlier would be in step with this node, and would deny the names that are not final yet.
-    pub(crate) fn offer_when_complete(&self, handed: &Handed, manager: &mut PeerManager) {
+    pub(crate) fn offer_when_complete(&self, handed: &SharedPeerData, manager: &mut PeerManager) {
         let id = self.context.id;
         if self.context.lookup.is_some() {
             handed.withheld_pages().insert(id);

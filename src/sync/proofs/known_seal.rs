@@ -3,10 +3,7 @@
 use super::{PeerRequestFn, ProofRequest};
 use crate::{
     governance::{
-        chain::{
-            ChainProof, Known,
-            certificate_chain::{Standpoint, climb},
-        },
+        chain::{ChainProof, TrustedSeal, certificate_chain::climb},
         known_seal::{KnownSeal, KnownSealAgreement},
         seal::Seal,
     },
@@ -22,7 +19,7 @@ use crate::{
 
 /// A verified ladder from the genesis that has all of these seals as rungs. `seats` are the seats of the stored copy.
 pub(crate) fn fetch_ladder(
-    genesis: Known,
+    genesis: TrustedSeal,
     seals: &[KnownSeal],
     seats: &[Excerpt],
     source: PeerRequestFn,
@@ -66,15 +63,19 @@ pub(crate) fn compare_full_copy(
     source: PeerRequestFn,
 ) -> Option<KnownSealAgreement> {
     let page = held.governance.page();
-    let ladder =
-        fetch_ladder(Known::genesis(page.genesis()), &[known], &local_seat_excerpts(held), source)?;
+    let ladder = fetch_ladder(
+        TrustedSeal::genesis(page.genesis()),
+        &[known],
+        &local_seat_excerpts(held),
+        source,
+    )?;
     let position = known.position_in(&ladder)?;
 
     if ladder[position..].iter().any(|proof| proof.seal.id() == page.seal()) {
         return Some(KnownSealAgreement::Agrees);
     }
     if page.height() < known.height {
-        let leads_there = climb(Standpoint::Page(page), &ladder[..=position]).is_ok();
+        let leads_there = climb(page, &ladder[..=position]).is_ok();
         return Some(if leads_there {
             KnownSealAgreement::Behind
         } else {

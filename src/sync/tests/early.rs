@@ -5,7 +5,7 @@ use crate::{
     governance::{Governance, statement::Statement},
     id::Id,
     limits::{BEHIND_TIME, CLOCK_LOOK, SEAL_AHEAD},
-    sync::{Input, Postponed},
+    sync::{HeldSeal, Input},
 };
 
 /// Seconds by which the clock of the host was ahead.
@@ -82,7 +82,7 @@ fn statements_pass_while_a_seal_is_held_back() {
     // Nodes that hold the seal back serve its changes as not final.
     town.until(20_000, |town| (0..3).all(|n| serves(town, n, &id, "ahead", 1)));
     let date = town.houses[0].shelf.page(&id).page().head().time;
-    let held = |is_here| Some(Postponed { height: 2, time: date, is_here });
+    let held = |is_here| Some(HeldSeal { height: 2, time: date, is_here });
     let postponed = |town: &Town, n: usize| town.houses[n].sync.progress(&id).unwrap().postponed;
     assert_eq!(postponed(&town, 0), held(true));
     assert_eq!(postponed(&town, 1), held(false));

@@ -8,10 +8,11 @@ use std::{
 };
 
 use super::super::{
-    LocalPage, Refused, Sealed, Stashed, Verdict, message::PetitionAnswer, open_set,
+    FetchedSeal, HistoryRefusal, LocalPage, StashedParts, Verdict, message::PetitionAnswer,
+    open_set,
 };
 use crate::{
-    beacon::{Beacon, Verified, beacons_of},
+    beacon::{Beacon, BeaconCache, beacons_of},
     governance::{
         Governance, Refusal,
         attest::Attestation,
@@ -260,7 +261,7 @@ impl Replica for Shelf {
     fn beacons(&self, page: &Id) -> Vec<Beacon> {
         let books = self.books.borrow();
         let volume = books.get(page);
-        volume.map_or_else(Vec::new, |v| beacons_of(&v.governance, &mut Verified::default()))
+        volume.map_or_else(Vec::new, |v| beacons_of(&v.governance, &mut BeaconCache::default()))
     }
 
     fn stored(&self, page: &Id, id: &Id) -> Option<Vec<u8>> {
@@ -279,10 +280,15 @@ impl Replica for Shelf {
         statements.iter().map(|bytes| self.take(page, bytes)).collect()
     }
 
-    fn follow(&self, page: &Id, _: &PublicKey, seals: Vec<Sealed>) -> Result<usize, Refused> {
+    fn follow(
+        &self,
+        page: &Id,
+        _: &PublicKey,
+        seals: Vec<FetchedSeal>,
+    ) -> Result<usize, HistoryRefusal> {
         let mut books = self.change();
         let Some(volume) = books.get_mut(page) else {
-            return Err(Refused::NotNow("not held".to_owned()));
+            return Err(HistoryRefusal::NotNow("not held".to_owned()));
         };
         for (taken, sealed) in seals.iter().enumerate() {
             let record = SealRecord::decode(&sealed.record).unwrap();
@@ -299,16 +305,16 @@ impl Replica for Shelf {
                     why @ (SealRefusal::Height { .. }
                     | SealRefusal::Previous { .. }
                     | SealRefusal::Missing(_)),
-                ) => Refused::NotNow(why.to_string()),
-                Err(why) => Refused::Fault(why.to_string()),
+                ) => HistoryRefusal::NotNow(why.to_string()),
+                Err(why) => HistoryRefusal::Fault(why.to_string()),
             };
             return if taken > 0 { Ok(taken) } else { Err(refused) };
         }
         Ok(seals.len())
     }
 
-    fn adopt(&self, snapshot: Snapshot) -> Result<(), Refused> {
-        let fault = |why: String| Refused::Fault(why);
+    fn adopt(&self, snapshot: Snapshot) -> Result<(), HistoryRefusal> {
+        let fault = |why: String| HistoryRefusal::Fault(why);
         let genesis = Genesis::decode(&snapshot.genesis).map_err(|why| fault(why.to_string()))?;
         let id = genesis.id();
         let mut books = self.change();
@@ -359,10 +365,10 @@ impl Replica for Shelf {
         Ok(())
     }
 
-    fn stashed(&self, page: &Id) -> Stashed {
+    fn stashed(&self, page: &Id) -> StashedParts {
         let (genesis, leaves) = self.stash.borrow().get(page).cloned().unwrap_or_default();
         let pairs = leaves.into_iter().map(|(key, value)| (key, value.into()));
-        Stashed { genesis, leaves: Trie::from_pairs(pairs) }
+        StashedParts { genesis, leaves: Trie::from_pairs(pairs) }
     }
 
     fn forks(&self, page: &Id, _: &PublicKey, evidence: Vec<SealRecord>) -> Vec<Verdict> {

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     super::{
-        AskFailed, AskId, Event, Handed, Input, Moment, Output, answer,
+        AskFailed, AskId, Event, Input, Moment, Output, SharedPeerData, answer,
         message::{Notice, Request},
     },
     shelf::Shelf,
@@ -33,7 +33,7 @@ pub(crate) struct House {
     pub key: SecretKey,
     pub sync: SyncEngine,
     pub shelf: Shelf,
-    pub handed: Handed,
+    pub handed: SharedPeerData,
     pub events: Vec<Event>,
     pub lie: Option<Lie>,
     pub ladder_lie: LadderLie,

@@ -23,7 +23,7 @@ impl AppliedChanges {
     }
 
     /// For each operation that a change of names cannot undo, a sentence with the command that undoes it.
-    pub fn obstacles(&self, people: &DisplayNames) -> Vec<String> {
+    pub(crate) fn obstacles(&self, people: &DisplayNames) -> Vec<String> {
         let sentence = |(id, why): &(Id, IrreversibleReason)| match why {
             IrreversibleReason::NotNames(subject, previous) => format!(
                 "{} ({}) cannot be undone by a name change\nRun {}",

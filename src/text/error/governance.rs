@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use crate::{
-    api::{error::submit::SubmitError, request::Failure},
+    api::{error::submit::SubmitError, failure::Failure},
     governance::{
         Fault, Refusal, RosterChangeRefusal,
         petition::{PetitionRefusal, inbox::InboxRefusal},

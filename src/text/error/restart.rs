@@ -54,6 +54,9 @@ impl Display for RestartError {
                 f,
                 "the daemon's service was restarted, but the daemon does not respond\nThe service's log has the cause"
             ),
+            WatcherNotReplaced { cause } => {
+                write!(f, "{cause}\nTo restart the watcher for notices: `djdns autostart`")
+            }
             StillOlder { running_program } => write!(
                 f,
                 "the daemon has restarted, but its service still runs an older version of djdns\n\

@@ -256,12 +256,12 @@ impl NextSealStatus {
     }
 
     /// Why this node holds the seal back.
-    pub fn held_back(&self, people: &DisplayNames) -> Option<Advice> {
+    pub(crate) fn held_back(&self, people: &DisplayNames) -> Option<Advice> {
         Some(self.delay.as_ref()?.advice(people))
     }
 
     /// Why no seal is possible.
-    pub fn blocked(&self, reader: ReaderContext<'_>) -> Option<Advice> {
+    pub(crate) fn blocked(&self, reader: ReaderContext<'_>) -> Option<Advice> {
         Some(describe_obstacle(self.obstacle.as_ref()?, reader))
     }
 }

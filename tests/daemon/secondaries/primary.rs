@@ -13,8 +13,8 @@ use arc_swap::ArcSwap;
 use djdns::testing::{
     clock,
     dns::{
-        Listeners, Service, Serving, View,
-        transfer::{Algorithm, Key, Rules, Sealed, Transfers, tsig},
+        Listeners, RunningListeners, Service, View,
+        transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
     },
     id::Id,
     page::{
@@ -53,7 +53,7 @@ pub fn state(page: &Name, rows: &Rows) -> Trie {
 pub struct Primary {
     pub transfers: Transfers,
     pub address: SocketAddr,
-    _serving: Serving,
+    _serving: RunningListeners,
 }
 
 impl Primary {
@@ -71,7 +71,7 @@ impl Primary {
     }
 
     pub fn seal(&self, page: &Name, serial: u32, rows: &Rows) {
-        let sealed = Sealed { serial, state: state(page, rows) };
+        let sealed = SealedZone { serial, state: state(page, rows) };
         assert!(self.transfers.put(Id::hash(&[page.wire()]), page, sealed, None));
     }
 }

@@ -5,7 +5,7 @@
 
 use super::SeatLoan;
 use crate::{
-    api::{request::Draft, seats::SeatProblem, user_files::UserFile},
+    api::{draft::Draft, seats::SeatProblem, user_files::UserFile},
     client::{
         Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing,
         user_files::lock::UserFilesLock,

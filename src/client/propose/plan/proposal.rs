@@ -16,11 +16,11 @@ use super::{
 };
 use crate::{
     api::{
+        draft::Draft,
         error::owner::{OwnerError, OwnerNote},
         links::NewLink,
         plan::RetainedOperation,
         report::effect::fingerprint,
-        request::Draft,
     },
     client::{
         Client, ClientError, NoteKind, Result,

@@ -4,8 +4,8 @@ use crate::{
     api::{
         change::{EntryChange, OperationSubject},
         effect::AppliedChanges,
+        failure::Failure,
         report::effect::ChangedEntry,
-        request::Failure,
     },
     governance::{Governance, history::Outcome, operation::Register},
     id::Id,

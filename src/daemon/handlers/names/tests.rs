@@ -11,9 +11,9 @@ use std::{
 
 use super::*;
 use crate::{
-    api::{problem::ProblemArea, request::WishChange},
+    api::{page::WishChange, problem::ProblemArea},
     governance::{
-        petition::{Asking, Petition},
+        petition::{Petition, PetitionBody},
         presence::Presence,
         statement::{Body, Statement},
     },
@@ -241,7 +241,7 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     assert_eq!(choose(&[]), []);
     host(&node, &club, &node.key());
     assert_eq!(choose(&[absent]), []);
-    assert_eq!(choose(&[]), [crate::dns::Lacking { page: absent, name: name("absent.club") }]);
+    assert_eq!(choose(&[]), [crate::dns::MissingPage { page: absent, name: name("absent.club") }]);
     let one_page = RetentionLimits { pages: 1, bytes: u64::MAX };
     assert_eq!(node.evict(&node.view().load().take_asked(), one_page, &BTreeSet::new()), [large]);
 
@@ -304,7 +304,7 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
         let author = key.public().raw();
         let owner = Owner::parse("x", &name("a.far")).unwrap();
         let asking =
-            Asking { author, owner, sets: Vec::new(), created: BEGIN, words: words.into() };
+            PetitionBody { author, owner, sets: Vec::new(), created: BEGIN, words: words.into() };
         let petition = Petition::sign(&page, &asking, &key).unwrap();
         let answer = inbox::hand_in(&node, [192, 0, 2, 1].into(), petition.bytes(), BEGIN);
         [

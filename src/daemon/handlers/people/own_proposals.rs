@@ -16,8 +16,8 @@ use super::{more_votes, reported::ReportedHeights};
 use crate::{
     api::{
         change::ChangeDetails,
+        failure::Failure,
         people::{ProposalSetback, ProposalWithSetback},
-        request::Failure,
     },
     daemon::handlers::{
         Api, last_votes::read_last_choices, operations::read_statement, review, survey,
@@ -26,7 +26,7 @@ use crate::{
         BlockingOperation, Fault, Governance, Proposal, State, agenda,
         agenda::AgendaItem,
         ballot::Choice,
-        history::{Ended, Outcome},
+        history::{EndedOperation, Outcome},
         operation::{Register, Track},
         statement::Statement,
         tally::Tally,
@@ -105,7 +105,7 @@ pub(in crate::daemon::handlers) fn list_setbacks(
 }
 
 /// Whether this is the end of an operation that has not taken effect.
-fn has_failed(ended: &Ended) -> bool {
+fn has_failed(ended: &EndedOperation) -> bool {
     ended.author.is_some() && !matches!(ended.outcome, Outcome::Sealed(_))
 }
 
@@ -199,12 +199,12 @@ impl<'a> ProposalHistory<'a> {
     }
 
     /// The operations and batches whose end has not been reported for long.
-    fn recently_ended(&self) -> impl Iterator<Item = (&Id, Ended)> {
+    fn recently_ended(&self) -> impl Iterator<Item = (&Id, EndedOperation)> {
         self.page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height)
     }
 
     /// The recent operations that have ended without effect, of which this key is the author or a co-author.
-    fn list_failed_operations(&self, author: &PublicKey) -> Vec<(&Id, Ended)> {
+    fn list_failed_operations(&self, author: &PublicKey) -> Vec<(&Id, EndedOperation)> {
         let mut failed = Vec::new();
         let mut foreign = BTreeSet::new();
         for (id, ended) in self.recently_ended().filter(|(_, ended)| has_failed(ended)) {
@@ -319,7 +319,7 @@ impl<'a> ProposalHistory<'a> {
         has_lost_a_vote.then(|| SetbackRow::new(id, ProposalSetback::VoteWithdrawn, None))
     }
 
-    fn setback_for_failed(&self, id: Id, ended: Ended) -> Option<SetbackRow> {
+    fn setback_for_failed(&self, id: Id, ended: EndedOperation) -> Option<SetbackRow> {
         let statement = self.find_statement(&id)?;
         let operation = statement.as_operation()?;
         let sealed = self.page.page();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::{change::EntryChange, people::ProposedChange, request::Failure},
+    api::{change::EntryChange, failure::Failure, people::ProposedChange},
     daemon::handlers::last_votes::read_last_choices,
     governance::{
         BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,

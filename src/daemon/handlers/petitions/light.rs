@@ -5,12 +5,12 @@ use crate::{
     api::{
         change::{ChangeDiff, OperationSubject},
         error::proposal::ProposalError,
+        failure::Failure,
         page::JoinProgress,
         petition::{Petition as Reported, PetitionPurpose, RequestDraft, RequestPart},
-        request::Failure,
     },
     daemon::handlers::petition_changes::entry_change_for_display,
-    dns::Lacking,
+    dns::MissingPage,
     governance::petition::{
         Petition, PetitionRefusal, Refusal,
         request::{PetitionGroup, PetitionText},
@@ -27,7 +27,7 @@ use crate::{
         name::{Name, Owner},
         participant_key,
     },
-    sync::{light_copy::LightCopy, outbox::Sent},
+    sync::{light_copy::LightCopy, outbox::SentPetition},
     text::change::diff::all_diff_lines,
     time::Timestamp,
 };
@@ -55,7 +55,7 @@ pub(crate) fn fetch_page_for_request(
         false => node.keep_light_copy_for_requests(&page)?,
     }
     let progress: Progress = &mut |_, _, _| {};
-    peers.join(&Lacking { page, name }, progress).map(Some).or_else(|why| {
+    peers.join(&MissingPage { page, name }, progress).map(Some).or_else(|why| {
         node.set_copy_choice(&page, before)?;
         Err(Failure::refused(format!("{page} cannot be fetched: {why}")))
     })
@@ -107,7 +107,7 @@ pub(super) fn queue_in_outbox(
 
 pub(super) fn report_sent_request(
     copy: &LightCopy,
-    request: &PetitionGroup<Sent>,
+    request: &PetitionGroup<SentPetition>,
     now: Timestamp,
 ) -> Reported {
     merge_part_reports(
@@ -116,7 +116,7 @@ pub(super) fn report_sent_request(
     )
 }
 
-fn report_sent_part(copy: &LightCopy, row: &Sent, now: Timestamp) -> Reported {
+fn report_sent_part(copy: &LightCopy, row: &SentPetition, now: Timestamp) -> Reported {
     let petition = &row.petition;
     let fate = row.fate(now.0);
     let asking = petition.asking();

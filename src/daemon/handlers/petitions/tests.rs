@@ -7,7 +7,7 @@ use crate::{
     governance::{
         ballot::{Ballot, Choice},
         operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},
-        petition::{Asking, Joining, Refusing},
+        petition::{JoinPetition, PetitionBody, RefusalBody},
         presence::Presence,
         statement::{Body, Statement},
     },
@@ -74,7 +74,7 @@ fn name_host(node: &Node, page: &Id, participant: u8, host: u8) {
 }
 
 fn petition(page: &Id, by: u8, words: usize) -> Petition {
-    let asking = Asking {
+    let asking = PetitionBody {
         author: key(by).public().raw(),
         owner: Owner::parse("friend", &Name::parse("ff.ct").unwrap()).unwrap(),
         sets: Vec::new(),
@@ -152,7 +152,7 @@ fn a_petition_reaches_its_host_and_is_answered() {
     assert_eq!(status(NOW), sent(PetitionState::Waiting, 1));
     let of_host = state(one(&host, &prefix, NOW));
     assert_eq!(of_host, (PetitionOrigin::Peer([192, 0, 2, 1].into()), PetitionState::Waiting, 0));
-    let said = Refusing {
+    let said = RefusalBody {
         participant: key(1).public().raw(),
         petition: asked.id(),
         words: "ours".to_owned(),
@@ -191,7 +191,7 @@ fn a_host_sends_its_petitions_to_the_others() {
         (listed, inbox::waiting(node, &page, now).unwrap())
     };
     assert_eq!(waiting(&mine, NOW), (1, 1), "it is listed once");
-    let said = Refusing {
+    let said = RefusalBody {
         participant: key(1).public().raw(),
         petition: asked.id(),
         words: "ours".to_owned(),
@@ -222,7 +222,7 @@ fn a_citation_takes_up_a_request_on_any_host() {
     let rdata = vec![Rdata([192, 0, 2, 7].into())];
     let sets = vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }];
     let [asked, copied] = [9, 10].map(|by| {
-        let asking = Asking { sets: sets.clone(), ..petition(&page, by, 0).asking().clone() };
+        let asking = PetitionBody { sets: sets.clone(), ..petition(&page, by, 0).asking().clone() };
         let signed = Petition::sign(&page, &asking, &key(by)).unwrap();
         inbox::hand_in(&host, [192, 0, 2, 1].into(), signed.bytes(), NOW);
         signed
@@ -275,7 +275,8 @@ fn an_owner_gets_through_a_thousand_keys() {
     let waits = |key: SecretKey, owner: &str| {
         let author = key.public().raw();
         let owner = Owner::parse(owner, &name).unwrap();
-        let asking = Asking { author, owner, sets: Vec::new(), created: NOW, words: String::new() };
+        let asking =
+            PetitionBody { author, owner, sets: Vec::new(), created: NOW, words: String::new() };
         let petition = Petition::sign(&page.id(), &asking, &key).unwrap();
         inbox::hand_in(&host, [192, 0, 2, 1].into(), petition.bytes(), NOW)
             == PetitionAnswer::Waiting(NOW)
@@ -304,7 +305,7 @@ fn petitions_wait_for_the_first_other_host() {
             let bytes = Rdata(petition.bytes().into());
             assert_eq!(state(ask(&mine, &bytes, NOW)), local(PetitionState::Waiting, 0));
         }
-        let said = Refusing {
+        let said = RefusalBody {
             participant: key(2).public().raw(),
             petition: refused.id(),
             words: "ours".to_owned(),
@@ -350,7 +351,7 @@ fn a_request_that_any_node_proposed_is_taken_up() {
     let page = hold(&mine);
     let acceptance = accept(&page, &key(9));
     let name = "zoe".to_owned();
-    let asking = Joining { acceptance, name }.asking(key(9).public().raw(), NOW);
+    let asking = JoinPetition { acceptance, name }.asking(key(9).public().raw(), NOW);
     let asked = Petition::sign(&page, &asking, &key(9)).unwrap();
     let found = |found: Result<SignedPetition, Failure>| {
         let (petition, _) = found.unwrap();

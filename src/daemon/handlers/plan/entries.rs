@@ -92,7 +92,7 @@ pub(super) fn draft_entry(
 
 /// The operations on a name that an author has proposed and still approves, oldest first.
 ///
-/// She has several if two of her machines, or a released version, made them.
+/// She has several if two of her machines, or an earlier version of djdns, made them.
 pub(super) fn find_open_operations<'p>(
     page: &'p Governance,
     author: &PublicKey,

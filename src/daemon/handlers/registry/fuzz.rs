@@ -1,7 +1,9 @@
 //! The fuzz target for the daemon's reading of requests and of their arguments.
 
-use super::HANDLERS;
-use crate::control::{Request, read_message};
+use crate::{
+    control::{Request, read_message},
+    daemon::handlers::session::HANDLERS,
+};
 
 /// Arguments that were read can be sent and read again unchanged. Every call tries them, so that no name has to be guessed.
 pub(crate) fn run(message: &[u8]) {

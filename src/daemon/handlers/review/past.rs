@@ -21,8 +21,8 @@ use super::{
 use crate::{
     api::{
         change::{ChangeContent, ChangeDetails, ChangeTense},
+        failure::Failure,
         proposal::{ProposalList, VotedProposals},
-        request::Failure,
         review::{FinalChange, Timeline, VoteSummary, Voter, VoterGroup},
     },
     daemon::handlers::{

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     api::{
         change::{ChangeDetails, ChangeTense},
-        request::Failure,
+        failure::Failure,
         timeline::ProposedEntry,
     },
     control::calls::timeline as calls,

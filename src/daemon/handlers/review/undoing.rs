@@ -17,7 +17,7 @@
 use std::{cell::LazyCell, collections::HashMap};
 
 use crate::{
-    api::{change::UndoneWork, request::Failure, timeline::ProposedEntry},
+    api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry},
     daemon::handlers::{
         Api,
         hooks::{EarlierChange, ReviewHooks},

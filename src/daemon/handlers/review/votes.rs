@@ -53,7 +53,7 @@ pub(super) fn report_votes(
     let own = viewers.iter().filter_map(|key| {
         let choice = choice_on(weakest, key)?;
         let is_on_all = open.iter().all(|proposal| choice_on(proposal, key) == Some(choice));
-        is_on_all.then(|| (*key, choice))
+        is_on_all.then_some((*key, choice))
     });
     let mut votes = VoteSummary {
         agreed: list_voters_with_choice(page, weakest, Choice::Approve, viewers),

@@ -1,13 +1,13 @@
 //! What a node reports of its pages: waiting changes, missing votes, and why a page is not sealed.
 
 use crate::{
-    api::{lookup::AnswerStatus, problem::ProblemArea, report::Counted},
+    api::{lookup::AnswerStatus, problem::ProblemArea, report::PageCount},
     cli::json::proposals::list_waiting,
     control::calls,
     governance::{
         ballot::Choice::Approve,
         operation::{Change, Operation, Power, RosterChange, SetRoster},
-        petition::{Asking, Petition},
+        petition::{Petition, PetitionBody},
         statement::{Body, Statement},
     },
     id::Id,
@@ -106,11 +106,11 @@ fn waiting_changes_and_petitions_are_counted() {
     let now = crate::clock::now();
     let sets = sets("friend", PAGE, &["60 A 192.0.2.7"]).into_vec();
     let (author, owner, words) = (zoe.public().raw(), owner("friend", PAGE), String::new());
-    let asking = Asking { author, owner, sets, created: now, words };
+    let asking = PetitionBody { author, owner, sets, created: now, words };
     let petition = Petition::sign(&page, &asking, &zoe).unwrap();
     home.call(calls::SendPetition { petition: Rdata(petition.bytes().into()) }).unwrap();
     let (status, health) = (home.status(), home.health());
-    let counted = |count| [Counted { page: "new.ff.ct.".to_owned(), count }];
+    let counted = |count| [PageCount { page: "new.ff.ct.".to_owned(), count }];
     assert_eq!(
         (list_waiting(&status.waiting).len(), status.waiting_more),
         (5, counted(2).to_vec())

@@ -14,7 +14,9 @@ use crate::{
         lookup::NameExplanation,
         problem::ProblemArea,
         proposal::Proposal,
-        report::{Carried, Chosen, Forgotten, PageReport, PageSummary, Verified},
+        report::{
+            ForgetReport, ForkChoiceReport, ImportReport, PageReport, PageSummary, VerifyReport,
+        },
         status::NodeStatus,
     },
     control::{call::Call, calls},
@@ -238,7 +240,11 @@ impl Home {
         part.rows
     }
 
-    pub(super) fn verify(&mut self, page: impl ToString, full: bool) -> Result<Verified, Failure> {
+    pub(super) fn verify(
+        &mut self,
+        page: impl ToString,
+        full: bool,
+    ) -> Result<VerifyReport, Failure> {
         self.call(calls::VerifyPage { page: page.to_string(), full })
     }
 
@@ -280,7 +286,7 @@ impl Home {
     }
 
     /// Imports a bundle file as `djdns page carry` does.
-    pub(super) fn carry(&mut self, file: &[u8]) -> Result<Carried, Failure> {
+    pub(super) fn carry(&mut self, file: &[u8]) -> Result<ImportReport, Failure> {
         let (mut genesis, mut entries, mut said) = (None, Vec::new(), Vec::new());
         for (kind, bytes) in bundle::read(file).unwrap() {
             match kind {
@@ -298,12 +304,12 @@ impl Home {
         self.call(calls::ImportStagedPage)
     }
 
-    pub(super) fn choose(&mut self, page: &str, seal: Id) -> Chosen {
+    pub(super) fn choose(&mut self, page: &str, seal: Id) -> ForkChoiceReport {
         let seal = seal.to_string()[..10].to_owned();
         self.call(calls::ChooseSeal { page: page.to_owned(), seal }).unwrap()
     }
 
-    pub(super) fn forget(&mut self, page: &str) -> Forgotten {
+    pub(super) fn forget(&mut self, page: &str) -> ForgetReport {
         self.call(calls::ForgetPage { page: page.to_owned(), untrust: false }).unwrap()
     }
 

@@ -12,7 +12,7 @@ use crate::{
         page::ImportOutcome,
         problem::ProblemArea,
         proposal::ProposalState,
-        report::{Carried, history::RowKind},
+        report::{ImportReport, history::RowKind},
     },
     control::calls,
     governance::{Governance, ballot::Choice},
@@ -45,7 +45,7 @@ fn notices(home: &mut Home) -> Vec<String> {
     home.problems(&[ProblemArea::Storage, ProblemArea::General])
 }
 
-fn came_to(carried: &Carried) -> (ImportOutcome, usize, usize, u64) {
+fn came_to(carried: &ImportReport) -> (ImportOutcome, usize, usize, u64) {
     (carried.outcome, carried.seals, carried.statements, carried.page.height)
 }
 

@@ -16,7 +16,7 @@ use crate::{
     control::calls,
     governance::{
         ballot::Choice::{Approve, Withdraw},
-        petition::{Asking, Petition, Refusal, Refusing},
+        petition::{Petition, PetitionBody, Refusal, RefusalBody},
         statement::Statement,
     },
     id::Id,
@@ -52,7 +52,7 @@ fn petition(page: &Id, by: &SecretKey, at: &str, lines: &[&str]) -> Petition {
     let now = clock::now();
     let (author, words) = (by.public().raw(), "please".to_owned());
     let sets = sets(at, PAGE, lines).into_vec();
-    let asking = Asking { author, owner: owner(at, PAGE), sets, created: now, words };
+    let asking = PetitionBody { author, owner: owner(at, PAGE), sets, created: now, words };
     Petition::sign(page, &asking, by).unwrap()
 }
 
@@ -74,7 +74,7 @@ fn refuse(
     by: &SecretKey,
 ) -> Result<petition::Petition, Failure> {
     let (participant, words) = (by.public().raw(), "no".to_owned());
-    let said = Refusing { participant, petition: petition.id(), words };
+    let said = RefusalBody { participant, petition: petition.id(), words };
     let refusal = Refusal::sign(&petition.page(), &said, by).unwrap();
     home.call(calls::RefusePetition { refusal: rdata(refusal.bytes()) })
 }

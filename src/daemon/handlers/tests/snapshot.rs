@@ -9,13 +9,12 @@ use super::{
 use crate::{
     api::{page::ImportOutcome, report::history::RowKind},
     control::calls,
-    governance::{chain::ChainProof, snapshot::Snapshot},
+    governance::snapshot::Snapshot,
     id::Id,
     key::SecretKey,
     node::{Node, env::Environment},
     page::trie::Trie,
     store::fake::{FakeDisk, Survival},
-    sync::{self, Handed, message},
     text::people::DisplayNames,
 };
 
@@ -35,21 +34,12 @@ fn go_on(scripted: &mut ScriptedPage, n: u8) {
     scripted.seal();
 }
 
-/// The proofs with which a node responds to a peer at this height.
-fn ladder(node: &Node, page: &Id, height: u64) -> Vec<ChainProof> {
-    let request = message::Request::Chain(message::CertificatesRequest { page: *page, height });
-    let from = ([127, 0, 0, 1], 1).into();
-    let response = sync::answer(&node.key(), from, &request.encode(), node, &Handed::default());
-    let items = request.read_items(&response.unwrap()).unwrap();
-    items.iter().map(|item| ChainProof::decode(&item.0).unwrap()).collect()
-}
-
 /// The snapshot that a node gives a peer at this height.
 fn snapshot(node: &Node, page: &Id, above: u64) -> Snapshot {
     let held = node.page(page).unwrap();
     Snapshot {
         genesis: held.page().genesis().encode(),
-        proofs: ladder(node, page, above),
+        proofs: node.ladder(page).unwrap().above(above),
         state: held.page().state().clone(),
         window: node.window(page).unwrap(),
     }

@@ -9,7 +9,7 @@ use crate::{
     dns::{
         Answer, Rcode, Source,
         answer::{EDE_SYNTHESIZED, Part},
-        forward::reply::Kept,
+        forward::reply::KeptResponse,
         packed_name::push_record,
         query_name::QueryName,
         special,
@@ -36,7 +36,7 @@ pub(crate) struct Nat64Prefix {
 
 impl Nat64Prefix {
     /// The prefixes in an answer for `ipv4only.arpa` (RFC 7050 section 3).
-    pub(super) fn find_all_in_answer(kept: &Kept) -> Vec<Nat64Prefix> {
+    pub(super) fn find_all_in_answer(kept: &KeptResponse) -> Vec<Nat64Prefix> {
         let records = kept.answer.iter().filter(|record| record.rtype == RecordType::AAAA);
         let addresses = records.filter_map(|record| parse_ipv6(&record.rdata));
 

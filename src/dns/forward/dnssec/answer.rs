@@ -25,7 +25,7 @@ use crate::{
             cache::{FailureReason, Key},
             flights::NoAnswerReason,
             network::ForwardingState,
-            reply::{Kept, Record},
+            reply::{KeptResponse, Record},
             secure::limit_ttl_and_trust,
         },
         query_name::QueryName,
@@ -62,7 +62,7 @@ impl Validator {
         &self,
         network: &ForwardingState,
         key: &Key,
-    ) -> Result<Kept, NoAnswerReason> {
+    ) -> Result<KeptResponse, NoAnswerReason> {
         self.resolve_via_route(ValidationRoute::for_upstreams(network, &WorkBudget::default()), key)
             .await
     }
@@ -74,7 +74,7 @@ impl Validator {
         &self,
         route: ValidationRoute<'_>,
         key: &Key,
-    ) -> Result<Kept, NoAnswerReason> {
+    ) -> Result<KeptResponse, NoAnswerReason> {
         let name = QueryName::read(&key.name).ok_or(NoAnswerReason::Upstreams)?;
         let qtype = RecordType(key.qtype);
 
@@ -167,7 +167,7 @@ impl Validator {
         route: ValidationRoute<'_>,
         name: &QueryName,
         qtype: RecordType,
-    ) -> Result<Kept, ValidationFailure> {
+    ) -> Result<KeptResponse, ValidationFailure> {
         let mut rejected = BogusResponses::default();
         let result = self.query_until_valid(route, name, qtype, &mut rejected).await;
         result.map_err(|reason| {
@@ -181,7 +181,7 @@ impl Validator {
         name: &QueryName,
         qtype: RecordType,
         rejected: &mut BogusResponses,
-    ) -> Result<Kept, NoAnswerReason> {
+    ) -> Result<KeptResponse, NoAnswerReason> {
         let deadline = self.ticks.now() + route.query_timeout();
         loop {
             let asking = route.query_with_signatures(name, qtype, &rejected.servers);
@@ -226,7 +226,7 @@ impl Validator {
             }
 
             match result {
-                Ok(valid) => return Ok(Kept { error_options, ..valid }),
+                Ok(valid) => return Ok(KeptResponse { error_options, ..valid }),
                 // A machine needs these names to set its clock. A wrong clock also keeps an encrypted upstream from sending keys.
                 // An unchecked referral would count for all names of its zone.
                 Err(bogus)
@@ -250,14 +250,14 @@ impl Validator {
         route: ValidationRoute<'_>,
         asked: &QueryName,
         qtype: RecordType,
-        kept: &Kept,
-    ) -> Result<Kept, BogusError> {
+        kept: &KeptResponse,
+    ) -> Result<KeptResponse, BogusError> {
         if let Some(cut) = kept.referred_zone().and_then(QueryName::read) {
             return Box::pin(self.validate_referral(route, &cut, kept)).await;
         }
         // Signatures have no signature, and the root has no zone above it.
         if qtype == RecordType::RRSIG || (qtype == RecordType::DS && asked.labels() == 0) {
-            return Ok(Kept { authentic: false, ..kept.clone() });
+            return Ok(KeptResponse { authentic: false, ..kept.clone() });
         }
 
         let steps = self.split_into_steps(route, asked, qtype, kept)?;
@@ -290,7 +290,7 @@ impl Validator {
         route: ValidationRoute<'_>,
         asked: &QueryName,
         qtype: RecordType,
-        kept: &'r Kept,
+        kept: &'r KeptResponse,
     ) -> Result<Vec<AnswerStep<'r>>, BogusError> {
         let anchor_label = |name: &QueryName| {
             self.find_trust_anchor(route, name).map_or(name.labels(), |(top, _)| top)
@@ -314,8 +314,8 @@ impl Validator {
         &self,
         route: ValidationRoute<'_>,
         cut: &QueryName,
-        kept: &Kept,
-    ) -> Result<Kept, BogusError> {
+        kept: &KeptResponse,
+    ) -> Result<KeptResponse, BogusError> {
         if self.find_trust_anchor(route, cut).is_none() {
             return Ok(kept.clone());
         }
@@ -342,7 +342,7 @@ impl Validator {
             let owner = cut.wire().into();
             authority.push(Record { owner, rtype: RecordType::DS, ttl, rdata: digest.into() });
         }
-        Ok(Kept { authority: authority.into(), ..kept.clone() })
+        Ok(KeptResponse { authority: authority.into(), ..kept.clone() })
     }
 
     /// The zone that has to verify a step. `None` if the step needs no signature.
@@ -396,7 +396,7 @@ impl Validator {
 
 /// The checked part of a response.
 struct ValidatedResponse<'r> {
-    response: &'r Kept,
+    response: &'r KeptResponse,
     context: VerifyContext<'r>,
     rcode: Rcode,
     answer: Vec<Record>,
@@ -405,7 +405,7 @@ struct ValidatedResponse<'r> {
 }
 
 impl<'r> ValidatedResponse<'r> {
-    fn new(response: &'r Kept, context: VerifyContext<'r>) -> ValidatedResponse<'r> {
+    fn new(response: &'r KeptResponse, context: VerifyContext<'r>) -> ValidatedResponse<'r> {
         ValidatedResponse {
             response,
             context,
@@ -498,8 +498,8 @@ impl<'r> ValidatedResponse<'r> {
         }
     }
 
-    fn into_cached_answer(self, negative: bool) -> Kept {
-        Kept {
+    fn into_cached_answer(self, negative: bool) -> KeptResponse {
+        KeptResponse {
             rcode: self.rcode,
             authentic: self.is_secure,
             answer: self.answer.into(),
@@ -512,10 +512,10 @@ impl<'r> ValidatedResponse<'r> {
 }
 
 /// Removes the records that only a client with DO gets (RFC 4035 section 3.2.1).
-fn strip_dnssec_records(kept: Kept, qtype: RecordType) -> Kept {
+fn strip_dnssec_records(kept: KeptResponse, qtype: RecordType) -> KeptResponse {
     let is_plain = |record: &Record| record.rtype != RecordType::RRSIG || qtype == record.rtype;
     let answer = kept.answer.into_vec().into_iter().filter(is_plain).collect();
     let authority = kept.authority.into_vec().into_iter();
     let authority = authority.filter(|record| record.rtype == RecordType::SOA).collect();
-    Kept { answer, authority, ..kept }
+    KeptResponse { answer, authority, ..kept }
 }

@@ -21,7 +21,7 @@ use super::{
     zone::{DelegationStatus, VerifiedZone},
 };
 use crate::{
-    dns::{forward::reply::Kept, query_name::QueryName},
+    dns::{forward::reply::KeptResponse, query_name::QueryName},
     limits::{
         DNSSEC_PARALLEL_LABELS_MAX, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX,
     },
@@ -248,7 +248,7 @@ impl Validator {
             DelegationStatus::Signed(digests) => digests,
         };
 
-        let verify = |kept: &Kept| {
+        let verify = |kept: &KeptResponse| {
             VerifiedZone::from_dnskey_response(name, &digests, kept, self.verify_context(route))
         };
         let keys = prefetched.keys.take();
@@ -256,8 +256,9 @@ impl Validator {
             self.query_until_verified(route, name, RecordType::DNSKEY, keys, verify).await?;
 
         if let Some(zone) = zone.as_ref().filter(|zone| zone.may_sign_with_short_key()) {
-            let verify =
-                |kept: &Kept| zone.signs_only_with_short_key(kept, self.verify_context(route));
+            let verify = |kept: &KeptResponse| {
+                zone.signs_only_with_short_key(kept, self.verify_context(route))
+            };
             if Box::pin(self.query_until_verified(route, name, RecordType::SOA, None, verify))
                 .await?
             {
@@ -277,7 +278,8 @@ impl Validator {
         above: &VerifiedZone,
         prefetched: Option<ServerResponse>,
     ) -> Result<(DelegationStatus, u32), BogusError> {
-        let verify = |kept: &Kept| above.verify_ds_response(name, kept, self.verify_context(route));
+        let verify =
+            |kept: &KeptResponse| above.verify_ds_response(name, kept, self.verify_context(route));
         self.query_until_verified(route, name, RecordType::DS, prefetched, verify).await
     }
 
@@ -288,7 +290,7 @@ impl Validator {
         name: &QueryName,
         qtype: RecordType,
         mut prefetched: Option<ServerResponse>,
-        verify: impl Fn(&Kept) -> Result<T, BogusError>,
+        verify: impl Fn(&KeptResponse) -> Result<T, BogusError>,
     ) -> Result<T, BogusError> {
         let mut rejected = BogusResponses::default();
         loop {

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::{BogusError, ValidationFault, is_private_name};
 use crate::{
-    dns::{forward::reply::Kept, query_name::QueryName},
+    dns::{forward::reply::KeptResponse, query_name::QueryName},
     limits::{FORGED_DOMAINS_MIN, FORGERY_LIFETIME},
     page::record::RecordType,
     time::Tick,
@@ -66,7 +66,7 @@ impl ForgeryDetector {
         upstream: usize,
         name: &QueryName,
         qtype: RecordType,
-        answer: &Kept,
+        answer: &KeptResponse,
     ) {
         let Some(suspect) = self.suspects.get_mut(&upstream) else { return };
 
@@ -110,7 +110,12 @@ mod tests {
 
     fn accept(forgeries: &mut ForgeryDetector, name: &str, qtype: RecordType, authentic: bool) {
         let name = QueryName::from(&Name::parse(name).unwrap());
-        forgeries.record_valid_answer(0, &name, qtype, &Kept { authentic, ..Kept::default() });
+        forgeries.record_valid_answer(
+            0,
+            &name,
+            qtype,
+            &KeptResponse { authentic, ..KeptResponse::default() },
+        );
     }
 
     #[test]

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     dns::{
-        forward::{network::ForwardingState, reply::Kept},
+        forward::{network::ForwardingState, reply::KeptResponse},
         query_name::QueryName,
     },
     page::record::RecordType,
@@ -32,7 +32,12 @@ impl Validator {
         }
     }
 
-    pub(super) fn record_response(&self, route: ValidationRoute<'_>, server: usize, kept: &Kept) {
+    pub(super) fn record_response(
+        &self,
+        route: ValidationRoute<'_>,
+        server: usize,
+        kept: &KeptResponse,
+    ) {
         if route.goes_to_upstreams() && self.strips_signatures(server) && has_signatures(kept) {
             self.strips[server].store(false, Ordering::Relaxed);
         }
@@ -44,7 +49,7 @@ impl Validator {
         route: ValidationRoute<'_>,
         rejected: &mut BogusResponses,
         server: usize,
-        kept: &Kept,
+        kept: &KeptResponse,
         bogus: BogusError,
     ) {
         let strips = || route.goes_to_upstreams() && self.strips_signatures(server);
@@ -69,6 +74,6 @@ impl Validator {
     }
 }
 
-fn has_signatures(kept: &Kept) -> bool {
+fn has_signatures(kept: &KeptResponse) -> bool {
     kept.answer.iter().chain(&kept.authority).any(|record| record.rtype == RecordType::RRSIG)
 }

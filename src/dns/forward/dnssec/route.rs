@@ -8,7 +8,7 @@ use crate::{
         answer::CLASS_IN,
         forward::{
             exchange::Question, flights::NoAnswerReason, network::ForwardingState,
-            policy::QueryPurpose, reply::Kept, servers::ServerSet,
+            policy::QueryPurpose, reply::KeptResponse, servers::ServerSet,
         },
         query_name::QueryName,
         zone_resolver::{AttemptBudget, DelegatedZone},
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The index of a server and its response, or why there is none.
-pub(crate) type ServerResponse = Result<(usize, Kept), NoAnswerReason>;
+pub(crate) type ServerResponse = Result<(usize, KeptResponse), NoAnswerReason>;
 
 #[derive(Clone, Copy)]
 pub(crate) struct ValidationRoute<'a> {

@@ -4,7 +4,7 @@ use super::{BogusError, ValidationFault, record_set::SignedRecordSet};
 use crate::{
     dns::{
         Rcode,
-        forward::reply::{Kept, Record},
+        forward::reply::{KeptResponse, Record},
         query_name::QueryName,
     },
     limits::{DNSSEC_PROOFS_MAX, DNSSEC_SETS_MAX},
@@ -40,7 +40,7 @@ impl AnswerStep<'_> {
 /// They end early at a loop, and at an alias for whose owner and target `is_followed` does not hold. `anchor_label` gives
 /// the label of a name at which its trust anchor begins.
 pub(crate) fn split_at_aliases<'r>(
-    kept: &'r Kept,
+    kept: &'r KeptResponse,
     asked: &QueryName,
     qtype: RecordType,
     anchor_label: impl Fn(&QueryName) -> usize,
@@ -68,7 +68,7 @@ pub(crate) fn split_at_aliases<'r>(
 
 /// Adds the steps for one name. Returns the target if the name is an alias.
 fn push_steps<'r>(
-    kept: &'r Kept,
+    kept: &'r KeptResponse,
     name: &QueryName,
     top: usize,
     qtype: RecordType,
@@ -118,7 +118,7 @@ fn push_steps<'r>(
 ///
 /// A DNAME above the trust anchor at the label `top` does not count, because it may need no signature.
 fn find_highest_dname<'r>(
-    kept: &'r Kept,
+    kept: &'r KeptResponse,
     name: &QueryName,
     top: usize,
 ) -> Option<(usize, SignedRecordSet<'r>)> {
@@ -129,7 +129,7 @@ fn find_highest_dname<'r>(
 }
 
 /// The label of a name at which the zone begins that has signed its denial.
-fn find_denying_zone(kept: &Kept, name: &QueryName, qtype: RecordType) -> Option<usize> {
+fn find_denying_zone(kept: &KeptResponse, name: &QueryName, qtype: RecordType) -> Option<usize> {
     let label_of =
         |zone: &[u8]| name.cut_at(zone).filter(|label| *label > 0 || qtype != RecordType::DS);
     let is_soa =

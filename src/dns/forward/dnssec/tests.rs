@@ -15,7 +15,7 @@ use super::{
 use crate::{
     dns::{
         Rcode,
-        forward::reply::{Kept, Record},
+        forward::reply::{KeptResponse, Record},
     },
     time::Timestamp,
 };
@@ -116,18 +116,22 @@ impl Signing {
     }
 
     /// A signed set of this key and others.
-    fn keys_with(&self, others: &[Vec<u8>]) -> Kept {
+    fn keys_with(&self, others: &[Vec<u8>]) -> KeptResponse {
         let mut all = [&[self.key()][..], others].concat();
         all.sort();
         answer(self.sign_set(self.0, RecordType::DNSKEY, &all, 0))
     }
 
-    fn denial(&self, rcode: Rcode, gaps: &[Vec<Record>]) -> Kept {
+    fn denial(&self, rcode: Rcode, gaps: &[Vec<Record>]) -> KeptResponse {
         let soa = self.sign(self.0, RecordType::SOA, &[&[0; 21][..], &[60]].concat());
-        Kept { rcode, authority: [soa, gaps.concat()].concat().into(), ..Kept::default() }
+        KeptResponse {
+            rcode,
+            authority: [soa, gaps.concat()].concat().into(),
+            ..KeptResponse::default()
+        }
     }
 
-    fn keys(&self) -> Kept {
+    fn keys(&self) -> KeptResponse {
         answer(self.sign(self.0, RecordType::DNSKEY, &self.key()))
     }
 
@@ -135,7 +139,7 @@ impl Signing {
     fn open(
         &self,
         digests: &[Vec<u8>],
-        keys: &Kept,
+        keys: &KeptResponse,
     ) -> Result<Option<VerifiedZone>, ValidationFault> {
         let result = VerifiedZone::from_dnskey_response(&path(self.0), digests, keys, context());
         result.map(|(zone, _)| zone).map_err(|bogus| bogus.fault)
@@ -171,8 +175,8 @@ fn deny(
         .map(|verified| verified.presence)
 }
 
-fn answer(records: Vec<Record>) -> Kept {
-    Kept { answer: records.into(), ..Kept::default() }
+fn answer(records: Vec<Record>) -> KeptResponse {
+    KeptResponse { answer: records.into(), ..KeptResponse::default() }
 }
 
 fn root() -> (Signing, VerifiedZone) {
@@ -226,7 +230,7 @@ fn names_in_record_data_are_signed_in_lower_case() {
 #[test]
 fn keys_need_an_anchor_and_a_signature() {
     let (signing, _) = root();
-    let fault = |kept: &Kept| signing.open(&[signing.digest(ED25519)], kept).err();
+    let fault = |kept: &KeptResponse| signing.open(&[signing.digest(ED25519)], kept).err();
     assert_eq!(fault(&Signing::new(".", 2).keys()), Some(ValidationFault::NoTrustedKey));
     assert_eq!(
         fault(&answer(signing.keys().answer[..1].to_vec())),
@@ -238,7 +242,7 @@ fn keys_need_an_anchor_and_a_signature() {
 fn child_is_unsigned_only_by_a_proof() {
     let (signing, zone) = root();
     let child = Signing::new("org", 3);
-    let below = |kept: &Kept| {
+    let below = |kept: &KeptResponse| {
         zone.verify_ds_response(&path("org"), kept, context()).map(|(status, _)| status)
     };
     let digest = |algorithm| answer(signing.sign("org", RecordType::DS, &child.digest(algorithm)));
@@ -256,7 +260,7 @@ fn child_is_unsigned_only_by_a_proof() {
     assert!(matches!(denial("org", RecordType::A), Ok(DelegationStatus::Inside)));
     assert!(denial("uk", RecordType::NS).is_err());
     assert!(below(&signing.denial(Rcode::NOERROR, &[])).is_err());
-    assert!(below(&Kept::default()).is_err());
+    assert!(below(&KeptResponse::default()).is_err());
 }
 
 #[test]
@@ -338,7 +342,7 @@ fn short_key_counts_only_if_every_ds_proves_one() {
         .unwrap();
     let long = zone.digest(ED25519);
     let only_short = answer(zone.sign("org", RecordType::DNSKEY, &short_key(257)));
-    let is_signed = |digests: Vec<Vec<u8>>, keys: &Kept| {
+    let is_signed = |digests: Vec<Vec<u8>>, keys: &KeptResponse| {
         zone.open(&digests, keys).map(|opened| opened.is_some())
     };
 
@@ -353,7 +357,7 @@ fn short_key_counts_only_if_every_ds_proves_one() {
 #[test]
 fn short_data_key_counts_only_in_a_verified_set() {
     let zone = Signing::new("org", 3);
-    let is_signed = |keys: &Kept| {
+    let is_signed = |keys: &KeptResponse| {
         zone.open(&[zone.digest(ED25519)], keys)
             .map(|opened| !opened.unwrap().may_sign_with_short_key())
     };

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     dns::{
         Rcode,
-        forward::reply::{Kept, Record},
+        forward::reply::{KeptResponse, Record},
         query_name::QueryName,
     },
     limits::{DNSSEC_HASHES_PER_CHECK, DNSSEC_KEY_BYTES_MAX, DNSSEC_KEYS_MAX, DNSSEC_PROOFS_MAX},
@@ -54,7 +54,7 @@ impl VerifiedZone {
     pub(crate) fn from_dnskey_response(
         name: &QueryName,
         digests: &[Vec<u8>],
-        kept: &Kept,
+        kept: &KeptResponse,
         context: VerifyContext<'_>,
     ) -> Result<(Option<VerifiedZone>, u32), BogusError> {
         let bogus = |fault| BogusError::new(name.wire(), RecordType::DNSKEY, fault);
@@ -113,7 +113,7 @@ impl VerifiedZone {
     /// Reads the response to a SOA query for the zone. Returns whether only a short key has signed the SOA.
     pub(crate) fn signs_only_with_short_key(
         &self,
-        kept: &Kept,
+        kept: &KeptResponse,
         context: VerifyContext<'_>,
     ) -> Result<bool, BogusError> {
         let soa = SignedRecordSet::find(&kept.answer, self.name.wire(), RecordType::SOA);
@@ -136,7 +136,7 @@ impl VerifiedZone {
     pub(crate) fn verify_ds_response(
         &self,
         name: &QueryName,
-        kept: &Kept,
+        kept: &KeptResponse,
         context: VerifyContext<'_>,
     ) -> Result<(DelegationStatus, u32), BogusError> {
         if let Some(set) = SignedRecordSet::find(&kept.answer, name.wire(), RecordType::DS) {

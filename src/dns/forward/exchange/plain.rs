@@ -39,7 +39,7 @@ use crate::{
             bailiwick::Bailiwick,
             policy::{AnsweredSend, SendParams},
             ports::{DATAGRAM_BYTES, PooledSocket, UdpSocketPool},
-            reply::{self, Asked, Fault, Kept, Response},
+            reply::{self, Fault, KeptResponse, Response, SentQuestion},
             signals::{ExchangeNews, ResendSignals},
         },
         special,
@@ -94,7 +94,7 @@ impl LetterCase {
     }
 
     /// Whether this response to a query in random case may be caused by that case.
-    fn may_have_caused(self, kept: &Kept) -> bool {
+    fn may_have_caused(self, kept: &KeptResponse) -> bool {
         let is_denial =
             [Rcode::NOERROR, Rcode::NXDOMAIN].contains(&kept.rcode) && kept.answer.is_empty();
         match self {
@@ -107,7 +107,7 @@ impl LetterCase {
 
 /// An upstream for plain DNS over UDP and TCP.
 #[derive(Debug)]
-pub struct Plain {
+pub(crate) struct Plain {
     server: SocketAddr,
     quirks: Mutex<ServerQuirks>,
     /// Without a clock no quirk is forgotten.
@@ -158,7 +158,7 @@ struct SendHistory {
 /// A datagram that ends the wait for the server.
 enum DatagramOutcome {
     /// It has the id of the send.
-    Answer(Kept, u16),
+    Answer(KeptResponse, u16),
     Truncated,
     /// It matches the query, but has no usable records.
     Invalid(Fault),
@@ -168,7 +168,7 @@ enum DatagramOutcome {
 
 impl Plain {
     /// Creates an upstream with unknown EDNS support.
-    pub fn new(server: SocketAddr) -> Plain {
+    pub(crate) fn new(server: SocketAddr) -> Plain {
         Plain {
             server,
             quirks: Mutex::default(),
@@ -219,11 +219,11 @@ impl Plain {
     ///
     /// # Errors
     /// [`ExchangeError`].
-    pub async fn ask(
+    pub(crate) async fn ask(
         &self,
         question: &Question,
         draw: RandomBitsFn<'_>,
-    ) -> Result<Kept, ExchangeError> {
+    ) -> Result<KeptResponse, ExchangeError> {
         self.exchange(question, draw, &ResendSignals::without_driver()).await
     }
 
@@ -234,7 +234,7 @@ impl Plain {
         question: &Question,
         draw: RandomBitsFn<'_>,
         signals: &ResendSignals,
-    ) -> Result<Kept, ExchangeError> {
+    ) -> Result<KeptResponse, ExchangeError> {
         let request = {
             let quirks = lock(&self.quirks);
             let now = self.now();
@@ -265,7 +265,7 @@ impl Plain {
     async fn query_with_fallbacks(
         &self,
         mut request: OutgoingQuery<'_>,
-    ) -> Result<Kept, ExchangeError> {
+    ) -> Result<KeptResponse, ExchangeError> {
         let had_edns = request.has_edns;
         loop {
             let mut result = self.query_over_udp(request).await;
@@ -283,7 +283,7 @@ impl Plain {
                 continue;
             }
 
-            if had_edns && !request.has_edns && result.as_ref().is_ok_and(Kept::is_answer) {
+            if had_edns && !request.has_edns && result.as_ref().is_ok_and(KeptResponse::is_answer) {
                 lock(&self.quirks).on_edns_rejected(self.now());
             }
             return result;
@@ -294,7 +294,7 @@ impl Plain {
     async fn retry_after_case_mismatch(
         &self,
         request: OutgoingQuery<'_>,
-    ) -> Result<Kept, ExchangeError> {
+    ) -> Result<KeptResponse, ExchangeError> {
         if request.is_lower {
             return self.query_over_tcp(request).await;
         }
@@ -308,7 +308,10 @@ impl Plain {
     }
 
     /// Sends the query from one port until its response comes. TCP runs beside that, because a network may block it.
-    async fn query_over_udp(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
+    async fn query_over_udp(
+        &self,
+        request: OutgoingQuery<'_>,
+    ) -> Result<KeptResponse, ExchangeError> {
         let (message, mut asked) = self.build_message(request);
         let first_id = asked.id;
         let _permit = self.sockets.acquire().await;
@@ -316,9 +319,9 @@ impl Plain {
         port.socket.send(&message).await?;
 
         let mut sends = SendHistory::default();
-        let mut tcp: Option<BoxFuture<'_, Result<Kept, ExchangeError>>> = None;
-        let mut fallback: Option<BoxFuture<'_, Kept>> = None;
-        let mut added_tcp: Option<BoxFuture<'_, Result<Kept, ExchangeError>>> = None;
+        let mut tcp: Option<BoxFuture<'_, Result<KeptResponse, ExchangeError>>> = None;
+        let mut fallback: Option<BoxFuture<'_, KeptResponse>> = None;
+        let mut added_tcp: Option<BoxFuture<'_, Result<KeptResponse, ExchangeError>>> = None;
         loop {
             let datagram = tokio::select! {
                 biased;
@@ -410,7 +413,7 @@ impl Plain {
     }
 
     /// Returns the answer to a send without EDNS after the answer with it has had its time.
-    async fn delay_fallback_answer(&self, kept: Kept) -> Kept {
+    async fn delay_fallback_answer(&self, kept: KeptResponse) -> KeptResponse {
         sleep(EDNS_ANSWER_TIMEOUT).await;
         lock(&self.quirks).on_edns_dropped(self.now());
         kept
@@ -466,7 +469,7 @@ impl Plain {
     async fn receive_matching_datagram(
         &self,
         port: &mut PooledSocket,
-        asked: &mut Asked,
+        asked: &mut SentQuestion,
         first_id: u16,
         sends: &mut SendHistory,
     ) -> Result<DatagramOutcome, ExchangeError> {
@@ -517,7 +520,7 @@ impl Plain {
         &self,
         request: OutgoingQuery<'_>,
         fault: Fault,
-    ) -> Result<Kept, ExchangeError> {
+    ) -> Result<KeptResponse, ExchangeError> {
         match timeout(TCP_TIMEOUT, self.query_over_tcp(request)).await {
             Ok(Ok(kept)) => Ok(kept),
             _ => Err(fault.into()),
@@ -527,12 +530,15 @@ impl Plain {
     async fn query_over_added_tcp(
         &self,
         request: OutgoingQuery<'_>,
-    ) -> Result<Kept, ExchangeError> {
+    ) -> Result<KeptResponse, ExchangeError> {
         let _permit = self.added_connections.acquire().await;
         self.query_over_tcp(request).await
     }
 
-    async fn query_over_tcp(&self, request: OutgoingQuery<'_>) -> Result<Kept, ExchangeError> {
+    async fn query_over_tcp(
+        &self,
+        request: OutgoingQuery<'_>,
+    ) -> Result<KeptResponse, ExchangeError> {
         let (message, asked) = self.build_message(request);
         let mut stream = sockets::connect(self.server).await?;
         let framed = [&(message.len() as u16).to_be_bytes()[..], &message].concat();
@@ -546,7 +552,7 @@ impl Plain {
     }
 
     /// Builds the message with a new id, and what its response has to match.
-    fn build_message(&self, request: OutgoingQuery<'_>) -> (Vec<u8>, Asked) {
+    fn build_message(&self, request: OutgoingQuery<'_>) -> (Vec<u8>, SentQuestion) {
         let mut random = (request.draw)();
         if request.is_lower {
             random[1..].fill(0);
@@ -564,12 +570,12 @@ impl Plain {
 }
 
 /// Whether the name is denied without the mark of a filter.
-fn is_plain_denial(kept: &Kept) -> bool {
+fn is_plain_denial(kept: &KeptResponse) -> bool {
     kept.rcode == Rcode::NXDOMAIN && kept.blocking_error().is_none()
 }
 
 /// Returns a denial after the datagram's answer has had its time. If the first server of a dnsmasq has no TCP, its next server answers.
-async fn delay_tcp_denial(kept: Kept) -> Kept {
+async fn delay_tcp_denial(kept: KeptResponse) -> KeptResponse {
     sleep(TCP_DENIAL_DELAY).await;
     kept
 }

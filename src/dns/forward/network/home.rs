@@ -18,7 +18,7 @@ use crate::{
             flights::NoAnswerReason,
             home::{HomeResolvers, HomeZones},
             policy::QueryPurpose,
-            reply::Kept,
+            reply::KeptResponse,
             servers::{ServerSet, UpstreamProtocol},
         },
         query_name::QueryName,
@@ -88,7 +88,7 @@ impl HomeResolverState {
 }
 
 impl ResolverGroup {
-    async fn query_resolvers(&self, question: &Question) -> Option<Kept> {
+    async fn query_resolvers(&self, question: &Question) -> Option<KeptResponse> {
         let order = self.servers.query_order();
         let response = timeout(
             HOME_RESOLVER_TIMEOUT,
@@ -104,7 +104,7 @@ impl ResolverGroup {
         }
 
         let (_, kept) = response.ok()?;
-        kept.is_answer().then_some(Kept { authentic: false, ..kept })
+        kept.is_answer().then_some(KeptResponse { authentic: false, ..kept })
     }
 
     fn has_refused(&self) -> bool {
@@ -145,7 +145,10 @@ impl ForwardingState {
     }
 
     /// Asks one group after the other, until a group knows the name.
-    pub(super) async fn query_home_resolvers(&self, key: &Key) -> Result<Kept, NoAnswerReason> {
+    pub(super) async fn query_home_resolvers(
+        &self,
+        key: &Key,
+    ) -> Result<KeptResponse, NoAnswerReason> {
         let name = QueryName::read(&key.name).ok_or(NoAnswerReason::Upstreams)?;
         let question = question_for_key(key);
 
@@ -210,7 +213,7 @@ impl ForwardingState {
     }
 
     /// Asks the network's resolvers that are no upstreams. `None` if there is none to ask, or no response.
-    pub(crate) async fn query_dns64_resolvers(&self, question: &Question) -> Option<Kept> {
+    pub(crate) async fn query_dns64_resolvers(&self, question: &Question) -> Option<KeptResponse> {
         self.home.for_dns64.query_resolvers(question).await
     }
 

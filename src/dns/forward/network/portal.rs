@@ -12,7 +12,7 @@ use super::ForwardingState;
 use crate::{
     dns::{
         Overrides, Upstream, Upstreams,
-        forward::{Forward, Rules, reply::Kept},
+        forward::{Forward, Rules, reply::KeptResponse},
     },
     time::Tick,
     util::mutex::lock,
@@ -118,11 +118,11 @@ fn portal_upstreams(configured: &Upstreams) -> Result<Upstreams, PortalUnavailab
 }
 
 /// An answer in portal mode.
-pub(super) fn mark_untrusted(mut kept: Kept) -> Kept {
+pub(super) fn mark_untrusted(mut kept: KeptResponse) -> KeptResponse {
     for record in kept.answer.iter_mut().chain(&mut kept.authority) {
         record.ttl = 0;
     }
-    Kept { authentic: false, ..kept }
+    KeptResponse { authentic: false, ..kept }
 }
 
 #[cfg(test)]

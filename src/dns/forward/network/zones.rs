@@ -9,7 +9,7 @@ use std::{net::SocketAddr, sync::Arc};
 use super::{ForwardingState, cache_key_for, question_for_key};
 use crate::{
     dns::{
-        Answer, Source, Wanted,
+        Answer, OutsideQuery, Source,
         answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
         forward::{
             cache::{FailureReason, Freshness, Hit, Key},
@@ -32,7 +32,7 @@ impl ForwardingState {
     /// The cached answer of a zone, or its referral to a zone that has the name. The newest wins, unless it is stale.
     pub(crate) fn find_cached_zone_answer(
         &self,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         zone: &DelegatedZone,
     ) -> Option<Hit> {
         let name = &wanted.name;
@@ -52,7 +52,7 @@ impl ForwardingState {
     /// query that sent an equal question has given up.
     pub(crate) async fn query_zone(
         self: &Arc<Self>,
-        wanted: &Wanted,
+        wanted: &OutsideQuery,
         zone: &DelegatedZone,
         addresses: &[SocketAddr],
         queries: &AttemptBudget,

@@ -5,7 +5,7 @@
 
 use std::iter;
 
-use super::Kept;
+use super::KeptResponse;
 use crate::{
     dns::{
         Rcode,
@@ -53,7 +53,7 @@ fn describe_blocking_policy(code: u16) -> Option<&'static str> {
     }
 }
 
-impl Kept {
+impl KeptResponse {
     /// The extended error of a validating upstream that has rejected the answer (RFC 8914 sections 4.7 to 4.13, and code 25).
     pub(in crate::dns::forward) fn validation_error(&self) -> Option<ExtendedError> {
         if self.rcode != Rcode::SERVFAIL {
@@ -101,7 +101,7 @@ impl Kept {
 mod tests {
     use super::*;
     use crate::dns::{
-        forward::reply::{Asked, Response, read},
+        forward::reply::{Response, SentQuestion, read},
         query_name::QueryName,
     };
 
@@ -113,15 +113,15 @@ mod tests {
     }
 
     /// Reads a response without records, with these options.
-    fn response(rcode: u8, options: &[u8]) -> Kept {
+    fn response(rcode: u8, options: &[u8]) -> KeptResponse {
         let header = [0, 7, 0x81, 0x80 | rcode, 0, 1, 0, 0, 0, 0, 0, 1];
         let [high, low] = (options.len() as u16).to_be_bytes();
         let opt = [0, 0, 41, 4, 208, 0, 0, 0, 0, high, low];
         let mut message = [&header[..], QUESTION, &opt[..], options].concat();
 
-        let asked = Asked { id: 7, question: QUESTION.to_vec() };
+        let asked = SentQuestion { id: 7, question: QUESTION.to_vec() };
         let Ok(Response::Whole(kept)) = read(&mut message, &asked) else { panic!("no response") };
-        Kept { from: Some("192.0.2.1".into()), ..kept }
+        KeptResponse { from: Some("192.0.2.1".into()), ..kept }
     }
 
     #[test]

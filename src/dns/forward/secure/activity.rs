@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The times of a connection's queries and responses, with its clock and randomness.
-pub struct Activity {
+pub(crate) struct Activity {
     now: fn() -> u64,
     pub(super) random: fn() -> [u64; 5],
     /// The time of the last query, in milliseconds.

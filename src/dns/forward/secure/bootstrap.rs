@@ -26,7 +26,7 @@ use crate::{
         forward::{
             Ambient,
             exchange::{ExchangeError, LetterCase, Plain, Question},
-            reply::{Kept, Record},
+            reply::{KeptResponse, Record},
         },
         upstream::{Transport, is_invalid_server_address},
     },
@@ -244,7 +244,7 @@ async fn look_up_address(
 }
 
 /// The first addresses in a response that a server can have.
-fn extract_usable_addresses(kept: &Kept) -> Vec<IpAddr> {
+fn extract_usable_addresses(kept: &KeptResponse) -> Vec<IpAddr> {
     let address = |record: &Record| match record.rtype {
         RecordType::A => <[u8; 4]>::try_from(&record.rdata[..]).ok().map(IpAddr::from),
         RecordType::AAAA => <[u8; 16]>::try_from(&record.rdata[..]).ok().map(IpAddr::from),

@@ -19,7 +19,7 @@ use crate::{
     dns::forward::{
         exchange::Question,
         policy::connections::{self, CandidateConnection, ConnectionChoice},
-        reply::Kept,
+        reply::KeptResponse,
         signals::ResendSignals,
     },
     time::Tick,
@@ -64,7 +64,7 @@ impl UpstreamConnectionPool {
         &self,
         question: &Question,
         signals: &ResendSignals,
-    ) -> Result<Kept, Trouble> {
+    ) -> Result<KeptResponse, Trouble> {
         let mut responses = FuturesUnordered::new();
         let mut sends = QuerySendLog::new();
         let mut failed_open: Option<(u64, Trouble)> = None;

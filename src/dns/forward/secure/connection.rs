@@ -16,7 +16,7 @@ use tokio_rustls::client::TlsStream;
 use super::{ALPN_HTTP2, Activity, CONNECT_TIMEOUT_MESSAGE, Connector, Trouble, doh, dot, http1};
 use crate::{
     dns::{
-        forward::{exchange::Question, reply::Kept},
+        forward::{exchange::Question, reply::KeptResponse},
         upstream::Transport,
     },
     limits::{SECURE_CONNECT, SECURE_WAITING_MAX},
@@ -41,7 +41,7 @@ pub(super) struct UpstreamConnection {
 pub(super) struct ConnectionQueryOutcome {
     /// Whether it was sent before all other queries of a connection that djdns has not closed.
     pub is_first: bool,
-    pub result: Result<Kept, Trouble>,
+    pub result: Result<KeptResponse, Trouble>,
 }
 
 /// A connection after its handshake.
@@ -137,7 +137,7 @@ impl UpstreamConnection {
         &self,
         session: &EstablishedSession,
         question: &Question,
-    ) -> Result<Kept, Trouble> {
+    ) -> Result<KeptResponse, Trouble> {
         match &session.speech {
             SessionProtocol::Doh(send, url) => {
                 doh::send_query(send.clone(), url, question, &self.activity).await

@@ -14,7 +14,7 @@ use super::{Activity, Trouble};
 use crate::{
     dns::forward::{
         exchange::{Question, heard},
-        reply::Kept,
+        reply::KeptResponse,
     },
     limits::{SECURE_HEADERS_BYTES_MAX, SECURE_WAITING_MAX},
 };
@@ -55,7 +55,7 @@ pub(crate) async fn send_query(
     url: &Uri,
     question: &Question,
     activity: &Activity,
-) -> Result<Kept, Trouble> {
+) -> Result<KeptResponse, Trouble> {
     // With id 0, equal questions have equal bytes (RFC 8484 section 4.1).
     let (message, asked) = question.padded(0);
     let request = build_request(url, message.len())?;

@@ -18,20 +18,20 @@ use super::{Activity, Trouble};
 use crate::{
     dns::forward::{
         exchange::{Question, heard},
-        reply::{Asked, Kept},
+        reply::{KeptResponse, SentQuestion},
     },
     limits::{FORWARD_ATTEMPT, FORWARD_MISMATCHES_MAX, SECURE_GIVEN_UP_MAX, SECURE_WAITING_MAX},
 };
 
 /// A question, and the channel for its answer.
-pub struct Job {
+pub(crate) struct Job {
     pub question: Question,
-    pub answered: oneshot::Sender<Result<Kept, Trouble>>,
+    pub answered: oneshot::Sender<Result<KeptResponse, Trouble>>,
 }
 
 /// The unanswered questions of one connection.
 pub struct Pipeline<W> {
-    waiting: HashMap<u16, (Asked, W)>,
+    waiting: HashMap<u16, (SentQuestion, W)>,
     /// Start of an incomplete message.
     begun: Vec<u8>,
     /// Ids of abandoned questions, oldest first. Their answers may still arrive.
@@ -78,7 +78,7 @@ impl<W> Pipeline<W> {
     pub fn receive(
         &mut self,
         bytes: &[u8],
-        give: &mut impl FnMut(W, Result<Kept, Trouble>),
+        give: &mut impl FnMut(W, Result<KeptResponse, Trouble>),
     ) -> Result<(), Trouble> {
         self.begun.extend_from_slice(bytes);
         while let Some(len) = self.begun.first_chunk::<2>() {
@@ -96,7 +96,7 @@ impl<W> Pipeline<W> {
     fn dispatch_response(
         &mut self,
         message: &mut [u8],
-        give: &mut impl FnMut(W, Result<Kept, Trouble>),
+        give: &mut impl FnMut(W, Result<KeptResponse, Trouble>),
     ) -> Result<(), Trouble> {
         let id = message.first_chunk::<2>().map(|id| u16::from_be_bytes(*id));
         match id.and_then(|id| self.waiting.remove(&id)) {
@@ -140,11 +140,11 @@ impl<W> Pipeline<W> {
     }
 }
 
-type PendingDotQueries = Pipeline<oneshot::Sender<Result<Kept, Trouble>>>;
+type PendingDotQueries = Pipeline<oneshot::Sender<Result<KeptResponse, Trouble>>>;
 
 /// Sends questions and distributes answers until the server closes the connection, it is idle, or `jobs` is
 /// closed.
-pub async fn run<S: AsyncRead + AsyncWrite>(
+pub(crate) async fn run<S: AsyncRead + AsyncWrite>(
     stream: S,
     mut jobs: mpsc::Receiver<Job>,
     activity: &Activity,
@@ -221,7 +221,7 @@ mod tests {
 
     fn receive(pipeline: &mut Pipeline<u16>, bytes: &[u8]) -> Result<Vec<u16>, Trouble> {
         let mut answered = Vec::new();
-        let give = &mut |who, answer: Result<Kept, Trouble>| {
+        let give = &mut |who, answer: Result<KeptResponse, Trouble>| {
             assert!(answer.is_ok());
             answered.push(who);
         };

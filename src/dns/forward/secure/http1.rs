@@ -16,7 +16,7 @@ use super::{Activity, Trouble, doh};
 use crate::{
     dns::forward::{
         exchange::{Question, heard},
-        reply::Kept,
+        reply::KeptResponse,
     },
     limits::{SECURE_HEADERS_BYTES_MAX, SECURE_HTTP1_CONNECTIONS_MAX},
     util::mutex::lock,
@@ -56,7 +56,7 @@ impl Http1Pool {
         question: &Question,
         activity: &Activity,
         connect: impl Future<Output = Result<TlsStream<TcpStream>, Trouble>>,
-    ) -> Result<Kept, Trouble> {
+    ) -> Result<KeptResponse, Trouble> {
         let _permit = self.permits.acquire().await.map_err(|_| Trouble::Closed)?;
         loop {
             let Some(sender) = lock(&self.idle).pop() else { break };
@@ -74,7 +74,7 @@ impl Http1Pool {
         mut sender: Http1Sender,
         question: &Question,
         activity: &Activity,
-    ) -> Result<Kept, Trouble> {
+    ) -> Result<KeptResponse, Trouble> {
         let (message, asked) = question.padded(0);
         let request = self.build_request(message)?;
         sender.ready().await.map_err(|_| Trouble::Closed)?;

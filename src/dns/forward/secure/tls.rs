@@ -48,7 +48,7 @@ impl Default for Roots {
 impl Roots {
     /// Loads the certificates of the system, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`. Unreadable ones
     /// are skipped. The files have a few hundred kB.
-    pub fn of_system() -> Roots {
+    pub(crate) fn of_system() -> Roots {
         let (certificates, errors) = root_certificates::load();
         for error in errors {
             tracing::warn!(%error, "a root certificate of this machine is unusable");

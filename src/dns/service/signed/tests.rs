@@ -15,9 +15,9 @@ use tokio::sync::{Semaphore, watch};
 use super::*;
 use crate::{
     dns::{
-        PageMeta, Resolver, Seeking, Transport, View, Wanted,
+        OutsideQuery, PageMeta, Resolver, Transport, View,
         answer::Part,
-        service::{MessageDispatch, QueryStartOutcome},
+        service::{LookupFuture, MessageDispatch, QueryStartOutcome},
         shutdown::ShutdownSignal,
         transfer::{Algorithm, Key, Rules, tsig::Signer},
     },
@@ -92,7 +92,7 @@ impl UpdateBackend for Recorder {
 struct Upstream;
 
 impl Resolver for Upstream {
-    fn resolve(&self, wanted: Wanted) -> Seeking<'_> {
+    fn resolve(&self, wanted: OutsideQuery) -> LookupFuture<'_> {
         Box::pin(async move {
             tokio::task::yield_now().await;
             let part = Part::made(None, wanted.qtype, 60, &vec![1; wanted.qtype.0.into()]);

@@ -104,7 +104,7 @@ fn missing_subpage_keeps_its_last_names() {
     for mut zone in [zone, restarted] {
         update(&mut zone, &[&top]);
         assert_eq!(names(&zone), "home=2 nas.home=3 www=1");
-        let lacking = Lacking { page: home.id(), name: home.name().clone() };
+        let lacking = MissingPage { page: home.id(), name: home.name().clone() };
         assert!(zone.missing_subpages().eq([(lacking, SubpageAbsenceReason::Missing)]));
         update(&mut zone, &[&sealed(&top, &["home"])]);
         assert_eq!(names(&zone), "www=1");

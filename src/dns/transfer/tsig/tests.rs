@@ -37,7 +37,7 @@ fn dig(n: usize) -> (Key, Vec<u8>) {
     (key(algorithm), data_encoding::HEXLOWER.decode(hex.as_bytes()).unwrap())
 }
 
-fn signed(message: &[u8]) -> Signed {
+fn signed(message: &[u8]) -> TsigMessage {
     take(message).unwrap().unwrap()
 }
 
@@ -57,12 +57,13 @@ fn signatures_match_those_of_dig() {
 fn each_fault_has_its_code() {
     let (good, bytes) = dig(0);
     let named = |name: &str| Key { name: Name::parse(name).unwrap(), ..good.clone() };
-    let check = |key: &Key, now: u64, change: &dyn Fn(&mut Signed), expect: Result<(), Fault>| {
-        let mut signed = signed(&bytes);
-        change(&mut signed);
-        assert_eq!(signed.check(key, &[], now), expect);
-    };
-    let same = |_: &mut Signed| {};
+    let check =
+        |key: &Key, now: u64, change: &dyn Fn(&mut TsigMessage), expect: Result<(), Fault>| {
+            let mut signed = signed(&bytes);
+            change(&mut signed);
+            assert_eq!(signed.check(key, &[], now), expect);
+        };
+    let same = |_: &mut TsigMessage| {};
     check(&good, THEN, &same, Ok(()));
     check(&named("MIRROR"), THEN, &same, Ok(()));
     check(&named("other"), THEN, &same, Err(Fault::BadKey));
@@ -94,27 +95,27 @@ fn each_fault_has_its_code() {
 #[test]
 fn tsig_must_be_the_last_record() {
     let (_, bytes) = dig(0);
-    let check = |message: &[u8], expect: Result<bool, Malformed>| {
+    let check = |message: &[u8], expect: Result<bool, MalformedTsig>| {
         assert_eq!(take(message).map(|signed| signed.is_some()), expect, "{message:02x?}");
     };
     check(&bytes, Ok(true));
     check(&signed(&bytes).message, Ok(false));
     for len in 0..bytes.len() {
-        check(&bytes[..len], Err(Malformed));
+        check(&bytes[..len], Err(MalformedTsig));
     }
-    check(&[&bytes[..], &[0]].concat(), Err(Malformed));
+    check(&[&bytes[..], &[0]].concat(), Err(MalformedTsig));
     let mut other = bytes.clone();
     // The class of the TSIG record, and a length in it.
     let class = bytes.len() - 61 - 10 + 3;
     other[class] ^= 1;
-    check(&other, Err(Malformed));
+    check(&other, Err(MalformedTsig));
     let mut twice = [&bytes[..], &bytes[bytes.len() - 79..]].concat();
     twice[ARCOUNT + 1] += 1;
-    check(&twice, Err(Malformed));
+    check(&twice, Err(MalformedTsig));
     // In a section before the last.
     let mut early = bytes.clone();
     (early[7], early[ARCOUNT + 1]) = (2, 0);
-    check(&early, Err(Malformed));
+    check(&early, Err(MalformedTsig));
 }
 
 #[test]
@@ -126,7 +127,7 @@ fn key_name_pointers_must_not_loop() {
     assert_eq!(signed(&with_owner(b"\x01X\xc0\x0c")).record.key.wire(), b"\x01x\x02ct\0");
     let here = begin as u8;
     for owner in [&[0xc0, here][..], &[0xc0, here + 2], &[1, b'x', 0xc0, here], &[0xff, 0xff]] {
-        assert_eq!(take(&with_owner(owner)), Err(Malformed), "{owner:02x?}");
+        assert_eq!(take(&with_owner(owner)), Err(MalformedTsig), "{owner:02x?}");
     }
 }
 
@@ -150,7 +151,7 @@ fn each_mac_covers_the_previous_one() {
     assert_eq!(first.check(&key, &request.record.mac, THEN), Ok(()));
     let mut before = first.record.mac;
     for answer in &answers[1..] {
-        let Signed { message, record } = signed(answer);
+        let TsigMessage { message, record } = signed(answer);
         let len = (before.len() as u16).to_be_bytes();
         assert_eq!(
             record.mac,

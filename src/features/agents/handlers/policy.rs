@@ -4,8 +4,8 @@ use std::path::Path;
 
 use crate::{
     api::{
+        failure::Failure,
         problem::{InternalProblem, Problem, ProblemKind},
-        request::Failure,
     },
     features::agents::{
         api::SenderReport,
@@ -15,10 +15,7 @@ use crate::{
     },
     key::{PublicKey, RawKey},
     node::Node,
-    os::{
-        confinement::{self, ConfinementSupport},
-        permissions,
-    },
+    os::{confinement, confinement::ConfinementSupport, permissions},
 };
 
 /// People who are reported for one node (choice: a household).

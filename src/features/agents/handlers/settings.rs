@@ -2,7 +2,7 @@
 
 use super::{Capability, RequestingUser, authorize_program, find_owned_agent, update_agents};
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     daemon::handlers::registry::Handlers,
     features::agents::{
         api::{NewAgent, NewProgram},

@@ -6,7 +6,7 @@ use super::seal::encrypt_to_key;
 use crate::{
     features::agents::{
         AgentRefusal, Agents, Attachment, Body, Capability, NodeContact, OwnAgent, Recipient,
-        SealedMessage, TaskState,
+        TaskState,
         asked::Task,
         exchange::{FetchOf, Messages, Request, Verdict},
         holding::Client,
@@ -14,6 +14,7 @@ use crate::{
         limits::{
             JOB_MEMORY, JOB_OUTPUT, JOB_TIME, JOBS_PER_SENDER_MAX, MAIL_PLACES_MAX, MESSAGE_LIFE,
         },
+        message::SealedMessage,
         own::Program,
         task::Report,
     },

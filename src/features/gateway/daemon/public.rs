@@ -30,7 +30,7 @@ use crate::{
         services::ServiceError,
         web::WebName,
     },
-    http::Serving,
+    http::RunningServer,
     id::Id,
     key::PublicKey,
     network::Network,
@@ -67,7 +67,7 @@ pub(crate) fn start_listener(
     gateway: &Gateway,
     socket: PublicBindResult,
     access: Arc<ArcSwap<Access>>,
-) -> io::Result<Option<Serving>> {
+) -> io::Result<Option<RunningServer>> {
     let address = match &socket {
         Ok(listener) => Ok(listener.local_addr()?),
         Err(failure) => Err(failure.clone()),

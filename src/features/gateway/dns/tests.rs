@@ -6,18 +6,14 @@ use arc_swap::ArcSwap;
 
 use super::*;
 use crate::{
-    dns::{Client, PageMeta, Reply, Service, Transport, Trouble},
+    dns::{Client, PageMeta, Service, Transport, Trouble, service::Reply},
     features::web::{
         WebDestination,
         dns::look_up_web_name,
         origin::{Tlsa, TlsaOrigin},
     },
     id::Id,
-    page::{
-        entry::RecordSets,
-        name::Owner,
-        rdata::{self, SiteRecord},
-    },
+    page::{entry::RecordSets, name::Owner, rdata, rdata::SiteRecord},
 };
 
 const GATEWAY: [u8; 4] = [198, 18, 0, 53];

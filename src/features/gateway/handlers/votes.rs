@@ -1,7 +1,7 @@
 //! Collects the votes that wait for a member, for the start page of the public gateway.
 
 use crate::{
-    api::{news::NewsKind, request::Failure, sentence::ChangeReview},
+    api::{failure::Failure, news::NewsKind, sentence::ChangeReview},
     daemon::handlers::{Api, keys, news, review},
     features::gateway::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer},
     id::Id,

@@ -34,7 +34,7 @@ use crate::{
         web::{http::AsyncStream, limits::WEB_BUFFER_BYTES},
     },
     http::{
-        Admits, Serving,
+        Admits, RunningServer,
         accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
     },
     os::sockets::{allow_absent_address, for_listening, limit_unsent},
@@ -83,7 +83,11 @@ impl Gateway {
     }
 
     /// Serves `NAME.localhost` on a socket, to the clients that `admits` accepts.
-    pub(crate) fn listen(&self, listener: TcpListener, admits: Admits) -> io::Result<Serving> {
+    pub(crate) fn listen(
+        &self,
+        listener: TcpListener,
+        admits: Admits,
+    ) -> io::Result<RunningServer> {
         let router = self.router.clone();
         let server = HttpAcceptor {
             name: "the gateway",
@@ -109,7 +113,7 @@ impl Gateway {
         listener: TcpListener,
         admits: Admits,
         backend: Arc<dyn PublicBackend>,
-    ) -> io::Result<Serving> {
+    ) -> io::Result<RunningServer> {
         let connections = public::connections_max();
         let router = Arc::new(PublicRouter::new(self.router.clone(), backend, connections));
         let server = HttpAcceptor {

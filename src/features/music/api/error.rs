@@ -1,6 +1,6 @@
 //! Failures and notes of music, as plain data.
 
-use crate::{api::request::Failure, id::Id};
+use crate::{api::failure::Failure, id::Id};
 
 /// Failures whose remedy is a command.
 #[derive(Clone, Debug, PartialEq, Eq)]

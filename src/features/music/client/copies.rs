@@ -4,11 +4,10 @@
 
 use super::{Track, TrackState, not_stored_error};
 use crate::{
-    api::problem::Problem,
     client::{Client, Result, Risk, propose::batch::format_first_names},
     features::music::{
         api::{
-            MusicNote, MusicProblem,
+            MusicNote,
             copies::{KeepResult, LastCopyPolicy},
         },
         calls,
@@ -103,13 +102,6 @@ impl Client {
             self.report_omission(MusicNote::LastCopiesStay { count: result.last });
         }
         Ok(result)
-    }
-
-    /// A problem for each page with tracks that no known machine keeps. The daemon cannot report these itself, because a client of
-    /// 0.6 could not decode them.
-    pub(crate) fn missing_music_problems(&mut self) -> Vec<Problem> {
-        let pages = self.call_if_possible(calls::ListMissingMusic).unwrap_or_default().into_iter();
-        pages.map(|(page, tracks)| Problem::from(MusicProblem::NoCopy { page, tracks })).collect()
     }
 
     fn confirm_last_copies(&self, files: &str) -> Result<()> {

@@ -5,7 +5,7 @@ use std::{io::Read, path::Path};
 use crate::{
     client::{Client, ClientError, Result},
     content::tree::Digester,
-    features::music::api::Stored,
+    features::music::api::AddedFile,
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
     os::file_system,
     page::entry::Rdata,
@@ -29,7 +29,7 @@ impl FileImporter {
     }
 
     /// Stores a file, and reports the progress of a large file.
-    pub(crate) fn import_file(&mut self, client: &mut Client, path: &Path) -> Result<Stored> {
+    pub(crate) fn import_file(&mut self, client: &mut Client, path: &Path) -> Result<AddedFile> {
         let failed = |error: std::io::Error| ClientError::from_file_error("read", path, &error);
         let mut file = file_system::open_without_blocking(path).map_err(failed)?;
         let size = file.metadata().map_err(failed)?.len();
@@ -44,7 +44,11 @@ impl FileImporter {
     }
 
     /// Stores bytes, such as a picture.
-    pub(crate) fn import_bytes(&mut self, client: &mut Client, mut bytes: &[u8]) -> Result<Stored> {
+    pub(crate) fn import_bytes(
+        &mut self,
+        client: &mut Client,
+        mut bytes: &[u8],
+    ) -> Result<AddedFile> {
         let size = bytes.len() as u64;
         self.send_stream(client, &mut bytes, size, Path::new("a picture"))
     }
@@ -63,7 +67,7 @@ impl FileImporter {
         from: &mut dyn Read,
         size: u64,
         name: &Path,
-    ) -> Result<Stored> {
+    ) -> Result<AddedFile> {
         let mut digester = Digester::default();
         let mut progress = client.start_progress();
         let mut at = 0;
@@ -96,7 +100,7 @@ impl FileImporter {
             digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;
         let size = digested.tree.size();
         let root = digested.tree.root();
-        Ok(Stored { content: digested.content, size, root })
+        Ok(AddedFile { content: digested.content, size, root })
     }
 
     /// Returns the file's hashes after its last part.
@@ -106,7 +110,7 @@ impl FileImporter {
         part: Vec<u8>,
         is_first: bool,
         is_last: bool,
-    ) -> Result<Option<Stored>> {
+    ) -> Result<Option<AddedFile>> {
         let file = self.files;
         let bytes = Rdata(part.into());
         match client.call(crate::features::music::calls::ImportFilePart {

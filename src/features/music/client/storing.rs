@@ -12,7 +12,7 @@ use crate::{
     client::{Client, Result},
     features::music::{
         album::ListedAlbum,
-        api::Stored,
+        api::AddedFile,
         grouping::{AlbumFile, AlbumSummary, normalize_title},
         merge::MergedAlbum,
     },
@@ -34,7 +34,7 @@ pub(crate) fn format_album_heading(title: &str, artist: &str, date: &str) -> Str
     parts.join(", ")
 }
 
-fn set_hashes(track: &mut Track, stored: Stored) {
+fn set_hashes(track: &mut Track, stored: AddedFile) {
     (track.content, track.size, track.root) = (stored.content, stored.size, stored.root);
 }
 

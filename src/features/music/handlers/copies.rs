@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     content::{
         claims::FileClaim,
         replicas::{Keep, share, share::ReplicaHolder},
@@ -27,7 +27,6 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ChooseCopies { page, copies, bytes_max, last }| {
         configure_copies(cx.api, &page, copies, bytes_max, last)
     });
-    handlers.add(|cx, calls::ListMissingMusic| Ok(cx.node.music_without_copy()));
 }
 
 /// The claims of the connected peers about these roots. A peer is a member if any of the pages names it.

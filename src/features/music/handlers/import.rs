@@ -1,18 +1,18 @@
 //! Stores the files that a client adds: one file, or many files in one run.
 
 use crate::{
-    api::request::Failure,
-    daemon::handlers::registry::Handlers,
-    features::music::{api::Stored, calls},
+    api::failure::Failure,
+    daemon::handlers::{registry::Handlers, session_state::Transfer},
+    features::music::{api::AddedFile, calls},
     node::Node,
-    store::content::{Incoming, StagedFileBatch},
+    store::content::{IncomingFile, StagedFileBatch},
 };
 
 /// The files that one connection is adding.
 #[derive(Default)]
 pub(crate) struct ImportSession {
     /// The file that is not complete yet.
-    incoming: Option<Incoming>,
+    incoming: Option<IncomingFile>,
     batch: StagedFileBatch,
     /// The complete files of this import, stored or in the batch.
     count: u64,
@@ -23,36 +23,43 @@ pub(crate) struct ImportSession {
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::BeginFile| {
         let file = cx.node.content()?.add(cx.node.new_log_nonce()).map_err(Failure::refused)?;
-        cx.session.features.incoming = Some(file);
+        cx.session.transfer::<ImportSession>().incoming = Some(file);
         Ok(())
     });
     handlers.add(|cx, calls::AppendToFile { bytes }| {
-        let mut file = cx.session.features.incoming.take().ok_or_else(no_file_error)?;
+        let mut file =
+            cx.session.transfer::<ImportSession>().incoming.take().ok_or_else(no_file_error)?;
         file.write(&bytes.0).map_err(Failure::refused)?;
-        cx.session.features.incoming = Some(file);
+        cx.session.transfer::<ImportSession>().incoming = Some(file);
         Ok(())
     });
     handlers.add(|cx, calls::FinishFile| {
-        let file = cx.session.features.incoming.take().ok_or_else(no_file_error)?;
+        let file =
+            cx.session.transfer::<ImportSession>().incoming.take().ok_or_else(no_file_error)?;
         let stored = cx.node.content()?.finish(file, cx.node.now()).map_err(Failure::refused)?;
-        Ok(Stored { content: stored.content, size: stored.tree.size(), root: stored.tree.root() })
+        Ok(AddedFile {
+            content: stored.content,
+            size: stored.tree.size(),
+            root: stored.tree.root(),
+        })
     });
     handlers.add(|cx, part: calls::ImportFilePart| {
         cx.node.restore_disk_reserve();
-        cx.session.features.run_step(|import| import.add_part(cx.node, part))
+        cx.session.transfer::<ImportSession>().run_step(|import| import.add_part(cx.node, part))
     });
     handlers.add(|cx, calls::CommitImport { files }| {
         cx.node.restore_disk_reserve();
-        cx.session.features.run_step(|import| import.commit(cx.node, files))
+        cx.session.transfer::<ImportSession>().run_step(|import| import.commit(cx.node, files))
     });
 }
 
-impl ImportSession {
-    /// Whether a further call of the client depends on what it has sent.
-    pub(crate) fn is_unfinished(&self) -> bool {
+impl Transfer for ImportSession {
+    fn is_unfinished(&self) -> bool {
         self.incoming.is_some() || self.count > self.committed
     }
+}
 
+impl ImportSession {
     /// Takes a step of an import. After a failure the files that are not stored yet are removed.
     fn run_step<T>(
         &mut self,
@@ -65,7 +72,7 @@ impl ImportSession {
         &mut self,
         node: &Node,
         part: calls::ImportFilePart,
-    ) -> Result<Option<Stored>, Failure> {
+    ) -> Result<Option<AddedFile>, Failure> {
         let store = node.content()?;
         if part.is_first && part.file == 0 {
             *self = ImportSession::default();
@@ -85,7 +92,7 @@ impl ImportSession {
         let staged =
             store.stage(&mut self.batch, incoming, node.now()).map_err(Failure::refused)?;
         self.count += 1;
-        Ok(Some(Stored {
+        Ok(Some(AddedFile {
             content: staged.content,
             size: staged.tree.size(),
             root: staged.tree.root(),

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     features::music::{
         formats,
-        library::{Listed, Shelf},
+        library::{ListedTrack, Shelf},
     },
     http::{
         accept::HttpConnectionSlot,
@@ -29,17 +29,17 @@ use crate::{
 };
 
 /// The music that the server shows.
-pub trait Library: Send + Sync + 'static {
+pub(crate) trait Library: Send + Sync + 'static {
     /// Albums and tracks of all pages.
     fn shelf(&self) -> Arc<Shelf>;
     /// This node, as it describes itself to other nodes.
     fn me(&self) -> PeerRow;
     /// The connected peers.
-    fn peers(&self) -> Peering<'_>;
+    fn peers(&self) -> PeersFuture<'_>;
     /// Opens a content, which may still have to come. `None` if no peer could send it.
     fn open(&self, track: &Track) -> Option<Box<dyn Source>>;
     /// A file that only an open proposal lists. Voters listen to it before they vote.
-    fn proposed(&self, _content: &Id) -> Option<Listed> {
+    fn proposed(&self, _content: &Id) -> Option<ListedTrack> {
         None
     }
     /// The password of players.
@@ -47,20 +47,20 @@ pub trait Library: Send + Sync + 'static {
 }
 
 /// The bytes of one content.
-pub trait Source: Send + Sync {
+pub(crate) trait Source: Send + Sync {
     /// Reads up to `most` bytes from a place on, at least one.
-    fn read(&self, at: u64, most: usize) -> Reading<'_>;
+    fn read(&self, at: u64, most: usize) -> ReadFuture<'_>;
 }
 
 /// The connected peers, while they are asked what they have.
-pub type Peering<'s> = Pin<Box<dyn Future<Output = Vec<PeerRow>> + Send + 's>>;
+pub(crate) type PeersFuture<'s> = Pin<Box<dyn Future<Output = Vec<PeerRow>> + Send + 's>>;
 
 /// Bytes that are being read.
-pub type Reading<'s> = Pin<Box<dyn Future<Output = Result<Bytes, String>> + Send + 's>>;
+pub(crate) type ReadFuture<'s> = Pin<Box<dyn Future<Output = Result<Bytes, String>> + Send + 's>>;
 
 /// A node, by the names of the music network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PeerRow {
+pub(crate) struct PeerRow {
     pub peer_id: String,
     pub host: String,
     pub port: u16,
@@ -73,10 +73,10 @@ pub struct PeerRow {
 const PART_BYTES: usize = 256 * 1024;
 
 /// A response.
-pub type Answer = Response<Content>;
+pub(crate) type Answer = Response<Content>;
 
 /// The body of a response: all of it, or a content as it comes.
-pub enum Content {
+pub(crate) enum Content {
     Whole(Bytes),
     /// Nothing, where so many bytes would be sent.
     Head(u64),
@@ -84,11 +84,11 @@ pub enum Content {
 }
 
 /// A part of a content that is being sent.
-pub struct Stream {
+pub(crate) struct Stream {
     source: Arc<dyn Source>,
     at: u64,
     end: u64,
-    next: Option<Reading<'static>>,
+    next: Option<ReadFuture<'static>>,
     /// The connection's slot, which is marked as used with each part.
     pub(super) slot: Option<Arc<HttpConnectionSlot>>,
 }
@@ -142,7 +142,12 @@ impl Stream {
 }
 
 /// Sends a content, or what the conditions and the range of the request select. Only a response with bytes fetches it.
-pub fn send(listed: &Listed, headers: &HeaderMap, library: &dyn Library, is_head: bool) -> Answer {
+pub(crate) fn send(
+    listed: &ListedTrack,
+    headers: &HeaderMap,
+    library: &dyn Library,
+    is_head: bool,
+) -> Answer {
     let track = &listed.track;
     let tag = EntityTag::from_hash(&track.content);
     let selection = range::evaluate_conditions_and_range(headers, is_head, &tag, track.size);

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::features::music::library::{AlbumRelease, Listed, Shelf};
+use crate::features::music::library::{AlbumRelease, ListedTrack, Shelf};
 
 /// Writes the playlist of a page, by its name, or of an album, by the first digits of its id. `None` if there is neither.
 pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
@@ -23,7 +23,7 @@ pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<S
                 let _ = writeln!(text, "#{tag}:{}", to_single_line(value));
             }
         }
-        for Listed { track, .. } in
+        for ListedTrack { track, .. } in
             album.songs.iter().filter_map(|song| shelf.track(&song.track.content))
         {
             let names = [&track.artist, &track.title].into_iter().filter(|name| !name.is_empty());

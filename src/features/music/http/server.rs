@@ -38,7 +38,7 @@ use super::{
 use crate::{
     features::music::library::{Shelf, is_audio},
     http::{
-        Admits, Http, Serving, WRONG_HOST_MESSAGE,
+        Admits, Http, RunningServer, WRONG_HOST_MESSAGE,
         accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
         is_host_allowed, is_prefetch,
         proxy::{ProxyNames, ReverseProxyMarker},
@@ -101,7 +101,7 @@ impl Http {
         library: Arc<dyn Library>,
         host: Option<Arc<dyn subsonic::SubsonicEnvironment>>,
         admits: Admits,
-    ) -> std::io::Result<Serving> {
+    ) -> std::io::Result<RunningServer> {
         let music = Arc::new(subsonic::SubsonicServer::new(library, host));
         let names = self.routes.names;
         let server = HttpAcceptor {

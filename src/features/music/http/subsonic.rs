@@ -41,8 +41,7 @@ use hyper::{
 };
 use tokio::sync::Semaphore;
 
-pub(crate) use self::state::SubsonicEnvironment;
-pub use self::{auth::USER, query::Query};
+pub(crate) use self::{auth::USER, query::Query, state::SubsonicEnvironment};
 use self::{
     call::SubsonicCall,
     items::BrowseMode::{Folders, Tags},
@@ -52,10 +51,7 @@ use self::{
 };
 use super::gateway::{Answer, Library, build_response, send, with_header};
 use crate::{
-    features::music::{
-        formats,
-        limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS},
-    },
+    features::music::limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS},
     runtime::spawn_blocking,
 };
 
@@ -125,11 +121,6 @@ impl SubsonicServer {
         };
         self.respond_on_worker_thread(job).await
     }
-}
-
-/// Answers one request. Nothing is kept between calls, so the calls that save are refused.
-pub fn answer(method: &str, query: &Query, headers: &HeaderMap, library: &dyn Library) -> Answer {
-    handle_request(method, query, headers, false, library, &SubsonicState::new(None))
 }
 
 fn handle_request(
@@ -277,11 +268,6 @@ fn preflight_response() -> Answer {
     let answer = build_response(StatusCode::NO_CONTENT, "text/plain", Bytes::new());
     let answer = with_header(answer, header::ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, POST");
     add_cors_headers(with_header(answer, header::ACCESS_CONTROL_ALLOW_HEADERS, "*"))
-}
-
-/// How names of files with this media type usually end.
-pub fn suffix(media_type: &str) -> &'static str {
-    formats::file_extension(media_type)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 
 use super::Track;
 use crate::{
-    api::{request::Failure, space::ReplicationWarning},
+    api::{failure::Failure, space::ReplicationWarning},
     content::{
         claims::StorageOffer,
         replicas::{Keep, share::ListedFile},

@@ -11,7 +11,7 @@ use std::{
 use clap::Args;
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     cli::{args, context::CommandContext},
     client::{ClientError, Name, Result},
     features::services::{client::PipeReader, limits::SERVICE_BUFFER_BYTES},

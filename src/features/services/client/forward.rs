@@ -31,7 +31,7 @@ use crate::{
     },
     hooks::Features,
     http::{
-        Http, Serving,
+        Http, RunningServer,
         accept::{self, ConnectionTracker, HttpAcceptor},
         departure,
     },
@@ -44,7 +44,7 @@ use crate::{
 pub struct Forwarding {
     address: SocketAddr,
     failures: mpsc::Receiver<ClientError>,
-    _listeners: Vec<Serving>,
+    _listeners: Vec<RunningServer>,
     _runtime: SharedRuntime,
 }
 

@@ -12,7 +12,7 @@ use futures_util::{StreamExt, stream};
 use tokio::{runtime::Builder, time::sleep};
 
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     clock,
     daemon::{handle::DaemonHandle, handlers::Api},
     features::services::{

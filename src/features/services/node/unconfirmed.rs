@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::SharedServices;
 use crate::{
-    api::{grants::StoredAccess, request::Failure},
+    api::{failure::Failure, grants::StoredAccess},
     features::services::{share::Share, store::SERVICES},
     node::{Node, hooks::AccessFile},
     page::name::Name,

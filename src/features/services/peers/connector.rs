@@ -19,7 +19,7 @@ use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use crate::{
     clock,
-    dns::{Answer, Source, View, Wanted, query_name::QueryName},
+    dns::{Answer, OutsideQuery, Source, View, query_name::QueryName},
     features::{
         services::{
             http::tls,
@@ -219,7 +219,8 @@ fn resolve_outside_pages(
     for qtype in [RecordType::A, RecordType::AAAA] {
         let mut answer = Answer::look_up(view, &asked, qtype);
         if let Some(follow) = resolver.filter(|_| answer.outside.is_some()) {
-            let wanted = Wanted { name: asked, qtype, dnssec_ok: false, checking_disabled: false };
+            let wanted =
+                OutsideQuery { name: asked, qtype, dnssec_ok: false, checking_disabled: false };
             (answer, is_left) = (follow(view, answer, wanted), false);
         }
         for part in &answer.answer {

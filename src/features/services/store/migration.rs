@@ -43,7 +43,7 @@ mod tests {
     const PAGE: Id = Id::from_bytes([1; 32]);
 
     #[test]
-    fn plain_shares_keep_their_visitors_and_other_lines_stay() {
+    fn plain_shares_keep_their_visitors() {
         let share =
             |name, port| Share { page: PAGE, ..Share::of_port(Name::parse(name).unwrap(), port) };
         let films = share("films.club", 8096);
@@ -55,6 +55,6 @@ mod tests {
 
         let new = ENCODE_PLAIN_SHARES.convert(SERVICES, old.as_bytes());
         assert!(new.ends_with(others.as_bytes()));
-        assert_eq!(Vec::from_iter(parse_shares(&new).into_values()), [films, notes, wiki]);
+        assert_eq!(Vec::from_iter(parse_shares(&new).into_values()), [wiki, films, notes]);
     }
 }

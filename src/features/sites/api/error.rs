@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::SiteLocation;
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     features::sites::{
         findings::{BadLink, BasePath, MisnamedFile},
         hosts::{ExternalHosts, ListExcerpt},

@@ -6,12 +6,8 @@ use clap::Args;
 use serde_json::json;
 
 use crate::{
-    api::request::Failure,
-    cli::{
-        args,
-        context::CommandContext,
-        output::{self, sanitize},
-    },
+    api::failure::Failure,
+    cli::{args, context::CommandContext, output, output::sanitize},
     client::{Result, signing::KeyNames},
     clock,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED_MAX},

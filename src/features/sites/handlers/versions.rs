@@ -5,7 +5,7 @@
 
 use super::locate_site;
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     daemon::{handle::DaemonHandle, handlers::Api},
     features::sites::{
         SitePart,

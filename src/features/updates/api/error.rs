@@ -1,6 +1,6 @@
 //! Failures of requests about secrets, as plain data.
 
-use crate::{api::request::Failure, page::name::Name};
+use crate::{api::failure::Failure, page::name::Name};
 
 /// Why a request about secrets has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]

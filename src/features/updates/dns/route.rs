@@ -25,7 +25,7 @@ use crate::{
         transfer::{
             Transfers,
             metrics::RunningTransfer,
-            tsig::{Malformed, ResponseSigner, Signed},
+            tsig::{MalformedTsig, ResponseSigner, TsigMessage},
         },
     },
     features::updates::{DnsUpdate, UpdateBackend},
@@ -67,7 +67,7 @@ impl UpdateService {
         let verified = match taken {
             Ok(None) if !query.is_update() => return MessageRoute::Query,
             Ok(None) => Err(Box::new((UpdateRejection::Unsigned, ResponseSigner::None))),
-            Err(Malformed) => Err(Box::new((UpdateRejection::Malformed, ResponseSigner::None))),
+            Err(MalformedTsig) => Err(Box::new((UpdateRejection::Malformed, ResponseSigner::None))),
             Ok(Some(signed)) => self.verify_signature(signed),
         };
         let routed = match verified {
@@ -145,7 +145,7 @@ fn transfer_key_rejection(query: &Query<'_>, request: Option<&Request>) -> Updat
 }
 
 impl SignedMessageHandler for Arc<UpdateService> {
-    fn knows_key(&self, signed: &Signed) -> bool {
+    fn knows_key(&self, signed: &TsigMessage) -> bool {
         self.has_credential_for(signed)
     }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::{
-    api::{grants::StoredAccess, request::Failure},
+    api::{failure::Failure, grants::StoredAccess},
     features::updates::{
         api::SecretError,
         credential,

@@ -13,7 +13,7 @@ use super::CertificateChain;
 use crate::{
     governance::{
         chain::{
-            ChainProof, Known,
+            ChainProof, TrustedSeal,
             compact::{CompactProof, ExcerptsByDigest, read_proof, write_proof},
         },
         known_seal::{KeptShares, KnownSeal},
@@ -287,7 +287,11 @@ impl CertificateChain {
         let Some(rung) = self.rungs.iter().find(|rung| rung.seal.height > seal.height) else {
             return false;
         };
-        rung.proof().rebase_on(seal.height, roll).to_full_proof().check(&Known::seal(seal)).is_ok()
+        rung.proof()
+            .rebase_on(seal.height, roll)
+            .to_full_proof()
+            .check(&TrustedSeal::seal(seal))
+            .is_ok()
     }
 
     /// Makes the newest seal a milestone. `page` is the page under that seal.

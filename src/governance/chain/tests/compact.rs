@@ -15,7 +15,10 @@ pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
 }
 
 /// The genesis of a page in which a fifth of the participants is replaced at each seal, and its ladder at each height.
-pub(crate) fn ladders_with_churn(people: u16, seals: usize) -> (Known, Vec<Vec<CompactProof>>) {
+pub(crate) fn ladders_with_churn(
+    people: u16,
+    seals: usize,
+) -> (TrustedSeal, Vec<Vec<CompactProof>>) {
     let mut story = Story::with_people(people);
     for _ in 0..seals {
         story.turn_over(usize::from(people) / 5);

@@ -1,15 +1,15 @@
 //! Tests of certificate chains: a peer at any height can check them, and forged ones fail.
 
 use super::*;
-use crate::governance::chain::certificate_chain::{CertificateChain, Standpoint, climb};
+use crate::governance::chain::{
+    certificate_chain::{CertificateChain, climb},
+    compact::CompactProof,
+};
 
 impl CertificateChain {
     /// The rungs above a height, as a peer decodes them.
     pub(crate) fn above(&self, height: u64) -> Vec<ChainProof> {
-        self.compact_proofs_above(height)
-            .iter()
-            .map(|proof| proof.to_signers_only_proof())
-            .collect()
+        self.compact_proofs_above(height).iter().map(CompactProof::to_signers_only_proof).collect()
     }
 }
 
@@ -23,9 +23,9 @@ impl Story {
         ladders
     }
 
-    fn climbs(&self, ladder: &CertificateChain, from: u64) -> Result<Known, ChainRefusal> {
+    fn climbs(&self, ladder: &CertificateChain, from: u64) -> Result<TrustedSeal, ChainRefusal> {
         let at = &self.pages[from as usize];
-        climb(Standpoint::Page(at), &ladder.above(from))
+        climb(at, &ladder.above(from))
     }
 }
 
@@ -38,7 +38,7 @@ fn a_steady_page_has_a_ladder_of_one_rung() {
     let ladders = story.ladders();
     assert!(ladders.iter().skip(1).all(|ladder| ladder.len() == 1));
     let proofs = ladders[40].above(0);
-    let genesis = Standpoint::Genesis(story.pages[0].genesis());
+    let genesis = &story.pages[0];
     assert_eq!(climb(genesis, &proofs), Ok(story.known(40)));
     assert_eq!(story.climbs(&ladders[40], 17), Ok(story.known(40)));
     assert!(ladders[40].above(40).is_empty());
@@ -73,14 +73,14 @@ fn a_broken_ladder_is_not_climbed() {
     let ladder = story.ladders().pop().unwrap();
     let proofs = ladder.above(0);
     assert!(proofs.len() > 2, "{}", proofs.len());
-    let genesis = Standpoint::Genesis(story.pages[0].genesis());
+    let genesis = &story.pages[0];
     for without in 0..proofs.len() - 1 {
         let mut broken = proofs.clone();
         broken.remove(without);
         assert!(climb(genesis, &broken).is_err(), "{without}");
     }
     let other = Story::with_people(5);
-    let other = Standpoint::Page(&other.pages[0]);
+    let other = &other.pages[0];
     assert!(matches!(climb(other, &proofs), Err(ChainRefusal::OtherPage(_))));
     let mut signed_by_few = proofs.clone();
     signed_by_few.last_mut().unwrap().certificate.commits.truncate(1);
@@ -101,7 +101,7 @@ fn a_ladder_goes_on_after_a_jump() {
         for n in 6..8 {
             ladder = ladder.climbed(&story.records[n], &story.pages[n], &story.pages[n + 1]);
         }
-        let genesis = Standpoint::Genesis(own.genesis());
+        let genesis = &story.pages[0];
         assert_eq!(climb(genesis, &ladder.above(0)), Ok(story.known(8)));
         for from in [0, 1, 2, 6, 7, 8] {
             assert_eq!(story.climbs(&ladder, from), Ok(story.known(8)), "from {from}");
@@ -138,7 +138,7 @@ proptest! {
             prop_assert_eq!(known, story.known(height as u64));
         }
         let proofs = story.ladders().pop().unwrap().above(0);
-        let genesis = Standpoint::Genesis(story.pages[0].genesis());
+        let genesis = &story.pages[0];
         let at = at.index(proofs.len());
         let forged = |change: &dyn Fn(&mut ChainProof)| {
             let mut forged = proofs.clone();

@@ -8,7 +8,7 @@ use super::*;
 use crate::{
     governance::{
         operation::{self, NewParticipant, Operation, RosterChange, SetEntry, SetRoster},
-        petition::{Asking, Joining, Refusing},
+        petition::{JoinPetition, PetitionBody, RefusalBody},
         statement::Body,
     },
     key::SecretKey,
@@ -57,7 +57,7 @@ fn sets(last: u8) -> Vec<RecordSet> {
 fn petition(by: u16, number: u8, created: u64) -> Petition {
     let author = key(by).public().raw();
     let asking =
-        Asking { author, owner: owner(), sets: sets(number), created, words: String::new() };
+        PetitionBody { author, owner: owner(), sets: sets(number), created, words: String::new() };
     Petition::sign(&page(), &asking, &key(by)).unwrap()
 }
 
@@ -67,7 +67,7 @@ fn from(last: u8) -> Source {
 
 fn refusal(petition: &Id) -> Refusal {
     let participant = key(1000);
-    let said = Refusing {
+    let said = RefusalBody {
         participant: participant.public().raw(),
         petition: *petition,
         words: "no".to_owned(),
@@ -224,7 +224,7 @@ fn the_parts_of_a_request_count_once_for_a_key() {
     for part in (START..START + 4).flat_map(parts) {
         assert_eq!(inbox.admit(part, from(1), false, START), Ok(vec![]));
     }
-    let surplus = Asking { sets: sets(99), ..parts(START)[0].asking().clone() };
+    let surplus = PetitionBody { sets: sets(99), ..parts(START)[0].asking().clone() };
     for refused in [parts(START + 4).remove(0), Petition::sign(&page(), &surplus, &key(1)).unwrap()]
     {
         assert_eq!(inbox.admit(refused, from(1), false, START), Err(InboxRefusal::KeyQuota));
@@ -275,13 +275,13 @@ fn the_largest_petition_and_refusal_fit_a_row() {
         let rdata = vec![Rdata(vec![0; bytes].into())];
         let sets = vec![RecordSet { rtype: RecordType(65_400), ttl: 60, rdata }];
         let words = "x".repeat(REASON_BYTES_MAX);
-        let asking = Asking { author, owner: owner(), sets, created: START, words };
+        let asking = PetitionBody { author, owner: owner(), sets, created: START, words };
         Petition::sign(&page(), &asking, &key(1)).ok()
     };
     let petition = (0..PETITION_BYTES_MAX).rev().find_map(large).unwrap();
     assert!(petition.bytes().len() > PETITION_BYTES_MAX);
     let participant = key(1000);
-    let said = Refusing {
+    let said = RefusalBody {
         participant: participant.public().raw(),
         petition: petition.id(),
         words: "x".repeat(REASON_BYTES_MAX),
@@ -425,7 +425,8 @@ fn a_request_to_take_part_is_taken_up_by_its_author() {
     let asks = key(7);
     let other = key(8);
     let acceptance = operation::accept(&page(), &asks);
-    let asking = Joining { acceptance, name: "ben".to_owned() }.asking(asks.public().raw(), START);
+    let asking =
+        JoinPetition { acceptance, name: "ben".to_owned() }.asking(asks.public().raw(), START);
     let petition = Petition::sign(&page(), &asking, &asks).unwrap();
     let mut inbox = Inbox::default();
     inbox.admit(petition.clone(), Source::Local, false, START).unwrap();

@@ -235,7 +235,7 @@ fn deliver_and_time_out(
     mut rounds: Rounds,
     stored: &PersistedNodeState,
     mail: &[(RawKey, Vote)],
-    proposed: Option<Proposed>,
+    proposed: Option<RoundProposal>,
     electorate: &Electorate,
 ) -> [PersistedNodeState; 2] {
     let mut votes = stored.votes.clone();
@@ -376,10 +376,10 @@ fn build_electorate(moves: &[usize]) -> Electorate {
 }
 
 /// No proposal, and each proposal of a round.
-fn enumerate_proposals(round: u32) -> impl Iterator<Item = Option<Proposed>> {
+fn enumerate_proposals(round: u32) -> impl Iterator<Item = Option<RoundProposal>> {
     let valid_rounds = once(None).chain((0..round).map(Some));
     let proposals = valid_rounds.flat_map(move |valid_round| {
-        seal_ids().map(move |seal| Proposed { round, valid_round, seal })
+        seal_ids().map(move |seal| RoundProposal { round, valid_round, seal })
     });
     once(None).chain(proposals.map(Some))
 }

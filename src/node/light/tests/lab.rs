@@ -10,7 +10,7 @@ use std::{
 };
 
 use crate::{
-    dns::{Answer, Lacking, answer::Part, query_name::QueryName},
+    dns::{Answer, MissingPage, answer::Part, query_name::QueryName},
     governance::{
         ballot::{Ballot, Choice},
         operation::{Change, Operation, Register, SetEntry},
@@ -31,8 +31,8 @@ use crate::{
     },
     store::fake::{Bytes, FakeDisk, Names, Survival},
     sync::{
-        self, AskFailed, Event, Handed, How, Input, LookupTerms, Moment, Output, SourceReport,
-        SyncEngine, message::Request,
+        self, AskFailed, Event, How, Input, LookupTerms, Moment, Output, SharedPeerData,
+        SourceReport, SyncEngine, message::Request,
     },
 };
 
@@ -311,7 +311,7 @@ impl Lab {
                     });
                     return Some(Input::Wake);
                 }
-                let handed = Handed::default();
+                let handed = SharedPeerData::default();
                 for page in sync::Replica::pages(&*self.peers[peer]) {
                     handed.audience().add_page(&self.peers[peer].key(), page);
                 }
@@ -355,7 +355,7 @@ impl Lab {
         loop {
             let view = self.node.view().load_full();
             let lacking = Answer::look_up(&view, &path, rtype).lacking;
-            let Some(Lacking { page, name: missing }) = lacking
+            let Some(MissingPage { page, name: missing }) = lacking
                 .filter(|link| view.is_light_copy(&link.page) && !view.needs_whole_page(link))
             else {
                 return fetched;

@@ -11,7 +11,7 @@ use super::{
     require_stored_page, with_inbox, write_row,
 };
 use crate::{
-    api::request::Failure,
+    api::failure::Failure,
     governance::{
         Governance, Proposal,
         corrections::REPLACED_REASON,

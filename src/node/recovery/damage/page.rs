@@ -2,9 +2,9 @@
 
 use crate::{
     api::{
+        draft::PageSelector,
         page::PageDamage,
         report::{PageSummary, UNKNOWN_NAME},
-        request::PageSelector,
     },
     id::Id,
     page::name::Name,

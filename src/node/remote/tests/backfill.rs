@@ -12,7 +12,7 @@ use crate::{
         verify::verify_page,
     },
     sync::{
-        Handed, answer,
+        SharedPeerData, answer,
         proofs::{
             self, PeerRequestFn,
             history::{CollectError, HistoryCollector},
@@ -27,7 +27,7 @@ pub(super) fn source_of(home: &Home) -> impl FnMut(Vec<u8>, usize) -> Option<Vec
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 1));
     move |request, _| {
         proofs::respond(&peer, &request, &*home.node, &founding)
-            .or_else(|| answer(&peer, address, &request, &*home.node, &Handed::default()))
+            .or_else(|| answer(&peer, address, &request, &*home.node, &SharedPeerData::default()))
     }
 }
 

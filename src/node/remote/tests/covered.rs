@@ -194,7 +194,7 @@ fn an_operation_needs_a_signature_or_a_batch() {
     sealed.statements.iter_mut().for_each(strip);
     let refused = b.node.follow(&id, &a.node.key(), vec![sealed]);
     assert!(
-        matches!(&refused, Err(Refused::Fault(why)) if why.contains("no signature")),
+        matches!(&refused, Err(HistoryRefusal::Fault(why)) if why.contains("no signature")),
         "{refused:?}"
     );
     network.members[1].asks = by_ids;

@@ -4,7 +4,7 @@ use super::{
     steps::{clock, home},
     *,
 };
-use crate::{api::request::WishChange, node::follow_policy};
+use crate::{api::page::WishChange, node::follow_policy};
 
 /// A node with a demonstration page of one participant.
 fn demonstration() -> (Home, Id) {
@@ -50,9 +50,9 @@ fn a_demonstration_page_takes_no_seal_of_a_peer() {
     page.admit(&presence).unwrap();
     let (record, _) = page.seal_alone(&peer, BEGIN + 100).unwrap();
 
-    let sealed = Sealed { record: record.encode(), statements: bytes(&[presence]) };
+    let sealed = FetchedSeal { record: record.encode(), statements: bytes(&[presence]) };
     let followed = home.node.follow(&id, &peer.public(), vec![sealed]);
-    assert!(matches!(followed, Err(Refused::NotNow(_))), "{followed:?}");
+    assert!(matches!(followed, Err(HistoryRefusal::NotNow(_))), "{followed:?}");
     assert_eq!(home.page(&id).page().height(), 0);
 }
 

@@ -4,11 +4,14 @@ use std::collections::BTreeSet;
 
 use super::{network::TestNetwork, *};
 use crate::{
-    api::{page::ImportOutcome, report::Kept, request::WishChange},
+    api::{
+        page::{ImportOutcome, WishChange},
+        report::StorageReason,
+    },
     clock,
     config::peers::Lan,
     daemon::handlers::{Api, session::import_and_report},
-    dns::{Answer, Lacking, query_name::QueryName as NamePath},
+    dns::{Answer, MissingPage, query_name::QueryName as NamePath},
     limits::MISS_PATIENCE,
     node::{follow_policy, retention::policy::RetentionLimits},
     page::entry::RecordSets,
@@ -212,7 +215,7 @@ fn pages_with_a_reason_stay_and_report_it() {
     for n in 0..5 {
         scenario.asks(n);
         let page = scenario.below[n];
-        assert_eq!(scenario.node().kept(&page), Some(Kept::Asked), "{n}");
+        assert_eq!(scenario.node().kept(&page), Some(StorageReason::Asked), "{n}");
         match n {
             0 => _ = scenario.network.members[1].home.pass(&page, 7, &[]),
             1 => {
@@ -238,20 +241,27 @@ fn pages_with_a_reason_stay_and_report_it() {
         assert_eq!(each, one_by_one);
         each
     };
-    let expect = [Kept::Used, Kept::Wished, Kept::Trusted, Kept::Hosted, Kept::Asked].map(Some);
+    let expect = [
+        StorageReason::Used,
+        StorageReason::Wished,
+        StorageReason::Trusted,
+        StorageReason::Hosted,
+        StorageReason::Asked,
+    ]
+    .map(Some);
     assert_eq!(reasons(&scenario), expect);
     let mut scenario = scenario.restart();
     assert_eq!(reasons(&scenario), expect);
-    assert_eq!(scenario.node().kept(&scenario.above), Some(Kept::Trusted));
+    assert_eq!(scenario.node().kept(&scenario.above), Some(StorageReason::Trusted));
     assert_eq!(scenario.evicts(RetentionLimits { pages: 9, bytes: u64::MAX }), NOTHING);
     scenario.node().set_anchor(&c2, None).unwrap();
-    assert_eq!(scenario.node().kept(&scenario.below[2]), Some(Kept::Asked));
+    assert_eq!(scenario.node().kept(&scenario.below[2]), Some(StorageReason::Asked));
     assert_eq!(scenario.evicts(NONE), [4, 2, 3], "the one that only names this node goes last");
     scenario.holds(&[0, 1]);
     // No held page is below the parent any more.
     scenario.node().set_anchor(&ct, None).unwrap();
-    assert_eq!(scenario.node().kept(&scenario.above), Some(Kept::Asked));
-    assert_eq!(scenario.node().kept(&scenario.below[0]), Some(Kept::Used));
+    assert_eq!(scenario.node().kept(&scenario.above), Some(StorageReason::Asked));
+    assert_eq!(scenario.node().kept(&scenario.below[0]), Some(StorageReason::Used));
 }
 
 /// N2 accepts: a page that the operator imports after queries fetched it, even if nothing in the
@@ -273,12 +283,12 @@ fn a_queried_page_stays_once_it_is_imported() {
                 import_and_report(Api::offline(scenario.node()), page_log, &mut |_, _, _| {})
                     .unwrap();
             assert_eq!((carried.outcome, carried.statements), expect);
-            assert_eq!(carried.page.kept, Some(Kept::Brought));
+            assert_eq!(carried.page.kept, Some(StorageReason::Brought));
         }
     }
     for _ in 0..2 {
         let kept = scenario.node().all_kept();
-        let expect = [Kept::Brought, Kept::Brought, Kept::Asked];
+        let expect = [StorageReason::Brought, StorageReason::Brought, StorageReason::Asked];
         assert_eq!([0, 1, 2].map(|n| kept[&scenario.below[n]]), expect);
         scenario = scenario.restart();
     }
@@ -373,7 +383,8 @@ fn the_driver_removes_pages_and_saves_query_times() {
     let (giving, at, _runtime) = starts(&a.node, None, 9);
     let fetches = |driver: &PeersService, home: &Home, n: usize| {
         clock.fetch_add(1, Ordering::Relaxed);
-        let lacking = Lacking { page: below[n], name: Name::parse(&format!("c{n}.ct")).unwrap() };
+        let lacking =
+            MissingPage { page: below[n], name: Name::parse(&format!("c{n}.ct")).unwrap() };
         // A page that has arrived before the wait began is not waited for.
         let is_here = || {
             driver.fetch_page_with_timeout(&lacking, MISS_PATIENCE)

@@ -6,7 +6,7 @@ use super::{
     *,
 };
 use crate::{
-    api::{page::ImportOutcome, problem::ProblemArea, report::Chosen, request::Failure},
+    api::{failure::Failure, page::ImportOutcome, problem::ProblemArea, report::ForkChoiceReport},
     daemon::handlers::{
         Api, attestations, pages::resolve_fork_and_report, proposal_list, upload::import_and_report,
     },
@@ -154,7 +154,7 @@ fn seals_of(home: &Home, id: &Id) -> Vec<SealRecord> {
     seals.map(|(_, bytes)| SealRecord::decode(bytes).unwrap()).collect()
 }
 
-fn decide(home: &Home, page: &Id, seal: &Id) -> Result<Chosen, Failure> {
+fn decide(home: &Home, page: &Id, seal: &Id) -> Result<ForkChoiceReport, Failure> {
     resolve_fork_and_report(Api::offline(&home.node), &page.to_string(), &seal.to_string()[..12])
 }
 
@@ -249,7 +249,11 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     home.node.seal_due();
     assert_eq!(home.page(&id).page().height(), 2);
     assert_eq!(home.node.seal_wait_reason(&id), Some(SealWaitReason::AwaitsChosenSeal));
-    assert_eq!(home.node.held_back(&id), None, "the missing seal has a report of its own");
+    assert_eq!(
+        home.node.seal_held_back_problem(&id),
+        None,
+        "the missing seal has a report of its own"
+    );
     let waits = Api::offline(&home.node).describe_problems(&[ProblemArea::Sealing]);
     assert!(waits.iter().any(|line| line.contains("waits for the seal")), "{waits:?}");
     home.pass(&id, 60, &[1, 2, 3]);
@@ -277,7 +281,10 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
         import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("but you chose"), "{failure}");
     let refused = Replica::adopt(&*home.node, snapshot(other, &id)).unwrap_err();
-    assert!(matches!(&refused, Refused::NotNow(why) if why.contains("you chose")), "{refused:?}");
+    assert!(
+        matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose")),
+        "{refused:?}"
+    );
     assert_eq!(home.page(&id).page().height(), 2);
     // A bundle and a snapshot of the chosen history are accepted.
     let again = home.again();
@@ -435,7 +442,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
     for home in [&home, &home.again()] {
         let refused = Replica::adopt(&*home.node, snapshot(left, &id)).unwrap_err();
         assert!(
-            matches!(&refused, Refused::NotNow(why) if why.contains("you chose")),
+            matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose")),
             "{refused:?}"
         );
         let failure =

@@ -68,7 +68,7 @@ fn a_kill_while_shortening_loses_nothing() {
 fn a_chosen_page_keeps_its_whole_history() {
     let (a, id) = with_history();
     let page = id.to_string();
-    let limit = crate::api::request::WishChange { bytes_max: Some(4096), ..Default::default() };
+    let limit = crate::api::page::WishChange { bytes_max: Some(4096), ..Default::default() };
     crate::node::follow_policy::follow(&a.node, &page, &limit).unwrap();
     assert_eq!(a.node.take_logs_due_for_shortening(), []);
     assert!(!a.node.set_keep_full_history(&page, Some(false)).unwrap());

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     governance::{
-        chain::{Known, compact::CompactProof},
+        chain::{TrustedSeal, compact::CompactProof},
         known_seal::{KnownSealAgreement, has_former_quorum},
         light_seal::LightSealState,
         operation::{RosterChange, SetRoster},
@@ -87,8 +87,8 @@ impl Club {
         home.again()
     }
 
-    fn genesis(&self) -> Known {
-        Known::genesis(self.members.page(&self.id).page().genesis())
+    fn genesis(&self) -> TrustedSeal {
+        TrustedSeal::genesis(self.members.page(&self.id).page().genesis())
     }
 
     fn is_proved_by(&self, home: &Home, known: KnownSeal) -> bool {

@@ -107,7 +107,7 @@ fn a_page_stops_growing_at_the_memory_limit() {
     wide.host(&id);
     let followed = narrow.node.follow(&id, &from, vec![wide.sealed(&id)]);
     assert!(
-        matches!(&followed, Err(Refused::Here(why)) if why.contains(TOO_LARGE_MESSAGE)),
+        matches!(&followed, Err(HistoryRefusal::Here(why)) if why.contains(TOO_LARGE_MESSAGE)),
         "{followed:?}"
     );
 

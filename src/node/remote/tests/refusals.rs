@@ -7,7 +7,7 @@ use super::{
 use crate::{
     daemon::handlers::{Api, pages::resolve_fork_and_report},
     node::verify::verify_page,
-    page::bundle::{self, Landing},
+    page::bundle::{self, SnapshotLanding},
 };
 
 /// A page with two valid seals at height 2. The sealer and the reader have the same seal, and do not know the rival.
@@ -43,7 +43,7 @@ impl Fork {
     fn check_not_followed(&self) {
         let Fork { id, sealer, reader, .. } = self;
         let followed = reader.node.follow(id, &sealer.node.key(), vec![sealer.sealed(id)]);
-        assert!(matches!(followed, Err(Refused::NotNow(_))), "{followed:?}");
+        assert!(matches!(followed, Err(HistoryRefusal::NotNow(_))), "{followed:?}");
         assert_eq!(reader.page(id).page().height() + 1, sealer.page(id).page().height());
     }
 }
@@ -150,7 +150,7 @@ fn a_download_needs_the_genesis_of_its_page() {
 #[test]
 fn a_stored_snapshot_needs_the_hash_of_its_proof() {
     let passage = Id::hash(&[b"proof"]);
-    let landing = Landing { height: 1, seal: Id::ZERO, passage, gone: Vec::new() };
+    let landing = SnapshotLanding { height: 1, seal: Id::ZERO, passage, gone: Vec::new() };
     let read = |proof: &[u8]| {
         let mut page_log = PageLog::default();
         let offset = 0u64.to_be_bytes();

@@ -254,5 +254,5 @@ fn a_node_behind_its_journal_does_not_vote() {
     let b = &network.members[1].home.node;
     assert_eq!([0, 1].map(|n| network.height(n, &id)), [Some(0); 2]);
     assert_eq!(b.store.open_height(&id, &voter).unwrap(), None);
-    assert!(b.held_back(&id).unwrap().contains("has voted at height 3"));
+    assert!(b.seal_held_back_problem(&id).unwrap().to_string().contains("has voted at height 3"));
 }

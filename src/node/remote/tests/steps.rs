@@ -4,7 +4,7 @@ use super::{network::TestNetwork, *};
 use crate::{
     api::{page::ImportOutcome, problem::ProblemArea},
     daemon::handlers::{Api, attestations, proposal_list, upload::import_and_report},
-    governance::chain::certificate_chain::{Standpoint, climb},
+    governance::chain::certificate_chain::verify_from_genesis,
     limits::SUPERSEDED_TOLD,
     sync::Event,
     time::date,
@@ -45,7 +45,7 @@ pub(crate) fn seal(home: &Home, id: &Id, last: u8) {
 fn check_certificates(home: &Home, id: &Id) {
     let page = home.page(id);
     let proofs = home.node.ladder(id).unwrap().above(0);
-    let known = climb(Standpoint::Genesis(page.page().genesis()), &proofs).unwrap();
+    let known = verify_from_genesis(page.page().genesis(), &proofs).unwrap();
     assert_eq!(known.head, page.page().head());
 }
 

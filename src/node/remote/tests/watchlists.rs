@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    governance::petition::{Asking, Petition},
+    governance::petition::{Petition, PetitionBody},
     node::petitions::{addressee::TargetPage, inbox, outbox},
     time::Timestamp,
 };
@@ -44,7 +44,7 @@ fn only_pages_with_petitions_are_visited() {
     let page = a.page(&id);
     let now = a.node.now();
     let rdata = vec![Rdata(Ipv4Addr::new(192, 0, 2, 1).octets().into())];
-    let asking = Asking {
+    let asking = PetitionBody {
         author: key(9).public().raw(),
         owner: Owner::parse("www", page.page().name()).unwrap(),
         sets: vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }],

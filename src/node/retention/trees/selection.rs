@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::{
-    dns::Lacking,
+    dns::MissingPage,
     id::Id,
     limits::{TREE_LINKS_MAX, TREE_PAGES_MAX},
     util::sort::CompactSort as _,
@@ -15,7 +15,7 @@ use crate::{
 /// A page with the pages below it.
 #[derive(Clone, Debug)]
 pub(crate) struct PageSubtree {
-    pub link: Lacking,
+    pub link: MissingPage,
     /// For a missing page, as far as it is known.
     pub size: PageFootprint,
     pub children: Vec<PageSubtree>,
@@ -96,7 +96,8 @@ mod tests {
     use crate::page::name::Name;
 
     fn page(name: &str, bytes: u64, children: Vec<PageSubtree>) -> PageSubtree {
-        let link = Lacking { page: Id::hash(&[name.as_bytes()]), name: Name::parse(name).unwrap() };
+        let link =
+            MissingPage { page: Id::hash(&[name.as_bytes()]), name: Name::parse(name).unwrap() };
         PageSubtree { link, size: PageFootprint { bytes, links: children.len() as u64 }, children }
     }
 

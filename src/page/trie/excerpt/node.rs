@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::{
     id::Id,
-    page::trie::{Path, Visited, leaf_hash, nibble, node_hash},
+    page::trie::{Path, VisitedNode, leaf_hash, nibble, node_hash},
 };
 
 /// About the bytes of a node in the encoding of P1, without the value of a leaf.
@@ -156,12 +156,12 @@ impl ExcerptNode {
     }
 
     /// Visits the nodes of the subtree in preorder.
-    pub(crate) fn visit<'n>(&'n self, visitor: &mut dyn FnMut(Visited<'n>)) {
+    pub(crate) fn visit<'n>(&'n self, visitor: &mut dyn FnMut(VisitedNode<'n>)) {
         self.visit_nodes_not_in_base(None, 0, &mut |node| {
             visitor(match node {
-                ExcerptNode::Hidden(hash) => Visited::Hidden(*hash),
-                ExcerptNode::Leaf(leaf) => Visited::Leaf(&leaf.key, &leaf.value),
-                ExcerptNode::Branch(branch) => Visited::Branch(branch.mask),
+                ExcerptNode::Hidden(hash) => VisitedNode::Hidden(*hash),
+                ExcerptNode::Leaf(leaf) => VisitedNode::Leaf(&leaf.key, &leaf.value),
+                ExcerptNode::Branch(branch) => VisitedNode::Branch(branch.mask),
             });
         });
     }

@@ -4,11 +4,8 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
-use super::{
-    super::{Part, Read},
-    *,
-};
-use crate::page::codec;
+use super::{super::Part, *};
+use crate::page::{codec, trie::piece::Read};
 
 type Map = BTreeMap<Id, Vec<u8>>;
 

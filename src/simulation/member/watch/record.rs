@@ -13,7 +13,7 @@ use crate::{
     governance::{
         Governance,
         rounds::{
-            Electorate, Proposed, Vote,
+            Electorate, RoundProposal, Vote,
             messages::{RoundMessages, SignedProposal, SignedVote},
         },
         seal::Step,
@@ -239,7 +239,7 @@ impl HeightRecord {
         now: &HeightObservation<'_>,
     ) -> Result<(), RuleViolation> {
         let proposal = now.messages.proposals.iter().find(|signed| signed.round == prevote.round);
-        let Some(Proposed { valid_round, seal, .. }) = proposal.map(SignedProposal::proposed)
+        let Some(RoundProposal { valid_round, seal, .. }) = proposal.map(SignedProposal::proposed)
         else {
             return Ok(());
         };
@@ -266,11 +266,11 @@ impl HeightRecord {
     }
 
     /// S3: a proposer repeats the newest seal with a quorum of prevotes, because locked nodes accept no other.
-    fn check_proposal(&self, proposed: Proposed) -> Result<(), RuleViolation> {
+    fn check_proposal(&self, proposed: RoundProposal) -> Result<(), RuleViolation> {
         let Some(valid) = self.valid else { return Ok(()) };
 
         if valid.round < proposed.round && proposed.valid_round < Some(valid.round) {
-            let Proposed { round, seal, .. } = proposed;
+            let RoundProposal { round, seal, .. } = proposed;
             return Err(format!(
                 "proposes {} in round {round}, and ignores the quorum of {}",
                 seal.short(),

@@ -34,7 +34,7 @@ fn written(disk: FakeDisk) -> (FakeDisk, Vec<PendingMove>, Vec<Id>) {
     for n in 1..=2u8 {
         let mut digester = Digester::default();
         digester.update(&[n; 100]);
-        let Digested { content, tree } = digester.finish().unwrap();
+        let ContentHashes { content, tree } = digester.finish().unwrap();
         let from = PathBuf::from(format!("/content/new-{n}"));
         disk.open(&from, Access::Create).unwrap().write_at(0, &[n; 100]).unwrap();
         let name = content.to_string();

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use super::{ChangeDescriber, LogTail, list_final_changes_of_seal, replaced_keys};
 use crate::{
     api::{
-        change::ChangeDetails, proposal::ProposalState, request::Failure, sentence::ChangeReview,
+        change::ChangeDetails, failure::Failure, proposal::ProposalState, sentence::ChangeReview,
         timeline::EventCards,
     },
     daemon::handlers::{Api, operations::closed_state},

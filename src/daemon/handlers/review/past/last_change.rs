@@ -4,7 +4,7 @@ use super::{ChangeDescriber, KnownOperation, LogTail, build_final_change, build_
 use crate::{
     api::{
         change::{ChangeDetails, ChangeTense},
-        request::Failure,
+        failure::Failure,
         review::FinalChange,
         timeline::LastChange,
     },

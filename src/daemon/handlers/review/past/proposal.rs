@@ -12,8 +12,8 @@ use crate::{
     api::{
         change::{ChangeTense, WithdrawalKind},
         error::proposal::ProposalError,
+        failure::Failure,
         proposal::ProposalState,
-        request::Failure,
         review::{Voter, VoterGroup},
         timeline::{ProposalCard, ProposalPlace},
     },

@@ -4,7 +4,7 @@ use super::{AppliedSeal, ChangeDescriber, LogTail, build_final_change};
 use crate::{
     api::{
         change::ChangeDetails,
-        request::Failure,
+        failure::Failure,
         timeline::{SeenHeight, UnseenChanges},
     },
     daemon::handlers::{

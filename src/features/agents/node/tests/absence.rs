@@ -1,7 +1,11 @@
 //! Messages for a node that is off for a long time, while its page changes its hosts (A1, A6).
 
 use super::*;
-use crate::features::agents::{Card, Change, attachment::SealedContent, card::CardBody};
+use crate::features::agents::{
+    Change,
+    attachment::SealedContent,
+    card::{Card, CardBody},
+};
 
 const DAY: u64 = 86_400;
 

@@ -5,7 +5,7 @@ use super::{
     state::SubsonicState,
 };
 use crate::{
-    features::music::{index::LibraryIndex, library::Listed},
+    features::music::{index::LibraryIndex, library::ListedTrack},
     id::Id,
 };
 
@@ -13,7 +13,7 @@ use crate::{
 pub(super) fn find_song_file<'i>(
     query: &Query,
     index: &'i LibraryIndex,
-) -> Result<&'i Listed, SubsonicError> {
+) -> Result<&'i ListedTrack, SubsonicError> {
     let id = query.required_id("id")?;
     let content = index.find_song(&id).map_or(id, |song| index.song(song).track.content);
     index.shelf.track(&content).ok_or_else(|| SubsonicError::not_found("song"))
@@ -24,7 +24,7 @@ pub(super) fn find_cover_file<'i>(
     query: &Query,
     index: &'i LibraryIndex,
     state: &SubsonicState,
-) -> Result<&'i Listed, SubsonicError> {
+) -> Result<&'i ListedTrack, SubsonicError> {
     let id = query.required_id("id")?;
     let picture = |content: Id| {
         index.shelf.track(&content).filter(|listed| listed.track.media_type.starts_with("image/"))

@@ -36,11 +36,11 @@ impl SubsonicError {
 
 /// The parameters of a request.
 #[derive(Debug, Default)]
-pub struct Query(BTreeMap<String, Vec<String>>);
+pub(crate) struct Query(BTreeMap<String, Vec<String>>);
 
 impl Query {
     /// Reads `name=value&…`. Where one value is expected, the first of several equal names counts.
-    pub fn read(text: &[u8]) -> Query {
+    pub(crate) fn read(text: &[u8]) -> Query {
         let mut parameters: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for (name, value) in form_urlencoded::parse(text) {
             parameters.entry(name.into_owned()).or_default().push(value.into_owned());

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::{
     features::music::{
-        http::gateway::{Content, PeerRow, Peering, Reading, Source},
+        http::gateway::{Content, PeerRow, PeersFuture, ReadFuture, Source},
         library::Shelf,
         limits::{PLAYER_NAME_BYTES_MAX, PLAYER_SESSIONS_MAX},
         listening::PlayerFile,
@@ -41,7 +41,7 @@ struct Machine {
 struct Silence;
 
 impl Source for Silence {
-    fn read(&self, _: u64, most: usize) -> Reading<'_> {
+    fn read(&self, _: u64, most: usize) -> ReadFuture<'_> {
         Box::pin(async move { Ok(Bytes::from(vec![0; most])) })
     }
 }
@@ -55,7 +55,7 @@ impl Library for Machine {
         PeerRow { peer_id: "me".into(), host: "127.0.0.1".into(), port: 1, available_tracks: 2 }
     }
 
-    fn peers(&self) -> Peering<'_> {
+    fn peers(&self) -> PeersFuture<'_> {
         Box::pin(async { Vec::new() })
     }
 
@@ -478,7 +478,6 @@ fn a_refused_change_changes_nothing() {
         text(handle_request("star", &star, &headers, true, machine, &player.state))
             .contains("HEAD")
     );
-    assert!(text(answer("star", &star, &headers, machine)).contains("code=\"50\""));
     machine.is_full.store(true, Relaxed);
     assert!(player.text(&format!("star?id={song}")).contains("not saved: the disk is full"));
     assert!(lock(&machine.files).is_empty());

@@ -42,7 +42,8 @@ fn record() -> ServiceRecord {
 }
 
 fn list(lines: &str) -> SuffixList {
-    SuffixList::parse(format!("127.0.0.1:53\n{}", lines.replace(' ', "\n")).as_bytes()).unwrap()
+    let text = format!("127.0.0.1:53\n{}", lines.replace(' ', "\n"));
+    SuffixList { with_relay: false, ..SuffixList::parse(text.as_bytes()).unwrap() }
 }
 
 /// One turn of the guard. Returns whether it changed the machine.
@@ -372,10 +373,8 @@ fn the_relay_is_listed_only_while_it_can_work() {
         assert_eq!(parse_nameservers(&resolv_conf(&root)), expect);
     };
 
-    check("127.0.0.1:53\nct\n!relay\n", &[RELAY_LINK], &["127.0.0.1", "198.19.0.53"]);
-    check("127.0.0.1:53\nct\n!relay\n", &[], &["127.0.0.1"]);
-    // A daemon of 0.6.
-    check("127.0.0.1:53\nct\n", &[RELAY_LINK], &["127.0.0.1"]);
+    check("127.0.0.1:53\nct\n", &[RELAY_LINK], &["127.0.0.1", "198.19.0.53"]);
+    check("127.0.0.1:53\nct\n", &[], &["127.0.0.1"]);
 }
 
 #[test]

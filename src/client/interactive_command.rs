@@ -1,0 +1,18 @@
+//! Runs a command that may ask for a password at the terminal.
+
+use std::process::{Command, Stdio};
+
+use super::Result;
+use crate::api::error::restart::RestartError;
+
+pub(crate) fn run_interactive_command(words: &[&str]) -> Result<()> {
+    let command = words.iter().map(|word| (*word).to_owned()).collect();
+    let Some((program, arguments)) = words.split_first() else { return Ok(()) };
+
+    let cause = match Command::new(program).args(arguments).stdin(Stdio::inherit()).output() {
+        Ok(output) if output.status.success() => return Ok(()),
+        Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
+        Err(error) => error.to_string(),
+    };
+    Err(RestartError::CommandFailed { command, cause }.into())
+}

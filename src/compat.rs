@@ -1,3 +1,0 @@
-//! Old paths of the library.
-
-pub(crate) mod paths;

@@ -1,0 +1,36 @@
+//! What handlers keep for one client, from one call to the next.
+
+use std::{
+    any::{Any, TypeId},
+    collections::HashMap,
+};
+
+use crate::control::server::Takeover;
+
+/// The state of a transfer that takes several calls. Its type belongs to the handlers of those calls.
+pub(crate) trait Transfer: Any + Send {
+    /// Whether the client has begun the transfer, and has not finished it.
+    fn is_unfinished(&self) -> bool;
+}
+
+#[derive(Default)]
+pub(crate) struct SessionState {
+    /// The user of the client, by number.
+    pub user: u32,
+    /// The pipe that the last call has opened.
+    pub takeover: Option<Takeover>,
+    transfers: HashMap<TypeId, Box<dyn Transfer>>,
+}
+
+impl SessionState {
+    /// The client's transfer of this type, which is created at its first use.
+    pub(crate) fn transfer<T: Transfer + Default>(&mut self) -> &mut T {
+        let entry = self.transfers.entry(TypeId::of::<T>());
+        let transfer: &mut dyn Any = entry.or_insert_with(|| Box::new(T::default())).as_mut();
+        transfer.downcast_mut().expect("a transfer is stored under its own type")
+    }
+
+    pub(super) fn is_transferring(&self) -> bool {
+        self.transfers.values().any(|transfer| transfer.is_unfinished())
+    }
+}
