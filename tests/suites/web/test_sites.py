@@ -10,9 +10,12 @@ from site_helpers import FILM, copy_of, disk_bytes, folder_of, parts_of, publish
 
 WWW = "http://www.ourclub.localhost:8055/"
 
+# XOR with these bytes, the polynomial of CRC-32, changes a file and keeps its checksum.
+CRC_POLYNOMIAL = bytes([0x41, 0x06, 0x71, 0xDB, 0x01])
 
-def publish_beside_damaged_track(home, name):
-    """Proposes a site with a song, of which the home also has a damaged copy as music. Returns the song and the proposal."""
+
+def add_track(home):
+    """Stores a new song as music. Returns the song, a folder that has it as song.wav, and the stored file."""
     sound = io.BytesIO()
     with wave.open(sound, "wb") as track:
         track.setparams((1, 1, 8000, 0, "NONE", ""))
@@ -22,9 +25,7 @@ def publish_beside_damaged_track(home, name):
 
     home.run("track", "add", folder / "song.wav", "--no-propose")
     digest = sha256(song).hex()
-    (parts_of(home).parent / "content" / digest[:2] / digest).write_bytes(bytes(len(song)))
-
-    return song, home.run("site", "publish", folder, name, "-q")
+    return song, folder, parts_of(home).parent / "content" / digest[:2] / digest
 
 
 class Story(lab.Test):
@@ -140,8 +141,9 @@ class Story(lab.Test):
         self.assertEqual(self.ben.curl(WWW + "only-1.txt").status, 200)
 
     def test_a_damaged_track_does_not_spoil_an_equal_file(self):
-        song, proposal = publish_beside_damaged_track(self.ann, "song.ourclub")
-        self.club.approve(proposal)
+        song, folder, stored = add_track(self.ann)
+        stored.write_bytes(bytes(len(song)))
+        self.club.approve(self.ann.run("site", "publish", folder, "song.ourclub", "-q"))
         self.assertEqual(self.ben.curl("http://song.ourclub.localhost:8055/song.wav").body, song)
 
     def test_a_follower_can_request_a_site(self):
@@ -151,6 +153,33 @@ class Story(lab.Test):
         take_up = lambda: self.ann.run("propose", "ourclub", "--from-request", request, "-q", check=False)
         self.club.approve(lab.wait_for(take_up, "the request"))
         lab.wait_for(lambda: self.ben.curl("http://dan.ourclub.localhost:8055/").text == "by Dan", "Dan's site")
+
+
+class FalseBytes(lab.Test):
+    def test_false_bytes_of_a_peer_are_not_served(self):
+        eve, finn, gus = lab.Home("eve"), lab.Home("finn"), lab.Home("gus")
+        club, url = lab.Club("ourclub", eve), "http://song.ourclub.localhost:8055/song.wav"
+        club.follow(finn)
+        club.follow(gus)
+        song, folder, stored = add_track(eve)
+        club.approve(eve.run("site", "publish", folder, "song.ourclub", "-q"))
+
+        # Eve answers a request for the part from her music. Once she has sent it, she checks only its CRC-32.
+        lab.wait_for(lambda: finn.curl(url).body == song, "the song at Finn's")
+        finn.stop()
+        damaged = bytearray(song)
+        for offset, term in enumerate(CRC_POLYNOMIAL, start=77):
+            damaged[offset] ^= term
+        stored.write_bytes(damaged)
+
+        response = gus.curl(url)
+        self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
+        self.assertIn("not on this machine yet", response.text)
+        self.assertIn("a peer sent an invalid part of a site", gus.log.read_text())
+
+        eve.stop()
+        finn.start()
+        self.assertEqual(lab.wait_for(lambda: (got := gus.curl(url)).status == 200 and got, "the song at Gus's").body, song)
 
 
 lab.main()
