@@ -170,7 +170,11 @@ update_service() {
 # Under sudo, the daemon is that of the user who called sudo. The exit code 4 means that no daemon runs.
 restart_daemon() {
     set -- "$program" serve --restart
-    if [ "$user" = 0 ] && [ "${SUDO_USER:-root}" != root ]; then set -- sudo -H -u "$SUDO_USER" "$@"; fi
+    if [ "$user" = 0 ] && [ "${SUDO_USER:-root}" != root ]; then
+        # sudo drops this variable, without which `systemctl --user` cannot reach the unit of `djdns autostart`.
+        if [ "$system" = Linux ] && [ -n "${SUDO_UID:-}" ]; then set -- env "XDG_RUNTIME_DIR=/run/user/$SUDO_UID" "$@"; fi
+        set -- sudo -H -u "$SUDO_USER" "$@"
+    fi
     status=0
     said=$("$@" 2>&1 </dev/null) || status=$?
     case $status in
