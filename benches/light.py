@@ -324,7 +324,7 @@ def whole_copy(peer, page, changed, cost):
     seal(peer, changed, 4)
     until("the whole copy follows", lambda: whole.height() == peer.height())
     cost["change"], height = proxy.take() / CHANGES, peer.height()
-    peer.run("set", "--page", "bench", owner(NAMES // 2), "A", "192.0.2.1")
+    peer.run("set", f"{owner(NAMES // 2)}.bench", "A", "192.0.2.1")
     until("the whole copy follows", lambda: whole.height() > height)
     cost["single"] = proxy.take()
     whole.stop()
