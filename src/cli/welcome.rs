@@ -25,6 +25,9 @@ pub(crate) fn print_next_steps(context: &mut CommandContext) {
             let state = "The daemon runs an older version of djdns. Next:".to_owned();
             (state, vec![suggest_command(RESTART_COMMAND, "restart it with this version")])
         }
+        Err(error) if context.greet_daemon().is_ok_and(|daemon| daemon.is_newer()) => {
+            (error.to_string(), Vec::new())
+        }
         // Without readable data, this is a new machine.
         Ok(None) | Err(_) => steps_for_new_user(context),
     };

@@ -27,10 +27,18 @@ impl Client {
     /// older watcher of the login is replaced.
     pub(crate) fn restart_daemon(&mut self, program: &Path) -> Result<()> {
         self.disconnect();
-        let Some(connection) = self.connect_to_daemon()? else {
+        let Some(mut connection) = self.connect_to_daemon()? else {
             return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
         };
         let process = connection.daemon_pid();
+
+        // This program may be unable to open the data of a newer daemon, and the machine would have no DNS.
+        // A daemon that does not respond may need the restart most.
+        if let Ok(greeting) = connection.greet()
+            && greeting.is_newer()
+        {
+            return greeting.check_version();
+        }
         drop(connection);
 
         let running_program = process.and_then(launcher::program);
@@ -68,7 +76,8 @@ impl Client {
                     self.check_port_permission(program)?;
                     self.update_login_entries(old, program)?;
                 }
-                run_interactive_command(&unit.restart_command())
+                let words = unit.restart_command();
+                run_interactive_command(&Vec::from_iter(words.iter().map(String::as_str)))
             }
             // Without `serve`, another program has embedded the daemon.
             ProcessLauncher::Command(invocation)

@@ -30,6 +30,11 @@ impl Greeting {
         Greeting { version: env!("CARGO_PKG_VERSION").to_owned(), process: std::process::id(), dns }
     }
 
+    /// Whether the daemon has a later minor version than this program.
+    pub(crate) fn is_newer(&self) -> bool {
+        compare_minor_versions(&self.version, env!("CARGO_PKG_VERSION")).is_gt()
+    }
+
     /// Fails unless the daemon understands this program's calls.
     pub(crate) fn check_version(&self) -> Result<(), ClientError> {
         match compare_minor_versions(&self.version, env!("CARGO_PKG_VERSION")) {

@@ -8,6 +8,7 @@ use std::{
 };
 
 use super::{platform::Platform, privileges, users};
+use std::env;
 
 /// What has started a process.
 #[derive(Debug, PartialEq, Eq)]
@@ -148,13 +149,22 @@ impl Invocation {
 }
 
 impl SystemdUnit {
-    fn systemctl_command(&self) -> Vec<&'static str> {
-        if self.is_of_user { vec!["systemctl", "--user"] } else { vec!["systemctl"] }
+    fn systemctl_command(&self) -> Vec<String> {
+        let mut words = Vec::new();
+        // `su`, `sudo -u` and cron do not set the variable that leads to the user's manager.
+        if self.is_of_user && env::var_os("XDG_RUNTIME_DIR").is_none() {
+            words.push("env".to_owned());
+            words.push(format!("XDG_RUNTIME_DIR=/run/user/{}", users::real_id()));
+        }
+
+        words.push("systemctl".to_owned());
+        words.extend(self.is_of_user.then(|| "--user".to_owned()));
+        words
     }
 
     fn main_process(&self) -> Option<u32> {
         let words = self.systemctl_command();
-        let mut command = Command::new(words[0]);
+        let mut command = Command::new(&words[0]);
         command.args(&words[1..]).args(["show", "--property=MainPID", "--value", "--", &self.name]);
 
         let output = command.stdin(Stdio::null()).output().ok()?;
@@ -162,14 +172,14 @@ impl SystemdUnit {
     }
 
     /// The command with which this user restarts the unit.
-    pub(crate) fn restart_command(&self) -> Vec<&str> {
+    pub(crate) fn restart_command(&self) -> Vec<String> {
         let mut words = Vec::new();
         if !self.is_of_user && !privileges::is_root() {
-            words.push("sudo");
+            words.push("sudo".to_owned());
         }
 
         words.extend(self.systemctl_command());
-        words.extend(["restart", self.name.trim_end_matches(".service")]);
+        words.extend(["restart", self.name.trim_end_matches(".service")].map(str::to_owned));
         words
     }
 }

@@ -207,11 +207,16 @@ fn the_restart_is_offered_once_at_a_terminal() {
 
 /// The restart would be a downgrade.
 #[test]
-fn a_newer_daemon_is_never_offered_a_restart() {
+fn a_newer_daemon_is_never_restarted() {
     let home = Home::new();
     let (_daemon, requests) = start_as_version(&home, NEWER);
 
-    for message in [fail(&home, &PROPOSE), fail(&home, &["status"]), fail_at_a_terminal(&home)] {
+    for message in [
+        fail(&home, &PROPOSE),
+        fail(&home, &["status"]),
+        fail(&home, &["serve", "--restart"]),
+        fail_at_a_terminal(&home),
+    ] {
         assert!(message.contains(NEWER) && message.contains("newer"), "{message}");
         assert!(!message.to_lowercase().contains("restart"), "{message}");
     }

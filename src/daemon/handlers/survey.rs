@@ -62,7 +62,7 @@ pub(super) fn concerns_user(node: &Node, page: &Governance) -> bool {
     node.who_chose_page(&page.page().id()) == PageChooser::User || node.is_hosted(page)
 }
 
-/// [`unsealed_page`] as data.
+/// What keeps a page from being sealed, if anything does.
 pub(super) fn find_seal_obstacle(
     page: &Governance,
     attendance: &NodeAttendance,

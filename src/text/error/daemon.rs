@@ -21,7 +21,7 @@ impl Display for DaemonError {
             NewerDaemon { version } => write!(
                 f,
                 "the daemon runs djdns {version}, which is newer than this program ({})\n\
-                 Nothing was changed. Use the djdns program that the daemon was started with, or update this program",
+                 Use the djdns program that the daemon was started with, or update this program",
                 env!("CARGO_PKG_VERSION")
             ),
             UnknownRequest => write!(

@@ -25,6 +25,9 @@ const ROOT_ENUM: &str = "ProblemKind";
 /// The variant that only hides `InternalProblem` from the library's users. Its problems get no heading of their own.
 const HIDING_VARIANT: &str = "Other";
 
+/// The variants that programs may match, but that this version never reports.
+const UNREPORTED_VARIANTS: [&str; 2] = ["OlderDaemon", "Foreign"];
+
 #[derive(Clone)]
 struct Variant {
     enum_name: String,
@@ -115,6 +118,10 @@ impl Sources {
         let mut problems = Vec::new();
 
         for variant in self.parse_enum(enum_name) {
+            if enum_name == ROOT_ENUM && UNREPORTED_VARIANTS.contains(&variant.name.as_str()) {
+                continue;
+            }
+
             let Some(remedy) = variant.remedy.clone() else {
                 let wrapped = variant.wrapped_type.as_ref();
                 let wrapped = wrapped.unwrap_or_else(|| panic!("{} has no remedy", variant.name));
