@@ -6,7 +6,10 @@
 mod tick;
 mod timestamp;
 
-use time::{Date, Month, Time, UtcDateTime};
+use jiff::{
+    SignedDuration,
+    civil::{self, Date, DateTime},
+};
 
 pub(crate) use self::tick::Tick;
 pub use self::{tick::MonotonicClock, timestamp::Timestamp};
@@ -14,12 +17,7 @@ use crate::util::plural::format_count;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.
 pub(crate) fn date(seconds: u64) -> String {
-    let time = to_calendar(seconds);
-    let (year, month, day) = time.to_calendar_date();
-    let (hour, minute, second) = time.as_hms();
-    let month = u8::from(month);
-
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z")
+    to_calendar(seconds).strftime("%FT%TZ").to_string()
 }
 
 /// The start of a state, for people: `19:27 UTC, 3 minutes ago`, with the day if that was long ago.
@@ -42,8 +40,11 @@ pub(crate) fn lasted(seconds: u64) -> String {
 /// Seconds of a day.
 const DAY_SECONDS: u64 = 86_400;
 
-/// Reads a time in UTC: `2027-01-15`, which is its first second, `2027-01-15T08:30:00Z`, or a span
-/// from `now` on: `14d`, `36h`, `90m`.
+/// The start of 1970, from which seconds are counted.
+const EPOCH: DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
+
+/// Reads a time: `2027-01-15`, which is its first second in UTC, a time of RFC 3339 such as `2027-01-15T08:30:00+01:00`, or a
+/// span from `now` on: `14d`, `36h`, `90m`.
 ///
 /// # Errors
 /// A message for the user.
@@ -77,42 +78,25 @@ pub(crate) fn span(text: &str) -> Option<u64> {
         "s" | "sec" | "second" | "seconds" => 1,
         _ => return None,
     };
-    whole(number)?.checked_mul(seconds)
+    u64::from(number.parse::<u32>().ok()?).checked_mul(seconds)
 }
 
+/// A time without an offset is refused, because its zone is unknown. Fractions of a second are dropped.
 fn parse_timestamp(text: &str) -> Option<u64> {
-    let (day, time) = text.split_once('T').unwrap_or((text, "00:00:00Z"));
-    from_calendar(fields(day, '-')?, fields(time.strip_suffix('Z')?, ':')?)
+    match Date::strptime("%F", text) {
+        Ok(day) => from_calendar(day.into()),
+        Err(_) => text.parse::<jiff::Timestamp>().ok()?.as_second().try_into().ok(),
+    }
 }
 
-/// Three whole numbers.
-fn fields(text: &str, between: char) -> Option<[u64; 3]> {
-    let fields: Vec<u64> = text.split(between).map(whole).collect::<Option<_>>()?;
-    fields.try_into().ok()
+/// The date and time in UTC of a number of seconds since 1970. Later times than the year 9999 count as its end.
+pub(crate) fn to_calendar(seconds: u64) -> DateTime {
+    EPOCH.saturating_add(SignedDuration::from_secs(seconds.try_into().unwrap_or(i64::MAX)))
 }
 
-fn whole(text: &str) -> Option<u64> {
-    let is_short = (1..=9).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-    is_short.then(|| text.parse().ok()).flatten()
-}
-
-/// The date and time of a number of seconds since 1970. Later times than the year 9999 count as its end.
-pub(crate) fn to_calendar(seconds: u64) -> UtcDateTime {
-    let seconds = i64::try_from(seconds).unwrap_or(i64::MAX);
-    UtcDateTime::from_unix_timestamp(seconds).unwrap_or(UtcDateTime::MAX)
-}
-
-/// The seconds since 1970 of a date and a time in UTC. `None` if they do not exist, or are before 1970.
-pub(crate) fn from_calendar(
-    [year, month, day]: [u64; 3],
-    [hour, minute, second]: [u64; 3],
-) -> Option<u64> {
-    let narrow = |number: u64| u8::try_from(number).ok();
-    let month = Month::try_from(narrow(month)?).ok()?;
-    let date = Date::from_calendar_date(year.try_into().ok()?, month, narrow(day)?).ok()?;
-    let time = Time::from_hms(narrow(hour)?, narrow(minute)?, narrow(second)?).ok()?;
-
-    UtcDateTime::new(date, time).unix_timestamp().try_into().ok()
+/// The seconds since 1970 of a date and time in UTC. `None` if it is before 1970.
+pub(crate) fn from_calendar(time: DateTime) -> Option<u64> {
+    time.duration_since(EPOCH).as_secs().try_into().ok()
 }
 
 /// The time until something expires, rounded: a second after 14 days began, 14 are left.
@@ -148,6 +132,28 @@ mod tests {
             assert_eq!(date(seconds), text);
             assert_eq!(when(text, 7), Ok(seconds));
         }
+    }
+
+    #[test]
+    fn a_time_may_have_an_offset_and_a_fraction() {
+        for text in [
+            "2023-11-14T23:13:20+01:00",
+            "2023-11-14T16:43:20-05:30",
+            "2023-11-14T22:13:20.999Z",
+            "2023-11-14 22:13:20z",
+        ] {
+            assert_eq!(when(text, 7), Ok(1_700_000_000), "{text}");
+        }
+        for wrong in ["2023-11-14T22:13:20", "2023-11-14T22:13", "1970-01-01T00:00:00+01:00"] {
+            assert!(when(wrong, 7).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn the_calendar_ends_with_the_year_9999() {
+        assert_eq!(date(u64::MAX), "9999-12-31T23:59:59Z");
+        assert_eq!(when("9999-12-31", 7), Ok(253_402_214_400));
+        assert_eq!(Timestamp(1_799_400_600).in_words(), "8 January 2027, 09:30 UTC");
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub(crate) struct AuditCommand {
     /// One JSON object per line, or comma-separated values with a header (RFC 4180)
     #[arg(long, value_enum, default_value = "json")]
     format: Format,
-    /// Only rows from this time on: a day, a time in UTC, or a time ago, such as 14d, 36h, 90m
+    /// Only rows from this time on: a day, a time as in RFC 3339, or a time ago, such as 14d, 36h, 90m
     #[arg(long, value_name = "WHEN")]
     from: Option<String>,
     /// Only rows before this time, in the same format as --from

@@ -99,7 +99,7 @@ pub(crate) struct DelegateCommand {
     /// A member, by name or key, and the share of your power in percent, with up to two decimals [default: 100]; may be repeated
     #[arg(long, value_name = "KEY[=PERCENT]", value_parser = parse_delegate_share)]
     to: Vec<(String, u16)>,
-    /// End of the delegation: a day, a time in UTC, or a duration such as 14d [default: until --back]
+    /// End of the delegation: a day, a time as in RFC 3339, or a duration such as 14d [default: until --back]
     #[arg(long, value_name = "WHEN", requires = "to")]
     until: Option<String>,
     /// Also lend your seat, so that your machine may go off

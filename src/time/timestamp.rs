@@ -43,15 +43,7 @@ impl Timestamp {
 
     /// For a sentence: "18 January 2027, 09:30 UTC".
     pub(crate) fn in_words(self) -> String {
-        let at = super::to_calendar(self.0);
-        format!(
-            "{} {} {}, {:02}:{:02} UTC",
-            at.day(),
-            at.month(),
-            at.year(),
-            at.hour(),
-            at.minute()
-        )
+        super::to_calendar(self.0).strftime("%-d %B %Y, %H:%M UTC").to_string()
     }
 }
 

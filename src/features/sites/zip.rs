@@ -39,7 +39,8 @@ impl ZipWriter {
         let mut bytes = Vec::new();
         let total = usize::try_from(total).unwrap_or(usize::MAX);
         bytes.try_reserve_exact(total.saturating_add(SPARE_BYTES))?;
-        let (year, month, day) = time::to_calendar(now).to_calendar_date();
+        let at = time::to_calendar(now);
+        let (year, month, day) = (at.year(), at.month(), at.day());
         let date = ((year.clamp(1980, 2107) - 1980) as u16) << 9 | (month as u16) << 5 | day as u16;
         let time = ((now / 3600 % 24) << 11 | (now / 60 % 60) << 5) as u16;
         Ok(ZipWriter { bytes, directory: Vec::new(), files: 0, modified: [time, date] })
