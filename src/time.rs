@@ -7,7 +7,7 @@ mod tick;
 mod timestamp;
 
 use jiff::{
-    SignedDuration,
+    SignedDuration, Span, SpanRelativeTo,
     civil::{self, Date, DateTime},
 };
 
@@ -44,7 +44,7 @@ const DAY_SECONDS: u64 = 86_400;
 const EPOCH: DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
 
 /// Reads a time: `2027-01-15`, which is its first second in UTC, a time of RFC 3339 such as `2027-01-15T08:30:00+01:00`, or a
-/// span from `now` on: `14d`, `36h`, `90m`.
+/// span from `now` on: `14d`, `36h`, `1h30m`.
 ///
 /// # Errors
 /// A message for the user.
@@ -52,7 +52,7 @@ pub(crate) fn when(text: &str, now: u64) -> Result<u64, String> {
     let wrong = || {
         format!(
             "`{text}` is not a time: expected 2027-01-15, 2027-01-15T08:30:00Z, or a span like 14d, \
-             36h or 90m"
+             36h or 1h30m"
         )
     };
     let read = span(text).map(|span| now.saturating_add(span));
@@ -67,18 +67,16 @@ pub(crate) fn past(text: &str, now: u64) -> Result<u64, String> {
     span(text).map_or_else(|| when(text, now), |span| Ok(now.saturating_sub(span)))
 }
 
-/// Seconds of a span as `14d`, `36h`, `90m`, `5s` or `2 weeks`.
+/// Seconds of a span as `14d`, `1h30m`, `1.5h` or `2 weeks`. A day has 24 hours. Months and years have no fixed length, and are
+/// refused.
 pub(crate) fn span(text: &str) -> Option<u64> {
-    let (number, unit) = text.split_at(text.find(|letter: char| !letter.is_ascii_digit())?);
-    let seconds = match unit.trim_start() {
-        "w" | "week" | "weeks" => 7 * 86_400,
-        "d" | "day" | "days" => 86_400,
-        "h" | "hour" | "hours" => 3600,
-        "m" | "min" | "mins" | "minute" | "minutes" => 60,
-        "s" | "sec" | "second" | "seconds" => 1,
-        _ => return None,
-    };
-    u64::from(number.parse::<u32>().ok()?).checked_mul(seconds)
+    // `08:30:00` is meant as a time of day, but jiff reads eight and a half hours.
+    if text.contains(':') {
+        return None;
+    }
+    let span: Span = text.parse().ok()?;
+    let length = span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
+    length.as_secs().try_into().ok().filter(|_| length.subsec_nanos() == 0)
 }
 
 /// A time without an offset is refused, because its zone is unknown. Fractions of a second are dropped.
@@ -186,6 +184,19 @@ mod tests {
         }
         check("2027-01-15T24:00:00Z", None);
         check("1969-12-31", None);
+    }
+
+    #[test]
+    fn a_span_may_have_several_units() {
+        for text in ["1h30m", "1h 30m", "1.5h", "1 hour, 30 minutes", "90 mins", "5400 sec"] {
+            assert_eq!(span(text), Some(5400), "{text}");
+        }
+        assert_eq!(span("1w2d"), Some(9 * DAY_SECONDS));
+        assert_eq!(span("999999999s"), Some(999_999_999));
+        for wrong in ["1y", "1 month", "1M", "2d ago", "500ms", "08:30:00", "1h30", "99999999999d"]
+        {
+            assert_eq!(span(wrong), None, "{wrong}");
+        }
     }
 
     #[test]
