@@ -8,6 +8,7 @@ use crate::{
         input::{InputLimit, InputSource},
     },
     os::stdio,
+    util::text_file,
 };
 
 impl InputSource {
@@ -32,12 +33,11 @@ pub(crate) fn read(path: &Path, limit: InputLimit<'_>) -> Result<Vec<u8>> {
     InputSource::open(path)?.read_to_end(Vec::new(), limit)
 }
 
-/// Reads standard input as UTF-8. PowerShell may put a byte order mark in front, which is removed.
+/// Reads standard input as text. PowerShell may send UTF-16, or put a byte order mark in front.
 ///
 /// # Errors
-/// As [`read`]; or when it is not valid UTF-8.
+/// As [`read`]; or when it is no text.
 pub(crate) fn read_stdin_text(limit: InputLimit<'_>) -> Result<String> {
-    String::from_utf8(read(Path::new("-"), limit)?)
-        .map(|text| text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
-        .map_err(|_| ClientError::refused("standard input cannot be read: it is not valid UTF-8"))
+    text_file::read(&read(Path::new("-"), limit)?)
+        .map_err(|fault| ClientError::refused(format!("standard input cannot be read: {fault}")))
 }

@@ -25,7 +25,6 @@ use crate::{
     governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
     text::{review::standing, truncate_with_length},
-    util::text_file,
 };
 
 /// Vote on proposed changes of a page.
@@ -225,12 +224,7 @@ fn read_id_prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     };
     for word in typed {
         match word.as_str() {
-            "-" => text_file::read(&input::read("-".as_ref(), limit)?)
-                .map_err(|error| {
-                    ClientError::refused(format!("standard input cannot be read: {error}"))
-                })?
-                .split_whitespace()
-                .try_for_each(&mut add)?,
+            "-" => input::read_stdin_text(limit)?.split_whitespace().try_for_each(&mut add)?,
             word if ["yes", "no"].contains(&word.to_ascii_lowercase().as_str()) => {
                 return Err(ClientError::invalid(format!(
                     "`{word}` is not an id\n\

@@ -341,7 +341,8 @@ fn read_file(path: &Path) -> Result<Vec<u8>, CertificateFault> {
     match text_file::decode(&bytes) {
         Ok(Cow::Owned(text)) => Ok(text),
         // DER is refused later, by its name.
-        _ => Ok(bytes),
+        Ok(Cow::Borrowed(_)) => Ok(bytes),
+        Err(fault) => Err(CertificateFault::Unreadable(path.to_owned(), io::Error::other(fault))),
     }
 }
 

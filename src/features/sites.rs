@@ -18,7 +18,6 @@ pub(crate) mod client;
 pub(crate) mod config;
 pub(crate) mod console;
 pub(crate) mod daemon;
-mod encoding;
 mod file_names;
 pub(crate) mod findings;
 #[cfg(any(test, feature = "fuzzing"))]

@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, fmt};
 
+use encoding_rs::{Encoding, UTF_8};
 use memchr::memchr;
 
 /// Why a file is not read as text.
@@ -9,6 +10,8 @@ use memchr::memchr;
 pub enum TextFault {
     #[error("it is in UTF-32: save it as UTF-8")]
     Utf32,
+    #[error("it is in UTF-16 without a byte order mark: save it as UTF-8")]
+    UnmarkedUtf16,
     #[error("it is damaged UTF-16: save it as UTF-8")]
     DamagedUtf16,
     #[error("it is not valid UTF-8: save it as UTF-8")]
@@ -20,16 +23,22 @@ pub enum TextFault {
 /// # Errors
 /// [`TextFault`]. Octets that are not valid UTF-8 stay as they are: zone files may have them.
 pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, [u8]>, TextFault> {
-    let text = match bytes {
+    match bytes {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err(TextFault::Utf32),
-        [0xff, 0xfe, rest @ ..] => utf16_to_utf8(rest, u16::from_le_bytes)?,
-        [0xfe, 0xff, rest @ ..] => utf16_to_utf8(rest, u16::from_be_bytes)?,
-        [0xef, 0xbb, 0xbf, rest @ ..] => Cow::Borrowed(rest),
-        // ASCII characters without a mark.
-        [a, 0, b, 0, ..] if *a > 0 && *b > 0 => utf16_to_utf8(bytes, u16::from_le_bytes)?,
-        [0, a, 0, b, ..] if *a > 0 && *b > 0 => utf16_to_utf8(bytes, u16::from_be_bytes)?,
-        _ => Cow::Borrowed(bytes),
-    };
+        [a, 0, b, 0, ..] | [0, a, 0, b, ..] if *a > 0 && *b > 0 => {
+            return Err(TextFault::UnmarkedUtf16);
+        }
+        _ => {}
+    }
+
+    let (encoding, mark_bytes) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    let mut text = Cow::Borrowed(&bytes[mark_bytes..]);
+    if encoding != UTF_8 {
+        // It allocates once, so that no part of a secret stays behind.
+        let decoded = encoding.decode_without_bom_handling_and_without_replacement(&text);
+        text = Cow::Owned(decoded.ok_or(TextFault::DamagedUtf16)?.into_owned().into_bytes());
+    }
+
     // Old Macintosh programs end lines in a carriage return alone.
     if memchr(b'\n', &text).is_some() || memchr(b'\r', &text).is_none() {
         return Ok(text);
@@ -47,17 +56,9 @@ pub(crate) fn read(bytes: &[u8]) -> Result<String, TextFault> {
     String::from_utf8(decode(bytes)?.into_owned()).map_err(|_| TextFault::NotUtf8)
 }
 
-fn utf16_to_utf8(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Cow<'static, [u8]>, TextFault> {
-    let (pairs, rest) = bytes.as_chunks();
-    // One allocation, so that no part of a secret stays behind.
-    let mut text = String::with_capacity(pairs.len() * 3);
-    for letter in char::decode_utf16(pairs.iter().copied().map(unit)) {
-        text.push(letter.map_err(|_| TextFault::DamagedUtf16)?);
-    }
-    match rest {
-        [] => Ok(Cow::Owned(text.into_bytes())),
-        _ => Err(TextFault::DamagedUtf16),
-    }
+/// The text of a file as a browser reads it: a byte order mark decides, and damaged characters are replaced.
+pub(crate) fn read_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
 }
 
 /// A character that looks like a blank or a quote, or like nothing, and is another one. Word processors and web pages
@@ -138,13 +139,12 @@ mod tests {
         let big: Vec<u8> = utf16(u16::to_be_bytes);
         let check = |mark: &[u8], rest: &[u8]| {
             assert_eq!(read(&[mark, rest].concat()).as_deref(), Ok(text), "{mark:x?}");
+            assert_eq!(read_lossy(&[mark, rest].concat()), text, "{mark:x?}");
         };
         check(b"", text.as_bytes());
         check(b"\xef\xbb\xbf", text.as_bytes());
         check(b"\xff\xfe", &little);
         check(b"\xfe\xff", &big);
-        check(b"", &little);
-        check(b"", &big);
     }
 
     #[test]
@@ -152,10 +152,13 @@ mod tests {
         let check = |bytes: &[u8], expect: TextFault| assert_eq!(read(bytes), Err(expect));
         check(b"\xff\xfe\0\0a\0\0\0", TextFault::Utf32);
         check(b"\0\0\xfe\xff\0\0\0a", TextFault::Utf32);
+        check(b"a\0b\0", TextFault::UnmarkedUtf16);
+        check(b"\0a\0b", TextFault::UnmarkedUtf16);
         check(b"\xff\xfea\0b", TextFault::DamagedUtf16);
         check(b"\xff\xfe\0\xd8a\0", TextFault::DamagedUtf16);
         check(b"Gr\xfc\xdfe", TextFault::NotUtf8);
         assert_eq!(decode(b"Gr\xfc\xdfe").as_deref(), Ok(&b"Gr\xfc\xdfe"[..]));
+        assert_eq!(decode(b"\xef\xbb\xbf\xfc").as_deref(), Ok(&b"\xfc"[..]));
     }
 
     #[test]

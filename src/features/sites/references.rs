@@ -4,9 +4,8 @@ use std::{borrow::Cow, io::Read};
 
 use flate2::read::MultiGzDecoder;
 
-use super::{
-    encoding::decode_text, limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE,
-};
+use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE};
+use crate::util::text_file;
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,12 +60,13 @@ pub(crate) fn is_searchable(path: &str, size: u64) -> bool {
 /// The text of a searchable file. `None` if it cannot be unpacked within the limit.
 pub(crate) fn extract_text<'a>(path: &str, bytes: &'a [u8]) -> Option<Cow<'a, str>> {
     if paths::split_precompressed_path(path).is_none() {
-        return Some(decode_text(bytes));
+        return Some(text_file::read_lossy(bytes));
     }
     let mut plain = Vec::new();
     let mut unpacking = MultiGzDecoder::new(bytes).take(SITE_SEARCHED_FILE_BYTES_MAX + 1);
     let length = unpacking.read_to_end(&mut plain).ok()? as u64;
-    (length <= SITE_SEARCHED_FILE_BYTES_MAX).then(|| Cow::Owned(decode_text(&plain).into_owned()))
+    (length <= SITE_SEARCHED_FILE_BYTES_MAX)
+        .then(|| Cow::Owned(text_file::read_lossy(&plain).into_owned()))
 }
 
 /// Whether a page or a script has the call that installs a service worker.

@@ -16,11 +16,13 @@ use hyper::HeaderMap;
 use serde::Serialize;
 
 use super::{
-    encoding,
     limits::{SITE_RULE_BYTES_MAX, SITE_RULES_BYTES_MAX},
     paths::{self, FindFileFn, PathLookup},
 };
-use crate::{id::Id, util::plural::format_exact_byte_size};
+use crate::{
+    id::Id,
+    util::{plural::format_exact_byte_size, text_file},
+};
 
 pub(crate) const REDIRECTS_FILE: &str = "_redirects";
 pub(crate) const HEADERS_FILE: &str = "_headers";
@@ -221,13 +223,13 @@ fn for_each_line(
         return ignore(IgnoredRule::new(file, 1, "", IgnoredRuleReason::LargeFile));
     }
 
-    let text = encoding::decode_text(bytes).replace("\r\n", "\n");
+    let text = text_file::read_lossy(bytes).replace("\r\n", "\n");
     // UTF-16 without a byte order mark, or UTF-32.
     if text.chars().take(2).any(|c| c == '\0') {
         return ignore(IgnoredRule::new(file, 1, "", IgnoredRuleReason::Encoding));
     }
 
-    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim);
+    let lines = text.split(['\n', '\r']).map(str::trim);
     for (line, number) in lines.zip(1..) {
         if !line.is_empty()
             && !line.starts_with('#')
