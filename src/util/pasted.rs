@@ -5,20 +5,19 @@
 
 use percent_encoding::percent_decode_str;
 
+use super::text_file::is_invisible;
+
 /// The words of a text, without the `>` of quoted lines.
 fn words(text: &str) -> impl Iterator<Item = impl Iterator<Item = char>> {
     // Visible characters stay, so that a mistyped or shortened code is refused.
-    let is_kept = |letter: &char| !is_invisible(*letter);
+    let is_kept = |letter: &char| !is_invisible(*letter) && !is_variation_selector(*letter);
     let words = text.split_whitespace();
     words.map(move |word| word.chars().filter(is_kept).skip_while(|letter| *letter == '>'))
 }
 
-/// Soft hyphens, joiners, direction marks, variation selectors and the byte order mark.
-fn is_invisible(letter: char) -> bool {
-    matches!(
-        u32::from(letter),
-        0xad | 0x34f | 0x61c | 0x180e | 0x200b..=0x200f | 0x202a..=0x202e | 0x2060..=0x2069 | 0xfe00..=0xfe0f | 0xfeff
-    )
+/// It is part of an emoji in a name or a text, so it does not count as invisible there.
+fn is_variation_selector(letter: char) -> bool {
+    matches!(letter, '\u{fe00}'..='\u{fe0f}')
 }
 
 /// Whether a code that may be wrapped stands within one paragraph, and ends where a word ends.

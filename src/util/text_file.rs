@@ -102,8 +102,12 @@ fn is_special_blank(letter: char) -> bool {
     letter.is_whitespace() && !letter.is_ascii()
 }
 
-fn is_invisible(letter: char) -> bool {
-    matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
+/// Soft hyphens, joiners, direction marks and the byte order mark.
+pub(super) fn is_invisible(letter: char) -> bool {
+    matches!(
+        u32::from(letter),
+        0xad | 0x34f | 0x61c | 0x180e | 0x200b..=0x200f | 0x202a..=0x202e | 0x2060..=0x2069 | 0xfeff
+    )
 }
 
 impl fmt::Display for LookAlike {
@@ -185,7 +189,9 @@ mod tests {
         check("\u{201c}v=spf1", Some("curly quote (U+201C)"));
         check("letsencrypt.org\u{201d}", Some("curly quote (U+201D)"));
         check("it\u{2019}s", None);
+        check("\u{202a}www", Some("invisible character (U+202A)"));
         check("bücher", None);
+        check("i\u{2764}\u{fe0f}", None);
         check("é a\tb", None);
         check("é a\u{a0}b", Some("no-break space (U+00A0)"));
         check("é a\u{2003}b", Some("unusual space (U+2003)"));
