@@ -222,11 +222,11 @@ fn resolve_link(base: &str, url: &str) -> Option<String> {
     if url.len() > SITE_PATH_BYTES_MAX {
         return None;
     }
-    let url = url.replace("&amp;", "&").replace('\\', "/");
+    let url = url.replace('\\', "/");
     let path = url.split(['?', '#']).next()?;
     let has_scheme = path.split('/').next()?.contains(':');
-    // Scripts fill in templates, and other character references are not decoded.
-    let is_uncertain = path.contains(['{', '<']) || path.contains('&') && url.contains(';');
+    // Scripts fill in templates.
+    let is_uncertain = path.contains(['{', '<']);
     if path.is_empty() || has_scheme || path.starts_with("//") || is_uncertain {
         return None;
     }
@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn links_that_lead_nowhere_are_found_once() {
-        let good = "/a//index.html ../guide . .. / ../old gem%C3%BCse.jpg?a#b #top mailto:a //a/b {{a}} a&uuml;";
+        let good = "/a//index.html ../guide . .. / ../old gem%C3%BCse.jpg?a#b #top mailto:a //a/b {{a}} gem&uuml;se.jpg";
         let bad = "gone /a/gone ../Guide.html /A file:///C:/a.png";
         let page =
             |all: &str| all.split(' ').map(|link| format!("<a href={link}>")).collect::<String>();

@@ -133,46 +133,13 @@ fn parse_url_authority(url: &str) -> Option<(String, Option<u16>)> {
     if starts_with_ignore_case(url.as_bytes(), "data:") {
         return None;
     }
-    let url = decode_html_entities(url).replace(['\t', '\n', '\r'], "").replace('\\', "/");
+    let url = url.replace(['\t', '\n', '\r'], "").replace('\\', "/");
     let url = url.trim_start_matches(|c| c <= ' ');
     let start = ["https:", "http:", "//"]
         .into_iter()
         .find(|prefix| starts_with_ignore_case(url.as_bytes(), prefix))?;
     let all = url[start.len()..].trim_start_matches('/').split(['/', '?', '#']).next()?;
     parse_authority(all.rsplit('@').next()?)
-}
-
-/// Replaces HTML's numeric character references, and the named references that can be part of a URL's authority.
-fn decode_html_entities(text: &str) -> String {
-    const NAMED_ENTITIES: [(&str, char); 7] = [
-        ("colon;", ':'),
-        ("sol;", '/'),
-        ("bsol;", '\\'),
-        ("commat;", '@'),
-        ("period;", '.'),
-        ("Tab;", '\t'),
-        ("NewLine;", '\n'),
-    ];
-    fn parse_entity(piece: &str) -> Option<(char, &str)> {
-        let Some(number) = piece.strip_prefix('#') else {
-            return NAMED_ENTITIES
-                .iter()
-                .find_map(|(name, sign)| Some((*sign, piece.strip_prefix(name)?)));
-        };
-        let (number, radix) = number.strip_prefix(['x', 'X']).map_or((number, 10), |hex| (hex, 16));
-        let end = number.find(|c: char| !c.is_digit(radix)).unwrap_or(number.len());
-        let (digits, rest) = number.split_at(end);
-        let sign = char::from_u32(u32::from_str_radix(digits, radix).ok()?)?;
-        Some((sign, rest.strip_prefix(';').unwrap_or(rest)))
-    }
-    let mut pieces = text.split('&');
-    let mut plain = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        let (sign, rest) = parse_entity(piece).unwrap_or(('&', piece));
-        plain.push(sign);
-        plain.push_str(rest);
-    }
-    plain
 }
 
 /// The host at the beginning of a text, and its port unless that is a default port.

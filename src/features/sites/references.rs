@@ -3,6 +3,7 @@
 use std::{borrow::Cow, io::Read};
 
 use flate2::read::MultiGzDecoder;
+use html5gum::{DefaultEmitter, Emitter, ForwardingEmitter, StartTag, State, Token, Tokenizer};
 
 use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE};
 use crate::util::text_file;
@@ -91,69 +92,72 @@ pub(crate) fn visit_urls(path: &str, text: &str, visit: UrlVisitorFn<'_>) {
     }
 }
 
-fn visit_html_urls(text: &str, visit: UrlVisitorFn<'_>) {
-    let mut rest = text;
-    while let Some((_, after)) = rest.split_once('<') {
-        if let Some(comment) = after.strip_prefix("!--") {
-            rest = comment.split_once("-->").map_or("", |(_, after)| after);
-            continue;
-        }
-        rest = after;
-        if !rest.starts_with(|c: char| c.is_ascii_alphabetic()) {
-            continue;
-        }
-        let tag = take_until(&mut rest, &is_name_terminator).to_ascii_lowercase();
-        visit_attribute_urls(&tag, &mut rest, visit);
-        if matches!(&*tag, "script" | "style" | "textarea") {
-            let mut ends = rest.match_indices("</").map(|(at, _)| at);
-            let end = ends.find(|at| starts_with_ignore_case(&rest.as_bytes()[at + 2..], &tag));
-            let (content, after) = rest.split_at(end.unwrap_or(rest.len()));
-            if tag == "style" {
-                visit_css_urls(content, visit);
-            }
-            rest = after;
-        }
+/// Emits tokens without syntax errors. A stranger's page may have one in each byte, and they would take time and memory.
+#[derive(Default)]
+struct QuietEmitter(DefaultEmitter);
+
+impl ForwardingEmitter for QuietEmitter {
+    type Token = Token;
+
+    fn inner(&mut self) -> &mut impl Emitter<Token = Token> {
+        &mut self.0
+    }
+
+    fn should_emit_errors(&mut self) -> bool {
+        false
     }
 }
 
-/// Reads the attributes of a tag, up to its `>`.
-fn visit_attribute_urls(tag: &str, rest: &mut &str, visit: UrlVisitorFn<'_>) {
-    let mut href = None;
-    let mut relation = String::new();
-    while let Some((name, value)) = take_attribute(rest) {
-        match &*name.to_ascii_lowercase() {
-            "href" | "xlink:href" => href = Some(value),
-            "rel" => relation = value.to_ascii_lowercase(),
-            "src" | "poster" | "background" => visit(UrlUsage::Load, value),
-            "data" if tag == "object" => visit(UrlUsage::Load, value),
-            "srcset" => visit_srcset_urls(value, visit),
-            "style" => visit_css_urls(value, visit),
+fn visit_html_urls(text: &str, visit: UrlVisitorFn<'_>) {
+    let mut tokens = Tokenizer::new_with_emitter(text, QuietEmitter::default());
+    let mut is_in_style = false;
+    while let Some(Ok(token)) = tokens.next() {
+        match token {
+            Token::StartTag(tag) => {
+                visit_attribute_urls(&tag, visit);
+                is_in_style = *tag.name == b"style";
+                // html5gum's own choice of states would skip `noscript`, and the rest of an SVG file after `<title/>`.
+                match &tag.name[..] {
+                    b"script" => tokens.set_state(State::ScriptData),
+                    b"style" | b"textarea" => tokens.set_state(State::RawText),
+                    _ => {}
+                }
+            }
+            Token::String(css) if is_in_style => {
+                visit_css_urls(&String::from_utf8_lossy(&css), visit);
+            }
+            Token::EndTag(_) => is_in_style = false,
             _ => {}
         }
     }
+}
+
+fn visit_attribute_urls(tag: &StartTag<()>, visit: UrlVisitorFn<'_>) {
+    let mut links = Vec::new();
+    let mut relation = String::new();
+    for (name, value) in &tag.attributes {
+        let value = str::from_utf8(value).unwrap_or_default().trim_ascii();
+        match &name[..] {
+            b"href" | b"xlink:href" => links.push(value),
+            b"rel" => relation = value.to_ascii_lowercase(),
+            b"src" | b"poster" | b"background" => visit(UrlUsage::Load, value),
+            b"data" if *tag.name == b"object" => visit(UrlUsage::Load, value),
+            b"srcset" => visit_srcset_urls(value, visit),
+            b"style" => visit_css_urls(value, visit),
+            _ => {}
+        }
+    }
+
     let loaded = ["stylesheet", "icon", "preload", "prefetch", "preconnect", "manifest"];
-    let usage = match tag {
-        "base" => UrlUsage::Base,
-        "link" if loaded.iter().any(|word| relation.contains(word)) => UrlUsage::Load,
-        "image" | "use" | "script" => UrlUsage::Load,
+    let usage = match &tag.name[..] {
+        b"base" => UrlUsage::Base,
+        b"link" if loaded.iter().any(|word| relation.contains(word)) => UrlUsage::Load,
+        b"image" | b"use" | b"script" => UrlUsage::Load,
         _ => UrlUsage::Link,
     };
-    if let Some(href) = href {
-        visit(usage, href);
+    for link in links {
+        visit(usage, link);
     }
-}
-
-/// Takes the name and the value of the next attribute. `None` at the end of the tag.
-fn take_attribute<'a>(rest: &mut &'a str) -> Option<(&'a str, &'a str)> {
-    take_until(rest, &|c| !c.is_ascii_whitespace() && !matches!(c, '/' | '='));
-    let name = Some(take_until(rest, &is_name_terminator)).filter(|name| !name.is_empty())?;
-    let Some(after) = rest.trim_ascii_start().strip_prefix('=') else { return Some((name, "")) };
-    *rest = after;
-    Some((name, take_value(rest, '>')))
-}
-
-fn is_name_terminator(c: char) -> bool {
-    c.is_ascii_whitespace() || matches!(c, '/' | '=' | '>')
 }
 
 /// A `srcset` is a list of URLs with optional sizes. A URL may have commas.
@@ -230,8 +234,19 @@ mod tests {
         let page = r#"a < b <BASE HREF=/x/><!-- <img src=no> --><a title="1>2" download href = 'a b'>
             <script src=s.js>"<img src=no>"</SCRIPT><link href="c" rel="Stylesheet"><link rel=next href=n>
             <img srcset="i,1 1x,j, k 2x" style="background: url(l)"/><style>@import "m";</style><a href="open"#;
-        let expected = "Base /x/, Link a b, Load s.js, Load c, Link n, Load i,1, Load j, Load k, Load l, Load m, Link ";
+        let expected = "Base /x/, Link a b, Load s.js, Load c, Link n, Load i,1, Load j, Load k, Load l, Load m";
         assert_eq!(found("a.HTM", page), expected);
+    }
+
+    #[test]
+    fn html_is_read_as_browsers_read_it() {
+        let check = |page: &str, expect: &str| assert_eq!(found("a.html", page), expect, "{page}");
+        check("<!--><img src=a><!-- --!><img src=b>", "Load a, Load b");
+        check("<link href=a href=b rel=icon rel=next>", "Load a");
+        check("<a href='caf&eacute;?a&amp;b&copy=1'>", "Link café?a&b&copy=1");
+        check("<p style='background: url(&quot;a&quot;)'>", "Load a");
+        check("<script></scripts><img src=no></script><style></style>url(no)", "");
+        check("<noscript><img src=a></noscript><svg><title/><image href=b>", "Load a, Load b");
     }
 
     #[test]
