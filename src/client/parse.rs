@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use percent_encoding::percent_decode_str;
+use url::Url;
+
 use crate::{
     api::draft::PageSelector,
     limits::{BASIS_POINTS, TOTAL_POWER_MAX},
@@ -23,9 +26,11 @@ pub(crate) fn parse_name(text: &str) -> Result<Name, NameRefusal> {
 
 /// [`parse_name`], also from a URL in a browser's address bar.
 pub(crate) fn parse_name_or_url(text: &str) -> Result<Name, NameRefusal> {
-    let Some((_, rest)) = text.split_once("://") else { return parse_name(text) };
-    let host = rest.split(['/', ':', '?', '#']).next().unwrap_or(rest);
-    parse_name(host.strip_suffix(".localhost").unwrap_or(host))
+    let url = Url::parse(text).ok();
+    let Some(host) = url.as_ref().and_then(Url::host_str) else { return parse_name(text) };
+    // The host of a scheme such as ssh comes percent-encoded.
+    let host = percent_decode_str(host).decode_utf8_lossy();
+    parse_name(host.strip_suffix(".localhost").unwrap_or(&host))
 }
 
 /// The name of a person or a machine, without what keyboards and spreadsheets add: quotes, other spaces and apostrophes, NFD.
@@ -180,5 +185,18 @@ mod tests {
             "a whole page id is no name and names a page"
         );
         assert!(parse_page_selector("a..b").is_err());
+    }
+
+    #[test]
+    fn a_url_stands_for_its_host() {
+        for text in [
+            "bücher.ct",
+            "http://Bücher.ct.LOCALHOST:8055/a?b",
+            "https://ann:secret@bücher.ct",
+            "ssh://ann@bücher.ct",
+        ] {
+            assert_eq!(parse_name_or_url(text), Name::parse("xn--bcher-kva.ct"), "{text}");
+        }
+        assert!(parse_name_or_url("https://").is_err());
     }
 }

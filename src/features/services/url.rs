@@ -4,11 +4,12 @@
 
 use std::{
     fmt::{self, Display, Formatter},
-    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    net::IpAddr,
     str::FromStr,
 };
 
 use serde::{Deserialize, Serialize};
+use url::Host;
 
 use crate::{features::web::origin::is_never_remote, page::name::Name};
 
@@ -62,18 +63,14 @@ impl UrlHost {
     }
 
     fn parse(host: &str) -> Option<UrlHost> {
-        if let Some(inside) = host.strip_prefix('[') {
-            let address: Ipv6Addr = inside.strip_suffix(']')?.parse().ok()?;
-            return Some(UrlHost::Address(address.to_canonical()));
+        // A host is passed on as it is written, so other spellings are refused, such as `127.1` and `n%61s`.
+        match Host::parse(host).ok()? {
+            Host::Ipv6(address) => Some(UrlHost::Address(address.to_canonical())),
+            Host::Ipv4(_) => host.parse().ok().map(UrlHost::Address),
+            Host::Domain(_) => {
+                Name::from_host(host.strip_suffix('.').unwrap_or(host)).map(UrlHost::Name)
+            }
         }
-        if let Ok(address) = host.parse::<Ipv4Addr>() {
-            return Some(UrlHost::Address(address.into()));
-        }
-        let host = host.strip_suffix('.').unwrap_or(host);
-        // Resolvers and browsers read `127.1` and `0x7f000001` as addresses.
-        let last = host.rsplit('.').next()?;
-        let is_number = last.starts_with("0x") || last.bytes().all(|byte| byte.is_ascii_digit());
-        Name::from_host(host).filter(|_| !is_number).map(UrlHost::Name)
     }
 
     /// Whether this is `localhost` or a name below it.
@@ -199,7 +196,7 @@ mod tests {
         check(
             InvalidUrl::Authority,
             "http:// http://nas:0 http://nas:+1 http://nas:65536 http://::1 http://[fe80::1%eth0] \
-             http://127.1 http://0x7f000001 http://*.lan http://a\nb",
+             http://127.1 http://0x7f000001 http://n%61s http://bücher.lan http://*.lan http://a\nb",
         );
     }
 

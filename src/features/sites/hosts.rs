@@ -2,13 +2,13 @@
 //!
 //! A script can compute an address, so the result informs about a site and does not limit it.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 use serde::{Deserialize, Serialize};
+use url::Url;
 
 use super::{
     limits::{SITE_FINDINGS_COUNTED_MAX, SITE_FINDINGS_LISTED_MAX},
-    paths,
     references::{self, UrlUsage, starts_with_ignore_case},
 };
 
@@ -124,48 +124,35 @@ fn parse_mentioned_host(before: &[u8], after: &str) -> Option<String> {
     if word.starts_with(b"xmlns") || start == "http:" && after.starts_with("www.w3.org/") {
         return None;
     }
-    let (host, port) = parse_authority(after)?;
-    (port.is_none() && host.contains(['.', ':'])).then_some(host)
-}
 
-/// The host and port of a URL in a page or a style sheet, as a browser reads them (WHATWG URL, section 4.4).
-fn parse_url_authority(url: &str) -> Option<(String, Option<u16>)> {
-    if starts_with_ignore_case(url.as_bytes(), "data:") {
-        return None;
-    }
-    let url = url.replace(['\t', '\n', '\r'], "").replace('\\', "/");
-    let url = url.trim_start_matches(|c| c <= ' ');
-    let start = ["https:", "http:", "//"]
-        .into_iter()
-        .find(|prefix| starts_with_ignore_case(url.as_bytes(), prefix))?;
-    let all = url[start.len()..].trim_start_matches('/').split(['/', '?', '#']).next()?;
-    parse_authority(all.rsplit('@').next()?)
-}
-
-/// The host at the beginning of a text, and its port unless that is a default port.
-fn parse_authority(text: &str) -> Option<(String, Option<u16>)> {
-    let text = &text[..text.floor_char_boundary(2 * HOST_BYTES_MAX)];
-    let is_bracketed = text.starts_with('[');
+    // Nothing marks the end of a URL in a text.
+    let after = &after[..after.floor_char_boundary(2 * HOST_BYTES_MAX)];
+    let is_bracketed = after.starts_with('[');
     let is_part = |c: char| {
         c.is_alphanumeric() || ".-_:@%".contains(c) || is_bracketed && matches!(c, '[' | ']')
     };
-    // In `https://good.example@other.example`, the first name is only a user's name.
-    let all = text.split(|c| !is_part(c)).next()?.rsplit('@').next()?.trim_end_matches(['.', ':']);
-    let (host, port) = match all.rsplit_once(':').filter(|_| !all.ends_with(']')) {
-        Some((host, port)) => (host, Some(port.parse::<u16>().ok()?)),
-        None => (all, None),
-    };
-    let host = paths::percent_decode(host)?;
-    let host = if host.is_ascii() {
-        host.to_ascii_lowercase()
-    } else {
-        idna::domain_to_ascii(&host).ok()?
-    };
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:[]".contains(&byte);
+    let authority = after.split(|c| !is_part(c)).next()?.trim_end_matches(['.', ':']);
+    let (host, port) = parse_url_authority(&format!("//{authority}"))?;
+    // A single word is rarely meant as a host, even if it is a number that could be an address.
+    let has_parts = |text: &str| text.contains(['.', ':']);
+    (port.is_none() && has_parts(authority) && has_parts(&host)).then_some(host)
+}
+
+/// The other host that a URL names, and its port unless that is a default port.
+fn parse_url_authority(text: &str) -> Option<(String, Option<u16>)> {
+    static SITE: LazyLock<Url> =
+        LazyLock::new(|| Url::parse("http://site.invalid").expect("this is a URL"));
+
+    // `https:a.example` would be a path under a base with the same scheme, but a site is served under both schemes.
+    let url = Url::parse(text).or_else(|_| SITE.join(text)).ok()?;
+    if !matches!(url.scheme(), "http" | "https") || url.host() == SITE.host() {
+        return None;
+    }
+    let host = url.host_str()?.trim_end_matches('.');
+    // Templates have placeholders such as `{{host}}`.
     let is_host = host.len() <= HOST_BYTES_MAX
-        && host.bytes().all(is_plain)
         && host.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[');
-    is_host.then_some((host, port.filter(|port| !matches!(port, 80 | 443))))
+    is_host.then(|| (host.to_owned(), url.port().filter(|port| !matches!(port, 80 | 443))))
 }
 
 #[cfg(test)]
@@ -197,6 +184,8 @@ mod tests {
         for url in [
             "https://good.example~@a.example/s.js",
             "https:a.example/s.js",
+            "http:a.example/s.js",
+            "https://a\u{3002}exa\u{ad}mple/s.js",
             "https:///a.example/s.js",
             "https&#58;&sol;&#x2f;a.example/s.js",
             "https://a.exa\nmple/s.js",
@@ -205,6 +194,14 @@ mod tests {
             let hosts = search(&[("a.html", &format!("<script src='{url}'></script>"))]);
             assert_eq!(hosts.loaded.first, ["a.example"], "{url}");
         }
+    }
+
+    #[test]
+    fn an_address_is_listed_in_its_usual_form() {
+        let page = r#"<img src=//0xc0.0.2.1/a><img src="//[2001:DB8:0::1]"><img src=a/b><img src="//{{host}}/"> "//12""#;
+        let hosts = search(&[("a.html", page)]);
+        assert_eq!(hosts.loaded.first, ["192.0.2.1", "[2001:db8::1]"]);
+        assert_eq!(hosts.mentioned.total_count(), 0);
     }
 
     #[test]

@@ -6,6 +6,7 @@
 use http_body_util::BodyExt;
 use hyper::{Request, header};
 use tokio::{io::AsyncReadExt, time::timeout};
+use url::{Position, Url};
 
 use super::connector::ShareConnector;
 use crate::{
@@ -300,21 +301,20 @@ fn is_login_page(status: u16, url: &str, body: &[u8]) -> bool {
 /// The path to which a redirect from `path` leads, unless it leaves the application. `own` is the rest of an absolute URL
 /// that names the application.
 fn resolve_redirect_path(path: &str, location: &str, own: Option<&str>) -> Option<String> {
-    let mut directory = path.split('?').next()?.rsplit_once('/')?.0;
-    let first = location.split(['/', '?', '#']).next()?;
-    let next = match own {
-        Some(rest) => format!("/{}", rest.strip_prefix('/').unwrap_or(rest)),
-        None if location.starts_with("//") || first.contains(':') => return None,
-        None if location.starts_with('/') => location.to_owned(),
-        None if location.starts_with(['?', '#']) => return None,
-        None => {
-            let mut rest = location.strip_prefix("./").unwrap_or(location);
-            while let Some(after) = rest.strip_prefix("../").or((rest == "..").then_some("")) {
-                (directory, rest) = (directory.rsplit_once('/').unwrap_or_default().0, after);
-            }
-            format!("{directory}/{rest}")
-        }
+    let in_application = |rest: &str| {
+        Url::parse(&format!(
+            "http://application.invalid/{}",
+            rest.strip_prefix('/').unwrap_or(rest)
+        ))
+        .ok()
     };
+    let current = in_application(path)?;
+    let next = own.map_or_else(|| current.join(location).ok(), in_application)?;
+    if next.origin() != current.origin() {
+        return None;
+    }
+
+    let next = &next[Position::BeforePath..Position::AfterQuery];
     Some(next.parse::<http::uri::PathAndQuery>().ok()?.to_string())
 }
 
@@ -347,12 +347,16 @@ mod tests {
     fn a_trial_stays_in_the_application() {
         let next = |location, own| resolve_redirect_path("/a/b?c=/d", location, own);
         assert_eq!(next("/login?next=/#top", None).unwrap(), "/login?next=/");
+        assert_eq!(next("?lang=en", None).unwrap(), "/a/b?lang=en");
+        assert_eq!(next("/c/../a b", None).unwrap(), "/a%20b");
         assert_eq!(next("./web/", None).unwrap(), "/a/web/");
         assert_eq!(next("../../app/", None).unwrap(), "/app/");
         assert_eq!(strip_loopback_origin("http://127.0.0.1:8000/app"), Some("/app"));
         assert_eq!(strip_loopback_origin("http://other.example/app"), None);
         assert_eq!(next("https://films.club?a", Some("?a")).unwrap(), "/?a");
-        for location in ["https://other.example/", "//other.example", "mailto:a", "/a b"] {
+        for location in
+            ["https://other.example/", "//other.example", "mailto:a", "/\\other.example"]
+        {
             assert_eq!(next(location, None), None, "{location}");
         }
     }

@@ -4,6 +4,8 @@
 //!
 //! An application that adds the link by a script has to set that attribute itself.
 
+use url::Url;
+
 const LINK_TAG_START: &[u8] = b"<link";
 
 /// It has no quotes, because the tag may be part of a script's string. Of two such attributes, the first counts.
@@ -37,12 +39,8 @@ fn links_own_manifest(tag: &[u8], host: &str) -> bool {
 
 /// Another host may refuse a request that has credentials.
 fn url_points_to_host(url: &str, host: &str) -> bool {
-    let first_part = |text: &str| text.find(['/', '?', '#']).unwrap_or(text.len());
-
-    match url.strip_prefix("https://").or(url.strip_prefix("//")) {
-        Some(rest) => &rest[..first_part(rest)] == host,
-        None => !url[..first_part(url)].contains(':'),
-    }
+    let Ok(document) = Url::parse(&format!("https://{host}")) else { return false };
+    document.join(url).is_ok_and(|target| target.origin() == document.origin())
 }
 
 /// The value of an attribute, without its quotes.
@@ -78,6 +76,7 @@ mod tests {
             " rel=\"manifest\" href=\"/app.webmanifest?v=1\">",
             "\nHREF = 'manifest.json' crossorigin REL=Manifest>",
             " rel='x manifest' href=https://films.club.example/m.json />",
+            " rel=manifest href=https://films.club.example:443/m.json>",
         ] {
             let expected = format!("<link crossorigin=use-credentials{attributes}");
             assert_eq!(changed(&format!("<link{attributes}")), expected);
@@ -91,6 +90,7 @@ mod tests {
             "<link rel=manifest href=\"https://cdn.example/m.json\">",
             "<link rel=manifest href=\"//films.club.example.net/m.json\">",
             "<link rel=manifest href=\"data:application/json,{}\">",
+            "<link rel=manifest href=/\\cdn.example/m.json>",
             "<linked rel=manifest href=/m.json>",
             "<link rel=manifest href=\"",
             "<a>",
