@@ -140,7 +140,10 @@ impl Startup {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.thread_name("dns").enable_all().build();
         let runtime = runtime.context("starting the DNS runtime")?;
-        let hangup = HangupHandler::listen().context("listening for signals")?;
+        let hangup = {
+            let _context = runtime.enter();
+            HangupHandler::listen().context("listening for signals")?
+        };
         Ok(Startup { runtime, hangup, daemon: DaemonSlot::default() })
     }
 }

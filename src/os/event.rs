@@ -1,4 +1,4 @@
-//! A descriptor that another thread or a signal handler makes readable.
+//! A descriptor that another thread makes readable.
 
 use std::{
     io,
@@ -30,7 +30,7 @@ impl PollableEvent {
         Ok(PollableEvent { reader: reader.into(), writer: Some(writer.into()) })
     }
 
-    /// Makes the descriptor readable. This is one system call, so a signal handler may use it.
+    /// Makes the descriptor readable.
     pub(crate) fn set(&self) {
         // If the buffer is full, the descriptor is readable anyway.
         let _ = write(self.writer.as_ref().unwrap_or(&self.reader), &1_u64.to_ne_bytes());

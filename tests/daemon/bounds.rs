@@ -1,10 +1,10 @@
 //! The threads and descriptors of a daemon: at rest, and at the limit on open files.
 //!
-//! On two processors a new node has these descriptors. Each further processor adds a DNS worker with five more.
+//! On two processors a new node has these descriptors. Each further processor adds a DNS worker with six more.
 //!
 //! | descriptors of a new node | for |
 //! |---|---|
-//! | 12 | four tokio runtimes: the shared one, the main thread's, and one for each DNS worker. tokio gives each an epoll, its duplicate and a waker |
+//! | 16 | four tokio runtimes: the shared one, the main thread's, and one for each DNS worker. tokio gives each an epoll, its duplicate, a waker and a socket for signals |
 //! | 6 | DNS on two addresses: TCP, and UDP for each worker |
 //! | 6 | multicast DNS: the library has an epoll, a waker, and two sockets with a duplicate each |
 //! | 4 | HTTP listeners: status, music, and sites on two addresses |
@@ -13,7 +13,8 @@
 //! | 3 | the lock, the index and the control socket |
 //! | 2 | discovery by broadcast, in IPv4 and IPv6 |
 //! | 2 | the search for a router, while it runs |
-//! | 2 | events for signals, and for stopping the DNS workers |
+//! | 2 | tokio's pair of sockets for signals |
+//! | 1 | the event that stops the DNS workers |
 //! | 1 | peers |
 
 use std::{
@@ -67,9 +68,9 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     /// The main thread answers DNS over TCP. sled has the seven threads `sled-io-N`.
     const THREADS: [&str; 4] = ["djdns", "log", "mDNS_daemon", "sync"];
     /// Besides the standard streams and what else the daemon inherits. The header of this file lists them.
-    const FILES: usize = 32;
+    const FILES: usize = 35;
     /// Two sockets and a runtime.
-    const FILES_PER_DNS_WORKER: usize = 5;
+    const FILES_PER_DNS_WORKER: usize = 6;
     /// `$0` is `ip`.
     const NETWORK: &str = r#"for step in "link set lo up" "link add lan up type veth peer name other" \
         "link set other up" "address add 192.168.77.2/24 dev lan"; do "$0" $step || exit; done; exec "$@""#;

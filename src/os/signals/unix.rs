@@ -2,56 +2,39 @@
 //!
 //! SIGHUP also arrives when the terminal closes. The daemon then stops, unless nohup(1) started it.
 
-use std::{
-    ffi::c_int,
-    io,
-    os::fd::{AsFd, BorrowedFd},
-    sync::{
-        OnceLock,
-        atomic::{AtomicBool, Ordering::SeqCst},
-    },
-};
+use std::{ffi::c_int, io};
 
 use rustix::process::{self, Pid};
-use tokio::io::{Interest, unix::AsyncFd};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::SignalRequest;
-use crate::os::{event::PollableEvent, terminal};
-
-/// Whether SIGHUP is pending.
-static HANGUP: AtomicBool = AtomicBool::new(false);
-/// Whether SIGTERM or SIGINT is pending.
-static STOP: AtomicBool = AtomicBool::new(false);
-/// Set when a signal becomes pending.
-static ARRIVED: OnceLock<PollableEvent> = OnceLock::new();
+use crate::os::terminal;
 
 /// The handler of SIGHUP. It is installed early, so that the signal never kills the process, and
 /// read later.
 pub(crate) struct HangupHandler {
-    arrived: &'static PollableEvent,
+    signal: Signal,
     /// Whether the process was started in a terminal, and ends with it.
     ends_with_terminal: bool,
 }
 
 impl HangupHandler {
-    /// Installs the handler.
+    /// Installs the handler. Must be called within a runtime.
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
     pub(crate) fn listen() -> io::Result<HangupHandler> {
         // This must be read before the handler is installed.
         let ends_with_terminal = terminal::is_attached() && !ignores_hangup();
-        let event = PollableEvent::new()?;
-        let arrived = ARRIVED.get_or_init(|| event);
-        install_handler(libc::SIGHUP)?;
-        Ok(HangupHandler { arrived, ends_with_terminal })
+        Ok(HangupHandler { signal: signal(SignalKind::hangup())?, ends_with_terminal })
     }
 }
 
 /// The handlers of SIGTERM, SIGINT and SIGHUP.
 pub(crate) struct SignalHandlers {
     hangup: HangupHandler,
-    arrived: AsyncFd<BorrowedFd<'static>>,
+    terminate: Signal,
+    interrupt: Signal,
 }
 
 impl SignalHandlers {
@@ -59,72 +42,31 @@ impl SignalHandlers {
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
-    #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
     pub(crate) fn listen(hangup: HangupHandler) -> io::Result<SignalHandlers> {
-        let event: &'static PollableEvent = hangup.arrived;
-        // SAFETY: the descriptor is in a static, so it stays open and the same.
-        let arrived =
-            unsafe { AsyncFd::register_with_interest(event.as_fd(), Interest::READABLE) }?;
-        install_handler(libc::SIGTERM)?;
-        install_handler(libc::SIGINT)?;
-        Ok(SignalHandlers { hangup, arrived })
+        let terminate = signal(SignalKind::terminate())?;
+        let interrupt = signal(SignalKind::interrupt())?;
+        Ok(SignalHandlers { hangup, terminate, interrupt })
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
     pub(crate) async fn stop(&mut self) {
-        while !STOP.swap(false, SeqCst) {
-            self.wait().await;
+        tokio::select! {
+            _ = self.terminate.recv() => {}
+            _ = self.interrupt.recv() => {}
         }
     }
 
     /// Waits for the next request.
     pub(crate) async fn next(&mut self) -> SignalRequest {
-        while !STOP.swap(false, SeqCst) {
-            if HANGUP.swap(false, SeqCst) {
+        tokio::select! {
+            biased;
+            _ = self.terminate.recv() => SignalRequest::Stop,
+            _ = self.interrupt.recv() => SignalRequest::Stop,
+            _ = self.hangup.signal.recv() => {
                 let has_lost_terminal = self.hangup.ends_with_terminal && !terminal::is_attached();
-                return if has_lost_terminal { SignalRequest::Stop } else { SignalRequest::Reload };
+                if has_lost_terminal { SignalRequest::Stop } else { SignalRequest::Reload }
             }
-            self.wait().await;
         }
-        SignalRequest::Stop
-    }
-
-    /// Waits until a signal may be pending.
-    async fn wait(&self) {
-        // It fails only when the runtime shuts down.
-        let Ok(mut ready) = self.arrived.readable().await else {
-            return std::future::pending().await;
-        };
-        ready.clear_ready();
-        self.hangup.arrived.clear();
-    }
-}
-
-/// Makes [`on_signal`] the handler of a signal, until the process ends.
-#[expect(unsafe_code, reason = "sigaction has no safe wrapper")]
-fn install_handler(signal: c_int) -> io::Result<()> {
-    let handler: extern "C" fn(c_int) = on_signal;
-    // SAFETY: zeroes are a valid action with an empty mask, and the handler is async-signal-safe.
-    let result = unsafe {
-        let mut action: libc::sigaction = std::mem::zeroed();
-        action.sa_sigaction = handler as libc::sighandler_t;
-        action.sa_flags = libc::SA_RESTART;
-        libc::sigaction(signal, &action, std::ptr::null_mut())
-    };
-    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
-}
-
-/// Uses only atomics and write(2). It writes once for each pending signal, so the write cannot fail and change `errno`.
-extern "C" fn on_signal(signal: c_int) {
-    let pending = match signal {
-        libc::SIGHUP => &HANGUP,
-        libc::SIGTERM | libc::SIGINT => &STOP,
-        _ => return,
-    };
-    if !pending.swap(true, SeqCst)
-        && let Some(arrived) = ARRIVED.get()
-    {
-        arrived.set();
     }
 }
 
@@ -139,9 +81,18 @@ pub(crate) fn send(daemon: Pid, request: SignalRequest) -> io::Result<()> {
 
 /// Turns a write beyond the file size limit (RLIMIT_FSIZE) into an error. By default SIGXFSZ ends the process.
 ///
-/// The signal is caught, not ignored, because child processes would inherit an ignored signal.
+/// The signal is caught, not ignored, because child processes would inherit an ignored signal. tokio's handler would need a
+/// runtime, which most commands do not have.
+#[expect(unsafe_code, reason = "signal has no safe wrapper")]
 pub(crate) fn survive_file_size_limit() -> io::Result<()> {
-    install_handler(libc::SIGXFSZ)
+    extern "C" fn do_nothing(_: c_int) {}
+
+    let handler: extern "C" fn(c_int) = do_nothing;
+    // SAFETY: the handler is async-signal-safe.
+    match unsafe { libc::signal(libc::SIGXFSZ, handler as libc::sighandler_t) } {
+        libc::SIG_ERR => Err(io::Error::last_os_error()),
+        _ => Ok(()),
+    }
 }
 
 /// Whether SIGHUP is ignored, as under nohup(1). It is the first bit of the mask in
