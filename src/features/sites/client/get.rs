@@ -15,7 +15,7 @@ use crate::{
         calls,
         file_names::SafePathMapper,
         limits::SITE_COPY_FAILURES_MAX,
-        zip::ZipWriter,
+        zip::{file_options, reserve_archive},
     },
     id::Id,
     os::{file_names, file_system, platform::Platform},
@@ -136,30 +136,41 @@ impl Client {
         let sizes = index
             .files()
             .map(|(path, file)| (top.len() + 1 + names.map_path(path).len(), file.size));
-        let mut zip =
-            ZipWriter::new(sizes, clock::now()).map_err(|_| SiteActionError::ArchiveTooLarge)?;
+        let mut zip = reserve_archive(sizes).map_err(|_| SiteActionError::ArchiveTooLarge)?;
+        let options = file_options(clock::now());
         let mut copy = SiteCopyReport::default();
         for (path, file) in index.files() {
             let local = names.map_path(path);
-            let is_whole = zip.add_file(&format!("{top}/{local}"), |out| {
-                parts.copy_file(&index, file, &mut |bytes| {
-                    out.extend_from_slice(bytes);
-                    Ok(())
-                })
+            // Taking a file back looks at all others in the archive, which is too slow for thousands of missing files.
+            if let Some((part, _)) = index.locate_offset(file, 0)
+                && parts.fetch_part(part)?.is_none()
+            {
+                copy.record_file(path, &local, false);
+                continue;
+            }
+
+            zip.start_file(format!("{top}/{local}"), options).map_err(archive_error)?;
+            let is_whole = parts.copy_file(&index, file, &mut |bytes| {
+                zip.write_all(bytes).map_err(archive_error)
             })?;
+            if !is_whole {
+                zip.abort_file().map_err(archive_error)?;
+            }
             copy.record_file(path, &local, is_whole);
         }
         let remarks: String = copy.warning_lines().map(|line| line + "\r\n").collect();
         if !remarks.is_empty() {
             let legend = "A file is missing if no machine that is on has it.\r\n\
                           A file is renamed if Windows or macOS does not allow its name.\r\n\r\n";
-            zip.add_file(NOTE_FILE, |out| {
-                out.extend(legend.bytes().chain(remarks.bytes()));
-                Ok::<_, ClientError>(true)
-            })?;
+            zip.start_file(NOTE_FILE, options).map_err(archive_error)?;
+            write!(zip, "{legend}{remarks}").map_err(archive_error)?;
         }
-        Ok((zip.finish(), copy))
+        Ok((zip.finish().map_err(archive_error)?.into_inner(), copy))
     }
+}
+
+fn archive_error(error: impl std::fmt::Display) -> ClientError {
+    ClientError::refused(sanitize(&format!("the archive cannot be written: {error}")))
 }
 
 fn check_folder_empty(folder: &Path) -> Result<()> {
