@@ -37,7 +37,7 @@ fn uncompressed_extension(path: &str) -> String {
 /// `None` unless the file is text that may have URLs.
 fn detect_syntax(path: &str) -> Option<FileSyntax> {
     match &*uncompressed_extension(path) {
-        "html" | "htm" | "xhtml" | "svg" => Some(FileSyntax::Html),
+        "html" | "htm" | "shtml" | "xhtml" | "xht" | "svg" => Some(FileSyntax::Html),
         "css" => Some(FileSyntax::Css),
         "js" | "mjs" | "cjs" | "json" | "webmanifest" | "xml" | "xsl" | "md" | "txt" => {
             Some(FileSyntax::Other)

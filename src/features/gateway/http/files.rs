@@ -119,8 +119,7 @@ pub(super) async fn serve_file(
             return Ok(response);
         }
     };
-    headers
-        .insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::for_path(&file_path)));
+    headers.insert(header::CONTENT_TYPE, media_types::for_path(&file_path));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
     rules.set_headers(&path, &file_path, &mut headers);
     if let Some(coding) = coding {

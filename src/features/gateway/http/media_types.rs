@@ -2,66 +2,54 @@
 //!
 //! Text is served as UTF-8. A file with an unknown extension gets a type that makes the browser download it.
 
+use http::HeaderValue;
+
 /// The media type of the file at this path.
-pub(super) fn for_path(path: &str) -> &'static str {
+pub(super) fn for_path(path: &str) -> HeaderValue {
     let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
-    let known = TYPES_BY_EXTENSION.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
-    known.map_or("application/octet-stream", |(_, media_type)| media_type)
+    let media_type = match &*extension.to_ascii_lowercase() {
+        // Browsers show plain text, and may download these under their own types.
+        "md" | "asc" => "text/plain",
+        // mime_guess has outdated or unregistered types for these.
+        "mjs" => "text/javascript",
+        "map" => "application/json",
+        "vcf" => "text/vcard",
+        "woff" => "font/woff",
+        "otf" => "font/otf",
+        "m4a" => "audio/mp4",
+        "m4v" => "video/mp4",
+        "m3u8" => "application/vnd.apple.mpegurl",
+        other => mime_guess::from_ext(other).first_raw().unwrap_or("application/octet-stream"),
+    };
+
+    match media_type {
+        // An XML file names its own encoding, which a charset would override.
+        "text/xml" => HeaderValue::from_static("application/xml"),
+        text if text.starts_with("text/") => {
+            format!("{text}; charset=utf-8").try_into().expect("a media type is plain ASCII")
+        }
+        other => HeaderValue::from_static(other),
+    }
 }
 
-const TYPES_BY_EXTENSION: &[(&str, &str)] = &[
-    ("html", "text/html; charset=utf-8"),
-    ("htm", "text/html; charset=utf-8"),
-    ("css", "text/css; charset=utf-8"),
-    ("js", "text/javascript; charset=utf-8"),
-    ("mjs", "text/javascript; charset=utf-8"),
-    ("json", "application/json"),
-    ("map", "application/json"),
-    ("webmanifest", "application/manifest+json"),
-    ("wasm", "application/wasm"),
-    ("txt", "text/plain; charset=utf-8"),
-    ("md", "text/plain; charset=utf-8"),
-    ("asc", "text/plain; charset=utf-8"),
-    ("csv", "text/csv; charset=utf-8"),
-    ("ics", "text/calendar; charset=utf-8"),
-    ("vcf", "text/vcard; charset=utf-8"),
-    ("vtt", "text/vtt; charset=utf-8"),
-    ("xml", "application/xml"),
-    ("xsl", "application/xml"),
-    ("xhtml", "application/xhtml+xml"),
-    ("atom", "application/atom+xml"),
-    ("rss", "application/rss+xml"),
-    ("png", "image/png"),
-    ("apng", "image/apng"),
-    ("jpg", "image/jpeg"),
-    ("jpeg", "image/jpeg"),
-    ("gif", "image/gif"),
-    ("webp", "image/webp"),
-    ("avif", "image/avif"),
-    ("svg", "image/svg+xml"),
-    ("ico", "image/x-icon"),
-    ("bmp", "image/bmp"),
-    ("woff", "font/woff"),
-    ("woff2", "font/woff2"),
-    ("ttf", "font/ttf"),
-    ("otf", "font/otf"),
-    ("mp3", "audio/mpeg"),
-    ("m4a", "audio/mp4"),
-    ("aac", "audio/aac"),
-    ("flac", "audio/flac"),
-    ("ogg", "audio/ogg"),
-    ("oga", "audio/ogg"),
-    ("opus", "audio/ogg"),
-    ("wav", "audio/wav"),
-    ("mp4", "video/mp4"),
-    ("m4v", "video/mp4"),
-    ("mov", "video/quicktime"),
-    ("ogv", "video/ogg"),
-    ("webm", "video/webm"),
-    ("m3u8", "application/vnd.apple.mpegurl"),
-    ("pdf", "application/pdf"),
-    ("epub", "application/epub+zip"),
-    ("zip", "application/zip"),
-    ("gz", "application/gzip"),
-    ("tar", "application/x-tar"),
-];
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_extension_decides_the_type() {
+        for (path, expect) in [
+            ("a.b/index.HTML", "text/html; charset=utf-8"),
+            ("README.md", "text/plain; charset=utf-8"),
+            ("app.mjs", "text/javascript; charset=utf-8"),
+            ("feed.xml", "application/xml"),
+            ("song.M4A", "audio/mp4"),
+            ("photo.jxl", "image/jxl"),
+            ("walk.gpx", "application/gpx+xml"),
+            ("a.unknown", "application/octet-stream"),
+            ("html", "application/octet-stream"),
+        ] {
+            assert_eq!(for_path(path), expect, "{path}");
+        }
+    }
+}

@@ -8,10 +8,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use hyper::{
-    HeaderMap,
-    header::{self, HeaderValue},
-};
+use hyper::{HeaderMap, header};
 
 use super::{
     backend::{SiteFailure, SiteFiles},
@@ -52,7 +49,7 @@ impl RewrittenPage {
         hosts: PublicHostLookup,
     ) -> Result<Option<RewrittenPage>, SiteFailure> {
         let mut headers = HeaderMap::new();
-        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_types::for_path(path)));
+        headers.insert(header::CONTENT_TYPE, media_types::for_path(path));
         rules.set_headers(path, path, &mut headers);
         let Some(file) = site.index().find_in_any_unicode_form(path) else { return Ok(None) };
         if !links::is_rewritable_html(&headers) || file.size > PUBLIC_MEASURED_PAGE_BYTES_MAX {
