@@ -8,15 +8,13 @@ use std::{
     str::FromStr,
 };
 
+use ipnet::IpNet;
 use serde::Deserialize;
 
 /// An address prefix: `192.0.2.0/24`, `2001:db8::/32`, or one address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Prefix {
-    first: IpAddr,
-    bits: u8,
-}
+pub struct Prefix(IpNet);
 
 /// Why a text is not an address prefix.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,17 +32,17 @@ pub enum PrefixError {
 impl Prefix {
     /// Whether the address has this prefix.
     pub fn contains(&self, address: IpAddr) -> bool {
-        mask_address(address.to_canonical(), self.bits) == Some(self.first)
+        self.0.contains(&address.to_canonical())
     }
 
     /// Whether the prefix has more public addresses than an organisation has: more than a /8, or in IPv6 a /16.
     pub(crate) fn is_too_broad(&self) -> bool {
-        match self.first {
-            IpAddr::V4(_) => self.bits < 8,
+        let bits = self.0.prefix_len();
+        match self.0.addr() {
+            IpAddr::V4(_) => bits < 8,
             // Public addresses are in 2000::/3.
             IpAddr::V6(first) => {
-                self.bits < 3 && first.is_unspecified()
-                    || self.bits < 16 && first.segments()[0] >> 13 == 1
+                bits < 3 && first.is_unspecified() || bits < 16 && first.segments()[0] >> 13 == 1
             }
         }
     }
@@ -55,18 +53,18 @@ impl FromStr for Prefix {
 
     fn from_str(text: &str) -> Result<Prefix, PrefixError> {
         let not = || PrefixError::NotAPrefix(text.to_owned());
+        // The parser of ipnet takes `010` for ten, which other programs read as eight.
         let (address, bits) = match text.split_once('/') {
             Some((address, bits)) => (address, Some(bits.parse::<u8>().map_err(|_| not())?)),
             None => (text, None),
         };
         let address: IpAddr = address.parse().map_err(|_| not())?;
         let bits = bits.unwrap_or(if address.is_ipv4() { 32 } else { 128 });
-        let first = mask_address(address, bits).ok_or_else(not)?;
+        let first = IpNet::new(address, bits).map_err(|_| not())?.network();
         // IPv4 clients of an IPv6 socket are compared by their IPv4 address.
-        let meant = match first.to_canonical() {
-            ip @ IpAddr::V4(_) if first.is_ipv6() => Prefix { first: ip, bits: bits - 96 },
-            _ => Prefix { first, bits },
-        };
+        let mapping_bits = if first.to_canonical() == first { 0 } else { 96 };
+        let meant =
+            Prefix(IpNet::new(first.to_canonical(), bits - mapping_bits).map_err(|_| not())?);
         if first == address {
             Ok(meant)
         } else {
@@ -85,23 +83,7 @@ impl TryFrom<String> for Prefix {
 
 impl std::fmt::Display for Prefix {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}/{}", self.first, self.bits)
-    }
-}
-
-/// The address with all bits after the first `bits` set to zero; `None` when the address has fewer bits.
-fn mask_address(address: IpAddr, bits: u8) -> Option<IpAddr> {
-    match address {
-        IpAddr::V4(address) => {
-            let rest = 32u32.checked_sub(bits.into())?;
-            let mask = u32::MAX.checked_shl(rest).unwrap_or(0);
-            Some(IpAddr::V4((u32::from(address) & mask).into()))
-        }
-        IpAddr::V6(address) => {
-            let rest = 128u32.checked_sub(bits.into())?;
-            let mask = u128::MAX.checked_shl(rest).unwrap_or(0);
-            Some(IpAddr::V6((u128::from(address) & mask).into()))
-        }
+        write!(f, "{}", self.0)
     }
 }
 
@@ -184,7 +166,9 @@ mod tests {
             assert!(said.contains(expect), "{said}");
         };
         check("192.0.2.1/24", "Write 192.0.2.0/24 for the prefix, or 192.0.2.1 for one address");
-        for text in ["", "x", "192.0.2.0/33", "::/129", "192.0.2.0/", "192.0.2.0/-1", "/8"] {
+        for text in
+            ["", "x", "192.0.2.0/33", "::/129", "192.0.2.0/", "192.0.2.0/-1", "/8", "010.0.0.0/8"]
+        {
             check(text, "is not an address prefix");
         }
     }
