@@ -231,6 +231,10 @@ mod tests {
             assert_eq!(size_words(size(text).unwrap()), text);
         }
         assert_eq!((size("1000"), size_words(1000)), (Ok(1000), "1000 bytes".to_owned()));
+        assert_eq!(
+            (size("1000 bytes"), size("1_000"), size("2 kib")),
+            (Ok(1000), Ok(1000), Ok(2048))
+        );
         assert_eq!((size("1024"), size("none")), (Ok(1024), Ok(0)));
         for text in ["", "0", "K", "-1", "+1", "1.5", "1.2.3G", "99999999T"] {
             assert!(size(text).is_err(), "{text}");

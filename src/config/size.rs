@@ -35,20 +35,14 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
 }
 
 fn parse_byte_size(text: &str) -> Option<u64> {
-    let end =
-        text.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(text.len());
-    let (number, word) = text.split_at(end);
-    let word = word.trim_start().to_ascii_uppercase();
-    if ["", "B", "BYTES"].contains(&word.as_str()) {
-        return number.parse().ok();
+    let text = text.to_ascii_lowercase();
+    // `1.5` lacks its unit, and would be rounded to two bytes.
+    if text.contains('.') && !text.contains(['k', 'm', 'g', 't']) {
+        return None;
     }
-
-    let (_, unit) = SIZE_UNITS
-        .iter()
-        .find(|(letter, _)| matches!(word.strip_prefix(letter), Some("" | "B" | "IB")))?;
-    let (whole, decimals) = number.split_once('.').unwrap_or((number, ""));
-    let scaled: u64 = format!("{whole}{decimals}").parse().ok()?;
-    Some(scaled.checked_mul(*unit)? / 10u64.checked_pow(decimals.len() as u32)?)
+    // `size_words` writes this word.
+    let text = text.strip_suffix("bytes").unwrap_or(&text);
+    parse_size::Config::new().with_binary().parse_size(text).ok()
 }
 
 /// Writes a number of bytes in the largest unit that needs no fraction.
