@@ -5,7 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use toml_edit::{Array, Document, DocumentMut, Item, TableLike, TomlError, Value};
 
 use super::{
-    errors, line_number_at, patterns,
+    line_number_at, patterns,
     variables::{self, LIST_SETTINGS, TABLE_SETTINGS},
 };
 use crate::page::name::Name;
@@ -32,8 +32,8 @@ impl SettingName {
         let text = text.replace('_', "-");
         let known = variables::setting_names().chain(["data-dir".to_owned()]);
         let distance = |name: &str| {
-            errors::edit_distance(&text, name)
-                .min(1 + errors::edit_distance(&text, name.rsplit('.').next().unwrap_or(name)))
+            strsim::levenshtein(&text, name)
+                .min(1 + strsim::levenshtein(&text, name.rsplit('.').next().unwrap_or(name)))
         };
         match known.map(|name| (distance(&name), name)).min() {
             Some((0, _)) => {}

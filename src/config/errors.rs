@@ -195,7 +195,8 @@ pub(crate) fn misplaced(text: &str) -> Option<(usize, String)> {
 /// The message for a name in a section of names that was meant as a setting, or as a misspelt one.
 pub(super) fn describe_misplaced_setting(key: &str) -> Option<String> {
     // Short settings differ by one letter from ordinary host names.
-    let is_meant = |setting: &&str| edit_distance(key, setting) <= usize::from(setting.len() > 7);
+    let is_meant =
+        |setting: &&str| strsim::levenshtein(key, setting) <= usize::from(setting.len() > 7);
     let places = [
         (&TOP_LEVEL_SETTINGS[..], "above the first section"),
         (&PEERS_SETTINGS[..], "below [peers]"),
@@ -305,7 +306,7 @@ pub(crate) fn plain(message: &str, text: &str, line: usize) -> String {
 }
 
 fn describe_unknown_name(unknown: &str, all: &[&str], what: &str) -> String {
-    let near = all.iter().map(|known| (edit_distance(unknown, known), *known)).min();
+    let near = all.iter().map(|known| (strsim::levenshtein(unknown, known), *known)).min();
     match near {
         Some((1..=SUGGESTION_DISTANCE_MAX, known)) => {
             format!("`{unknown}` is not a {what}. Did you mean `{known}`?")
@@ -316,21 +317,6 @@ fn describe_unknown_name(unknown: &str, all: &[&str], what: &str) -> String {
 
 /// The most letters by which a suggestion differs from the typed word (choice).
 const SUGGESTION_DISTANCE_MAX: usize = 2;
-
-/// The Levenshtein distance of two words.
-pub(super) fn edit_distance(from: &str, to: &str) -> usize {
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (n, a) in from.bytes().enumerate() {
-        let mut corner = n;
-        row[0] = n + 1;
-        for (m, b) in to.bytes().enumerate() {
-            let changed = corner + usize::from(a != b);
-            corner = row[m + 1];
-            row[m + 1] = changed.min(row[m] + 1).min(corner + 1);
-        }
-    }
-    row[to.len()]
-}
 
 /// The text in backquotes after the given words.
 fn find_backquoted_after<'m>(message: &'m str, words: &str) -> Option<&'m str> {

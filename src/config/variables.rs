@@ -85,7 +85,7 @@ pub(crate) fn suggest_variable_name(name: &str) -> Option<String> {
     let distance_max = if name.strip_prefix(PREFIX)?.len() > 7 { 2 } else { 1 };
     let known = setting_names().map(|setting| variable_name(&setting));
     let (distance, nearest) =
-        known.map(|known| (errors::edit_distance(name, &known), known)).min()?;
+        known.map(|known| (strsim::levenshtein(name, &known), known)).min()?;
 
     (1..=distance_max).contains(&distance).then_some(nearest)
 }
