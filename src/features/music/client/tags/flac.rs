@@ -99,6 +99,6 @@ fn samples_through_frame(bytes: &[u8], first: &[u8], block_size: u64) -> Option<
 
 /// The checksum of a frame header. It is 0 for a header that ends with its right checksum.
 pub(crate) fn crc8(bytes: &[u8]) -> u8 {
-    let shift = |crc: u8, _| crc << 1 ^ if crc & 0x80 != 0 { 0x07 } else { 0 };
-    bytes.iter().fold(0, |crc, byte| (0..8).fold(crc ^ byte, shift))
+    static CRC: crc::Crc<u8> = crc::Crc::<u8>::new(&crc::CRC_8_SMBUS);
+    CRC.checksum(bytes)
 }
