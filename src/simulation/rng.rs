@@ -1,22 +1,24 @@
 //! Deterministic random numbers from a seed.
 
-/// A pseudo-random number generator (SplitMix64, Steele et al. 2014; public-domain constants).
+use rand_xoshiro::{
+    SplitMix64,
+    rand_core::{Rng as _, SeedableRng as _},
+};
+
+/// A pseudo-random number generator.
 #[derive(Clone, Debug)]
-pub(crate) struct SeededRng(u64);
+pub(crate) struct SeededRng(SplitMix64);
 
 impl SeededRng {
     /// Creates a generator. Equal seeds give equal numbers.
     pub(crate) fn new(seed: u64) -> SeededRng {
-        SeededRng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5851_f42d_4c95_7f2d)
+        let state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ 0x5851_f42d_4c95_7f2d;
+        SeededRng(SplitMix64::seed_from_u64(state))
     }
 
     /// Returns any number.
     pub(crate) fn next_u64(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        self.0.next_u64()
     }
 
     /// Returns a number below `end`, or 0 if `end` is 0.

@@ -9,6 +9,11 @@ use std::{
     time::Duration,
 };
 
+use rand_xoshiro::{
+    SplitMix64,
+    rand_core::{Rng as _, SeedableRng as _},
+};
+
 use super::{
     AskFailed, AskId, Event, Moment, Output,
     audience::Audience,
@@ -143,7 +148,7 @@ pub(crate) struct PeerManager {
     pub peers_without_masks: BTreeSet<PublicKey>,
     /// The number of masked messages so far.
     nonces: u64,
-    chance: u64,
+    chance: SplitMix64,
     asks: BTreeMap<AskId, OpenRequest>,
     deadlines: BTreeSet<(Tick, AskId)>,
     next_ask: AskId,
@@ -242,7 +247,7 @@ impl PeerManager {
             audience,
             peers_without_masks: BTreeSet::new(),
             nonces: 0,
-            chance: seed,
+            chance: SplitMix64::seed_from_u64(seed),
             asks: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             next_ask: 1,
@@ -256,13 +261,9 @@ impl PeerManager {
         }
     }
 
-    /// The next pseudorandom number (splitmix64, Steele et al. 2014).
+    /// The next pseudorandom number.
     pub(crate) fn next_random(&mut self) -> u64 {
-        self.chance = self.chance.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.chance;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        self.chance.next_u64()
     }
 
     /// A pseudorandom index below `count`, or 0. It is the same on 32 and 64 bits.

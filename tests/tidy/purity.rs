@@ -8,7 +8,8 @@ use super::{
 };
 
 /// Crates and words of ambient randomness. A seed comes from layer 4.
-const RANDOMNESS: [&str; 6] = ["rand", "rand_core", "getrandom", "thread_rng", "OsRng", "fastrand"];
+const RANDOMNESS: [&str; 6] =
+    ["rand", "from_os_rng", "getrandom", "thread_rng", "OsRng", "fastrand"];
 
 /// What layer 0 does not have: files, sockets, threads, processes, an async runtime.
 const OUTSIDE_WORLD: [&[&str]; 11] = [

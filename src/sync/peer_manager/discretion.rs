@@ -89,7 +89,8 @@ impl PeerManager {
     /// The state of the generator differs at each start. It is hashed, so that a peer cannot predict the engine's random choices.
     fn next_nonce(&mut self) -> u64 {
         self.nonces += 1;
-        let hash = Id::hash(&[&self.chance.to_be_bytes(), &self.nonces.to_be_bytes()]);
+        let state = u64::from_le_bytes(self.chance.state());
+        let hash = Id::hash(&[&state.to_be_bytes(), &self.nonces.to_be_bytes()]);
         hash.as_bytes().first_chunk().copied().map_or(0, u64::from_be_bytes)
     }
 }
