@@ -79,6 +79,15 @@ impl PendingFile {
         Err(io::Error::other("no name is free for the unfinished file"))
     }
 
+    /// Writes a whole file with this mode, whatever the umask is. Only its name is still missing, so a full disk shows here.
+    pub(crate) fn stage_public(path: &Path, bytes: &[u8], mode: u32) -> io::Result<PendingFile> {
+        let mut pending = PendingFile::begin(path, permissions::create_public)?;
+        pending.write_all(bytes)?;
+        permissions::set_mode(&pending.file, mode)?;
+        file_system::sync(&pending.file)?;
+        Ok(pending)
+    }
+
     /// Begins the next version of the file at `path`, with its permissions and, if this user may give files away, its owner.
     ///
     /// Symbolic links are followed, so that the link itself stays. `create` applies only if there is no such file.
@@ -125,6 +134,11 @@ impl PendingFile {
     /// Whether only its owner can read the file.
     pub(crate) fn is_private(&self) -> bool {
         permissions::is_private(&self.partial)
+    }
+
+    /// Where the file is until it is finished.
+    pub(crate) fn partial_path(&self) -> &Path {
+        &self.partial
     }
 
     /// Chooses another path in the same folder.

@@ -26,7 +26,7 @@ use crate::{
     daemon::DaemonSlot,
     dns::{PageView, View, packed_name::PackedName},
     node::{Node, anchors::Anchors},
-    os::{permissions, platform::Platform},
+    os::{pending_file::PendingFile, platform::Platform},
     page::{
         name::{Name, Owner},
         reverse_name,
@@ -271,12 +271,7 @@ fn touch_file(file: &Path) -> io::Result<()> {
 
 /// Replaces a file in the directory of a service. Only the mode of that directory limits who reads it.
 pub(crate) fn write_public(file: &Path, text: &str) -> io::Result<()> {
-    let new = file.with_extension("new");
-    fs::write(&new, text)?;
-    if Platform::CURRENT == Platform::Linux {
-        permissions::set_mode(&fs::File::open(&new)?, 0o644)?;
-    }
-    fs::rename(new, file)
+    PendingFile::stage_public(file, text.as_bytes(), 0o644)?.finish_replacing()
 }
 
 #[cfg(test)]

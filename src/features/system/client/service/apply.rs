@@ -1,11 +1,6 @@
 //! Carries out the steps of a plan. In the directory of a test it changes only the files below that directory.
 
-use std::{
-    fs,
-    io::{self, Write},
-    path::Path,
-    time::Duration,
-};
+use std::{fs, io, path::Path, time::Duration};
 
 use anyhow::{Context, bail};
 
@@ -27,6 +22,7 @@ use crate::{
     os::{
         autostart::LAUNCH_AGENT,
         launchd::{self, launchctl},
+        pending_file::PendingFile,
         permissions,
         platform::Platform,
         windows_services,
@@ -181,21 +177,6 @@ pub(crate) fn remove_dir(path: &Path) -> anyhow::Result<()> {
     retry_file_operation(|| ignore_not_found(fs::remove_dir_all(path)))
 }
 
-/// Writes a file that all users can read, under a temporary name. The function that is returned gives it the name `path`.
-fn stage_public_file<'a>(
-    path: &'a Path,
-    bytes: &[u8],
-    mode: u32,
-) -> anyhow::Result<impl Fn() -> io::Result<()> + use<'a>> {
-    let new = path.with_extension("new");
-    remove_file(&new)?;
-    let mut file = permissions::create_public(&new)?;
-    file.write_all(bytes)?;
-    permissions::set_mode(&file, mode)?;
-    file.sync_all()?;
-    Ok(move || fs::rename(&new, path))
-}
-
 pub(crate) fn create_public_dir(dir: &Path) -> io::Result<()> {
     permissions::create_public_dirs(dir)?;
     if Platform::CURRENT != Platform::Windows {
@@ -207,7 +188,8 @@ pub(crate) fn create_public_dir(dir: &Path) -> io::Result<()> {
 
 /// Replaces a file that all users can read.
 pub(crate) fn write_public(path: &Path, text: &str) -> anyhow::Result<()> {
-    retry_file_operation(stage_public_file(path, text.as_bytes(), 0o644)?)
+    let pending = PendingFile::stage_public(path, text.as_bytes(), 0o644)?;
+    retry_file_operation(|| pending.finish_replacing())
 }
 
 fn save_record(machine: &ServiceMachineState, record: &InstallRecord) -> anyhow::Result<()> {
@@ -223,12 +205,9 @@ pub(crate) fn replace_program(program: &Path, copy: &Path, previous: &Path) -> a
         return Ok(());
     }
 
-    let rename = stage_public_file(copy, &bytes, 0o755).inspect_err(|_| {
-        // A part of the program would keep a full disk full.
-        let _ = fs::remove_file(copy.with_extension("new"));
-    })?;
+    let pending = PendingFile::stage_public(copy, &bytes, 0o755)?;
     retry_file_operation(|| ignore_not_found(fs::rename(copy, previous)))?;
-    retry_file_operation(rename)
+    retry_file_operation(|| pending.finish_replacing())
 }
 
 /// Waits until the service has stopped. launchd also unloads it, so that it reads the job's file again.

@@ -3,7 +3,6 @@
 //! [`plan`] decides on the steps. This file reads the present state and carries them out, with a [`HttpsPlatform`] for each system.
 
 use std::{
-    fs,
     io::Write as _,
     net::Ipv4Addr,
     path::{Path, PathBuf},
@@ -39,7 +38,7 @@ use crate::{
             },
         },
     },
-    os::{permissions, platform::Platform},
+    os::{pending_file::PendingFile, permissions, platform::Platform},
 };
 
 /// What differs between the systems. Every change can be repeated.
@@ -350,14 +349,11 @@ impl HttpsStepRunner<'_> {
             HttpsSetupStep::WriteKey(name) => {
                 let (keys, daemon) = self.keys.context("no key was made")?;
                 let (_, key) = keys.iter().find(|(of, _)| of == name).context("no key was made")?;
-                let new = dir.join(format!("{name}.new"));
-                apply::remove_file(&new)?;
-                let mut file = permissions::create_private(&new)?;
-                file.write_all(key.as_bytes())?;
-                file.sync_all()?;
-                drop(file);
-                host.grant_key_access(machine, &new, daemon)?;
-                Ok(fs::rename(&new, dir.join(format!("{name}.key")))?)
+                let path = dir.join(format!("{name}.key"));
+                let mut pending = PendingFile::begin(&path, permissions::create_private)?;
+                pending.write_all(key.as_bytes())?;
+                host.grant_key_access(machine, pending.partial_path(), daemon)?;
+                Ok(pending.finish_replacing()?)
             }
             HttpsSetupStep::Save(settings) => {
                 write(SETTINGS_NAME, &(serde_json::to_string_pretty(settings)? + "\n"))
