@@ -4,6 +4,7 @@ use maud::{Html, html};
 
 use super::{
     api::{Album, Track, review::ProposedAlbum},
+    client::catalog::format_duration,
     search::SearchQuery,
 };
 use crate::{
@@ -20,7 +21,7 @@ use crate::{
         },
     },
 };
-use player::{PlayerSong, format_duration, render_cover};
+use player::{PlayerSong, render_cover};
 
 pub(crate) mod player;
 pub(crate) mod server;

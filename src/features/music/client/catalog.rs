@@ -51,8 +51,24 @@ impl Client {
     }
 }
 
-/// Formats a playing time as `3:07`.
+/// Formats a playing time as `3:07` or `1:02:03`.
 pub(crate) fn format_duration(seconds: impl Into<u64>) -> String {
     let seconds = seconds.into();
-    format!("{}:{:02}", seconds / 60, seconds % 60)
+    match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
+        (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
+        (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_songs_show_hours() {
+        assert_eq!(
+            [0_u64, 187, 3599, 3723].map(format_duration),
+            ["0:00", "3:07", "59:59", "1:02:03"]
+        );
+    }
 }

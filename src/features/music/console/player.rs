@@ -45,14 +45,6 @@ pub(crate) fn content_url(base: &str, content: Id) -> String {
     format!("{base}/content/{content}")
 }
 
-/// A length such as `3:07` or `1:02:03`.
-pub(crate) fn format_duration(seconds: u64) -> String {
-    match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
-        (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
-        (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
-    }
-}
-
 /// A square cover, as wide as its container. Until the picture arrives, or without it, the title selects a colour.
 pub(crate) fn render_cover(base: Option<&str>, cover: Option<Id>, title: &str) -> Html {
     html! {
@@ -132,11 +124,6 @@ pub(crate) fn render_player_bar() -> Html {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn long_songs_show_hours() {
-        assert_eq!([0, 187, 3599, 3723].map(format_duration), ["0:00", "3:07", "59:59", "1:02:03"]);
-    }
 
     #[test]
     fn the_server_is_reached_by_the_name_of_the_machine() {
