@@ -15,25 +15,24 @@ use std::{
     time::{Duration, Instant},
 };
 
-use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
-
-use djdns::testing::{
-    governance::{
-        Governance,
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, SetEntry},
-        statement::{Body, Statement},
-    },
+use djdns::testing::node::log::verify_parallel::admit_each;
+use djdns_base::{
     id::Id,
     key::{KnownKeys, SecretKey},
-    node::log::verify_parallel::admit_each,
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        origin_version, roster_rows,
-    },
 };
+use djdns_governance::{
+    Governance,
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, SetEntry},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    origin_version, roster_rows,
+};
+use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 
 const ROUNDS: usize = 5;
 

@@ -10,14 +10,19 @@
 use std::{error::Error, net::Ipv4Addr, sync::Arc, time::Instant};
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    dns::{Client, PageMeta, Reply, Service, Transport, View, fast_path, query_name::QueryName},
-    id::Id,
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-    },
+use djdns_base::id::Id;
+use djdns_dns::{
+    fast_path,
+    options::Client,
+    query_name::QueryName,
+    service::{Reply, Service},
+    view::{PageMeta, View},
+    wire::Transport,
+};
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    record::{PageLink, RecordType},
 };
 
 #[path = "load/src/queries.rs"]

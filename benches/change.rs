@@ -10,16 +10,13 @@ use std::{sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
 use criterion::{BatchSize, Criterion};
-
-use djdns::testing::{
-    dns::{PageMeta, View},
-    governance::{Governance, statement::Statement},
-    id::Id,
-    page::{
-        Page,
-        name::{Name, Owner},
-        origin_version,
-    },
+use djdns_base::id::Id;
+use djdns_dns::view::{PageMeta, View};
+use djdns_governance::{Governance, statement::Statement};
+use djdns_page::{
+    Page,
+    name::{Name, Owner},
+    origin_version,
 };
 
 #[path = "../tests/support/people.rs"]

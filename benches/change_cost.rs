@@ -6,7 +6,8 @@
 
 use std::{path::Path, sync::Arc};
 
-use djdns::testing::{node::env::Environment, store::disk::RealDisk};
+use djdns::testing::node::env::Environment;
+use djdns_store::disk::RealDisk;
 
 #[path = "../tests/support/grown.rs"]
 mod grown;

@@ -10,8 +10,7 @@
 use std::{hint::black_box, sync::Arc, time::Duration};
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput};
-
-use djdns::testing::governance::{
+use djdns_governance::{
     ballot::Choice,
     lending::{Flow, Lending, Row, Rows},
 };

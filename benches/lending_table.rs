@@ -33,14 +33,12 @@
 
 use std::sync::Arc;
 
-use djdns::testing::{
-    governance::{
-        ballot::Choice,
-        lending::{Flow, Lending, Row, Rows},
-        operation::Track,
-    },
-    page::genesis::Parameters,
+use djdns_governance::{
+    ballot::Choice,
+    lending::{Flow, Lending, Row, Rows},
+    operation::Track,
 };
+use djdns_page::genesis::Parameters;
 
 const PARTICIPANTS: u32 = 300_000;
 /// One in this many participants is a watcher.

@@ -16,13 +16,10 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns::testing::clock;
+use djdns_base::key::{PublicKey, SecretKey};
+use djdns_network::{Bounds, ConnectionHandler, Misbehaviour, Network, Options, Peer, quic};
 use tokio::task::JoinSet;
-
-use djdns::testing::{
-    clock,
-    key::{PublicKey, SecretKey},
-    network::{Bounds, ConnectionHandler, Misbehaviour, Network, Options, Peer, quic},
-};
 
 const MIB: usize = 1 << 20;
 const PARTS: usize = 512;
@@ -110,6 +107,7 @@ impl Nodes {
                 key: key(n),
                 listen: vec![local()],
                 sockets: Vec::new(),
+                features: &[],
                 ticks: clock::ticks,
                 bounds: Default::default(),
             };

@@ -16,22 +16,19 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::testing::{
-    governance::{
-        Governance,
-        height::{Clocks, OpenHeight},
-        presence::Presence,
-        seal::SealRecord,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::Name,
-        roster_rows,
-    },
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    Governance,
+    height::{Clocks, OpenHeight},
+    presence::Presence,
+    seal::SealRecord,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::Name,
+    roster_rows,
 };
 
 fn main() {

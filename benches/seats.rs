@@ -17,26 +17,26 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::testing::{
-    governance::{
-        attest::Attestation,
-        presence::Presence,
-        statement::{Body, Statement},
-    },
+use djdns::testing::node::{
+    Node,
+    log::{replay, replay::PageLog},
+};
+use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
-    node::{
-        Node,
-        log::{replay, replay::PageLog},
-    },
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::Name,
-        roster_rows,
-    },
-    sync::{Replica, Verdict},
 };
+use djdns_governance::{
+    attest::Attestation,
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::Name,
+    roster_rows,
+};
+use djdns_sync::{Replica, Verdict};
 
 const ONE_BY_ONE: usize = 200;
 

@@ -9,7 +9,6 @@
 
 #![expect(clippy::disallowed_methods, reason = "it measures time")]
 
-use djdns::testing::random;
 use std::{
     net::{SocketAddr, UdpSocket},
     sync::{
@@ -22,16 +21,16 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-
-use djdns::testing::{
-    clock,
-    dns::{
-        Forward, Listeners, PageMeta, Service, Upstream, Upstreams, View,
-        forward::{Ambient, Rules},
-    },
-    id::Id,
-    page::{name::Name, zonefile},
+use djdns::testing::{clock, random};
+use djdns_base::id::Id;
+use djdns_dns::{
+    forward::{Ambient, Forward, Rules},
+    listeners::Listeners,
+    service::Service,
+    upstream::{Upstream, Upstreams},
+    view::{PageMeta, View},
 };
+use djdns_page::{name::Name, zonefile};
 
 const INTERVAL: Duration = Duration::from_micros(500);
 const SPAN: Duration = Duration::from_secs(3);

@@ -7,10 +7,8 @@
 use std::{path::PathBuf, time::Duration};
 
 use anyhow::Context;
-use djdns::{
-    dns::{Face, Service},
-    node::Node,
-};
+use djdns::node::Node;
+use djdns_dns::{Face, Service};
 use hickory_server::Server;
 use tokio::net::{TcpListener, UdpSocket};
 

@@ -11,7 +11,7 @@ use clap_complete::CompleteEnv;
 
 use self::hooks::{CliHooks, FeatureCommand};
 use crate::{
-    config::directories::DEFAULT_PATHS, daemon::log_buffer::LogBuffer, hooks::Features, os,
+    config::directories::DEFAULT_PATHS, daemon::log_buffer::LogBuffer, hooks::Features,
     text::truncate_with_length,
 };
 
@@ -193,8 +193,8 @@ commands! {
 
 /// Runs the program with the process's own arguments.
 pub fn main() -> ExitCode {
-    os::descriptors::keep_sockets_from_children();
-    os::process::with_main_stack(start)
+    djdns_os::descriptors::keep_sockets_from_children();
+    djdns_os::process::with_main_stack(start)
 }
 
 fn start() -> ExitCode {
@@ -206,7 +206,7 @@ fn start() -> ExitCode {
     if arguments.len() != 1 {
         return run(arguments);
     }
-    if os::terminal::closes_with_process() {
+    if djdns_os::terminal::closes_with_process() {
         return open_after_double_click();
     }
     let global = GlobalOptions { quiet: true, ..GlobalOptions::default() };
@@ -238,7 +238,7 @@ fn run(arguments: Vec<OsString>) -> ExitCode {
     let recent = LogBuffer::default();
     let kept = matches!(cli.command, Command::Serve(_)).then(|| recent.clone());
     output::log_to_stderr(cli.global.verbose, cli.global.quiet, kept);
-    if let Err(error) = os::signals::survive_file_size_limit() {
+    if let Err(error) = djdns_os::signals::survive_file_size_limit() {
         tracing::warn!(%error, "djdns will be killed if it writes a file larger than the limit of `ulimit -f`");
     }
     let mut context = CommandContext::new(&cli.global, &name, recent);

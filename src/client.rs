@@ -134,26 +134,58 @@ pub(crate) mod user_files;
 pub(crate) mod vote;
 pub(crate) mod vote_flow;
 
+pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
+pub use autostart::StartedDaemon;
+pub use backup::{BackupContents, BackupOptions};
+pub use beacon::{Beacon, DecodedBeacon};
+pub use bundle::ImportedBundle;
+pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
 pub(crate) use consent::Risk;
 #[doc(inline)]
+pub use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+#[doc(inline)]
+pub use djdns_base::{
+    id::Kind as IdKind, key::KeyRefusal, key::KnownKeys, key::RawKey, key::Signature,
+    key::SignerRefusal, key::WrongSignature,
+};
+#[doc(inline)]
+pub use djdns_dns::transfer::secondary::Refusal as TransferRefusal;
+#[doc(inline)]
+pub use djdns_governance::attestations::Stale as UnconfirmedReason;
+#[doc(inline)]
+pub use djdns_governance::ballot::Choice;
+#[doc(inline)]
+pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
+#[doc(inline)]
+pub use djdns_page::genesis::Parameters;
+#[doc(inline)]
+pub use djdns_page::{genesis::ParameterRefusal, name::NameRefusal, name::Owner};
+#[doc(inline)]
+pub use djdns_page::{name::Name, record::RecordType};
+#[doc(inline)]
+pub use djdns_store::{LogFault, Notice as LogNotice, files::FileLossKind, files::FileNotice};
+#[doc(inline)]
+pub use djdns_sync::Pace;
+#[doc(inline)]
+pub use djdns_sync::light_copy::Staleness;
+#[doc(inline)]
 pub use error::{ClientError, ErrorKind, Result};
-pub use options::Options;
-pub(crate) use question::{DeferredConsent, OutputMode, QuestionKind};
-pub use session::Client;
-pub(crate) use ui::{HASHING_TASK, ProgressReporter};
-pub use ui::{NoteKind, Passphrase, Silent, Ui};
-
-#[doc(inline)]
-pub use crate::api::report::history::AuditRow;
-#[doc(inline)]
-pub use crate::page::genesis::Parameters;
-#[doc(inline)]
-pub use crate::sync::Pace;
-pub use backup::{BackupContents, BackupOptions};
 pub use founding::{
     FoundOptions, FoundedPage,
     admit::{AdmitOptions, Admitted, Applicant, FoundingState},
 };
+pub use keys::{
+    actions::{Identity, SecretText},
+    code::RecoveryCode,
+    replacement::ReplacedKey,
+    retired::actions::KeyProposal,
+};
+pub use lookup::{Explanation, ProvenPage, Resolution};
+pub use machines::{AddMachineOptions, RemoveMachineOptions};
+pub use monitoring::{Log, LogLevel, LogLine, Stats};
+pub use name_list::{ListedName, ListedRecord, NameList, NamesOptions};
+pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
+pub use options::Options;
 pub use pages::{
     accept::Acceptance,
     anchor::TrustedPage,
@@ -173,11 +205,7 @@ pub use pages::{
     watch::{Decision, PageChange},
     zone::ZoneFile,
 };
-pub use restore::{HostingChange, RestoreOptions, Restored};
-
-#[doc(inline)]
-pub use crate::api::page::{FetchState, ImportOutcome};
-pub use bundle::ImportedBundle;
+pub use peers::{Connected, Peer, Peers};
 pub use petition::RequestOptions;
 pub(crate) use presence::seats;
 pub use presence::{DelegateOptions, HostOptions, PresenceUpdate};
@@ -189,52 +217,28 @@ pub use propose::{
     plan::Submitted,
     revert::Reverted,
 };
+pub(crate) use question::{DeferredConsent, OutputMode, QuestionKind};
+pub use restore::{HostingChange, RestoreOptions, Restored};
+pub use session::Client;
 pub use sign_options::{KeyRef, ProposeOptions, SignOptions};
+pub use status::Status;
+pub(crate) use status::UserStatus;
+pub(crate) use ui::{HASHING_TASK, ProgressReporter};
+pub use ui::{NoteKind, Passphrase, Silent, Ui};
 pub use vote::Tally;
 
 #[doc(inline)]
-pub use crate::api::{
-    inbox::{Inbox, PageInbox},
-    petition::{Petition, PetitionList, PetitionState},
-    proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
-};
-
+pub use crate::api::lookup::{AnswerRecord, AnswerStatus, ResponseCode};
 #[doc(inline)]
-pub use crate::api::report::Power;
-#[doc(inline)]
-pub use crate::governance::ballot::Choice;
-
+pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 #[doc(inline)]
 pub use crate::api::names::ClaimState;
 #[doc(inline)]
 pub use crate::api::names::FollowedName;
 #[doc(inline)]
 pub use crate::api::names::Scope;
-
 #[doc(inline)]
-pub use crate::api::lookup::{AnswerRecord, AnswerStatus, ResponseCode};
-pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
-pub use autostart::StartedDaemon;
-pub use beacon::{Beacon, DecodedBeacon};
-pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
-pub use keys::{
-    actions::{Identity, SecretText},
-    code::RecoveryCode,
-    replacement::ReplacedKey,
-    retired::actions::KeyProposal,
-};
-pub use lookup::{Explanation, ProvenPage, Resolution};
-pub use machines::{AddMachineOptions, RemoveMachineOptions};
-pub use monitoring::{Log, LogLevel, LogLine, Stats};
-pub use name_list::{ListedName, ListedRecord, NameList, NamesOptions};
-pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
-pub use peers::{Connected, Peer, Peers};
-pub use status::Status;
-pub(crate) use status::UserStatus;
-
-#[doc(inline)]
-pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
-
+pub use crate::api::page::{FetchState, ImportOutcome};
 #[doc(inline)]
 pub use crate::api::problem::{
     BindFailure, BindReason, ConfigFault, DaemonProblem, FetchProgress, HeldBack, LiteralPath,
@@ -242,15 +246,16 @@ pub use crate::api::problem::{
     ProblemArea, ProblemKind, Remedy, RestoreStep, SecondaryFault, SecondaryProblem,
     SettingProblem, Severity, StaleReason, StorageProblem,
 };
-
 #[doc(inline)]
-pub use crate::{
-    id::Id,
-    key::PublicKey,
-    page::{name::Name, record::RecordType},
-    time::Timestamp,
+pub use crate::api::report::Power;
+#[doc(inline)]
+pub use crate::api::report::history::AuditRow;
+#[doc(inline)]
+pub use crate::api::{
+    inbox::{Inbox, PageInbox},
+    petition::{Petition, PetitionList, PetitionState},
+    proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
 };
-
 // The types of the features.
 #[doc(inline)]
 pub use crate::features::{
@@ -280,28 +285,9 @@ pub use crate::features::{
     },
     updates::api::{NewSecret, UpdateSecret},
 };
-
 // The types that documented fields and methods name.
 #[doc(inline)]
 pub use crate::{
-    api::{
-        draft::PageSelector,
-        failure::{Failure, FailureKind},
-        quorum::{QuorumObstacle, SealProgress},
-    },
-    dns::transfer::secondary::Refusal as TransferRefusal,
-    features::sites::SiteRefusal,
-    governance::attestations::Stale as UnconfirmedReason,
-    id::Kind as IdKind,
-    key::{KeyRefusal, KnownKeys, RawKey, Signature, SignerRefusal, WrongSignature},
-    os::{confinement::ConfinementGap, port_owner::Holder as PortHolder},
-    page::{
-        genesis::ParameterRefusal,
-        name::{NameRefusal, Owner},
-    },
-    store::{
-        LogFault, Notice as LogNotice,
-        files::{FileLossKind, FileNotice},
-    },
-    sync::light_copy::Staleness,
+    api::draft::PageSelector, api::failure::Failure, api::failure::FailureKind,
+    api::quorum::QuorumObstacle, api::quorum::SealProgress, features::sites::SiteRefusal,
 };

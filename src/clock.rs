@@ -7,10 +7,8 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use crate::{
-    os::clock,
-    time::{Tick, Timestamp},
-};
+use djdns_base::time::{Tick, Timestamp};
+use djdns_os::clock;
 
 /// Seconds since 1970 (UTC), or 0 if the clock is before that.
 pub fn now() -> u64 {
@@ -91,7 +89,7 @@ mod tests {
 
     #[test]
     fn resident_memory_is_plausible() {
-        let bytes = crate::os::process::resident_bytes().unwrap();
+        let bytes = djdns_os::process::resident_bytes().unwrap();
         assert!(bytes > 100_000 && bytes < 1 << 40, "{bytes}");
     }
 

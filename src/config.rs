@@ -58,15 +58,10 @@ pub(crate) mod validate;
 pub(crate) mod variables;
 pub(crate) mod watch;
 
-use self::hooks::ConfigHooks;
-use crate::{
-    api::problem::ConfigFault,
-    dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrder},
-    hooks::Features,
-    os::platform::Platform,
-    page::{apex::Nameservers, name::Name},
-    util::{collect::CollectTree as _, text_file},
-};
+use djdns_base::util::{collect::CollectTree as _, text_file};
+use djdns_dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrder};
+use djdns_os::platform::Platform;
+use djdns_page::{apex::Nameservers, name::Name};
 use door::HttpListen;
 use peers::Peers;
 use public::PublicDomain;
@@ -76,6 +71,9 @@ use system_dns::Reason;
 use tls::CertificateFiles;
 use transfer::Transfer;
 use upstream::{Addresses, Domain, OneName, Servers, TopLevel};
+
+use self::hooks::ConfigHooks;
+use crate::{api::problem::ConfigFault, hooks::Features};
 
 /// An example file that explains every setting. Its active lines are the defaults.
 pub(crate) const EXAMPLE: &str = include_str!("config/example.toml");
@@ -443,10 +441,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::{
-        config::peers::{Lan, PeerListen},
-        limits,
-    };
+    use crate::config::peers::{Lan, PeerListen};
 
     #[test]
     fn errors_are_reported_with_their_line() {
@@ -549,18 +544,18 @@ mod tests {
             dht,
             light_copies: Some(true),
             udp: Some(true),
-            max_inbound: (limits::PEERS_MAX as i64).try_into().ok(),
+            max_inbound: (djdns_sync::limits::PEERS_MAX as i64).try_into().ok(),
             relay: Some(true),
-            relay_rate: size(limits::RELAY_RATE),
-            relay_pair_rate: size(limits::RELAY_PAIR_RATE),
-            relay_stranger_rate: size(limits::RELAY_STRANGER_RATE),
-            relay_stranger_pair_rate: size(limits::RELAY_STRANGER_PAIR_RATE),
-            relay_stranger_daily: size(limits::RELAY_STRANGER_DAILY_BYTES),
+            relay_rate: size(djdns_network::limits::RELAY_RATE),
+            relay_pair_rate: size(djdns_network::limits::RELAY_PAIR_RATE),
+            relay_stranger_rate: size(djdns_network::limits::RELAY_STRANGER_RATE),
+            relay_stranger_pair_rate: size(djdns_network::limits::RELAY_STRANGER_PAIR_RATE),
+            relay_stranger_daily: size(djdns_network::limits::RELAY_STRANGER_DAILY_BYTES),
             ..Peers::default()
         };
         let content = content::Content {
             listen: Some(HttpListen::At(content::USUAL)),
-            max_size: size(limits::CONTENT_STORE_BYTES),
+            max_size: size(crate::limits::CONTENT_STORE_BYTES),
             upload: size(0),
             download: size(0),
             argument: None,

@@ -55,17 +55,16 @@ pub(crate) mod uninstall;
 mod welcome;
 mod why;
 
+use std::sync::Arc;
+
 pub(crate) use autostart::NoticeSettingsState;
+pub(crate) use djdns_base::util::people::DisplayNames;
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
 pub(crate) use markup::{build_url, shell_quote_line, strip_root_dot};
-pub(crate) use this_machine::MachineDnsSetup;
-
-pub(crate) use crate::text::people::DisplayNames;
-
-use std::sync::Arc;
-
 use maud::{Html, html};
+pub(crate) use this_machine::MachineDnsSetup;
 use zeroize::{Zeroize, Zeroizing};
 
 use self::{frame::ViewFrame, hooks::ViewHooks};
@@ -74,9 +73,6 @@ use crate::{
     client::{Client, ClientError, ErrorKind, Result, signing::fetch_draft_unchecked},
     demo,
     hooks::Features,
-    id::Id,
-    key::PublicKey,
-    time::Timestamp,
 };
 
 /// A key with which the user of the console signs.
@@ -114,7 +110,7 @@ pub(crate) struct Console<'s> {
     /// The settings for desktop and phone notices. `None`: the view does not offer them.
     pub autostart: Option<NoticeSettingsState>,
     /// The pages in which the settings of the user's machines wait for a passphrase to be merged.
-    pub unmerged: &'s [crate::page::name::Name],
+    pub unmerged: &'s [djdns_page::name::Name],
     /// The outcome of the last action.
     pub report: Option<ActionReport>,
     /// When an invitation view last asked the daemon to enter the DHT. `None` makes the view ask now.

@@ -17,11 +17,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_page::codec;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_bytes::ByteBuf;
 
 use self::greeting::Greeting;
-use crate::{api::failure::Failure, limits::CONTROL_MESSAGE_BYTES_MAX, page::codec};
+use crate::{api::failure::Failure, limits::CONTROL_MESSAGE_BYTES_MAX};
 
 /// A message of the client.
 #[derive(Debug, Serialize, Deserialize)]

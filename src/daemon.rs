@@ -1,6 +1,6 @@
 //! The daemon process: opens the sockets, serves DNS and runs the control socket.
 //!
-//! This file only connects the parts. [`crate::dns`] answers queries, [`crate::node`] holds the
+//! This file only connects the parts. [`djdns_dns`] answers queries, [`crate::node`] holds the
 //! pages, `crate::peers` keeps them in sync, and [`api`] answers clients of the control socket.
 
 use std::{
@@ -11,6 +11,18 @@ use std::{
 };
 
 use anyhow::Context;
+use djdns_base::util::{mutex::lock, plural::join_displayed};
+use djdns_dns::{Cookies, EncryptedListeners, Listeners, Places, Service, Upstream};
+use djdns_network::{NetworkError, relay::RelayLimits};
+use djdns_os::{
+    control_socket,
+    interfaces::NetworkChanges,
+    open_files,
+    runtime::{SharedRuntime, Spawner, spawn_blocking},
+    signals::{HangupHandler, SignalHandlers, SignalRequest},
+};
+use djdns_store::disk::pending::DISK_CALLS;
+use djdns_sync::Book;
 use tokio::{
     runtime::Runtime,
     sync::Notify,
@@ -32,31 +44,20 @@ use crate::{
         public_address::PublicAddress,
         streams::StreamSettings,
     },
-    control::server::{self, Session},
-    dns::{Cookies, EncryptedListeners, Listeners, Places, Service, Upstream},
+    control::{server, server::Session},
     hooks::Features,
     limits::{
         CHECKPOINT_INTERVAL, DNS_CERTIFICATE_EARLY_CHECKS, DNS_CERTIFICATE_EARLY_PAUSE,
         DNS_CERTIFICATE_LOOK, SEAL_LOOK_INTERVAL,
     },
-    network::{NetworkError, relay::RelayLimits},
     node::{Node, retention},
-    os::{
-        control_socket,
-        interfaces::NetworkChanges,
-        open_files,
-        signals::{HangupHandler, SignalHandlers, SignalRequest},
-    },
-    peers::{self, PeersService, handle::PeersHandle},
+    peers,
+    peers::{PeersService, handle::PeersHandle},
     random,
-    runtime::{SharedRuntime, Spawner, spawn_blocking},
-    store::disk::pending::DISK_CALLS,
-    sync::Book,
     text::{
         error::daemon::{DEMO_ROOT_WARNING, describe_replaced_data_dir},
         problem,
     },
-    util::{mutex::lock, plural::join_displayed},
 };
 
 pub(crate) mod certificate;
@@ -80,14 +81,15 @@ pub(crate) mod sockets;
 pub(crate) mod systemd;
 mod unused_settings;
 
-pub(crate) use self::handlers::{session::NodeSession, status};
-use self::{handlers::Api, hooks::DaemonHooks};
 use certificate::Certificate;
 use handle::DaemonHandle;
 use live_config::LiveConfig;
 use log_buffer::LogBuffer;
 use sockets::BoundSockets;
 use systemd::notify;
+
+pub(crate) use self::handlers::{session::NodeSession, status};
+use self::{handlers::Api, hooks::DaemonHooks};
 
 /// The arguments and settings of `djdns serve`.
 #[derive(Clone, Debug)]
@@ -221,6 +223,7 @@ pub(crate) fn serve_until_shutdown(
             .with_access(config.access.clone())
             .with_transfers(config.transfers.notifier.transfers.clone())
             .with_signed_handler(signed_handler)
+            .with_answer_override(Features::answer_query)
             .with_witness(daemon.witness.clone());
         let service = match may_fetch {
             true => service.with_fetch(started_peers.clone()),
@@ -438,7 +441,7 @@ impl PeerSetup {
             port_mapping: chosen
                 .port_mapping
                 .unwrap_or(true)
-                .then(crate::network::upnp::Routers::default),
+                .then(djdns_network::upnp::Routers::default),
             asked_max: retention::QUERIED_PAGE_LIMITS,
             dht: peers::dht::DhtSettings::from_config(chosen)
                 .map(|dht| dht.with_fallback_port(bound.dht_port)),

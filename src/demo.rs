@@ -5,11 +5,11 @@
 
 use std::sync::LazyLock;
 
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    page::{bundle, genesis::Genesis},
 };
+use djdns_page::{bundle, genesis::Genesis};
 
 /// The names of the participants.
 pub const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
@@ -65,19 +65,17 @@ pub(crate) fn is_root(page: &Id) -> bool {
 #[cfg(test)]
 mod tests {
     use anyhow::Context;
+    use djdns_base::id::Kind;
+    use djdns_page::{
+        Page, RawPage,
+        entry::{Rdata, RecordSets},
+        genesis::{Parameters, RawGenesis},
+        name::{Name, Owner},
+        record::{PageLink, RecordType},
+        roster_rows, zonefile,
+    };
 
     use super::*;
-    use crate::{
-        id::Kind,
-        page::{
-            Page, RawPage,
-            entry::{Rdata, RecordSets},
-            genesis::{Parameters, RawGenesis},
-            name::{Name, Owner},
-            record::{PageLink, RecordType},
-            roster_rows, zonefile,
-        },
-    };
 
     /// Creation time of the pages: 2026-11-20, in seconds since 1970 (UTC).
     const FOUNDING_TIME: u64 = 1_795_132_800;

@@ -2,35 +2,37 @@
 //!
 //! Each parser has a module `fuzz`, whose `run` must not panic on any bytes, and whose `seeds` are valid inputs.
 
+mod light_copy;
+
 macro_rules! targets {
     ($($name:ident => $($module:ident)::+,)*) => {
         $(pub fn $name(bytes: &[u8]) {
-            crate::$($module)::+::fuzz::run(bytes);
+            $($module)::+::run(bytes);
         })*
 
         #[cfg(test)]
         fn targets() -> Vec<tests::Target> {
-            vec![$((stringify!($name), $name, crate::$($module)::+::fuzz::seeds())),*]
+            vec![$((stringify!($name), $name, $($module)::+::seeds())),*]
         }
     };
 }
 
 targets! {
-    site_index => features::sites,
-    site_rules => features::sites::rules,
-    site_text => features::sites::findings,
-    krpc_message => discovery::dht,
-    search_note => discovery::port_search::note,
-    pcp_response => network::upnp::pcp,
-    relay_datagram => network::relay,
-    service_request => features::services,
-    gateway_pass => features::gateway::pass,
-    delegated_response => dns::forward::bailiwick,
-    light_copy => sync::light_copy,
-    dyndns_request => features::updates::http,
-    incremental_bundle => governance::increment,
-    music_file => features::music::client::tags,
-    control_request => daemon::handlers::registry,
+    site_index => crate::features::sites::fuzz,
+    site_rules => crate::features::sites::rules::fuzz,
+    site_text => crate::features::sites::findings::fuzz,
+    krpc_message => djdns_discovery::dht::fuzz,
+    search_note => djdns_discovery::port_search::note::fuzz,
+    pcp_response => djdns_network::upnp::pcp::fuzz,
+    relay_datagram => djdns_network::relay::fuzz,
+    service_request => crate::features::services::fuzz,
+    gateway_pass => crate::features::gateway::pass::fuzz,
+    delegated_response => djdns_dns::forward::bailiwick::fuzz,
+    light_copy => self::light_copy,
+    dyndns_request => crate::features::updates::http::fuzz,
+    incremental_bundle => djdns_governance::increment::fuzz,
+    music_file => crate::features::music::client::tags::fuzz,
+    control_request => crate::daemon::handlers::registry::fuzz,
 }
 
 #[cfg(test)]

@@ -40,25 +40,24 @@
 //! rest serves only the `djdns` program and its tests.
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
-#![warn(clippy::unwrap_used)]
+#![warn(clippy::unwrap_used, clippy::missing_panics_doc)]
 // `pub` shows what is promised to other crates.
-#![warn(unreachable_pub)]
+#![warn(unreachable_pub, rustdoc::private_intra_doc_links)]
 
 mod api;
-mod beacon;
 #[doc(hidden)]
 pub mod cli;
 pub mod client;
 mod clock;
 mod config;
 mod console;
-mod content;
 mod control;
 mod daemon;
 mod demo;
-mod discovery;
 #[doc(hidden)]
-pub mod dns;
+pub mod dns {
+    pub use djdns_dns::{Face, Service};
+}
 mod features;
 mod hooks;
 mod random;
@@ -67,27 +66,15 @@ mod wiring;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
-mod governance;
-mod http;
-mod id;
-mod key;
 mod limits;
 mod mcp;
-mod network;
 #[doc(hidden)]
 pub mod node;
-mod os;
-mod page;
 mod peers;
-mod runtime;
 mod simulation;
-mod store;
-mod sync;
 #[doc(hidden)]
 pub mod testing;
 mod text;
-mod time;
-mod util;
 
 #[doc = include_str!("protocol.md")]
 pub mod protocol {}

@@ -19,6 +19,7 @@ use std::{
     thread,
 };
 
+use djdns_base::util::mutex::lock;
 use protocol::{ParsedLine, ResponseBuilder, ServerAction};
 use serde_json::Value;
 pub(crate) use tools::Toolbox;
@@ -26,7 +27,6 @@ pub(crate) use tools::Toolbox;
 use crate::{
     client::json,
     limits::{MCP_CALLS_MAX, MCP_LINE_BYTES_MAX},
-    util::mutex::lock,
 };
 
 /// Serves requests until the input ends, and then finishes the calls that are running.

@@ -16,14 +16,24 @@ use std::{
     time::Duration,
 };
 
-use arc_swap::ArcSwap;
-use bytes::Bytes;
-
 use alarm::{SealWakeSignal, StateGuard};
 use anchors::Anchors;
+use arc_swap::ArcSwap;
+use bytes::Bytes;
+use djdns_base::{
+    id::Id,
+    key::{KnownKeys, PublicKey, SecretKey},
+    limits::PAGES_MEMORY_MAX,
+    time::{Tick, Timestamp, to_millis},
+    util::{collect::CollectTree as _, extensions::Extensions, mutex::lock, opaque::OpaqueBox},
+};
+use djdns_beacon::BeaconCache;
+use djdns_dns::{Trouble, View};
+use djdns_governance::{Governance, statement::Statement};
+use djdns_page::name::Owner;
+use djdns_store::{Notice, Record, Store, StoreError, files};
 use env::Environment;
 use follow_policy::FollowPolicies;
-
 use load::PendingLoads;
 use log::read_ahead::{CheckpointPrefetcher, Checkpoints};
 use petitions::{inbox::Inboxes, outbox::Outboxes};
@@ -40,18 +50,8 @@ use crate::{
         failure::Failure,
         problem::{Problem, StorageProblem},
     },
-    beacon::BeaconCache,
     clock,
-    dns::{Trouble, View},
-    governance::{Governance, statement::Statement},
-    hooks::{Extensions, Features},
-    id::Id,
-    key::{KnownKeys, PublicKey, SecretKey},
-    limits::PAGES_MEMORY_MAX,
-    page::name::Owner,
-    store::{Notice, Record, Store, StoreError, files},
-    time::{Tick, Timestamp, to_millis},
-    util::{collect::CollectTree as _, mutex::lock, opaque::OpaqueBox},
+    hooks::Features,
 };
 
 pub(crate) mod add_page;
@@ -318,7 +318,7 @@ impl Node {
         notices.extend(
             store.check_files().into_iter().map(StorageProblem::File).map(NodeNotice::from),
         );
-        store.migrate();
+        store.migrate(Features::MIGRATION_STEPS);
         let anchors_bytes = store.load(files::ANCHORS);
         let anchors = match anchors::parse_anchors(&anchors_bytes) {
             Ok(anchors) => anchors,

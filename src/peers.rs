@@ -3,7 +3,7 @@
 //! The network and discovery are tasks of the shared runtime, which does not answer DNS. The
 //! [`SyncEngine`] has a thread, because it may wait for the disk. It receives
 //! events as [`Input`] and its outputs are carried out here. All protocol decisions are made in
-//! [`crate::sync`].
+//! [`djdns_sync`].
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,28 +14,32 @@ use std::{
 };
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{extensions::Extensions, mutex::lock, opaque::OpaqueBox},
+};
+use djdns_beacon::Beacon;
+use djdns_dns::{MissingPage, View};
+use djdns_network::{Bounds, Network, NetworkError, upnp::Routers};
+use djdns_os::{interfaces::NetworkChanges, runtime::Spawner};
+use djdns_sync::{
+    Book, Event, Input, Moment, SharedPeerData, SyncEngine,
+    limits::{CONNECTIONS_PER_ADDRESS, *},
+};
 use tokio::sync::Notify;
 
 use self::hooks::PeerHooks;
 use crate::{
     api::problem::PeerProblem,
-    beacon::Beacon,
     clock,
     config::{
         connections::ConnectionSettings,
         peers::{Contact, Lan},
     },
-    dns::{MissingPage, View},
-    hooks::{Extensions, Features},
-    id::Id,
-    key::PublicKey,
-    limits::{CONNECTIONS_PER_ADDRESS, *},
-    network::{self, Bounds, Network, NetworkError, upnp::Routers},
+    hooks::Features,
+    limits::*,
     node::{Node, retention::policy},
-    os::interfaces::NetworkChanges,
-    runtime::Spawner,
-    sync::{Book, Event, Input, Moment, SharedPeerData, SyncEngine},
-    util::{mutex::lock, opaque::OpaqueBox},
 };
 
 pub(crate) mod ability;
@@ -129,7 +133,7 @@ pub(crate) struct PeersContext {
     pub(crate) queue: OpaqueBox<EngineQueue>,
     pub(crate) runtime: Spawner,
     network: OpaqueBox<OnceLock<Network>>,
-    discovery: OpaqueBox<Mutex<Option<crate::discovery::Discovery>>>,
+    discovery: OpaqueBox<Mutex<Option<djdns_discovery::Discovery>>>,
     /// The port mapping on the router.
     mapping: OpaqueBox<Mutex<Option<port_mapping::PortMapping>>>,
     public_address: public_address::ConfiguredAddress,
@@ -158,7 +162,7 @@ pub(crate) struct PeersContext {
     memberships: memberships::MembershipQueryLimiter,
     dht: OpaqueBox<dht::DhtService>,
     doorbell: OpaqueBox<doorbell::DoorbellState>,
-    searches: OpaqueBox<Mutex<crate::discovery::port_search::PortSearches>>,
+    searches: OpaqueBox<Mutex<djdns_discovery::port_search::PortSearches>>,
     outside: OpaqueBox<reachability::ReachabilityTracker>,
     pub(crate) log_limiter: LogLimiter,
     duplicates: Mutex<DuplicateKeyDetector>,
@@ -263,12 +267,13 @@ impl PeersService {
         });
         let network = {
             let _inside = runtime.enter();
-            let options = network::Options {
+            let options = djdns_network::Options {
                 key: node.key.clone(),
                 listen: Vec::new(),
                 sockets,
                 ticks: clock::ticks,
                 bounds: Bounds { per_address: CONNECTIONS_PER_ADDRESS, ..Bounds::default() },
+                features: Features::NETWORK_FEATURES,
             };
             Network::open(options, Arc::new(connections::PeerConnectionHandler(shared.clone())))?
         };
@@ -380,7 +385,7 @@ impl PeersContext {
     }
 
     /// The connected peers.
-    pub(crate) fn connected_peers(&self) -> Vec<network::PeerLook> {
+    pub(crate) fn connected_peers(&self) -> Vec<djdns_network::PeerLook> {
         self.network().map_or_default(Network::peers)
     }
 

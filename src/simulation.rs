@@ -14,18 +14,13 @@ use std::{
     },
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_governance::Governance;
+use djdns_sync::{AskFailed, AskId, How, Input, Replica};
 use serde::Serialize;
 
 use self::member::invariant_nothing_acknowledged_is_lost;
-use crate::{
-    governance::Governance,
-    id::Id,
-    key::PublicKey,
-    node::log::replay::PageLog,
-    sync::{AskFailed, AskId, How, Input, Replica},
-    text::simulation::scenario_replay_command,
-    util::collect::CollectTree as _,
-};
+use crate::{node::log::replay::PageLog, text::simulation::scenario_replay_command};
 
 mod actions;
 mod asking;
@@ -427,13 +422,13 @@ impl<'s> ScenarioWorld<'s> {
         if let Err(failure) = self.members[n].check_crash_recovery() {
             self.failure.get_or_insert(failure);
         }
-        let survivals: Vec<_> = crate::store::fake::Survival::all().collect();
+        let survivals: Vec<_> = djdns_store::fake::Survival::all().collect();
         let chosen = self.scenario.survival.and_then(|chosen| survivals.get(chosen));
         let survival = chosen.or(self.chance.choose(&survivals)).copied();
         self.stop_node(n, survival);
     }
 
-    fn stop_node(&mut self, n: usize, survival: Option<crate::store::fake::Survival>) {
+    fn stop_node(&mut self, n: usize, survival: Option<djdns_store::fake::Survival>) {
         self.members[n].stop(survival);
         self.asked.retain(|(asker, _)| *asker != n);
         let key = self.members[n].key;
@@ -448,9 +443,9 @@ impl<'s> ScenarioWorld<'s> {
         if self.members[n].node.is_some() {
             // The node wrote nothing, so the crash never happened.
             self.stop_node(n, None);
-            self.members[n].disk = self.members[n].disk.reboot(crate::store::fake::Survival {
-                bytes: crate::store::fake::Bytes::Kept,
-                names: crate::store::fake::Names::Kept,
+            self.members[n].disk = self.members[n].disk.reboot(djdns_store::fake::Survival {
+                bytes: djdns_store::fake::Bytes::Kept,
+                names: djdns_store::fake::Names::Kept,
             });
         }
         if self.scenario.nodes[&self.members[n].plan].forgets {

@@ -1,7 +1,6 @@
 //! Turns the data of [`crate::api`] into sentences, for the command line, the console and MCP alike.
 
 pub(crate) mod absence;
-pub(crate) mod advice;
 pub(crate) mod answer_source;
 pub(crate) mod carry_over;
 pub(crate) mod change;
@@ -27,7 +26,6 @@ pub(crate) mod old_key;
 pub(crate) mod omissions;
 pub(crate) mod pages;
 pub(crate) mod peers;
-pub(crate) mod people;
 pub(crate) mod plain_text;
 pub(crate) mod problem;
 pub(crate) mod proposal;
@@ -41,7 +39,6 @@ pub(crate) mod request;
 pub(crate) mod review;
 pub(crate) mod root_names;
 pub(crate) mod seats;
-pub(crate) mod secondaries;
 pub(crate) mod sentence;
 pub(crate) mod settings_file;
 pub(crate) mod shell_word;

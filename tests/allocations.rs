@@ -15,8 +15,10 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-
-use djdns::testing::dns::{Cookies, Listeners, QueryObserver, Service, View};
+use djdns_dns::{
+    cookie::Cookies, listeners::Listeners, query_observer::QueryObserver, service::Service,
+    view::View,
+};
 
 #[path = "dns/fixtures.rs"]
 mod fixtures;

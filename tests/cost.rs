@@ -14,8 +14,6 @@ use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
 };
 
-use serde_json::{Value, json};
-
 use djdns::testing::{
     api::{
         excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery},
@@ -29,12 +27,13 @@ use djdns::testing::{
         },
     },
     daemon::handlers::session::NodeSession,
-    id::Id,
     node::env::Environment,
-    page::name::Name,
-    store::{disk::RealDisk, fake::FakeDisk},
-    sync::{self, Input, LookupTerms, Moment, Output, SyncEngine},
 };
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+use djdns_store::{disk::RealDisk, fake::FakeDisk};
+use djdns_sync::{Input, LookupTerms, Moment, Output, SyncEngine};
+use serde_json::{Value, json};
 use support::{
     daemon::{Home, program},
     grown::{Grown, author},
@@ -141,7 +140,8 @@ impl Pair {
                     }
                     Output::Ask { ask, request, .. } => {
                         let from = ([127, 0, 0, 1], 1).into();
-                        let answer = sync::answer(&peer, from, &request, there, &handed).unwrap();
+                        let answer =
+                            djdns_sync::answer(&peer, from, &request, there, &handed).unwrap();
                         inputs.push_back((n, Input::Answered { ask, answer: Ok(answer) }));
                     }
                     _ => {}

@@ -47,7 +47,7 @@ mod support;
 #[path = "support/tls.rs"]
 mod tls;
 
-use djdns::testing::dns::{Transport, View, respond};
+use djdns_dns::{respond::respond, view::View, wire::Transport};
 use dns::{fixtures, replay};
 #[cfg(target_os = "linux")]
 use support::tls;

@@ -5,13 +5,11 @@
 
 use std::{collections::BTreeMap, process::Command};
 
-use djdns::testing::{
-    simulation::{
-        Crowd, scale,
-        scenario::{EMBEDDED, Scenario},
-    },
-    store::fake::Survival,
+use djdns::testing::simulation::{
+    Crowd, scale,
+    scenario::{EMBEDDED, Scenario},
 };
+use djdns_store::fake::Survival;
 use serde::Deserialize;
 
 /// The result of one seed, as `djdns simulate --json` prints it.

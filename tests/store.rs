@@ -6,14 +6,12 @@ use std::{
     sync::Arc,
 };
 
-use djdns::testing::{
-    id::Id,
-    key::RawKey,
+use djdns_base::{id::Id, key::RawKey};
+use djdns_store::{
+    Cursor, FaultKind, LogFault, Notice, Record, Store, StoreError, VerifiedLog, Vote,
+    disk::RealDisk,
+    fake::FakeDisk,
     limits::{JOURNAL_KEYS_MAX, LOG_FRAME_BYTES_MAX},
-    store::{
-        Cursor, FaultKind, LogFault, Notice, Record, Store, StoreError, VerifiedLog, Vote,
-        disk::RealDisk, fake::FakeDisk,
-    },
 };
 use proptest::prelude::*;
 

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use djdns_base::key::PublicKey;
 use serde::{Deserialize, Serialize};
 
-use crate::{key::PublicKey, limits::ABSENCE_LONG_AFTER};
+use crate::limits::ABSENCE_LONG_AFTER;
 
 /// A page that absences are about to lock, or have locked. A locked page cannot change its members.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

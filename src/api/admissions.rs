@@ -1,12 +1,11 @@
 //! How far the admission of new participants has come (G4, G14).
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::name::Name,
 };
+use djdns_page::name::Name;
+use serde::{Deserialize, Serialize};
 
 /// The open operations that admit participants or end the founding of a page.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

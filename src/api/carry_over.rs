@@ -1,9 +1,11 @@
 //! What one machine has bound to a page, and what of it has moved to the page's successor.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::presence::Presence;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::grants::{GrantPage, GrantedRight};
-use crate::{governance::presence::Presence, id::Id, key::PublicKey, page::name::Name};
 
 /// A setting or stored item of this machine that belongs to one page.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -86,7 +88,7 @@ impl PageReplacement {
 
     /// The name that a name of the old page has in the new page.
     pub(crate) fn map_to_new_name(&self, name: &Name) -> Option<Name> {
-        crate::page::renaming::rebase_name(name, &self.old.name, &self.new.name)
+        djdns_page::renaming::rebase_name(name, &self.old.name, &self.new.name)
     }
 }
 

@@ -4,6 +4,24 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{
+    ballot::Choice,
+    operation,
+    operation::{RosterChange, SetLink},
+    presence::Presence,
+};
+use djdns_page::{
+    change::ChangeKind,
+    entry::{EntryRefusal, RecordSet, RecordSets},
+    genesis::Parameters,
+    name::{Name, Owner},
+    record::RecordType,
+};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use super::subject::OperationSubject;
@@ -13,22 +31,7 @@ use crate::{
         music::api::review::MusicChange,
         sites::{api::SiteError, hosts::ExternalHosts},
     },
-    governance::{
-        ballot::Choice,
-        operation::{self, RosterChange, SetLink},
-        presence::Presence,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
     limits::REVIEW_VALUES_MAX,
-    page::{
-        change::ChangeKind,
-        entry::{EntryRefusal, RecordSet, RecordSets},
-        genesis::Parameters,
-        name::{Name, Owner},
-        record::RecordType,
-    },
-    util::collect::CollectTree as _,
 };
 
 /// A statement or a petition, with everything that a voter has to know about it.
@@ -52,7 +55,7 @@ pub struct ChangeDetails {
     pub links: Vec<CheckedLink>,
     pub remarks: Vec<VoterWarning>,
     /// The served records that an open change leaves without a target.
-    pub dead_targets: Vec<crate::page::relations::NameReference>,
+    pub dead_targets: Vec<djdns_page::relations::NameReference>,
     /// The work of other people that an open change undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) undoes: Vec<UndoneWork>,

@@ -1,14 +1,11 @@
 //! The state of a page on which a signer builds a statement.
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_governance::presence::Presence;
+use djdns_page::{entry::RecordSet, genesis::Parameters, name::Name};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::proposal::ProposalState,
-    governance::presence::Presence,
-    id::Id,
-    key::RawKey,
-    page::{entry::RecordSet, genesis::Parameters, name::Name},
-};
+use crate::api::proposal::ProposalState;
 
 /// How users name a page: its domain name, or at least six digits of its page id.
 pub type PageSelector = String;

@@ -1,16 +1,13 @@
 //! The changes that an operation or a batch has made, so that they can be undone.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{
+    genesis::Parameters,
+    name::{Name, Owner},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{change::OperationSubject, report::effect::ChangedEntry};
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::{
-        genesis::Parameters,
-        name::{Name, Owner},
-    },
-};
 
 /// The changes that an operation or a batch has made to a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]

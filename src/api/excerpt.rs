@@ -1,13 +1,11 @@
 //! A bounded look at a page: as much of it as people read at once, however large the page is.
 
+use djdns_base::key::PublicKey;
+use djdns_page::{entry::Rdata, name::Owner, record::RecordType};
 use serde::{Deserialize, Serialize};
 
 use super::report::PageReport;
-use crate::{
-    api::people::ChosenNames,
-    key::PublicKey,
-    page::{entry::Rdata, name::Owner, record::RecordType},
-};
+use crate::api::people::ChosenNames;
 
 /// Which part of a page to show.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,10 +1,10 @@
 //! The files of a data directory, and the steps after a restore.
 
+use djdns_base::id::Id;
+use djdns_store::{Store, files};
 use serde::{Deserialize, Serialize};
 
 use super::grants::StoredAccess;
-use crate::id::Id;
-use crate::store::{Store, files};
 
 /// The data directory of the system's service on Linux.
 pub(crate) const SERVICE_DATA_DIR: &str = "/var/lib/djdns";

@@ -2,9 +2,9 @@
 //!
 //! Removal, key replacement, restore and renewal all work from this list. `tests/suites/club/test_grants.py` needs a row for each [`GrantedRight`].
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{id::Id, key::PublicKey, page::name::Name};
 
 /// The most grants in one list (choice: far more than one person holds, and a small response).
 pub(crate) const GRANTS_MAX: usize = 1000;
@@ -276,8 +276,9 @@ impl GrantFilter {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn only_some_grants_outlast_a_removal() {

@@ -1,18 +1,14 @@
 //! The history of a page, as `djdns page history` and `djdns audit` list it.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{ballot::Choice, presence::Presence};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{DiffLine, OperationSubject},
     excerpt::HistoryCursor,
     report::history::RowKind,
-};
-use crate::{
-    governance::{ballot::Choice, presence::Presence},
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    time::Timestamp,
 };
 
 /// Rows of a page, newest first.

@@ -1,5 +1,7 @@
 //! Everything that waits for a participant, on all pages.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -9,7 +11,6 @@ use super::{
     quorum::QuorumObstacle,
     report::{RemovalReport, peers::OfferedPage},
 };
-use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 /// Everything that waits for one key.
 #[derive(Clone, Debug, Serialize, Deserialize)]

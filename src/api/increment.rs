@@ -1,11 +1,11 @@
 //! What a machine has done with an incremental bundle, and where the next file should go (S10).
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::route::BundleRoute;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::problem::Problem, governance::route::BundleRoute, id::Id, page::name::Name,
-    time::Timestamp,
-};
+use crate::api::problem::Problem;
 
 /// The result of reading or writing an incremental bundle.
 #[derive(Clone, Debug, Serialize, Deserialize)]

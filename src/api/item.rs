@@ -2,18 +2,19 @@
 
 use std::{cmp::Reverse, time::Duration};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{sort::CompactSort as _, turns::select_round_robin},
+};
+use djdns_page::name::Owner;
+
 use super::{
     petition::Petition,
     proposal::{Batch, Proposal, ProposalState, RivalProposal},
     report::Power,
 };
-use crate::{
-    id::Id,
-    key::PublicKey,
-    limits::SHORT_LIST_ROWS,
-    page::name::Owner,
-    util::{sort::CompactSort as _, turns::select_round_robin},
-};
+use crate::limits::SHORT_LIST_ROWS;
 
 #[derive(Clone, Copy)]
 pub(crate) enum VotableItem<'r> {

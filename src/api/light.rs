@@ -1,9 +1,10 @@
 //! Reports about light copies (N12).
 
+use djdns_base::{id::Id, time::Timestamp, util::serde_text};
+use djdns_sync::light_copy::Staleness;
 use serde::{Deserialize, Serialize};
 
 use super::report::{FollowReport, PageSummary};
-use crate::{id::Id, sync::light_copy::Staleness, time::Timestamp, util::serde_text};
 
 /// A light copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,15 +1,12 @@
 //! Links between pages, and the results of their checks.
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    id::Id,
-    page::{
-        entry::{RecordSet, rdata_for_type},
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-    },
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::{RecordSet, rdata_for_type},
+    name::{Name, Owner},
+    record::{PageLink, RecordType},
 };
+use serde::{Deserialize, Serialize};
 
 /// The trusted page directly above a name. The demonstration does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,16 +1,14 @@
 //! The answer for a name, the pages that lead to it, and why it is answered so.
 
+use djdns_base::id::Id;
+use djdns_page::{
+    name::{Name, Owner},
+    record::RecordType,
+};
 use serde::{Deserialize, Serialize};
 
 use super::problem::{Problem, StaleReason};
-use crate::{
-    api::proposal::Proposal,
-    id::Id,
-    page::{
-        name::{Name, Owner},
-        record::RecordType,
-    },
-};
+use crate::api::proposal::Proposal;
 
 /// The response to a query.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,13 +1,10 @@
 //! A member's machines in one club, as plain data.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::machines::{ListedMachine, MachineList};
+use djdns_page::name::Name;
+
 use super::draft::Draft;
-use crate::{
-    governance::machines::{ListedMachine, MachineList},
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    time::Timestamp,
-};
 
 /// The name of a machine that was chosen for sealing before machines had names.
 pub(crate) const LEGACY_MACHINE_NAME: &str = "first";

@@ -1,8 +1,7 @@
 //! An identity key that this machine had, and has lost.
 
+use djdns_base::key::PublicKey;
 use serde::{Deserialize, Serialize};
-
-use crate::key::PublicKey;
 
 /// A key whose file is missing or damaged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,9 @@
 
 use std::net::IpAddr;
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{id::Id, key::RawKey, page::name::Name};
 
 /// Which addresses of this machine a name follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

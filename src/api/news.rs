@@ -1,13 +1,10 @@
 //! The news for the members of a club: the data behind `djdns watch` and `djdns` alone.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::{Name, Owner};
 use serde::{Deserialize, Serialize};
 
 use super::people::{ProposalSetback, ProposalWithSetback};
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::name::{Name, Owner},
-};
 
 /// A part of the news. Some parts read the log, so a reader asks only for the parts that it shows.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

@@ -1,9 +1,9 @@
 //! What is left to do after the user has replaced a key.
 
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::grants::AccessGrant;
-use crate::page::name::Name;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum OldKeyProblem {

@@ -1,12 +1,9 @@
 //! Reports about the owners of names (G15).
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{owners::OwnerRegistry, petition::edit::Edit};
+use djdns_page::entry::Rdata;
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::{owners::OwnerRegistry, petition::edit::Edit},
-    key::PublicKey,
-    page::entry::Rdata,
-};
 
 /// The undecided requests to a page whose authors are recorded as owners.
 #[derive(Clone, Debug, Serialize, Deserialize)]

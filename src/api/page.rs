@@ -1,17 +1,15 @@
 //! The states of this machine's copy of a page.
 
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, Owner},
+    record::RecordType,
+};
+use djdns_sync::Pace;
 use serde::{Deserialize, Serialize};
 
 use super::problem::{FetchProgress, PeerProblem};
-use crate::{
-    id::Id,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, Owner},
-        record::RecordType,
-    },
-    sync::Pace,
-};
 
 /// Some of a page's entries, in canonical order.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -2,13 +2,13 @@
 
 use std::net::{SocketAddr, SocketAddrV4};
 
+use djdns_base::{key::PublicKey, util::serde_text};
 use serde::{Deserialize, Serialize};
 
 use super::{
     problem::Problem,
     report::peers::{Liar, Peer},
 };
-use crate::{key::PublicKey, util::serde_text};
 
 /// The connected peers, and the peers that are banned.
 #[derive(Clone, Debug, Serialize, Deserialize)]

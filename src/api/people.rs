@@ -1,19 +1,16 @@
 //! Changes of people, and what became of a participant's own proposals.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    operation::{RosterChange, SetLink},
+    owners::owned_name_for_record,
+};
+use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{ChangeDetails, EntryChange},
     prevalidated,
-};
-use crate::{
-    governance::{
-        operation::{RosterChange, SetLink},
-        owners::owned_name_for_record,
-    },
-    id::Id,
-    key::PublicKey,
-    page::name::Owner,
 };
 
 /// An operation or a batch with a setback, as its author has to know it.

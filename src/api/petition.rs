@@ -6,21 +6,17 @@ pub(crate) mod mark;
 
 use std::{net::IpAddr, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{corrections::REPLACED_REASON, owners::AuthorRelation};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, Owner},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{DiffLine, OperationSubject},
     proposal::ProposalState,
-};
-use crate::{
-    governance::{corrections::REPLACED_REASON, owners::AuthorRelation},
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, Owner},
-    },
-    time::Timestamp,
 };
 
 /// A request for records, or to become a participant.
@@ -282,13 +278,13 @@ impl Petition {
         let example = Petition::example(id, PetitionState::Waiting);
         let owner = Owner::parse(name, &example.page).unwrap();
         let parts = vec![RequestPart::new(example.id, owner.clone())];
-        let author = crate::key::SecretKey::from_seed(&[author; 32]).public();
+        let author = djdns_base::key::SecretKey::from_seed(&[author; 32]).public();
         Petition { author, owner, parts, standing: Some(standing), ..example }
     }
 
     /// A stranger's petition to ff.ct.
     pub(crate) fn example(id: u8, state: PetitionState) -> Petition {
-        use crate::page::record::RecordType;
+        use djdns_page::record::RecordType;
         let page = Name::parse("ff.ct").unwrap();
         let owner = Owner::parse("friend", &page).unwrap();
         let is_taken = state == PetitionState::TakenUp;
@@ -298,7 +294,7 @@ impl Petition {
         Petition {
             id: Id::from_bytes([id; 32]),
             page_id: Id::ZERO,
-            author: crate::key::SecretKey::from_seed(&[9; 32]).public(),
+            author: djdns_base::key::SecretKey::from_seed(&[9; 32]).public(),
             summary: String::new(),
             diff: Vec::new(),
             message: "for our\nclub".to_owned(),
@@ -306,7 +302,8 @@ impl Petition {
             state,
             proposal: is_taken.then_some(Id::from_bytes([0xab; 32])),
             proposal_state: is_taken.then_some(ProposalState::Open),
-            refused_by: is_refused.then(|| crate::key::SecretKey::from_seed(&[1; 32]).public()),
+            refused_by: is_refused
+                .then(|| djdns_base::key::SecretKey::from_seed(&[1; 32]).public()),
             reason: if is_refused { "that is ours".to_owned() } else { String::new() },
             expires_in: Duration::from_secs(14 * 86_400),
             page,
@@ -326,7 +323,7 @@ impl Petition {
             rejected_in: None,
             owner,
             lines: vec![DiffLine {
-                kind: Some(crate::page::change::ChangeKind::Added),
+                kind: Some(djdns_page::change::ChangeKind::Added),
                 text: "friend 3600 A 192.0.2.7".to_owned(),
             }],
             link: None,

@@ -1,18 +1,15 @@
 //! The data from which a client plans a change of names.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{
+    delta::EntryDelta,
+    entry::RecordSet,
+    name::{Name, Owner},
+    record::RecordType,
+};
 use serde::{Deserialize, Serialize};
 
 use super::draft::PageSelector;
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::{
-        delta::EntryDelta,
-        entry::RecordSet,
-        name::{Name, Owner},
-        record::RecordType,
-    },
-};
 
 /// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

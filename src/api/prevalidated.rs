@@ -2,9 +2,8 @@
 //!
 //! The node has checked these keys, and checking a hundred thousand again would take a second.
 
+use djdns_base::key::{PublicKey, RawKey};
 use serde::{Deserialize, Deserializer};
-
-use crate::key::{PublicKey, RawKey};
 
 pub(super) fn key<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PublicKey, D::Error> {
     RawKey::deserialize(deserializer).map(PublicKey::from_prevalidated)

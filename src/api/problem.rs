@@ -21,6 +21,10 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_os::confinement::ConfinementGap;
+use djdns_page::name::Name;
+use djdns_store::files::FileLossKind;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::internal::{InternalProblem, InternalRemedy};
@@ -36,19 +40,11 @@ use super::{
     quorum::{QuorumObstacle, SealProgress},
     upstream::LeftOut,
 };
-use crate::{
-    features::{
-        gateway::api::{https::HttpsProblem, public::GatewayProblem},
-        music::api::MusicProblem,
-        services::{share::Share, visit::ServiceFault},
-        sites::{SiteRefusal, api::MissingPart},
-    },
-    id::Id,
-    key::PublicKey,
-    os::confinement::ConfinementGap,
-    page::name::Name,
-    store::files::FileLossKind,
-    time::Timestamp,
+use crate::features::{
+    gateway::api::{https::HttpsProblem, public::GatewayProblem},
+    music::api::MusicProblem,
+    services::{share::Share, visit::ServiceFault},
+    sites::{SiteRefusal, api::MissingPart},
 };
 
 /// Something that needs attention. `Display` describes it, with its cause and remedy.

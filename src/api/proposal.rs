@@ -4,6 +4,9 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{Fault, ballot::Choice, history::Outcome, operation::Track};
+use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -11,14 +14,7 @@ use super::{
     quorum::{QuorumObstacle, QuorumShortfall, QuorumWarning},
     report::{Away, Power},
 };
-use crate::{
-    api::problem::Problem,
-    governance::{Fault, ballot::Choice, history::Outcome, operation::Track},
-    id::Id,
-    key::PublicKey,
-    page::name::Owner,
-    time::Timestamp,
-};
+use crate::api::problem::Problem;
 
 /// A proposed change of a page. The protocol calls it an operation.
 #[derive(Clone, Debug, Serialize, Deserialize)]

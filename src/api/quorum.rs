@@ -1,13 +1,13 @@
 //! Why too few nodes can sign a page's seals, as plain data (S2, S8).
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::shares::PowerShares;
-use crate::{
-    key::{PublicKey, RawKey},
-    page::name::Name,
-    time::Timestamp,
-};
 
 /// Participants that are listed by name (choice: a line or two).
 const LISTED_PARTICIPANTS_MAX: usize = 5;

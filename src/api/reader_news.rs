@@ -1,12 +1,14 @@
 //! What a reader, or a voter of the parent page, is told about the successors of a page (G17).
 
+use djdns_base::id::Id;
+use djdns_governance::successors::comparison::SuccessorComparison;
+pub(crate) use djdns_governance::successors::readers::{
+    MemberActivity, NotOfferedReason, SuccessorSupport,
+};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::shares::PowerShares;
-pub(crate) use crate::governance::successors::readers::{
-    MemberActivity, NotOfferedReason, SuccessorSupport,
-};
-use crate::{governance::successors::comparison::SuccessorComparison, id::Id, page::name::Name};
 
 /// A page and its endorsed successors, in brief.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,31 +16,25 @@ pub(crate) mod votes;
 
 use std::net::SocketAddr;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
+use djdns_governance::founding;
+use djdns_page::{genesis::Parameters, name::Name};
+use djdns_store::Notice;
+use djdns_sync::{Pace, Wish};
 use serde::{Deserialize, Serialize, Serializer};
 
 use self::peers::Alongside;
-use super::prevalidated;
-use crate::{
-    api::{
-        freshness::PageFreshness,
-        page::{AwaitedSeal, ImportOutcome, PageDamage},
-        problem::Problem,
-    },
-    governance::founding,
-    id::Id,
-    key::PublicKey,
-    page::{genesis::Parameters, name::Name},
-    store::Notice,
-    sync::{Pace, Wish},
-    time::Timestamp,
-    util::serde_text,
-};
-
 pub use self::votes::Power;
 pub(crate) use self::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     people::RemovalReport,
     votes::Away,
+};
+use super::prevalidated;
+use crate::api::{
+    freshness::PageFreshness,
+    page::{AwaitedSeal, ImportOutcome, PageDamage},
+    problem::Problem,
 };
 
 /// A number of items on a page.
@@ -273,9 +267,8 @@ impl FollowReport {
 mod pace_fields {
     use std::time::Duration;
 
+    use djdns_sync::Pace;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-    use crate::sync::Pace;
 
     #[derive(Serialize, Deserialize)]
     struct Fields {

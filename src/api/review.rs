@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use djdns_base::{key::PublicKey, time::Timestamp, util::people::ReplacedKey};
+use djdns_governance::ballot::Choice;
 use serde::{Deserialize, Serialize};
-
-use crate::{governance::ballot::Choice, key::PublicKey, time::Timestamp};
 
 /// The votes on a proposal. For a batch, the votes on its operation that is furthest from being accepted.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -97,13 +97,6 @@ pub struct FinalChange<R> {
     /// The keys in this row that have been replaced since.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) replaced_keys: Vec<ReplacedKey>,
-}
-
-/// A key that a member had, and her newest key.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct ReplacedKey {
-    pub old: PublicKey,
-    pub newest: PublicKey,
 }
 
 impl Voter {

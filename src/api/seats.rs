@@ -1,15 +1,15 @@
 //! Lent seats as plain data: where a seat would go, and how much power one node signs for (G6, S2).
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    api::subject::OperationSubject,
-    governance::lent_seats::SingleNodeRisk,
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::name::Name,
     time::Timestamp,
 };
+use djdns_governance::lent_seats::SingleNodeRisk;
+use djdns_page::name::Name;
+use serde::{Deserialize, Serialize};
+
+use crate::api::subject::OperationSubject;
 
 /// The seats that one node signs for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,7 +156,7 @@ pub enum DepartureKind {
 impl DepartureForecast {
     /// Whether all votes and seats would remain, and nothing would pass because of it.
     pub(crate) fn is_harmless(&self) -> bool {
-        self.votes_bp.min(self.seats_bp) >= u32::from(crate::limits::BASIS_POINTS)
+        self.votes_bp.min(self.seats_bp) >= u32::from(djdns_governance::limits::BASIS_POINTS)
             && self.passing.is_empty()
     }
 

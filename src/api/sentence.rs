@@ -1,12 +1,13 @@
 //! A described change. `text` makes and renders it. The daemon sends it only in place of data that would exceed a message.
 
+use djdns_base::{id::Id, key::PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{ChangeDetails, ChangeDiff, ChangeTense},
     review::{Timeline, VoteSummary},
 };
-use crate::{features::music::api::review::ProposedAlbum, id::Id, key::PublicKey};
+use crate::features::music::api::review::ProposedAlbum;
 
 /// Reviews as data, or in sentences if the data is too large for a message.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,8 +1,7 @@
 //! What uses the disk, and which files have too few copies.
 
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::page::name::Name;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -2,6 +2,9 @@
 
 use std::{collections::HashSet, net::SocketAddr};
 
+use djdns_base::{id::Id, key::PublicKey, util::serde_text};
+use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -14,10 +17,6 @@ use super::{
         running::{EncryptedDoors, Rule, UpstreamReport},
     },
     upstream::LeftOut,
-};
-use crate::{
-    dns::transfer::secondary::SecondaryState, id::Id, key::PublicKey, page::name::Name,
-    util::serde_text,
 };
 
 /// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).

@@ -1,12 +1,9 @@
 //! What an operation is about.
 
+use djdns_base::id::Id;
+use djdns_governance::operation::RosterChange;
+use djdns_page::{name::Owner, record::RecordType};
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::operation::RosterChange,
-    id::Id,
-    page::{name::Owner, record::RecordType},
-};
 
 /// The subject of an operation, without the data of records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

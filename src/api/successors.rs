@@ -1,12 +1,13 @@
 //! The successors of a page, as its participants endorse them (G16).
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+pub(crate) use djdns_governance::successors::comparison::{
+    GenesisDifferences, RecordDifference, SuccessorComparison, TruncatedList,
+};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{error::successor::SuccessorError, shares::PowerShares};
-pub(crate) use crate::governance::successors::comparison::{
-    GenesisDifferences, RecordDifference, SuccessorComparison, TruncatedList,
-};
-use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 /// A page and its endorsed successors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,7 +22,7 @@ pub struct Succession {
     pub track1_power: u64,
     pub track2_power: u64,
     /// Who is still heard, which decides what a reader is offered (G17).
-    pub hearing: crate::governance::successors::readers::MemberActivity,
+    pub hearing: djdns_governance::successors::readers::MemberActivity,
     /// Whether this machine has only a light copy of the page. It then knows each successor only as it was founded.
     pub is_light: bool,
     /// The most power first. The page that this machine has switched to is always listed.

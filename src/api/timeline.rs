@@ -1,22 +1,18 @@
 //! Parts of a page's timeline: the last change of a name, one proposal, the proposals of events, the changes that
 //! a member has not seen, and the changes that a proposal would undo.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::people::ReplacedKey};
+use djdns_page::{
+    entry::RecordSet,
+    name::{Name, Owner},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::ChangeDetails,
     proposal::ProposalState,
-    review::{FinalChange, ReplacedKey, VoterGroup},
+    review::{FinalChange, VoterGroup},
     sentence::ChangeReview,
-};
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::RecordSet,
-        name::{Name, Owner},
-    },
-    time::Timestamp,
 };
 
 /// An operation or a batch, with its page.

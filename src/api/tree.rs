@@ -1,8 +1,8 @@
 //! The hierarchy of pages as this machine knows it, and the trees that it follows (N14).
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{id::Id, page::name::Name, time::Timestamp};
 
 /// The trusted pages with the pages below them, and the followed trees.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -2,15 +2,12 @@
 
 use std::ops::RangeInclusive;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::failure::Failure;
-use crate::{
-    governance::known_seal::{KnownSeal, KnownSealAgreement},
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-};
 
 /// A stored copy that was compared with a known seal.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,9 +1,9 @@
 //! The effect of undoing a proposal, as plain data.
 
+use djdns_base::{id::Id, key::RawKey};
 use serde::{Deserialize, Serialize};
 
 use super::change::ChangeDetails;
-use crate::{id::Id, key::RawKey};
 
 /// The reason in the ballot with which `undo` reverts a change. Logs have these bytes since 0.4, so they must not change.
 pub(crate) const UNDO_BALLOT_REASON: &str = "This undoes my earlier proposal";

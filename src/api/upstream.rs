@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub struct LeftOut {
     pub address: SocketAddr,
     pub reason: Reason,
-    #[serde(serialize_with = "crate::store::serialize_path_lossy")]
+    #[serde(serialize_with = "djdns_store::serialize_path_lossy")]
     pub file: PathBuf,
 }
 

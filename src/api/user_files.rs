@@ -3,10 +3,9 @@
 //! Damage to these files is noticed, but a deletion only for `retired`. A restore adds the backup's names for people to the existing names,
 //! and replaces no intact file. Restored options for notices take effect at the next `djdns autostart`.
 
-use crate::{
-    limits::TEXT_FILE_BYTES_MAX,
-    store::files::{BackupPolicy, FileClass, FileSpec, beside_keys},
-};
+use djdns_store::files::{BackupPolicy, FileClass, FileSpec, beside_keys};
+
+use crate::limits::TEXT_FILE_BYTES_MAX;
 
 /// The folder of the watcher's files.
 pub(crate) const NOTICES_DIR: &str = "notices";

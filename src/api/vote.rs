@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::owners::direct::OwnerRecordChange;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -11,9 +13,7 @@ use super::{
     report::machines::PageMachines,
     sentence::ReviewPayload,
 };
-use crate::{
-    api::people::ChosenNames, governance::owners::direct::OwnerRecordChange, id::Id, key::PublicKey,
-};
+use crate::api::people::ChosenNames;
 
 /// Asks for the votes on some proposals and batches.
 #[derive(Clone, Debug, Serialize, Deserialize)]

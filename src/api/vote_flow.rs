@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::absence::{LockRisk, LockWarning, SilentVoters};
-use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 /// The loans of the reader's keys on one page, and the absences that endanger the page.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,8 +1,7 @@
 //! Whether a zone file comes from the page's usual job.
 
+use djdns_base::key::PublicKey;
 use serde::{Deserialize, Serialize};
-
-use crate::key::PublicKey;
 
 /// How the author of a zone file stands to the zone files that a page has granted, as far as one host knows them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,14 +3,10 @@
 use std::{fmt, str::FromStr};
 
 use data_encoding::{BASE32_NOPAD, DecodeKind, HEXLOWER_PERMISSIVE};
+use djdns_base::{id::Id, key::PublicKey, limits::PRESENCE_BEACON_BYTES_MAX, util::pasted};
 
 use super::{Beacon, BeaconRefusal};
-use crate::{
-    id::Id,
-    key::PublicKey,
-    limits::{BEACON_PHASES, PRESENCE_BEACON_BYTES_MAX},
-    util::pasted,
-};
+use crate::limits::BEACON_PHASES;
 
 /// The short form: `DMCT:0.5428:31415:a3f2c8b9`. It finds a node, and authenticates none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -102,7 +98,7 @@ impl Code {
     ///
     /// # Errors
     /// Why the longest candidate is no code; [`CodeRefusal::Foreign`] if there is none.
-    pub(crate) fn find_in_text(text: &str) -> Result<Code, CodeRefusal> {
+    pub fn find_in_text(text: &str) -> Result<Code, CodeRefusal> {
         let mut short = None;
         let mut damaged = None;
         let mut refusal = CodeRefusal::Foreign;
@@ -221,8 +217,9 @@ fn decode_bytes(text: &str) -> Result<Vec<u8>, CodeRefusal> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn a_code_is_found_in_pasted_text() {
@@ -232,7 +229,7 @@ mod tests {
         let long = beacon.to_string();
         for code in [Code::Short(short), Code::Long(beacon)] {
             let sentence = format!("run djdns connect {code}, and/or call me");
-            for text in pasted::tests::forms(&code.to_string()).into_iter().chain([sentence]) {
+            for text in pasted::example_forms(&code.to_string()).into_iter().chain([sentence]) {
                 assert_eq!(Code::find_in_text(&text).as_ref(), Ok(&code), "{text}");
             }
         }

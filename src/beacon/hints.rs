@@ -12,13 +12,13 @@ use std::{
 };
 
 use data_encoding::BASE32_NOPAD;
-
-use super::{is_reachable, ticket::InvitationTicket};
-use crate::{
+use djdns_base::{
     id::Id,
-    limits::{INTRODUCERS_WANTED, INVITATION_BYTES_MAX, INVITATION_DHT_NODES},
     util::{octets, pasted},
 };
+
+use super::{is_reachable, ticket::InvitationTicket};
+use crate::limits::{INTRODUCERS_WANTED, INVITATION_BYTES_MAX, INVITATION_DHT_NODES};
 
 const HINTS_PREFIX: &str = "VIA:";
 
@@ -30,7 +30,7 @@ const TICKET_TAG: u8 = 4;
 
 /// Addresses that help to reach a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ConnectionHints {
+pub struct ConnectionHints {
     /// Reachable peers of the node, which can introduce it.
     pub introducers: Vec<SocketAddr>,
     pub dht_nodes: Vec<SocketAddrV4>,
@@ -38,11 +38,11 @@ pub(crate) struct ConnectionHints {
 }
 
 impl ConnectionHints {
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.introducers.is_empty() && self.dht_nodes.is_empty() && self.ticket.is_none()
     }
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         let kind = |address: &SocketAddr| {
             if address.is_ipv4() { INTRODUCER_V4_TAG } else { INTRODUCER_V6_TAG }
         };
@@ -56,7 +56,7 @@ impl ConnectionHints {
     }
 
     /// Parses rows up to the first unknown kind, and keeps as many as a node writes.
-    pub(crate) fn decode(mut bytes: &[u8]) -> ConnectionHints {
+    pub fn decode(mut bytes: &[u8]) -> ConnectionHints {
         let mut hints = ConnectionHints::default();
         while let Some((kind @ DHT_NODE_TAG..=INTRODUCER_V6_TAG, rest)) = bytes.split_first() {
             let length = if *kind == INTRODUCER_V6_TAG { 18 } else { 6 };
@@ -77,7 +77,7 @@ impl ConnectionHints {
     }
 
     /// Finds the hints in a text with an invitation. They are empty if the word is missing or damaged.
-    pub(crate) fn find_in_text(text: &str) -> ConnectionHints {
+    pub fn find_in_text(text: &str) -> ConnectionHints {
         // The checksum tells where the word ends.
         for mut code in pasted::candidates(text, HINTS_PREFIX, INVITATION_BYTES_MAX) {
             code.retain(|letter| letter.is_ascii_alphanumeric());
@@ -111,13 +111,11 @@ fn checksum(bytes: &[u8]) -> [u8; 2] {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{key::SecretKey, limits::PRESENCE_BEACON_BYTES_MAX};
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{
-        beacon::{Beacon, Invitation},
-        key::SecretKey,
-        limits::PRESENCE_BEACON_BYTES_MAX,
-        page::name::Name,
-    };
+    use crate::{Beacon, Invitation};
 
     fn hints() -> ConnectionHints {
         let introducers = (1..=3)

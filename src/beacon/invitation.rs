@@ -8,18 +8,15 @@
 use std::{fmt, str::FromStr};
 
 use data_encoding::BASE32_NOPAD;
+use djdns_base::{id::Id, util::pasted};
+use djdns_page::name::{Name, NameRefusal};
 
 use super::{Beacon, BeaconRefusal};
-use crate::{
-    id::Id,
-    limits::INVITATION_BYTES_MAX,
-    page::name::{Name, NameRefusal},
-    util::pasted,
-};
+use crate::limits::INVITATION_BYTES_MAX;
 
 /// An invitation to a page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Invitation {
+pub struct Invitation {
     pub name: Name,
     pub page: Id,
     /// A node that has the page.
@@ -28,7 +25,7 @@ pub(crate) struct Invitation {
 
 /// Why a text is not an invitation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum InvitationRefusal {
+pub enum InvitationRefusal {
     Foreign,
     Damaged,
     Name(#[from] NameRefusal),
@@ -101,10 +98,26 @@ fn parse_invitation(line: &str) -> Result<Invitation, InvitationRefusal> {
     Ok(Invitation { name, page: Id::from_bytes(*page), beacon })
 }
 
+impl fmt::Display for InvitationRefusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use InvitationRefusal::*;
+        match self {
+            Foreign => write!(
+                f,
+                "not an invitation: an invitation begins with `{INVITATION_PREFIX}`. Any member prints one with `djdns invite`"
+            ),
+            Damaged => write!(f, "the invitation is cut off or damaged: copy the whole line again"),
+            Name(cause) => write!(f, "the invitation has an invalid page name: {cause}"),
+            Beacon(cause) => write!(f, "{cause}"),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn an_invitation_is_read_back_from_mail_and_paper() {
@@ -142,7 +155,7 @@ mod tests {
         ] {
             assert_eq!(text.parse().as_ref(), Ok(&invitation), "{text}");
         }
-        for text in pasted::tests::forms(&line) {
+        for text in pasted::example_forms(&line) {
             assert_eq!(text.parse().as_ref(), Ok(&invitation), "{text}");
         }
     }

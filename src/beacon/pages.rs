@@ -5,26 +5,25 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{Governance, host_addresses::HOST_ENTRY_PREFIX, statement::Statement};
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    record::{PageLink, RecordType},
+};
+
 use super::{Beacon, BeaconCache, Short, web_address::WebAddress};
-use crate::{
-    governance::{Governance, host_addresses::HOST_ENTRY_PREFIX, statement::Statement},
-    key::PublicKey,
-    limits::{
-        BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
-        HOSTS_PER_REFERRAL, INTRODUCTION_PORT_MIN, WEB_ADDRESSES_SENT_MAX,
-    },
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-    },
+use crate::limits::{
+    BEACON_ENTRIES_READ_MAX, BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, BEACONS_OF_PAGE_MAX,
+    HOSTS_PER_REFERRAL, INTRODUCTION_PORT_MIN, WEB_ADDRESSES_SENT_MAX,
 };
 
 /// The beacons in a page, sealed and ratified: for each node the one with the latest expiry, at
 /// most [`BEACONS_OF_PAGE_MAX`]. Those of presences come first, then those of the page's own name,
 /// then those of other entries and of links. Expired ones are included: the node may still be
 /// there. Only the first [`BEACON_ENTRIES_READ_MAX`] entries of a page are searched.
-pub(crate) fn beacons_of(page: &Governance, verified: &mut BeaconCache) -> Vec<Beacon> {
+pub fn beacons_of(page: &Governance, verified: &mut BeaconCache) -> Vec<Beacon> {
     let presences = page.presences().filter_map(Statement::as_presence);
     let of_presences = presences.flat_map(|presence| presence.beacons.clone());
     let of_apex = extract_beacon_texts(&page.ratified(&Owner::default()).0);
@@ -38,16 +37,12 @@ pub(crate) fn beacons_of(page: &Governance, verified: &mut BeaconCache) -> Vec<B
 }
 
 /// The beacons at one name of a page, as ratified: they allow to connect to a node by name.
-pub(crate) fn beacons_at(
-    page: &Governance,
-    owner: &Owner,
-    verified: &mut BeaconCache,
-) -> Vec<Beacon> {
+pub fn beacons_at(page: &Governance, owner: &Owner, verified: &mut BeaconCache) -> Vec<Beacon> {
     beacons_among(extract_beacon_texts(&page.ratified(owner).0), verified)
 }
 
 /// The beacons of a link, which name hosts of the linked page.
-pub(crate) fn beacons_of_link(link: &PageLink, verified: &mut BeaconCache) -> Vec<Beacon> {
+pub fn beacons_of_link(link: &PageLink, verified: &mut BeaconCache) -> Vec<Beacon> {
     beacons_among(join_link_strings(&link.beacons), verified)
 }
 
@@ -55,7 +50,7 @@ pub(crate) fn beacons_of_link(link: &PageLink, verified: &mut BeaconCache) -> Ve
 const CONTINUATION_MARK: char = '+';
 
 /// The one or two strings of a PAGE record that hold a beacon.
-pub(crate) fn split_into_link_strings(beacon: &Beacon) -> Vec<String> {
+pub fn split_into_link_strings(beacon: &Beacon) -> Vec<String> {
     let text = beacon.to_string();
     match text.split_at_checked(BEACON_RECORD_LETTERS) {
         Some((first, rest)) if !rest.is_empty() => {
@@ -66,7 +61,7 @@ pub(crate) fn split_into_link_strings(beacon: &Beacon) -> Vec<String> {
 }
 
 /// Reverses [`split_into_link_strings`] for all strings of a PAGE record.
-pub(crate) fn join_link_strings(strings: &[String]) -> Vec<String> {
+pub fn join_link_strings(strings: &[String]) -> Vec<String> {
     let mut texts: Vec<String> = Vec::new();
     for string in strings {
         match string.strip_prefix(CONTINUATION_MARK).zip(texts.last_mut()) {
@@ -81,7 +76,7 @@ pub(crate) fn join_link_strings(strings: &[String]) -> Vec<String> {
 /// The long beacons among these texts, for each node the one with the latest expiry, in the order
 /// in which their nodes first appear. At most [`BEACON_TEXTS_READ_MAX`] candidates are read: each
 /// costs a signature check the first time.
-pub(crate) fn beacons_among(
+pub fn beacons_among(
     texts: impl IntoIterator<Item = String>,
     verified: &mut BeaconCache,
 ) -> Vec<Beacon> {
@@ -106,7 +101,7 @@ pub(crate) fn beacons_among(
 
 /// The beacons of one node in the records of a page, with their names: for each name the one with
 /// the latest expiry. Searches the same entries as [`beacons_of`].
-pub(crate) fn beacons_of_node(
+pub fn beacons_of_node(
     page: &Governance,
     key: &PublicKey,
     verified: &mut BeaconCache,
@@ -142,7 +137,7 @@ fn owners_with_beacons(page: &Governance) -> impl Iterator<Item = Owner> {
 }
 
 /// The first web addresses in the BEACON records and presences of a page (N17).
-pub(crate) fn find_web_addresses(page: &Governance) -> Vec<WebAddress> {
+pub fn find_web_addresses(page: &Governance) -> Vec<WebAddress> {
     let mut found = Vec::new();
     for owner in owners_with_beacons(page) {
         let (sets, _) = page.ratified(&owner);
@@ -165,7 +160,7 @@ pub(crate) fn find_web_addresses(page: &Governance) -> Vec<WebAddress> {
 }
 
 /// The first host names in the presences of a page, each with its node and port.
-pub(crate) fn find_host_names(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
+pub fn find_host_names(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
     let host_name = |statement: &Statement| {
         let presence = statement.as_presence()?;
         let (name, port) = presence
@@ -206,8 +201,9 @@ pub fn texts_of_record(mut rdata: &[u8]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{id::Id, key::SecretKey};
+
     use super::*;
-    use crate::{id::Id, key::SecretKey};
 
     #[test]
     fn a_long_beacon_fits_into_a_link() {

@@ -4,14 +4,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Whether nodes of other networks can have this address as their own: it is neither private (RFC 1918), shared (RFC
 /// 6598), link-local nor loopback.
-pub(crate) fn is_public(ip: Ipv4Addr) -> bool {
+pub fn is_public(ip: Ipv4Addr) -> bool {
     let is_near =
         ip.is_private() || ip.is_loopback() || ip.is_link_local() || is_carrier_grade_nat(ip);
     !is_near && ip.octets()[0] != 0 && !ip.is_multicast() && !ip.is_broadcast()
 }
 
 /// Whether an address is routed on the internet. For IPv6 that is IANA's 2000::/3.
-pub(crate) fn is_global(ip: IpAddr) -> bool {
+pub fn is_global(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => is_public(ip),
         IpAddr::V6(ip) => ip.segments()[0] >> 13 == 1,
@@ -19,9 +19,9 @@ pub(crate) fn is_global(ip: IpAddr) -> bool {
 }
 
 /// The unit that limits per address count: an IPv4 address or an IPv6 /64. None: this machine.
-pub(crate) type RateLimitSubnet = Option<IpAddr>;
+pub type RateLimitSubnet = Option<IpAddr>;
 
-pub(crate) fn rate_limit_subnet(address: IpAddr) -> RateLimitSubnet {
+pub fn rate_limit_subnet(address: IpAddr) -> RateLimitSubnet {
     match address.to_canonical() {
         ip if ip.is_loopback() => None,
         // All machines on a link share one /64.
@@ -32,7 +32,7 @@ pub(crate) fn rate_limit_subnet(address: IpAddr) -> RateLimitSubnet {
 }
 
 /// Whether an address is in the range for providers' NATs (RFC 6598).
-pub(crate) fn is_carrier_grade_nat(ip: Ipv4Addr) -> bool {
+pub fn is_carrier_grade_nat(ip: Ipv4Addr) -> bool {
     matches!(ip.octets(), [100, 64..128, ..])
 }
 

@@ -1,23 +1,22 @@
 //! Tests of beacons as bytes and as codes: valid, damaged, forged, expired.
 
+use djdns_governance::{
+    Governance,
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page,
+    entry::RecordSets,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::{PageLink, RecordType},
+    roster_rows,
+};
 use proptest::prelude::*;
 
 use super::*;
-use crate::{
-    governance::{
-        Governance,
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    page::{
-        Page,
-        entry::RecordSets,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-        roster_rows,
-    },
-};
+use djdns_base::limits::PRESENCE_BEACON_BYTES_MAX;
 
 const EXPIRES: u64 = 1_800_000_000;
 

@@ -2,14 +2,14 @@
 //!
 //! The rest of an invitation is public: peers and the DHT hand out page ids and beacons.
 
-use zeroize::Zeroizing;
-
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::BEACON_LIFE,
     time::Timestamp,
 };
+use zeroize::Zeroizing;
+
+use crate::limits::BEACON_LIFE;
 
 const DAY_SECONDS: u64 = 24 * 3600;
 
@@ -18,15 +18,15 @@ pub(crate) type TicketBytes = [u8; 18];
 
 /// The inviting node derives a ticket from its key, so it stores nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct InvitationTicket(pub TicketBytes);
+pub struct InvitationTicket(pub TicketBytes);
 
 /// Shows that one node holds a ticket. It is of no use to another node, so it can be published.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TicketProof(pub TicketBytes);
+pub struct TicketProof(pub TicketBytes);
 
 impl InvitationTicket {
     /// A ticket to a page, which lasts as long as a beacon.
-    pub(crate) fn issue(inviter: &SecretKey, page: &Id, now: Timestamp) -> InvitationTicket {
+    pub fn issue(inviter: &SecretKey, page: &Id, now: Timestamp) -> InvitationTicket {
         let day = u16::try_from((now + BEACON_LIFE).0 / DAY_SECONDS).unwrap_or(u16::MAX);
         InvitationTicket::derive_with_expiry(day.to_be_bytes(), inviter, page)
     }
@@ -40,12 +40,12 @@ impl InvitationTicket {
     }
 
     /// Only the inviter can verify the last day. So a ticket that outlasts a new ticket by more than a day is not valid either.
-    pub(crate) fn is_valid(&self, now: Timestamp) -> bool {
+    pub fn is_valid(&self, now: Timestamp) -> bool {
         let days = now.0 / DAY_SECONDS..=(now + BEACON_LIFE).0 / DAY_SECONDS + 1;
         days.contains(&u64::from(u16::from_be_bytes(read_expiry_day(&self.0))))
     }
 
-    pub(crate) fn proof_for(&self, holder: &PublicKey) -> TicketProof {
+    pub fn proof_for(&self, holder: &PublicKey) -> TicketProof {
         TicketProof(pack_day_and_hash(
             read_expiry_day(&self.0),
             Id::hash(&[b"djdns/1/ticket/proof/", &self.0, holder.as_bytes()]),
@@ -55,7 +55,7 @@ impl InvitationTicket {
 
 impl TicketProof {
     /// Whether `holder` has a valid ticket of `inviter` to this page.
-    pub(crate) fn is_valid_for(
+    pub fn is_valid_for(
         &self,
         holder: &PublicKey,
         inviter: &SecretKey,

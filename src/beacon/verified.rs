@@ -4,12 +4,14 @@
 
 use std::collections::HashMap;
 
+use djdns_base::limits::PRESENCE_BEACON_BYTES_MAX;
+
 use super::{Beacon, Code};
-use crate::limits::{BEACON_TEXTS_KEPT_MAX, PRESENCE_BEACON_BYTES_MAX};
+use crate::limits::BEACON_TEXTS_KEPT_MAX;
 
 /// The results for the last texts read, at most [`BEACON_TEXTS_KEPT_MAX`].
 #[derive(Debug, Default)]
-pub(crate) struct BeaconCache {
+pub struct BeaconCache {
     /// Texts read since the last turn, and those from before it, which the next turn removes.
     recent: HashMap<Box<str>, Option<Beacon>>,
     earlier: HashMap<Box<str>, Option<Beacon>>,
@@ -20,7 +22,7 @@ pub(crate) struct BeaconCache {
 
 impl BeaconCache {
     /// Sets the time by which [`BeaconCache::rank_beacon`] judges.
-    pub(crate) fn set_time(&mut self, now: u64) {
+    pub fn set_time(&mut self, now: u64) {
         self.now = Some(now);
     }
 
@@ -30,7 +32,7 @@ impl BeaconCache {
     }
 
     /// The long beacon in a text; `None` when it is not one.
-    pub(crate) fn read(&mut self, text: &str) -> Option<Beacon> {
+    pub fn read(&mut self, text: &str) -> Option<Beacon> {
         let text = text.trim();
         if !text.contains('/') || text.len() > PRESENCE_BEACON_BYTES_MAX {
             return None;
@@ -64,15 +66,16 @@ impl BeaconCache {
 
     /// The number of cached texts.
     #[cfg(test)]
-    pub(crate) fn kept(&self) -> usize {
+    pub fn kept(&self) -> usize {
         self.recent.len() + self.earlier.len()
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn code(expires: u64) -> String {
         let key = SecretKey::from_seed(&[1; 32]);

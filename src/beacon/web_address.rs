@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::limits::WEB_ADDRESS_BYTES_MAX;
 
 /// The path of an address that names none.
-pub(crate) const DEFAULT_PATH: &str = "/.well-known/djdns";
+pub const DEFAULT_PATH: &str = "/.well-known/djdns";
 /// Begins the word in an invitation. Another link in the pasted text is not taken for it.
 const WORD_PREFIX: &str = "WEB:";
 
@@ -19,37 +19,37 @@ pub struct WebAddress(Uri);
 
 impl WebAddress {
     /// Whether a text is meant as a URL, valid or not.
-    pub(crate) fn looks_like_url(text: &str) -> bool {
+    pub fn looks_like_url(text: &str) -> bool {
         text.split_once("://")
             .is_some_and(|(scheme, _)| scheme.trim().bytes().all(|c| c.is_ascii_alphabetic()))
     }
 
     /// With the port and the path.
-    pub(crate) fn uri(&self) -> &Uri {
+    pub fn uri(&self) -> &Uri {
         &self.0
     }
 
-    pub(crate) fn host(&self) -> &str {
+    pub fn host(&self) -> &str {
         self.0.host().unwrap_or_default().trim_matches(['[', ']'])
     }
 
-    pub(crate) fn port(&self) -> u16 {
+    pub fn port(&self) -> u16 {
         self.0.port_u16().unwrap_or(443)
     }
 
     /// The host, and the port unless it is the default.
-    pub(crate) fn authority(&self) -> String {
+    pub fn authority(&self) -> String {
         let host = self.0.host().unwrap_or_default();
         if self.port() == 443 { host.to_owned() } else { format!("{host}:{}", self.port()) }
     }
 
     /// Its word in an invitation.
-    pub(crate) fn to_invitation_word(&self) -> String {
+    pub fn to_invitation_word(&self) -> String {
         self.to_string().replacen("https://", WORD_PREFIX, 1)
     }
 
     /// Finds the address in a text with an invitation.
-    pub(crate) fn find_in_text(text: &str) -> Option<WebAddress> {
+    pub fn find_in_text(text: &str) -> Option<WebAddress> {
         let is_word = |word: &&str| {
             word.get(..WORD_PREFIX.len()).is_some_and(|head| head.eq_ignore_ascii_case(WORD_PREFIX))
         };

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_base::util::plural::format_count;
 use serde::Serialize;
 
 use super::{
@@ -18,7 +19,6 @@ use crate::{
         PublicKey, QuestionKind, Result, Risk, key_prefix,
     },
     text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
-    util::plural::format_count,
 };
 
 /// Confirm people who requested to join a page.

@@ -12,21 +12,19 @@ use clap::{
     Arg, Args, Command,
     builder::{PathBufValueParser, TypedValueParser},
 };
+use djdns_governance::known_seal::{KnownSeal, ParseKnownSealError};
+use djdns_page::{
+    name::{Name, NameRefusal},
+    rdata,
+};
 
+use crate::config::paths;
 pub(crate) use crate::{
     client::parse::{
         format_duration, parse_duration, parse_id_prefix, parse_key_and_power, parse_name,
         parse_page_selector,
     },
     config::size::{size, size_words},
-};
-use crate::{
-    config::paths,
-    governance::known_seal::{KnownSeal, ParseKnownSealError},
-    page::{
-        name::{Name, NameRefusal},
-        rdata,
-    },
 };
 
 /// The letters of the short options that every command has.
@@ -189,7 +187,7 @@ pub(crate) fn parse_record_data_word(text: &str) -> Result<String, Infallible> {
 
 /// Reads `HEIGHT:SEAL`, or the word of an invitation.
 pub(crate) fn parse_known_seal(text: &str) -> Result<KnownSeal, ParseKnownSealError> {
-    KnownSeal::find(text)?.map_or_else(|| crate::util::pasted::code(text).parse(), Ok)
+    KnownSeal::find(text)?.map_or_else(|| djdns_base::util::pasted::code(text).parse(), Ok)
 }
 
 #[cfg(test)]

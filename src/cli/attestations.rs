@@ -1,6 +1,10 @@
 //! `djdns attestations`: which seal of a page other nodes confirm as the newest (T6).
 
 use clap::Args;
+use djdns_base::{
+    id::Id,
+    util::plural::{format_padded_percent, join_displayed},
+};
 
 use super::{
     args,
@@ -14,8 +18,6 @@ use crate::{
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     },
     client::{Result, signing::KeyNames},
-    id::Id,
-    util::plural::{format_padded_percent, join_displayed},
 };
 
 /// Show whether other nodes confirm that a page is up to date.
@@ -115,15 +117,13 @@ fn describe_contradiction(contradiction: &Contradiction) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{key::SecretKey, time::Timestamp};
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{
-        api::{
-            freshness::{FreshnessReason, PageFreshness},
-            problem::StaleReason,
-        },
-        key::SecretKey,
-        page::name::Name,
-        time::Timestamp,
+    use crate::api::{
+        freshness::{FreshnessReason, PageFreshness},
+        problem::StaleReason,
     };
 
     #[test]

@@ -3,6 +3,10 @@
 use std::{ops::Range, path::PathBuf};
 
 use clap::{Args, ValueEnum};
+use djdns_base::{
+    time,
+    util::plural::{join_displayed, singular_or_plural},
+};
 
 use crate::{
     api::{draft::PageSelector, history::HistoryRow},
@@ -18,8 +22,7 @@ use crate::{
         pages::{audit::input_size_limit, history::HistoryPager},
         signing::KeyNames,
     },
-    clock, time,
-    util::plural::{join_displayed, singular_or_plural},
+    clock,
 };
 
 /// Export the history of a page, with hashes that reveal changed rows.

@@ -7,6 +7,7 @@ use std::{
 };
 
 use clap::Args;
+use djdns_os::{file_system, stdio};
 use serde::Serialize;
 
 use crate::{
@@ -18,7 +19,6 @@ use crate::{
     },
     client::{BackupContents, BackupOptions, ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
-    os::{file_system, stdio},
 };
 
 /// Back up pages, music and settings to one file.

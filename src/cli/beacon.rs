@@ -1,6 +1,7 @@
 //! `djdns beacon`: this node's address as a code for other nodes (D1).
 
 use clap::{Args, Subcommand};
+use djdns_base::time;
 use serde::Serialize;
 
 use super::{
@@ -14,7 +15,6 @@ use super::{
 use crate::{
     api::{draft::PageSelector, report::peers::PEERS_OFF_MESSAGE},
     client::{ClientError, DecodedBeacon, Result},
-    time,
 };
 
 /// Show the code by which other nodes find this node.

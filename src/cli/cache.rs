@@ -1,10 +1,11 @@
 //! `djdns cache flush`: empties the daemon's cache of forwarded answers.
 
 use clap::{Args, Subcommand};
+use djdns_base::util::plural::format_count;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::{client::Result, util::plural::format_count};
+use crate::client::Result;
 
 /// Empty the cache of names outside the pages.
 #[derive(Args)]

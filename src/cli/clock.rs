@@ -1,10 +1,11 @@
 //! `djdns clock confirm`: confirms this machine's clock after a large jump.
 
 use clap::{Args, Subcommand};
+use djdns_base::time::date;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::{client::Result, time::date};
+use crate::client::Result;
 
 /// Confirm this machine's clock after a gap of more than a day.
 #[derive(Args)]

@@ -6,12 +6,12 @@ use std::{any::TypeId, env, ffi::OsStr, path::PathBuf};
 
 use clap::{Arg, Command};
 use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
+use djdns_base::id::Id;
 
 use super::{args::TypedName, output::sanitize};
 use crate::{
     client::{Client, Name, NamesOptions, Options, pages::lookup},
     config::paths,
-    id::Id,
     text::display_domain_ascii,
 };
 

@@ -10,12 +10,13 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_os::platform::Platform;
 
 use super::{context::CommandContext, output};
 use crate::{
     client::{ConfigCheck, Result, Setting, session::read_env_var},
-    config::{self, variables},
-    os::platform::Platform,
+    config,
+    config::variables,
 };
 
 /// Show and change settings, such as upstreams and blocked names.

@@ -1,12 +1,10 @@
 //! `djdns connect`: connects the running daemon to a peer.
 
 use clap::Args;
+use djdns_sync::introduction::is_relayed;
 
 use super::{context::CommandContext, output};
-use crate::{
-    api::report::peers::DialledAddress, client::Result, sync::introduction::is_relayed,
-    text::peers::display_host,
-};
+use crate::{api::report::peers::DialledAddress, client::Result, text::peers::display_host};
 
 /// Connect to another node now, and remember it.
 ///

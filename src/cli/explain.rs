@@ -1,6 +1,7 @@
 //! `djdns explain`: why a name is answered as it is, and what is still missing.
 
 use clap::Args;
+use djdns_page::{name::Name, record::RecordType};
 
 use super::{
     context::CommandContext,
@@ -16,7 +17,7 @@ use crate::{
         sentence::ChangeReview,
     },
     cli::{
-        proposals::cards::{self, TerminalCardRenderer},
+        proposals::{cards, cards::TerminalCardRenderer},
         table::{TextTable, text_cell},
     },
     client::{
@@ -24,7 +25,6 @@ use crate::{
         review::ReviewsById, signing::KeyNames, timeline,
     },
     hooks::Features,
-    page::{name::Name, record::RecordType},
     text::{
         answer_source, display_domain, plain_text::format_list_item, record_kinds,
         shell_word::shell_quote,

@@ -3,6 +3,8 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
+use djdns_base::util::plural::format_count;
+use djdns_page::outside_use::OutsideUse;
 use serde::Serialize;
 
 use super::{
@@ -20,13 +22,11 @@ use crate::{
         participant, presence::parse_person_name, propose::hosts::SuffixPolicy,
     },
     clock,
-    page::outside_use::OutsideUse,
     text::{
         display_domain, display_page_name,
         links::{format_parent_name, link_command},
         shell_word::quote_page_name,
     },
-    util::plural::format_count,
 };
 
 /// Found a page for you and your friends, or for your own machines.

@@ -9,6 +9,7 @@ use std::{
 };
 
 use clap::Subcommand;
+use djdns_page::name::Name;
 
 use crate::{
     api::problem::Problem,
@@ -16,7 +17,6 @@ use crate::{
     daemon::{DaemonSlot, ports::Port53Conflicts},
     hooks::Features,
     node::Node,
-    page::name::Name,
 };
 
 /// Implemented by [`crate::hooks::Features`].

@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::Args;
+use djdns_base::{id::Id, util::plural::join_displayed};
 use serde::Serialize;
 
 use super::{
@@ -23,16 +24,12 @@ use crate::{
         proposal::vote_target_ids,
         report::{RemovalReport, peers::OfferedPage},
     },
+    client,
     client::{
-        self, Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
-        attendance::MemberListLength,
-        inbox::unhosted_problem,
-        petition::equal_grants,
-        review::ReviewsById,
-        signing::KeyNames,
-        timeline::{self, seen},
+        Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
+        attendance::MemberListLength, inbox::unhosted_problem, petition::equal_grants,
+        review::ReviewsById, signing::KeyNames, timeline, timeline::seen,
     },
-    id::Id,
     text::{
         display_domain,
         news::Notice,
@@ -41,7 +38,6 @@ use crate::{
         review::standing,
         shell_word::{quote_page_name, shell_quote},
     },
-    util::plural::join_displayed,
 };
 
 mod review;
@@ -472,8 +468,10 @@ fn describe_offered_page(page: &OfferedPage) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{key::SecretKey, page::name::Name};
 
     #[test]
     fn offered_pages_come_with_their_command() {

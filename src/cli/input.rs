@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
-use crate::{
-    client::{
-        ClientError, Result,
-        input::{InputLimit, InputSource},
-    },
-    os::stdio,
-    util::text_file,
+use djdns_base::util::text_file;
+use djdns_os::stdio;
+
+use crate::client::{
+    ClientError, Result,
+    input::{InputLimit, InputSource},
 };
 
 impl InputSource {

@@ -1,6 +1,7 @@
 //! `djdns join`: accepts an invitation to a page.
 
 use clap::Args;
+use djdns_beacon::{Invitation, InvitationRefusal};
 use serde::Serialize;
 
 use super::{
@@ -8,13 +9,7 @@ use super::{
     beginning::{self, OnboardingArgs},
 };
 use crate::{
-    beacon::{Invitation, InvitationRefusal},
-    cli::{
-        args::SignerArgs,
-        context::CommandContext,
-        output::{self, sanitize},
-        terminal,
-    },
+    cli::{args::SignerArgs, context::CommandContext, output, output::sanitize, terminal},
     client::{
         ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
         pages::join, presence::parse_person_name, seats::planned::LoanChoice,

@@ -77,8 +77,9 @@ fn format_log_line(line: &LogLine, style: TerminalStyle) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::time::Timestamp;
+
     use super::*;
-    use crate::time::Timestamp;
 
     #[test]
     fn a_log_line_has_no_control_characters() {

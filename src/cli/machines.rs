@@ -3,6 +3,8 @@
 use std::env;
 
 use clap::{Args, Subcommand, ValueEnum};
+use djdns_base::time::Timestamp;
+use djdns_governance::machines::is_same_name;
 use serde::Serialize;
 
 use super::{
@@ -22,9 +24,7 @@ use crate::{
         parse::normalize_typed_name,
     },
     clock,
-    governance::machines::is_same_name,
     text::{copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name},
-    time::Timestamp,
 };
 
 /// Show which machines are on and where; add or remove your machines.

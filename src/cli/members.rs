@@ -2,6 +2,14 @@
 
 use std::path::Path;
 
+use djdns_base::{
+    key::Signature,
+    util::{
+        plural::{join_displayed, to_strings},
+        text_file,
+    },
+};
+use djdns_governance::operation::NewParticipant;
 use serde::Serialize;
 
 use super::{
@@ -13,18 +21,10 @@ use super::{
 };
 use crate::{
     client::{
-        ClientError, Id, KeyRef, Result,
-        input::InputLimit,
-        parse::{self, normalize_typed_name},
+        ClientError, Id, KeyRef, Result, input::InputLimit, parse, parse::normalize_typed_name,
         propose::members::ProposedMembers,
     },
-    governance::operation::NewParticipant,
-    key::Signature,
     text::{display_domain, shell_word::quote_page_name, truncate_with_length},
-    util::{
-        plural::{join_displayed, to_strings},
-        text_file,
-    },
 };
 
 /// The most bytes of a list of people (choice: thousands of lines).
@@ -208,8 +208,9 @@ pub(crate) fn finish_admissions(context: &mut CommandContext, reminds: bool) {
 
 #[cfg(test)]
 mod tests {
+    use djdns_governance::operation::write_acceptance;
+
     use super::*;
-    use crate::governance::operation::write_acceptance;
 
     #[test]
     fn a_line_has_a_key_and_a_code() {

@@ -3,13 +3,13 @@
 use std::env;
 
 use clap::Args;
+use djdns_os::{desktop, menu, platform::Platform};
 use serde_json::json;
 
 use super::{context::CommandContext, open::OpenCommand, output};
 use crate::{
     client::{ClientError, Result},
     console::assets::ICON,
-    os::{desktop, menu, platform::Platform},
 };
 
 /// Add djdns to the menu of programs.

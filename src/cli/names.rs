@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use djdns_page::name::Name;
 use serde_json::{Value, json};
 
 use super::{
@@ -19,7 +20,6 @@ use crate::{
         ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
         propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
     },
-    page::name::Name,
     text::display_domain,
 };
 

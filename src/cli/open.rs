@@ -3,6 +3,9 @@
 use std::{net::Ipv4Addr, sync::Arc};
 
 use clap::Args;
+use djdns_http::{Admits, Http, RunningServer};
+use djdns_os::{browser, browser::LocalhostSupport, process::start_browser};
+use djdns_page::name::Name;
 
 use super::{context::CommandContext, hooks::CliHooks, output};
 use crate::{
@@ -11,13 +14,7 @@ use crate::{
     clock,
     console::server::ConsoleSite,
     hooks::Features,
-    http::{Admits, Http, RunningServer},
     limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
-    os::{
-        browser::{self, LocalhostSupport},
-        process::start_browser,
-    },
-    page::name::Name,
 };
 
 /// Open the console, a site or a service in a browser.

@@ -6,11 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_os::pending_file::{PendingFile, create_with_default_mode, leads_to_stdout};
+
 use super::output;
-use crate::{
-    client::{ClientError, Result},
-    os::pending_file::{PendingFile, create_with_default_mode, leads_to_stdout},
-};
+use crate::client::{ClientError, Result};
 
 /// The destination of an output.
 pub(crate) enum OutputDestination {

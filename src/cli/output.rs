@@ -10,6 +10,7 @@ use std::{
 };
 
 use clap::builder::StyledStr;
+use djdns_os::{permissions, platform::Platform, process, stdio, terminal::TerminalOutput};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
@@ -17,10 +18,10 @@ use tracing_subscriber::{filter::Targets, prelude::*};
 use super::wrap::wrap;
 pub(crate) use crate::text::plain_text::sanitize;
 use crate::{
-    client::{self, ClientError, Result, json},
+    client,
+    client::{ClientError, Result, json},
     daemon::{log_buffer::LogBuffer, log_output::LogOutput},
     node::flow,
-    os::{permissions, platform::Platform, process, stdio, terminal::TerminalOutput},
     text::{shell_word::shell_quote, truncate_with_length},
 };
 

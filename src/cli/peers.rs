@@ -3,6 +3,13 @@
 use std::cmp::Reverse;
 
 use clap::Args;
+use djdns_base::{
+    time::{lasted, since},
+    util::{
+        people::DisplayWithNames,
+        plural::{join_displayed, singular_or_plural},
+    },
+};
 
 use super::{
     context::CommandContext,
@@ -19,9 +26,7 @@ use crate::{
         },
     },
     client::{Result, signing::KeyNames},
-    text::{peers::describe_no_peers, people::DisplayWithNames, plain_text::format_list_item},
-    time::{lasted, since},
-    util::plural::{join_displayed, singular_or_plural},
+    text::{peers::describe_no_peers, plain_text::format_list_item},
 };
 
 /// Show the peers of this node.
@@ -176,17 +181,14 @@ fn build_peer_table(peers: &[Peer], connections: &ConnectionsReport) -> TextTabl
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{id::Id, key::SecretKey, time::Timestamp};
+    use djdns_page::name::Name;
+    use djdns_sync::How;
+
     use super::*;
-    use crate::{
-        api::{
-            peers::{DhtState, DhtStatus, NetworkStatus, PortMapping, RouterPorts},
-            report::connections::PeerRoute,
-        },
-        id::Id,
-        key::SecretKey,
-        page::name::Name,
-        sync::How,
-        time::Timestamp,
+    use crate::api::{
+        peers::{DhtState, DhtStatus, NetworkStatus, PortMapping, RouterPorts},
+        report::connections::PeerRoute,
     };
 
     fn report(state: DhtState) -> PeerList {

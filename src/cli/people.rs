@@ -7,6 +7,7 @@ pub(super) mod lending;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use djdns_base::util::plural::format_count;
 use serde::Serialize;
 
 use super::{
@@ -25,7 +26,6 @@ use crate::{
     client::{ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames},
     clock,
     text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
-    util::plural::format_count,
 };
 
 /// Print an invitation to your club.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use djdns_base::time;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
@@ -12,7 +13,6 @@ use crate::{
     clock,
     limits::PORTAL_DURATION_DEFAULT,
     text::public_names::PORTAL_MODE_IS_OFF,
-    time,
 };
 
 /// Let the login page of a hotel's or train's network open.

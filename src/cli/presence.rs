@@ -1,6 +1,8 @@
 //! `djdns host`, `unhost` and `delegate`: a participant's sealing node and lent votes (G6).
 
 use clap::{ArgGroup, Args};
+use djdns_base::{time, util::plural::format_percent};
+use djdns_governance::limits::BASIS_POINTS;
 use serde::Serialize;
 
 use super::{
@@ -15,10 +17,7 @@ use crate::{
         presence::parse_person_name, seats::SeatControl,
     },
     clock,
-    limits::BASIS_POINTS,
     text::{absence, display_domain},
-    time,
-    util::plural::format_percent,
 };
 
 /// Choose the node that signs final changes of a page for you.

@@ -3,6 +3,16 @@
 use std::time::Duration;
 
 use clap::Args;
+use djdns_base::{
+    key::PublicKey,
+    time::left,
+    util::{
+        people::{DisplayNames, DisplayWithNames},
+        plural::{format_count, format_percent},
+    },
+};
+use djdns_governance::petition::citation::RequestCitation;
+use djdns_page::{change::ChangeKind, name::Owner};
 use serde::Serialize;
 
 use super::{
@@ -27,18 +37,10 @@ use crate::{
         signing::KeyNames,
     },
     clock,
-    governance::petition::citation::RequestCitation,
-    key::PublicKey,
-    page::{change::ChangeKind, name::Owner},
     text::{
-        display_domain,
-        people::{DisplayNames, DisplayWithNames},
-        proposal as words,
-        review::standing::INCOMPLETE_BATCH_LABEL,
+        display_domain, proposal as words, review::standing::INCOMPLETE_BATCH_LABEL,
         shell_word::shell_quote,
     },
-    time::left,
-    util::plural::{format_count, format_percent},
 };
 
 pub(crate) mod cards;
@@ -511,13 +513,13 @@ fn state_color(state: ProposalState) -> TextColor {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use djdns_base::{key::SecretKey, time::Timestamp};
+    use djdns_governance::limits::POWER_UNITS;
+
     use super::*;
     use crate::{
         api::proposal::{FinalityDelay, ProposalStateCause, Vote, VotesNeeded},
         client::{Choice, Id, Name, RecordType},
-        key::SecretKey,
-        limits::POWER_UNITS,
-        time::Timestamp,
     };
 
     fn owner(name: &str) -> Owner {
@@ -683,12 +685,11 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
 
     #[test]
     fn a_ratified_operation_says_when_it_is_final() {
-        use crate::{
-            api::{
-                problem::{Problem, ProblemKind},
-                quorum::{AlternativeSigners, NextSigner, SealProgress},
-            },
-            page::name::Name,
+        use djdns_page::name::Name;
+
+        use crate::api::{
+            problem::{Problem, ProblemKind},
+            quorum::{AlternativeSigners, NextSigner, SealProgress},
         };
         let check = |seal_due: Option<Timestamp>, expect: &str| {
             let found = explain_proposal_state(

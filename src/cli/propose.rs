@@ -6,6 +6,11 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_base::{
+    key::Signature,
+    util::people::{DisplayNames, DisplayWithNames},
+};
+use djdns_governance::operation::write_acceptance;
 
 use super::{
     args::{self, SignerArgs},
@@ -30,13 +35,8 @@ use crate::{
         Change, ClientError, KeyRef, Proposal, ProposalState, ProposeOptions, Result, Reverted,
         seats::LeavingMember,
     },
-    governance::operation::write_acceptance,
-    key::Signature,
     text,
-    text::{
-        change::diff,
-        people::{DisplayNames, DisplayWithNames},
-    },
+    text::change::diff,
 };
 
 pub(crate) mod batch;

@@ -7,13 +7,13 @@ use std::{
 };
 
 use clap::Args;
+use djdns_store::files::NODE_KEY;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
 use crate::{
     api::grants::StoredAccess,
     client::{ClientError, Result, repair::RepairReport},
-    store::files::NODE_KEY,
     text::grants::describe_stored_access,
 };
 

@@ -5,6 +5,8 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use clap::{Args, Subcommand};
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_page::{change::ChangeKind, name::Name, record::RecordType};
 
 use super::{
     args::{self, SignerArgs},
@@ -22,10 +24,7 @@ use crate::{
         petition::{RequestedChange, parse_page_id, zone::request_zone},
         signing::KeyNames,
     },
-    id::Id,
-    page::{change::ChangeKind, name::Name, record::RecordType},
     text::{display_domain, display_page_name},
-    util::collect::CollectTree as _,
 };
 
 /// Request a name in another group's page.

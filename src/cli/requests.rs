@@ -3,6 +3,11 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use clap::{ArgGroup, Args};
+use djdns_base::{
+    time,
+    time::{Timestamp, left as time_left},
+    util::plural::format_count,
+};
 use serde::Serialize;
 
 use self::decide::BulkDecision;
@@ -27,9 +32,6 @@ use crate::{
     },
     clock,
     text::{request, request::RequestProgress},
-    time,
-    time::{Timestamp, left as time_left},
-    util::plural::format_count,
 };
 
 mod decide;
@@ -409,8 +411,10 @@ fn state_cell(petition: &Petition) -> (&'static str, TextColor) {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{client::PetitionState::*, key::SecretKey};
+    use crate::client::PetitionState::*;
 
     #[test]
     fn a_petition_is_a_row_with_its_result_below() {

@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 
 use clap::Args;
+use djdns_base::util::plural::format_padded_percent;
+use djdns_page::{name::Name, outside_use::allows_https, record::RecordType};
 
 use super::{
     args,
@@ -19,9 +21,7 @@ use crate::{
         },
     },
     client::{ClientError, ResponseCode, Result},
-    page::{name::Name, outside_use::allows_https, record::RecordType},
     text::answer_source,
-    util::plural::format_padded_percent,
 };
 
 /// Resolve a name as the daemon does.
@@ -246,11 +246,10 @@ fn check_response_code(context: &CommandContext, resolution: &LookupResult) -> R
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{
-        api::lookup::{AnswerStatus, LinkProofResult},
-        id::Id,
-    };
+    use crate::api::lookup::{AnswerStatus, LinkProofResult};
 
     fn resolution() -> LookupResult {
         let name = Name::parse("a.ct").unwrap();

@@ -1,6 +1,7 @@
 //! `djdns retry`: proposes a failed proposal again. Also such proposals in the JSON of other commands.
 
 use clap::Args;
+use djdns_base::util::plural::to_strings;
 use serde::Serialize;
 
 use super::{
@@ -13,7 +14,6 @@ use super::{
 use crate::{
     api::people::{ProposalSetback, ProposalWithSetback},
     client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames},
-    util::plural::to_strings,
 };
 
 /// Propose again what was dropped, rejected or has expired.

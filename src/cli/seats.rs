@@ -1,5 +1,7 @@
 //! The questions about lent seats: the offer to lend, and what would remain without a delegate (G6).
 
+use djdns_base::{key::PublicKey, util::plural::to_strings};
+
 use super::{context::CommandContext, members, output};
 use crate::{
     api::seats::DepartureForecast,
@@ -8,12 +10,11 @@ use crate::{
         TrustedPage,
         propose::batch_size::PruningPlan,
         seats::{LeavingMember, pick_seat_delegate, planned::LoanChoice},
-        signing::{self, KeyNames},
+        signing,
+        signing::KeyNames,
     },
-    key::PublicKey,
     limits::REVIEW_PARTS_MAX,
     text::{member_batch, seats as text, shell_word::quote_page_name},
-    util::plural::to_strings,
 };
 
 /// Offers a user at a terminal to lend the seat with the vote, and puts the reply into `options`.

@@ -1,5 +1,7 @@
 //! Prints the sentences about proposals, batches and petitions that the console shows too.
 
+use djdns_base::id::Id;
+
 use super::output::{TerminalStyle, TextColor};
 use crate::{
     api::{
@@ -8,7 +10,6 @@ use crate::{
     },
     client::signing::KeyNames,
     hooks::Features,
-    id::Id,
     text::{change::diff, hooks::TextHooks, sentence::words},
 };
 

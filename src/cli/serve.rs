@@ -8,6 +8,9 @@ use std::{
 };
 
 use clap::Args;
+use djdns_dns::{Places, Upstream};
+use djdns_os::{autostart, platform::Platform, process};
+use djdns_store::StoreError;
 
 use super::{GlobalOptions, beginning, context::CommandContext, hooks::CliHooks};
 use crate::{
@@ -35,11 +38,8 @@ use crate::{
         sockets,
         systemd::notify,
     },
-    dns::{Places, Upstream},
     hooks::Features,
     node::Node,
-    os::{autostart, platform::Platform, process},
-    store::StoreError,
     text::shell_word::shell_quote,
 };
 

@@ -1,6 +1,7 @@
 //! `djdns set`, `add` and `delete`: change the records of a name.
 
 use clap::Args;
+use djdns_page::name::Owner;
 
 use super::{
     args::{self, TypedName},
@@ -14,7 +15,6 @@ use crate::{
         ProposeOptions, Result, SetOptions, Submitted, participant,
         propose::{everyday::EditAction, plan::EditPlan},
     },
-    page::name::Owner,
     text::{
         display_domain,
         shell_word::{quote_full_name, shell_quote},

@@ -5,15 +5,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use clap::builder::Resettable;
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command, CommandFactory, builder::Resettable};
 use clap_complete::{Shell, env::Shells};
+use djdns_os::pending_file;
 
 use super::{Cli, complete, context::CommandContext, output};
-use crate::{
-    client::{ClientError, Result},
-    os::pending_file,
-};
+use crate::client::{ClientError, Result};
 
 /// Print the completion script for a shell.
 ///

@@ -1,6 +1,7 @@
 //! `djdns simulate`: runs many nodes in one process, in virtual time, with random faults.
 
 use clap::Args;
+use djdns_base::util::text_file;
 use serde::Serialize;
 
 use super::{
@@ -12,14 +13,15 @@ use crate::{
     client::{ClientError, Result, input::InputLimit, session::read_env_var},
     config::paths,
     limits::TEXT_FILE_BYTES_MAX,
+    simulation,
     simulation::{
-        self, Crowd,
+        Crowd,
         laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
-        life::{self, LifeOutcome, RareStateCounts},
+        life,
+        life::{LifeOutcome, RareStateCounts},
         scale::{NODES_MAX, NODES_MIN},
         scenario::{EMBEDDED, Scenario},
     },
-    util::text_file,
 };
 
 mod laptops;

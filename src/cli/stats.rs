@@ -3,21 +3,20 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+pub(super) use djdns_base::util::plural::size;
+use djdns_base::{time::since, util::plural::format_count};
 
 use super::{
     context::CommandContext,
     output::{self, TerminalStyle, TextColor},
     table::{TextTable, number_cell, text_cell},
 };
-pub(super) use crate::util::plural::size;
 use crate::{
     api::report::running::{
         ContentStats, ForwardingCounts, MirrorStats, PeerStats, Queries, Stats as Report, Times,
         UpstreamReport,
     },
     client::Result,
-    time::since,
-    util::plural::format_count,
 };
 
 /// Show counters of the running daemon: queries, cache, upstream resolvers, peers.
@@ -268,14 +267,12 @@ fn format_duration(seconds: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{id::Id, time::Timestamp};
+    use djdns_dns::transfer::{metrics::End, refusal::Refusal};
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{
-        api::report::running::{Bucket, PageStats},
-        dns::transfer::{metrics::End, refusal::Refusal},
-        id::Id,
-        page::name::Name,
-        time::Timestamp,
-    };
+    use crate::api::report::running::{Bucket, PageStats};
 
     fn counted(rows: &[(&str, u64)]) -> BTreeMap<String, u64> {
         rows.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect()

@@ -3,6 +3,16 @@
 use std::path::Path;
 
 use clap::Args;
+use djdns_base::{
+    id::Id,
+    time::Timestamp,
+    util::{
+        people::DisplayWithNames,
+        plural::{format_count, join_displayed, singular_or_plural},
+    },
+};
+use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_page::outside_use::OutsideUse;
 
 use super::{
     context::CommandContext,
@@ -17,9 +27,8 @@ use crate::{
     api::{
         light::LightCopyReport,
         problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
-        report::{
-            self, connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors,
-        },
+        report,
+        report::{connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
         status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     client::{
@@ -27,24 +36,18 @@ use crate::{
         attendance::MemberListLength, location::service_dir, notices::ObjectedProposal,
         participant, session::read_env_var, signing::KeyNames,
     },
-    clock,
-    config::{self, paths},
-    dns::transfer::secondary::SecondaryState,
+    clock, config,
+    config::paths,
     hooks::Features,
-    id::Id,
     node,
-    page::outside_use::OutsideUse,
     text::{
         display_domain, member_batch,
         news::Notice,
-        people::DisplayWithNames,
         plain_text::format_list_item,
         problem::{describe_in_plain_words, listed_problems, summarize_health},
         review::standing,
         shell_word::quote_page_name,
     },
-    time::Timestamp,
-    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
 mod check;
@@ -587,7 +590,7 @@ fn render_waiting_proposal(
     known: &KeyNames,
 ) -> Result<String> {
     let keys = context.selected_or_own_keys(None).unwrap_or_default();
-    let viewers: Vec<_> = keys.iter().map(crate::key::PublicKey::raw).collect();
+    let viewers: Vec<_> = keys.iter().map(djdns_base::key::PublicKey::raw).collect();
     let id = waiting.listed_id();
     if !context.details
         && let Some(review) =
@@ -615,11 +618,12 @@ fn render_waiting_proposal(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
     use crate::{
         api::peers::{DhtState, DhtStatus, PeerSummary, PortMapping, RouterPorts},
         client::{Attendee, Name, PageAttendance},
-        key::SecretKey,
     };
 
     fn club(contacts: &[(&str, NodeContact)]) -> Attendance {

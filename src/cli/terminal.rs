@@ -5,15 +5,14 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_os::limits::PROMPT_BYTES_MAX;
+
 use super::{
     key::passphrase,
     output::{self, TerminalProgress},
 };
-use crate::{
-    client::{ClientError, Passphrase, Result, Ui},
-    limits::PROMPT_BYTES_MAX,
-    util::mutex::lock,
-};
+use crate::client::{ClientError, Passphrase, Result, Ui};
 
 /// The most lines of one reply (choice: a short mail).
 const PROMPT_LINES_MAX: usize = 100;

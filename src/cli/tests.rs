@@ -160,7 +160,7 @@ fn documented_command_lines_parse() {
 }
 
 fn page_code() -> String {
-    crate::governance::operation::write_acceptance(&crate::key::Signature([7; 64]))
+    djdns_governance::operation::write_acceptance(&djdns_base::key::Signature([7; 64]))
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::{ArgGroup, Args};
+use djdns_governance::ballot::Choice;
 use serde::Serialize;
 
 use super::{
@@ -22,7 +23,6 @@ use crate::{
         ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
         vote::VoteMode,
     },
-    governance::ballot::Choice,
     limits::VOTE_INPUT_BYTES_MAX,
     text::{review::standing, truncate_with_length},
 };

@@ -7,6 +7,7 @@ use std::{
 };
 
 use clap::Args;
+use djdns_os::autostart;
 
 use super::{args, context::CommandContext, output};
 use crate::{
@@ -17,7 +18,6 @@ use crate::{
             watcher::NoticeWatcher,
         },
     },
-    os::autostart,
     text::news::Notice,
 };
 

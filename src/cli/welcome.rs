@@ -1,5 +1,7 @@
 //! `djdns` without a command: says what to do next on this machine.
 
+use djdns_base::util::plural::format_count;
+
 use super::{
     context::CommandContext,
     output::{self, TerminalStyle},
@@ -8,7 +10,6 @@ use super::{
 use crate::{
     client::{ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join},
     text::{news::Notice, problem::RESTART_COMMAND, shell_word::quote_page_name},
-    util::plural::format_count,
 };
 
 /// A command, and what it is for.

@@ -1,5 +1,9 @@
 //! The participants of the user's pages, and who is online.
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::limits::LARGE_PAGE_MEMBERS;
+use djdns_page::name::Name;
+
 use super::{error::Result, keys::ring::Keyring, session::Client, signing::KeyNames};
 use crate::{
     api::{
@@ -7,12 +11,8 @@ use crate::{
         report::{Member, PageReport, PageSummary, StorageReason, connections::ConnectionsReport},
     },
     control::calls,
-    id::Id,
-    key::PublicKey,
-    limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
-    page::name::Name,
+    limits::SHORT_LIST_ROWS,
     text::founding::founding_notice,
-    util::sort::CompactSort as _,
 };
 
 /// The most pages whose participants are looked up (choice: people are in a few pages, a server may host thousands).
@@ -259,8 +259,10 @@ impl<'k> AttendanceBuilder<'k> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{key::SecretKey, time::Timestamp};
+
     use super::*;
-    use crate::{api::report::connections::PeerRoute, key::SecretKey, time::Timestamp};
+    use crate::api::report::connections::PeerRoute;
 
     #[test]
     fn only_a_connected_node_is_online() {

@@ -7,6 +7,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::{
+    autostart,
+    autostart::{AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome},
+    launcher,
+    launcher::ProcessLauncher,
+};
+
 use super::{
     Client, ClientError, Result,
     background::{self, START_FAILED_LOG_PREFIX, start_failed_error},
@@ -16,10 +23,6 @@ use super::{
 use crate::{
     clock,
     hooks::Features,
-    os::{
-        autostart::{self, AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome},
-        launcher::{self, ProcessLauncher},
-    },
     text::{settings_file::late_disk_advice, shell_word::shell_quote},
 };
 

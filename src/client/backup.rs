@@ -17,6 +17,19 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
+use djdns_os::platform::Platform;
+use djdns_store::{
+    Store,
+    backup::{
+        Part, SavedFile,
+        survey::{BackupSurvey, FileVerdict},
+    },
+    content,
+    content::PinnedContent,
+    disk::RealDisk,
+    files::{FileClass, FileFormat, FileSpec, LostFile, NODE_KEY},
+};
 use zeroize::Zeroizing;
 
 use self::{
@@ -41,22 +54,8 @@ use crate::{
     config::file,
     control::calls,
     hooks::Features,
-    id::Id,
-    key::PublicKey,
     node,
-    os::platform::Platform,
-    store::{
-        Store,
-        backup::{
-            Part, SavedFile,
-            survey::{BackupSurvey, FileVerdict},
-        },
-        content::{self, PinnedContent},
-        disk::RealDisk,
-        files::{FileClass, FileFormat, FileSpec, LostFile, NODE_KEY},
-    },
     text::{missing_key, user_files::describe_damaged_file},
-    util::plural::format_count,
 };
 
 /// Options for [`Client::backup`].
@@ -200,7 +199,9 @@ impl BackupSelection {
         let dir = client.existing_data_dir()?;
         let mut machine = describe_machine(client, &dir);
         let survey = BackupSurvey::open(&dir).map_err(ClientError::refused)?;
-        let files = survey.expected_files().map_err(|(path, error)| read_error(&path, &error))?;
+        let files = survey
+            .expected_files(Features::backup_paths)
+            .map_err(|(path, error)| read_error(&path, &error))?;
         let is_kept = |file: &SavedFile| keys || !matches!(file.part, Part::Secret | Part::Node);
         let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
             files.into_iter().partition(is_kept);

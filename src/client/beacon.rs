@@ -2,6 +2,11 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{key::PublicKey, limits::PRESENCE_BEACON_BYTES_MAX};
+use djdns_beacon::{Code, Short, limits::BEACON_RECORD_LETTERS};
+use djdns_page::{entry::RecordSet, record::RecordType};
+use djdns_sync::limits::PEERS_PORT;
+
 use super::{
     Proposal, ProposeOptions,
     error::{ClientError, Result},
@@ -10,14 +15,13 @@ use super::{
 };
 use crate::{
     api::{error::action::ActionError, report::BeaconReport},
-    beacon::{Code, Short},
     client::propose::plan::EditPlan,
     clock,
     control::calls,
-    daemon::ports::{self, FallbackPorts, ListenerAddresses},
-    key::PublicKey,
-    limits::{BEACON_RECORD_LETTERS, PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
-    page::{entry::RecordSet, record::RecordType},
+    daemon::{
+        ports,
+        ports::{FallbackPorts, ListenerAddresses},
+    },
 };
 
 /// The code by which other nodes find this node. Pass either form to [`Client::connect`] there.
@@ -188,7 +192,7 @@ fn no_address_error(client: &mut Client, report: &BeaconReport) -> Result<Client
 fn remove_beacon_records(sets: &mut Vec<RecordSet>, key: &PublicKey) {
     for set in sets.iter_mut().filter(|set| set.rtype == RecordType::BEACON) {
         set.rdata.retain(|rdata| {
-            let codes = crate::beacon::texts_of_record(&rdata.0);
+            let codes = djdns_beacon::texts_of_record(&rdata.0);
             codes.is_empty() || !codes.iter().all(|code| is_beacon_of_node(code, key))
         });
     }
@@ -203,8 +207,10 @@ fn is_beacon_of_node(code: &str, key: &PublicKey) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_page::entry::Rdata;
+
     use super::*;
-    use crate::{beacon, key::SecretKey, page::entry::Rdata};
 
     fn record(texts: &[&str]) -> Rdata {
         let strings = texts.iter().map(|text| [&[text.len() as u8][..], text.as_bytes()].concat());
@@ -216,7 +222,7 @@ mod tests {
         let code = |n: u8| {
             let key = SecretKey::from_seed(&[n; 32]);
             let addresses = ["192.0.2.1:31415".parse().unwrap()];
-            beacon::Beacon::sign(&key, &addresses, 9).unwrap().to_string()
+            djdns_beacon::Beacon::sign(&key, &addresses, 9).unwrap().to_string()
         };
         let mine = code(1);
         let other = code(2);

@@ -1,5 +1,11 @@
 //! Imports a bundle, which is a page with its history in one file. Also writes and imports incremental bundles.
 
+use djdns_base::id::{Id, Kind};
+use djdns_governance::increment::IncrementalBundle;
+use djdns_page::{
+    bundle, entry::Rdata, genesis::Genesis, limits::FOUNDING_ENTRIES_MAX, name::Name,
+};
+
 use super::{Client, ClientError, Result, input, pages::stage, parse};
 use crate::{
     api::{
@@ -10,12 +16,8 @@ use crate::{
         report::ImportReport,
         trust::{HistoryGapCause, TrustFault},
     },
-    control::calls::{self, transfer},
-    governance::increment::IncrementalBundle,
-    id::{Id, Kind},
-    limits::FOUNDING_ENTRIES_MAX,
+    control::{calls, calls::transfer},
     node::log::replay,
-    page::{bundle, entry::Rdata, genesis::Genesis, name::Name},
 };
 
 /// The result of importing a bundle.
@@ -237,15 +239,14 @@ fn check_page_matches(page: &str, genesis: &[u8]) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        key::SecretKey,
-        page::{
-            Page,
-            genesis::{Parameters, RawGenesis},
-            roster_rows,
-        },
+    use djdns_base::key::SecretKey;
+    use djdns_page::{
+        Page,
+        genesis::{Parameters, RawGenesis},
+        roster_rows,
     };
+
+    use super::*;
 
     fn genesis() -> Vec<u8> {
         let roster = roster_rows([(SecretKey::from_seed(&[1; 32]).public(), 1)]);

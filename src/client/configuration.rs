@@ -5,6 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::plural::to_strings;
+use djdns_store::files::PORTS;
 use serde::Serialize;
 
 use super::{
@@ -13,10 +15,10 @@ use super::{
     session::{Client, read_env_var},
 };
 use crate::{
-    clock,
+    clock, config,
     config::{
-        self, content,
-        dht::{self, DhtListen},
+        content, dht,
+        dht::DhtListen,
         door::HttpListen,
         settings::{Origin, Settings},
         size::{Size, size_words},
@@ -25,13 +27,11 @@ use crate::{
         transfer::KeyName,
     },
     daemon::{
-        certificate,
-        ports::{self, FallbackPorts, ListenerAddresses},
+        certificate, ports,
+        ports::{FallbackPorts, ListenerAddresses},
     },
     limits::CONTENT_STORE_BYTES,
     node::hooks::FeatureSettings,
-    store::files::PORTS,
-    util::plural::to_strings,
 };
 
 /// A configuration that passed [`Client::check_config`].

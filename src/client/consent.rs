@@ -5,8 +5,9 @@
 
 use std::fmt::Display;
 
+use djdns_base::util::mutex::lock;
+
 use super::{Client, ClientError, Result};
-use crate::util::mutex::lock;
 
 /// What a step can lose or expose, in words for the user.
 pub(crate) struct Risk {

@@ -3,13 +3,11 @@
 //! `alice` is short for `demo:alice` if no local key has that name. But a real friend can be called Alice too, and anyone can sign with
 //! the demonstration's keys. So where a key gets new rights, the short name counts only in a page that has such a member already.
 
+use djdns_base::key::{PublicKey, SecretKey};
+use djdns_page::name::Name;
+
 use super::{Client, Result, signing};
-use crate::{
-    api::error::action::ActionError,
-    demo,
-    key::{PublicKey, SecretKey},
-    page::name::Name,
-};
+use crate::{api::error::action::ActionError, demo};
 
 /// The key that `text` names, for a step that gives it rights in `page`, or outside any page.
 ///

@@ -1,7 +1,9 @@
 //! Notifies the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
+use djdns_base::id::Id;
+
 use super::{Client, Result};
-use crate::{client::NoteKind, control::calls, id::Id};
+use crate::{client::NoteKind, control::calls};
 
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///

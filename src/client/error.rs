@@ -2,8 +2,11 @@
 
 use std::{io, path::Path};
 
+use djdns_os::path_error;
+use djdns_store::StoreError;
+
+use crate::api::error::action::ActionError;
 pub use crate::api::error::client::{ClientError, ErrorKind};
-use crate::{api::error::action::ActionError, os::path_error, store::StoreError};
 
 /// The result of an action.
 pub type Result<T, E = ClientError> = std::result::Result<T, E>;

@@ -5,6 +5,13 @@ pub(crate) mod finish;
 pub(crate) mod newcomer;
 pub(crate) mod reminders;
 
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::advice::advice,
+};
+use djdns_governance::{founding, founding::FRIENDS_MAX};
+use djdns_page::name::Name;
+
 use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
     pages::{anchor::check_name, join},
@@ -21,10 +28,7 @@ use crate::{
         report::PageReport,
     },
     control::calls,
-    governance::founding::{self, FRIENDS_MAX},
-    key::{PublicKey, SecretKey},
-    page::name::Name,
-    text::{advice::advice, display_domain, shell_word::quote_page_name},
+    text::{display_domain, shell_word::quote_page_name},
 };
 
 /// Options of [`Client::found`].

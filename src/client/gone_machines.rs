@@ -11,6 +11,14 @@
 
 use std::time::Duration;
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{people::DisplayNames, sort::CompactSort as _},
+};
+use djdns_page::name::Name;
+
 use super::{
     Client, MemberMachine, MemberMachines, Result,
     attendance::is_users_page,
@@ -22,12 +30,7 @@ use crate::{
     api::{seats::SeatProblem, tree::PageStorageState},
     clock,
     control::calls,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    text::{machines as text, people::DisplayNames},
-    time::Timestamp,
-    util::sort::CompactSort as _,
+    text::machines as text,
 };
 
 /// The most pages that are searched (choice: people are in a few pages, a server may host thousands).

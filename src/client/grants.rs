@@ -7,6 +7,13 @@ pub(crate) mod pending;
 
 use std::collections::HashSet;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::{limits::ROSTER_BATCH_MAX, operation::RosterChange};
+use djdns_page::{rdata::ServiceRecord, record::RecordType};
+
 use self::pending::PendingRemoval;
 use super::{
     Change, Client, ClientError, ErrorKind, OutputMode, ProposeOptions, QuestionKind, Result,
@@ -26,12 +33,7 @@ use crate::{
     },
     client::propose::plan::EditPlan,
     control::calls,
-    governance::operation::RosterChange,
     hooks::Features,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::ROSTER_BATCH_MAX,
-    page::{rdata::ServiceRecord, record::RecordType},
 };
 
 /// The most removals that wait to become final (choice: several of the largest batches).

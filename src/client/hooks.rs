@@ -5,16 +5,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use super::Client;
 use crate::{
     api::{grants::AccessGrant, problem::Problem, uninstall::InstalledItemKind},
     client::{Result, SystemOptions},
-    id::Id,
-    page::name::Name,
 };
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait ClientHooks {
+    /// The paths in a data directory that a backup saves besides the declared files. A daemon may be running.
+    fn backup_paths(data_dir: &Path) -> Vec<String>;
+
     /// Refuses to start a daemon for a data directory if a feature runs one for it.
     fn check_may_serve(data_dir: &Path) -> Result<()>;
 

@@ -1,5 +1,7 @@
 //! Everything that waits for a participant, on all pages.
 
+use djdns_base::key::{PublicKey, RawKey, SecretKey};
+
 use super::{Client, Inbox, Result, keys::ring::Keyring, signing};
 use crate::{
     api::{
@@ -7,7 +9,6 @@ use crate::{
         report::peers::OfferedPage,
     },
     control::calls,
-    key::{PublicKey, RawKey, SecretKey},
 };
 
 /// The problem of a page on which no node seals for a participant yet.

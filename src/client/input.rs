@@ -9,11 +9,10 @@ use std::{
     path::Path,
 };
 
+use djdns_base::util::plural::format_exact_byte_size;
+use djdns_os::{path_error, platform::Platform};
+
 use super::{ClientError, Result};
-use crate::{
-    os::{path_error, platform::Platform},
-    util::plural::format_exact_byte_size,
-};
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]

@@ -5,17 +5,16 @@
 //!
 //! A name such as `alice` means the user's own key with that name, and the demonstration's key only if she has none.
 
+use djdns_base::{
+    key::{PublicKey, STUB_CHARS},
+    util::plural::join_displayed,
+};
+
 use super::{
     Client, ClientError, Result,
     keys::ring::{Keyring, StoredKey},
 };
-use crate::{
-    api::error::action::ActionError,
-    control::calls,
-    demo,
-    key::{PublicKey, STUB_CHARS},
-    util::plural::join_displayed,
-};
+use crate::{api::error::action::ActionError, control::calls, demo};
 
 /// Keys that an ambiguous prefix lists in its refusal (choice: a line).
 const AMBIGUOUS_KEYS_LISTED_MAX: usize = 5;
@@ -93,7 +92,7 @@ mod tests {
 
     #[test]
     fn a_prefix_has_as_many_letters_as_tables_show() {
-        let key = crate::key::SecretKey::from_seed(&[9; 32]).public();
+        let key = djdns_base::key::SecretKey::from_seed(&[9; 32]).public();
         let whole = key.short_form();
         let check = |text: &str, expect: Option<usize>| {
             assert_eq!(parse_key_prefix(text), expect.map(|chars| &whole[..chars]), "{text}");

@@ -19,14 +19,16 @@
 
 use std::{path::Path, sync::Arc};
 
+use djdns_base::id::Id;
+use djdns_page::genesis::Genesis;
+use djdns_store::{Store, disk::RealDisk};
+
 use super::{Client, Result, session::read_env_var};
 use crate::{
     api::error::action::ActionError,
     config::in_use::{DataDirMarker, DataDirUsage},
-    id::Id,
-    node::{self, key},
-    page::genesis::Genesis,
-    store::{Store, disk::RealDisk},
+    node,
+    node::key,
 };
 
 impl Client {

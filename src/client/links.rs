@@ -6,6 +6,13 @@
 //! A new link has the subpage's known seal, from the invitation or from the stored copy, and the beacons of up to three of its hosts. A
 //! `relink` writes neither.
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_beacon::{Invitation, InvitationRefusal};
+use djdns_page::{
+    name::{Name, Owner},
+    record::PageLink,
+};
+
 use super::{
     Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
     pages::{anchor::check_name, lookup},
@@ -17,15 +24,8 @@ use crate::{
         error::{link::LinkError, note::ActionNote},
         links::{CheckedLink, LinkCheck, LinkDefect, NewLink, ParentPage},
     },
-    beacon::{Invitation, InvitationRefusal},
     client::propose::plan::{EditPlan, Submitted},
     control::calls::links,
-    id::Id,
-    key::SecretKey,
-    page::{
-        name::{Name, Owner},
-        record::PageLink,
-    },
     text::display_domain,
 };
 

@@ -11,13 +11,15 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_os::{permissions, platform::Platform, systemd, users};
+
 use super::options::Options;
 use crate::{
     api::files::SERVICE_DATA_DIR,
-    config::{self, Config, ConfigError, Environment, paths},
+    config,
+    config::{Config, ConfigError, Environment, paths},
     control::{client::Client as Connection, socket_path},
     node,
-    os::{permissions, platform::Platform, systemd, users},
 };
 
 /// The data directory of a node, and why a command means that node.

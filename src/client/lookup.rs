@@ -1,5 +1,8 @@
 //! Resolves a name, and explains its answer.
 
+use djdns_base::{id::Id, util::people::DisplayNames};
+use djdns_page::{name::Name, record::RecordType};
+
 use super::{
     error::{ClientError, Result},
     session::Client,
@@ -13,9 +16,6 @@ use crate::{
         trace::WebTarget,
     },
     control::calls,
-    id::Id,
-    page::{name::Name, record::RecordType},
-    text::people::DisplayNames,
 };
 
 /// The response to a query.
@@ -143,7 +143,7 @@ impl Client {
     pub(crate) fn entry_records(
         &mut self,
         explained: &NameExplanation,
-    ) -> Vec<crate::page::entry::RecordSet> {
+    ) -> Vec<djdns_page::entry::RecordSet> {
         let (Some(step), Some(owner)) = (&explained.page, &explained.owner) else {
             return Vec::new();
         };

@@ -1,15 +1,14 @@
 //! Edits the list of machines in a participant's presence (G6).
 
-use super::{Result, signing};
-use crate::{
-    api::{draft::Draft, error::action::ActionError, machines::MemberMachine},
-    governance::{
-        machines::{ListedMachine, MachineLane, MachineList},
-        presence::Presence,
-    },
-    key::{PublicKey, RawKey},
-    os::platform::Platform,
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_governance::{
+    machines::{ListedMachine, MachineLane, MachineList},
+    presence::Presence,
 };
+use djdns_os::platform::Platform;
+
+use super::{Result, signing};
+use crate::api::{draft::Draft, error::action::ActionError, machines::MemberMachine};
 
 /// The key of this node.
 pub(super) fn own_node_key(draft: &Draft) -> Result<RawKey> {

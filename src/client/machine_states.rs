@@ -2,8 +2,10 @@
 
 use std::net::IpAddr;
 
+use djdns_base::key::PublicKey;
+
 use super::{Client, MemberMachine, MemberMachines, Peers, signing};
-use crate::{daemon::certificate::machine_addresses, key::PublicKey};
+use crate::daemon::certificate::machine_addresses;
 
 /// The members whose machines are listed (choice: each member costs a call).
 pub(crate) const MEMBERS_LISTED_MAX: usize = 64;

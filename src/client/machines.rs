@@ -1,5 +1,15 @@
 //! A member's machines: lists, adds and removes them (G6).
 
+use djdns_base::{
+    key::{PublicKey, RawKey, SecretKey},
+    util::people::DisplayNames,
+};
+use djdns_governance::{
+    limits::PERSON_NAME_CHARS_MAX,
+    machines::{MACHINES_MAX, MachineList, is_same_name},
+    presence::{Presence, is_name},
+};
+
 use super::{
     Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry,
     machine_list::{add_machine, add_this_machine, default_name, own_node_key, remove_machine},
@@ -9,16 +19,7 @@ use super::{
 };
 use crate::{
     api::{draft::Draft, machines::LEGACY_MACHINE_NAME},
-    governance::{
-        machines::{MACHINES_MAX, MachineList, is_same_name},
-        presence::{Presence, is_name},
-    },
-    key::{PublicKey, RawKey, SecretKey},
-    limits::PERSON_NAME_CHARS_MAX,
-    text::{
-        people::DisplayNames, plain_text::sanitize, shell_word::quote_page_name,
-        truncate_with_length,
-    },
+    text::{plain_text::sanitize, shell_word::quote_page_name, truncate_with_length},
 };
 
 /// Options of [`Client::add_this_machine`].

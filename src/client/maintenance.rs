@@ -2,6 +2,8 @@
 
 use std::io;
 
+use djdns_os::signals;
+
 use super::{
     error::{ClientError, Result},
     session::Client,
@@ -10,7 +12,6 @@ use crate::{
     api::error::action::ActionError,
     clock,
     control::{calls, client::Client as Connection},
-    os::signals,
 };
 
 impl Client {

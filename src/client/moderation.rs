@@ -1,10 +1,11 @@
 //! Filters the requests to a page, and decides many of them at once (G13, G15).
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::owners::owned_name_for_record;
+use djdns_page::name::Owner;
+
 use super::{Client, ClientError, Petition, Result, SignOptions, participant};
-use crate::{
-    api::petition::mark::TriageMark, governance::owners::owned_name_for_record, id::Id,
-    key::PublicKey, page::name::Owner,
-};
+use crate::api::petition::mark::TriageMark;
 
 /// Which requests a moderator means. A request has to meet every condition.
 #[derive(Clone, Debug, Default)]
@@ -141,15 +142,14 @@ impl DecisionReport {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::owners::AuthorRelation;
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{
-        api::{
-            links::{CheckedLink, KnownSealChange, LinkCheck},
-            petition::mark::LinkRequestStatus,
-        },
-        governance::owners::AuthorRelation,
-        key::SecretKey,
-        page::name::Name,
+    use crate::api::{
+        links::{CheckedLink, KnownSealChange, LinkCheck},
+        petition::mark::LinkRequestStatus,
     };
 
     fn requests() -> [Petition; 4] {

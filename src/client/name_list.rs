@@ -2,6 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::id::Id;
+use djdns_page::{
+    name::{Name, Owner},
+    rdata,
+    record::RecordType,
+};
+
 use super::{Client, ClientError, ResponseCode, Result};
 use crate::{
     api::{
@@ -10,16 +17,8 @@ use crate::{
         report::PageSummary,
     },
     control::calls,
-    id::Id,
-    page::{
-        name::{Name, Owner},
-        rdata,
-        record::RecordType,
-    },
     text::{
-        change::diff::format_rdata,
-        display_domain,
-        record_kinds::{self, RecordDescription},
+        change::diff::format_rdata, display_domain, record_kinds, record_kinds::RecordDescription,
     },
 };
 

@@ -1,5 +1,8 @@
 //! Names that this machine keeps current without further votes (U1).
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{name::Name, record::RecordType};
+
 use super::{
     Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, Risk,
     dht_entry, links::LinkSubmission, pages::join, participant, propose::entry,
@@ -10,9 +13,6 @@ use crate::{
         names::{ClaimReport, ClaimState, FollowedName, Scope},
     },
     control::{call::Call, calls},
-    id::Id,
-    key::PublicKey,
-    page::{name::Name, record::RecordType},
     text::omissions,
 };
 

@@ -2,6 +2,8 @@
 
 use std::cell::LazyCell;
 
+use djdns_base::{key::PublicKey, util::people::DisplayWithNames};
+
 use super::{
     Client, MemberMachines,
     signing::{self, KeyNames},
@@ -14,8 +16,7 @@ use crate::{
         },
         report::PageReport,
     },
-    key::PublicKey,
-    text::{error::note::describe, people::DisplayWithNames},
+    text::error::note::describe,
 };
 
 /// The most members whose machines are searched for a node (choice: more than a club has; each costs a request).
@@ -74,11 +75,10 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{
-        client::{AddMachineOptions, ExportFormat, ExportOptions, Name, NewPage, Options},
-        key::SecretKey,
-    };
+    use crate::client::{AddMachineOptions, ExportFormat, ExportOptions, Name, NewPage, Options};
 
     #[test]
     fn a_node_is_named_by_its_owner() {

@@ -15,6 +15,9 @@ mod sent;
 pub(crate) mod settings;
 pub(crate) mod watcher;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::Name;
+
 use super::{
     Client, Result,
     keys::ring::Keyring,
@@ -26,9 +29,6 @@ use crate::{
         sentence::ChangeReview,
     },
     control::calls,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
     text::{news::Notice, sentence::ReaderContext},
 };
 

@@ -4,8 +4,9 @@
 
 use std::fmt::Display;
 
+use djdns_base::util::{advice::Advice, mutex::lock};
+
 use super::{Client, ClientError, Result};
-use crate::{text::advice::Advice, util::mutex::lock};
 
 impl Client {
     /// Reports that a part of the job is not done. The message names that part, and the way to go on.

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use djdns_base::{time, util::pasted};
+use djdns_governance::limits::BASIS_POINTS;
+use djdns_page::{
+    limits::TOTAL_POWER_MAX,
+    name::{Name, NameRefusal, to_ascii},
+};
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-use crate::{
-    api::draft::PageSelector,
-    limits::{BASIS_POINTS, TOTAL_POWER_MAX},
-    page::name::{Name, NameRefusal, to_ascii},
-    time,
-    util::pasted,
-};
+use crate::api::draft::PageSelector;
 
 /// The fewest digits that may stand for a whole id.
 pub(crate) const PREFIX_DIGITS_MIN: usize = 6;
@@ -134,7 +134,7 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 
 /// Writes a duration in the largest unit that needs no fraction.
 pub(crate) fn format_duration(seconds: u64) -> String {
-    crate::util::plural::format_in_whole_unit(
+    djdns_base::util::plural::format_in_whole_unit(
         seconds,
         &[("d", 86_400), ("h", 3600), ("m", 60)],
         "s",
@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn pasted_ids_are_cleaned_and_names_are_not() {
         let id = "0123456789abcdef".repeat(4);
-        for text in pasted::tests::forms(&id) {
+        for text in pasted::example_forms(&id) {
             assert_eq!(
                 (parse_id_prefix(&text), parse_page_selector(&text)),
                 (Ok(id.clone()), Ok(id.clone())),

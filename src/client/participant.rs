@@ -1,14 +1,13 @@
 //! The identity that signs for a page.
 
+use djdns_base::key::{PublicKey, SecretKey};
+
 use super::{
     Client, ClientError, Result,
     keys::ring::{Keyring, StoredKey},
     signing,
 };
-use crate::{
-    control::calls,
-    key::{PublicKey, SecretKey},
-};
+use crate::control::calls;
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
 ///

@@ -2,6 +2,14 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{pasted, people::DisplayNames},
+};
+use djdns_beacon::{Code, web_address::WebAddress};
+use djdns_sync::introduction::ConnectionPath;
+
 use super::{
     dht_entry,
     error::{ClientError, Result},
@@ -15,15 +23,9 @@ use crate::{
         report::{connections::ConnectionsReport, peers as report, peers::DialledAddress},
         space::SpaceReport,
     },
-    beacon::{Code, web_address::WebAddress},
     clock,
     config::peers::Contact,
     control::calls,
-    id::Id,
-    key::PublicKey,
-    sync::introduction::ConnectionPath,
-    text::people::DisplayNames,
-    util::pasted,
 };
 
 /// This node and the nodes that it is connected to.

@@ -1,7 +1,8 @@
 //! Finds the user's undecided request to join a page.
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use super::{Client, Petition, PetitionState, ProposalState, Result};
-use crate::{id::Id, key::PublicKey};
 
 /// A request to join a page that its participants have not decided yet, by `author` or by any of this machine's keys.
 ///

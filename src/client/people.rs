@@ -2,6 +2,10 @@
 
 use std::collections::HashMap;
 
+use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::presence::is_name;
+use djdns_page::name::Name;
+
 use super::{
     Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result,
     attendance::is_users_page,
@@ -14,11 +18,7 @@ use super::{
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
     demo,
-    governance::presence::is_name,
-    key::PublicKey,
-    page::name::Name,
     text::{display_domain_ascii, shell_word::quote_page_name},
-    util::sort::CompactSort as _,
 };
 
 /// A member with every name that the user may know the member by.
@@ -235,8 +235,9 @@ fn select_member(members: &[NamedMember], name: &str, club: &str) -> Result<Publ
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn a_name_has_to_mean_one_member() {

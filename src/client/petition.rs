@@ -7,6 +7,22 @@ pub(crate) mod zone;
 
 use changes::EntryEditStep;
 pub(crate) use changes::RequestedChange;
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_discovery::limits::MEETING_PUNCH_DURATION;
+use djdns_governance::{
+    limits::PETITION_AHEAD_MAX,
+    owners::owner_record_name,
+    petition::{
+        Petition as SignedPetition, Refusal, RefusalBody, request, request::RequestedEntry,
+    },
+};
+use djdns_page::{
+    entry::Rdata,
+    name::{Name, Owner},
+};
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
@@ -27,19 +43,7 @@ use crate::{
     },
     clock,
     control::calls,
-    governance::{
-        owners::owner_record_name,
-        petition::{
-            Petition as SignedPetition, Refusal, RefusalBody, request, request::RequestedEntry,
-        },
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_PUNCH_DURATION, PETITION_AHEAD_MAX},
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-    },
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     text::{display_domain, shell_word::shell_quote},
 };
 

@@ -2,6 +2,8 @@
 
 use std::{io, path::PathBuf};
 
+use djdns_os::privileges;
+
 use super::{
     Client, ClientError, Result, SystemOptions, hooks::ClientHooks, location::LocationSource,
 };
@@ -12,7 +14,6 @@ use crate::{
     },
     control::{calls::ChangePortal, client::Client as Connection},
     hooks::Features,
-    os::privileges,
 };
 
 impl Client {

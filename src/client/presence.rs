@@ -3,6 +3,20 @@
 pub(super) mod merge;
 pub(crate) mod seats;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey, SecretKey},
+    time,
+};
+use djdns_governance::{
+    limits::PERSON_NAME_CHARS_MAX,
+    machines::{MachineLane, MachineList},
+    presence::{Presence, is_name},
+    speakers::OLD_NODE_LOST,
+    statement::{Body, Statement},
+};
+use djdns_page::name::Name;
+
 use self::seats::{SeatControl, pick_seat_delegate, take_seat_back};
 use super::{
     Client, ClientError, KeyRef, Result, dht_entry, gone_machines,
@@ -23,19 +37,8 @@ use crate::{
     },
     clock,
     control::calls,
-    governance::{
-        machines::{MachineLane, MachineList},
-        presence::{Presence, is_name},
-        speakers::OLD_NODE_LOST,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::{PublicKey, RawKey, SecretKey},
-    limits::PERSON_NAME_CHARS_MAX,
-    page::name::Name,
     text,
     text::{display_domain, omissions, plain_text::sanitize, truncate_with_length},
-    time,
 };
 
 /// Options of [`Client::host`].
@@ -716,7 +719,7 @@ mod tests {
             };
             let roster: Vec<Member> = seats.iter().map(seat).collect();
             let total_power = seats.iter().map(|(_, power, _)| u64::from(*power)).sum();
-            let quorum = crate::governance::seal::quorum(7000, total_power);
+            let quorum = djdns_governance::seal::quorum(7000, total_power);
             let info = PageReport { roster, total_power, quorum, hosted_power, ..example };
             assert_eq!(find_hosting_remedy(&info), expect, "{seats:?}");
         };

@@ -1,5 +1,7 @@
 //! Lists proposals and batches with their votes.
 
+use djdns_base::id::Id;
+
 use super::{Client, ClientError, ErrorKind, Proposal, ProposalList, Result, parse};
 use crate::{
     api::{
@@ -7,7 +9,6 @@ use crate::{
         timeline::{ProposalCard, ProposalPlace},
     },
     control::calls,
-    id::Id,
     text::review::standing,
 };
 

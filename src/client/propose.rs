@@ -23,24 +23,22 @@ mod target_page;
 mod track2;
 pub(crate) mod typed;
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::operation::{NewParticipant, Power, Replacement, RosterChange};
+use djdns_page::{
+    name::{Name, Owner},
+    record::PageLink,
+};
+
 use self::{
     change::{Change, NewRecord},
     plan::EditPlan,
     proposer::Proposer,
 };
 use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
-use crate::{
-    api::{
-        error::action::ActionError,
-        excerpt::{ExcerptQuery, ExcerptSubject},
-    },
-    governance::operation::{NewParticipant, Power, Replacement, RosterChange},
-    id::Id,
-    key::SecretKey,
-    page::{
-        name::{Name, Owner},
-        record::PageLink,
-    },
+use crate::api::{
+    error::action::ActionError,
+    excerpt::{ExcerptQuery, ExcerptSubject},
 };
 
 impl Client {

@@ -2,8 +2,9 @@
 
 use std::fmt::Display;
 
+use djdns_base::util::advice::Advice;
+
 use super::{Client, ui::NoteKind};
-use crate::text::advice::Advice;
 
 impl Client {
     /// Shows a note of the kind [`NoteKind::Detail`].

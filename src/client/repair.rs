@@ -2,6 +2,11 @@
 
 use std::{io::Read, path::Path};
 
+use djdns_os::privileges;
+use djdns_store::{
+    backup::{hand_over, survey::stage_repair},
+    files::FileSpec,
+};
 use zeroize::Zeroizing;
 
 use super::{
@@ -17,11 +22,6 @@ use crate::{
     api::{draft::PageSelector, files::FilesReport, missing_key::MissingKey, user_files::UserFile},
     control::calls,
     limits::{BACKUP_KEYS_MAX, REPAIRED_FILE_BYTES_MAX},
-    os::privileges,
-    store::{
-        backup::{hand_over, survey::stage_repair},
-        files::FileSpec,
-    },
     text::{missing_key, user_files},
 };
 

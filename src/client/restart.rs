@@ -7,20 +7,17 @@ use std::{
     process::{Command, Stdio},
 };
 
+use djdns_os::{
+    autostart, launcher,
+    launcher::{Invocation, ProcessLauncher},
+    platform::Platform,
+};
+
 use super::{
     Client, ClientError, Result, autostart::to_absolute_path, hooks::ClientHooks,
     interactive_command::run_interactive_command,
 };
-use crate::{
-    api::error::restart::RestartError,
-    config::Config,
-    hooks::Features,
-    os::{
-        autostart,
-        launcher::{self, Invocation, ProcessLauncher},
-        platform::Platform,
-    },
-};
+use crate::{api::error::restart::RestartError, config::Config, hooks::Features};
 
 impl Client {
     /// Restarts the daemon as `program`, which has this library's version. A service's copy of the program is updated, and an

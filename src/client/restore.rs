@@ -13,9 +13,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
+use djdns_os::{file_names, platform::Platform, privileges};
+use djdns_page::name::Name;
+use djdns_store::{
+    StoreError,
+    backup::{Part, RestoreError, RestoreSession, SavedFile, hand_over},
+    content::{ContentError, ContentStore},
+};
 use zeroize::Zeroizing;
 
-use super::untouched::has_only_pristine_demo;
+use super::{hooks::ClientHooks, untouched::has_only_pristine_demo};
 use crate::{
     api::{
         error::note::ActionNote, files::OldMachineSetup, report::PageSummary, user_files::UserFile,
@@ -23,14 +31,16 @@ use crate::{
     client::{
         BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
         backup::{
-            archive::{self, ArchiveEntry, BackupHeader},
+            archive,
+            archive::{ArchiveEntry, BackupHeader},
             named_files,
             sudo::SudoUser,
         },
         keys::{
             copies,
             file::{KeyFile, TEXT_BYTES_MAX},
-            ring::{self, Keyring},
+            ring,
+            ring::Keyring,
         },
         location::{LocationSource, NodeLocation, service_dir},
         pages::lookup,
@@ -39,28 +49,18 @@ use crate::{
         signing::KeyNames,
         user_files::SENT_LISTS_MAX,
     },
-    clock,
-    config::{self, Config},
+    clock, config,
+    config::Config,
     control::calls,
     demo,
-    id::Id,
-    key::PublicKey,
+    hooks::Features,
     limits::{BACKUP_KEYS_MAX, BACKUP_PEOPLE_BYTES_MAX, CONFIG_BYTES_MAX},
-    node,
-    os::{file_names, platform::Platform, privileges},
-    page::name::Name,
-    random,
-    store::{
-        self, StoreError,
-        backup::{Part, RestoreError, RestoreSession, SavedFile, hand_over},
-        content::{ContentError, ContentStore},
-    },
+    node, random,
     text::{
         error::action::host_command,
         seats::{OLD_MACHINE_QUESTION, warn_of_seats_on_old_node},
         shell_word::shell_quote,
     },
-    util::plural::format_count,
 };
 
 /// Options for [`Client::restore`].
@@ -361,12 +361,11 @@ impl PartialRestore<'_> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
             let restoring =
-                RestoreSession::begin_over(&dir, has_only_pristine_demo).map_err(|error| {
-                    match error {
+                RestoreSession::begin_over(&dir, Features::backup_paths, has_only_pristine_demo)
+                    .map_err(|error| match error {
                         RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
                         RestoreError::Store(error) => store_write_error(&dir, error),
-                    }
-                })?;
+                    })?;
             let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
             self.destination = Some(RestoreDestination { dir, restoring, content });
@@ -406,7 +405,7 @@ impl PartialRestore<'_> {
         let machine = serde_json::to_vec(&self.machine).map_err(ClientError::refused)?;
         restoring.record_old_machine(&machine).map_err(|error| store_write_error(&dir, error))?;
         let progress = &mut self.progress;
-        let on_progress = &mut |at: store::Progress| {
+        let on_progress = &mut |at: djdns_store::Progress| {
             progress.update("checking logs", at.done_bytes, at.total_bytes);
         };
         restoring.finish(on_progress).map_err(|error| store_write_error(&dir, error))?;

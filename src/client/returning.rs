@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::petition::is_namesake;
+
 use super::{
     AddMachineOptions, Client, ClientError, HostOptions, Identity, JoinOptions, JoinRequest,
     MemberMachines, RemoveMachineOptions, Result, dht_entry,
@@ -19,9 +22,6 @@ use crate::{
     api::{error::action::ActionError, report::PageReport},
     clock,
     control::calls,
-    governance::petition::is_namesake,
-    id::Id,
-    key::PublicKey,
     text::{display_domain, shell_word::quote_page_name},
 };
 

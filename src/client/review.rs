@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use djdns_base::{id::Id, key::RawKey};
+
 use super::{Client, ClientError, Result};
 use crate::{
     api::{
@@ -11,8 +13,6 @@ use crate::{
         sentence::ChangeReview,
     },
     control::calls,
-    id::Id,
-    key::RawKey,
     limits::REVIEWS_MAX,
 };
 

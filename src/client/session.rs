@@ -10,6 +10,12 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_beacon::limits::BEACON_RECORD_LETTERS;
+use djdns_os::{path_error, privileges, users};
+use djdns_store::StoreError;
+use djdns_sync::limits::PEERS_PORT;
+
 use self::daemon_link::DaemonLink;
 use super::{
     DeferredConsent, OutputMode, QuestionKind,
@@ -30,15 +36,10 @@ use crate::{
         call::Call, calls, client, client::Client as Connection, greeting::Greeting, socket_path,
     },
     daemon::handlers::session::NodeSession,
-    key::PublicKey,
-    limits::{BEACON_RECORD_LETTERS, CONTROL_SILENCE, PEERS_PORT},
+    limits::CONTROL_SILENCE,
     node,
     node::{Node, hooks::FeatureSettings},
-    os::{path_error, privileges, users},
-    store::StoreError,
     text::error::client::OLDER_DAEMON_MESSAGE,
-    time::Tick,
-    util::mutex::lock,
 };
 
 /// A handle to the node of one data directory, and to the user's identity keys.

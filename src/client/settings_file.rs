@@ -14,15 +14,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::{
+    file_system, pending_file,
+    pending_file::{CreateFileFn, parent_folder},
+    permissions, privileges,
+};
+
 use super::{Client, ClientError, Result, session::read_env_var};
 use crate::{
-    clock,
-    config::{self, directories, edit::SettingName, variables},
-    os::{
-        file_system,
-        pending_file::{self, CreateFileFn, parent_folder},
-        permissions, privileges,
-    },
+    clock, config,
+    config::{directories, edit::SettingName, variables},
     text::settings_file::describe_exposed_password,
 };
 

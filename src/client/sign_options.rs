@@ -1,7 +1,8 @@
 //! The arguments that actions with a signature share.
 
+use djdns_base::key::PublicKey;
+
 use super::{Client, Result, signing};
-use crate::key::PublicKey;
 
 /// The key that signs a vote, and the reason for the vote.
 #[derive(Clone, Debug, Default)]

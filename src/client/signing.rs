@@ -4,6 +4,25 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::{KeyRefusal, PublicKey, SecretKey},
+    util::{
+        pasted,
+        people::{DisplayNames, ReplacedKey},
+    },
+};
+use djdns_governance::{
+    ballot::{Ballot, Batch, Choice},
+    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS},
+    machines::{MachineLane, SEQUENCE_STEP},
+    operation::{Change, Operation},
+    petition::citation::RequestCitation,
+    presence::is_name,
+    statement::{Body, Statement},
+};
+use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
+
 use super::{
     Client, ClientError, Proposal, Result, key_prefix,
     keys::{
@@ -25,26 +44,11 @@ use crate::{
         failure::{Failure, FailureKind},
         proposal::ProposalState,
         report::PageReport,
-        review::ReplacedKey,
         shares::PowerShares,
     },
     control::calls,
     demo,
-    governance::{
-        ballot::{Ballot, Batch, Choice},
-        machines::{MachineLane, SEQUENCE_STEP},
-        operation::{Change, Operation},
-        petition::citation::RequestCitation,
-        presence::is_name,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::{KeyRefusal, PublicKey, SecretKey},
-    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, OPEN_OPERATIONS_MAX},
-    page::{entry::Rdata, name::Owner},
-    text,
     text::{sentence::ReaderContext, shell_word::shell_quote},
-    util::pasted,
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
@@ -206,7 +210,7 @@ pub(crate) fn is_demo_key(key: &PublicKey) -> bool {
 }
 
 /// Names for public keys in tables and messages.
-pub(crate) struct KeyNames(text::people::DisplayNames);
+pub(crate) struct KeyNames(DisplayNames);
 
 impl KeyNames {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
@@ -269,28 +273,28 @@ impl KeyNames {
         let known = own.chain(people).chain(demo);
 
         let chosen = names.into_iter().map(|(key, name)| (key, format!("{name} ({})", key.stub())));
-        KeyNames(text::people::DisplayNames::new(known.chain(chosen)))
+        KeyNames(DisplayNames::new(known.chain(chosen)))
     }
 
-    /// See [`text::people::People::with_replaced_keys`].
+    /// See [`DisplayNames::with_replaced_keys`].
     pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> KeyNames {
         KeyNames(self.0.with_replaced_keys(replaced).into_owned())
     }
 
     /// The names, for sentences.
-    pub(crate) fn people(&self) -> &text::people::DisplayNames {
+    pub(crate) fn people(&self) -> &DisplayNames {
         &self.0
     }
 
     /// See [`text::people::People::reader`].
     pub(crate) fn reader(&self) -> ReaderContext<'_> {
-        self.0.reader()
+        ReaderContext::new(&self.0)
     }
 
     /// A single name.
     #[cfg(test)]
     pub(crate) fn just(key: PublicKey, name: &str) -> KeyNames {
-        KeyNames(text::people::DisplayNames::new([(key, name.to_owned())]))
+        KeyNames(DisplayNames::new([(key, name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
@@ -614,13 +618,14 @@ pub(super) fn retry_on_conflict<T>(mut attempt: impl FnMut() -> Result<T>) -> Re
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use djdns_page::genesis::Parameters;
+
     use super::*;
-    use crate::page::genesis::Parameters;
 
     pub(crate) fn draft(sequence: u64) -> Draft {
         Draft {
             page: Id::hash(&[b"page"]),
-            name: crate::page::name::Name::root(),
+            name: djdns_page::name::Name::root(),
             seal: Id::hash(&[b"page"]),
             takes_part: true,
             batch_slots: Vec::new(),

@@ -5,6 +5,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::{id::Id, util::people::DisplayWithNames};
+use djdns_page::name::Name;
+
 use super::{
     error::Result,
     hooks::ClientHooks,
@@ -27,12 +30,7 @@ use crate::{
     control::calls,
     features::gateway::api::https::HttpsReport,
     hooks::Features,
-    id::Id,
-    page::name::Name,
-    text::{
-        people::DisplayWithNames,
-        problem::{problems_in_areas, summarize_health},
-    },
+    text::problem::{problems_in_areas, summarize_health},
 };
 
 /// The state of a node.

@@ -18,6 +18,9 @@
 pub(crate) mod folders;
 pub(crate) mod seen;
 
+use djdns_base::{id::Id, key::PublicKey, util::advice::Advice};
+use djdns_page::name::Name;
+
 use super::{Client, NoteKind, Result, Risk, signing::KeyNames};
 use crate::{
     api::{
@@ -29,10 +32,7 @@ use crate::{
         timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
     },
     control::calls,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    text::{advice::Advice, change::undone_work, sentence::words},
+    text::{change::undone_work, sentence::words},
 };
 
 /// Entries in one request for undone work (choice: as many as a request for drafts has).

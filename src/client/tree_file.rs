@@ -7,6 +7,11 @@ use std::{
     io::Write,
 };
 
+use djdns_base::{
+    id::{Id, Kind},
+    util::plural::format_count,
+};
+use djdns_page::{bundle, codec, genesis::Genesis};
 use serde::Serialize;
 
 use super::{Client, ClientError, Result};
@@ -14,11 +19,8 @@ use crate::{
     api::{page::ImportOutcome, report::ImportReport},
     client::{ExportFormat, ExportOptions, pages::export::ExportWriter},
     control::calls::transfer,
-    id::{Id, Kind},
     limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
-    page::{bundle, codec, genesis::Genesis},
     text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
-    util::plural::format_count,
 };
 
 /// The kind of a record with a page id and that page's attestations.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use djdns_base::util::advice::Advice;
 use zeroize::Zeroizing;
 
 use super::error::{ClientError, Result};
-use crate::text::advice::Advice;
 
 /// A passphrase, which is erased from memory when it is dropped. Make one with `String::into`.
 pub type Passphrase = Zeroizing<String>;

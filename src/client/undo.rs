@@ -1,5 +1,11 @@
 //! Undoes the user's latest proposal, or a proposal that she names.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::plural::format_count,
+};
+
 use super::{
     Choice, Client, ClientError, ProposeOptions, Result, Reverted, SignOptions,
     propose::revert,
@@ -12,10 +18,7 @@ use crate::{
         undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep, WITHDRAWAL_REASON},
     },
     control::calls,
-    id::Id,
-    key::{PublicKey, RawKey},
     text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
-    util::plural::format_count,
 };
 
 /// The result of [`Client::execute_undo`].

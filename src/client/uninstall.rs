@@ -9,6 +9,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::{autostart, file_system, menu, permissions, platform::Platform, privileges};
+
 use super::{
     Client, ClientError, Result, SystemOptions,
     hooks::{ClientHooks, SystemInstalledItem},
@@ -23,12 +25,12 @@ use crate::{
             UninstallReport,
         },
     },
-    config::{self, in_use},
+    config,
+    config::in_use,
     control::calls,
-    daemon::ports::{self, FallbackPorts},
+    daemon::{ports, ports::FallbackPorts},
     hooks::Features,
     node,
-    os::{autostart, file_system, menu, permissions, platform::Platform, privileges},
     text::{display_domain, uninstall::NEEDS_ADMIN_MESSAGE},
 };
 

@@ -1,11 +1,10 @@
 //! Recognises a data directory that has only the demonstration, as the first start of a node leaves it.
 
-use crate::{
-    id::{Id, Kind},
-    node::{anchors, log::replay::NOTE},
-    page::{bundle, genesis::Genesis},
-    store::{Cursor, Store},
-};
+use djdns_base::id::{Id, Kind};
+use djdns_page::{bundle, genesis::Genesis};
+use djdns_store::{Cursor, Store};
+
+use crate::node::{anchors, log::replay::NOTE};
 
 /// Whether all pages are demonstrations in which no key has signed anything, and no other page is trusted.
 pub(crate) fn has_only_pristine_demo(store: &Store) -> bool {

@@ -10,15 +10,14 @@ use std::{
     process,
 };
 
+use djdns_base::id::Id;
+use djdns_os::{file_system, permissions};
+use djdns_store::atomic_file::NEW_SUFFIX;
+
 use super::{Client, ClientError, Result};
-use crate::{
-    api::{
-        problem::{Problem, ProblemKind},
-        user_files::{DAMAGED_SUFFIX, NOTICES_DIR, UserFile},
-    },
-    id::Id,
-    os::{file_system, permissions},
-    store::atomic_file::NEW_SUFFIX,
+use crate::api::{
+    problem::{Problem, ProblemKind},
+    user_files::{DAMAGED_SUFFIX, NOTICES_DIR, UserFile},
 };
 
 /// The most lists of sent notices that are checked, backed up and restored (choice: a user has three channels).

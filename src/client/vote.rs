@@ -2,6 +2,18 @@
 
 use std::collections::HashSet;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::{
+    ballot::Choice,
+    corrections::{REPLACED_REASON, append_mark},
+    limits::BALLOT_ROWS_MAX,
+    owners::direct::OwnerRecordChange,
+    statement::Statement,
+};
+
 use super::{
     Batch, Client, ClientError, NoteKind, Petition, Proposal, ProposalState, Result, Risk,
     SignOptions, parse, participant,
@@ -18,15 +30,6 @@ use crate::{
         },
     },
     control::calls,
-    governance::{
-        ballot::Choice,
-        corrections::{REPLACED_REASON, append_mark},
-        owners::direct::OwnerRecordChange,
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::BALLOT_ROWS_MAX,
     text::{omissions, review::standing},
 };
 

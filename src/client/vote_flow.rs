@@ -1,5 +1,7 @@
 //! Where lent votes go, and which absences endanger the user's pages (G7, G12).
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use super::{Client, Result, signing::KeyNames};
 use crate::{
     api::{
@@ -9,8 +11,6 @@ use crate::{
         vote_flow::{LoanSummary, VoteDistribution, VoteFlowEvent},
     },
     control::calls,
-    id::Id,
-    key::PublicKey,
     text::{display_domain_ascii, news::Notice, sentence::ReaderContext},
 };
 

@@ -1,8 +1,7 @@
 //! The settings `udp` and `max-inbound` of `[peers]`.
 
+use djdns_sync::limits::PEERS_MAX;
 use serde::Deserialize;
-
-use crate::limits::PEERS_MAX;
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ConnectionSettings {

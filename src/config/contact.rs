@@ -6,12 +6,10 @@ use std::{
     str::FromStr,
 };
 
-use crate::{
-    beacon::{Code, CodeRefusal},
-    limits::PEERS_PORT,
-    page::name::{self, Name},
-    util::pasted,
-};
+use djdns_base::util::pasted;
+use djdns_beacon::{Code, CodeRefusal};
+use djdns_page::{name, name::Name};
+use djdns_sync::limits::PEERS_PORT;
 
 /// A peer that the user names.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,10 +6,11 @@ use std::{
     str::FromStr,
 };
 
+use djdns_discovery::limits::DHT_PORT;
+use djdns_page::name::Name;
 use serde::{Deserialize, Deserializer, de};
 
 use super::contact::Contact;
-use crate::{limits::DHT_PORT, page::name::Name};
 
 /// The address for the DHT, or `off`. In a file `false` means the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,8 +4,9 @@
 
 use std::path::PathBuf;
 
+use djdns_os::{permissions, platform::Platform};
+
 use super::{Environment, SYSTEM_FILE, non_empty_var};
-use crate::os::{permissions, platform::Platform};
 
 /// The name of a configuration file.
 pub(super) const CONFIG_FILE_NAME: &str = "djdns.toml";

@@ -2,15 +2,12 @@
 
 use std::{io, path::Path};
 
+use djdns_dns::forward::dnssec::ValidationSettings;
+use djdns_page::name::{Name, to_ascii};
 use serde::Deserialize;
 
 use super::{Config, ConfigError, Environment, SettingRow, file};
-use crate::{
-    clock,
-    dns::forward::dnssec::ValidationSettings,
-    limits::TRUST_ANCHOR_BYTES_MAX,
-    page::name::{Name, to_ascii},
-};
+use crate::{clock, limits::TRUST_ANCHOR_BYTES_MAX};
 
 const TRUST_ANCHOR_SETTING: &str = "trust-anchor-file";
 const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", TRUST_ANCHOR_SETTING];

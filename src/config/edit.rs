@@ -2,13 +2,13 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_page::name::Name;
 use toml_edit::{Array, Document, DocumentMut, Item, TableLike, TomlError, Value};
 
 use super::{
     line_number_at, patterns,
     variables::{self, LIST_SETTINGS, TABLE_SETTINGS},
 };
-use crate::page::name::Name;
 
 /// A setting such as `dnssec` or `peers.lan`, or an entry such as `overrides.ads.example`.
 #[derive(Clone, Debug)]

@@ -9,11 +9,10 @@ use std::{
     path::Path,
 };
 
-use crate::{
-    limits::CONFIG_BYTES_MAX,
-    os::{file_system, path_error},
-    util::text_file,
-};
+use djdns_base::util::text_file;
+use djdns_os::{file_system, path_error};
+
+use crate::limits::CONFIG_BYTES_MAX;
 
 /// Reads a regular file of at most `bytes_max` bytes.
 ///

@@ -6,13 +6,14 @@ use std::{
     path::Path,
 };
 
-use super::system_dns;
-use crate::{
-    dns::{Upstream, forward::home::is_home_domain, special, upstream::home_network::HomeNetwork},
-    os::platform::Platform,
-    page::name::Name,
-    util::collect::CollectTree as _,
+use djdns_base::util::collect::CollectTree as _;
+use djdns_dns::{
+    Upstream, forward::home::is_home_domain, special, upstream::home_network::HomeNetwork,
 };
+use djdns_os::platform::Platform;
+use djdns_page::name::Name;
+
+use super::system_dns;
 
 /// The IPv6 subnets of this machine's interfaces, each as its first 64 bits.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -89,8 +90,10 @@ pub(super) fn read_home_network(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::util::plural::to_strings;
+
     use super::*;
-    use crate::{config::system_dns::tests::machine, util::plural::to_strings};
+    use crate::config::system_dns::tests::machine;
 
     fn read_with(files: &[(&str, &str)], own: &str) -> HomeNetwork {
         let chosen = ["192.0.2.53".parse().unwrap()];

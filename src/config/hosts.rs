@@ -2,12 +2,11 @@
 
 use std::{borrow::Cow, net::IpAddr};
 
-use crate::{
-    dns::Overrides,
-    limits::HOSTS_FAULTS_LISTED,
-    page::name::{self, Name},
-    util::text_file,
-};
+use djdns_base::util::text_file;
+use djdns_dns::Overrides;
+use djdns_page::{name, name::Name};
+
+use crate::limits::HOSTS_FAULTS_LISTED;
 
 /// The contents of a hosts file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,9 +2,8 @@
 
 use std::net::IpAddr;
 
+use djdns_page::name;
 use serde::{Deserialize, Deserializer};
-
-use crate::page::name;
 
 /// The name of the setting.
 pub(crate) const NAME: &str = "http-names";

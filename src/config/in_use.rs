@@ -9,8 +9,9 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
+use djdns_os::{file_system, volume};
+
 use super::{Environment, data_dir_despite_errors, file, find_file};
-use crate::os::{file_system, volume};
 
 /// The place of a directory whose file system has no identity. No directory is ever found to be there.
 const UNKNOWN_LOCATION: &str = "unknown";

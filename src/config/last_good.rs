@@ -8,14 +8,13 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_store::{atomic_file, disk::RealDisk};
+
 use super::{
     Config, ConfigError, Environment, dnssec, file, find_file, non_empty_var,
     source::{ConfigSource, LastGoodFallback},
 };
-use crate::{
-    api::problem::ConfigFault,
-    store::{atomic_file, disk::RealDisk},
-};
+use crate::api::problem::ConfigFault;
 
 /// The name of the copy in the data directory.
 const COPY_FILE_NAME: &str = "last-good.toml";

@@ -11,11 +11,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_os::{platform::Platform, users};
+
 use super::{Environment, directories, non_empty_var};
-use crate::{
-    api::problem::LiteralPath,
-    os::{platform::Platform, users},
-};
+use crate::api::problem::LiteralPath;
 
 /// The path that the user means. `base` is the directory of relative paths.
 pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf {

@@ -8,14 +8,12 @@ use std::{
     net::IpAddr,
 };
 
+use djdns_base::util::{collect::CollectTree as _, sort::CompactSort as _};
+use djdns_page::name::Name;
 use serde::Deserialize;
 use toml::Spanned;
 
 use super::upstream::{Addresses, Domain, OneName, Servers};
-use crate::{
-    page::name::Name,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
 
 /// A position in the text of the configuration, and a message about it.
 pub(super) type PositionedMessage = (usize, String);

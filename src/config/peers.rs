@@ -8,6 +8,9 @@ use std::{
     str::FromStr,
 };
 
+use djdns_base::util::plural::join_displayed;
+use djdns_network::stream::dial::ProxyUrl;
+use djdns_sync::limits::PEERS_PORT;
 use serde::{Deserialize, Deserializer, de};
 
 pub(crate) use super::contact::Contact;
@@ -19,7 +22,6 @@ use super::{
     size::Size,
     streams::{ContactSetting, StreamEndpointSetting, StreamSettings},
 };
-use crate::{limits::PEERS_PORT, network::stream::dial::ProxyUrl, util::plural::join_displayed};
 
 /// The section `[peers]`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]

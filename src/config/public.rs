@@ -2,6 +2,11 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use djdns_base::util::{collect::CollectTree as _, plural::to_strings};
+use djdns_page::{
+    apex::{Nameservers, SoaFields},
+    name::Name,
+};
 use serde::{
     Deserialize, Deserializer,
     de::{
@@ -13,13 +18,6 @@ use serde::{
 use super::{
     Config, SettingRow,
     upstream::{Domain, PublicServers},
-};
-use crate::{
-    page::{
-        apex::{Nameservers, SoaFields},
-        name::Name,
-    },
-    util::{collect::CollectTree as _, plural::to_strings},
 };
 
 /// The settings of a domain's table. The timers are in the order of the SOA.
@@ -206,8 +204,9 @@ impl<'de> de::Visitor<'de> for ListOrTableVisitor {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::{rdata, record::RecordType};
+
     use super::*;
-    use crate::page::{rdata, record::RecordType};
 
     const TABLE: &str = "[public.\"example.org\"]\nnameservers = [\"ns1.example.net\"]\n";
 

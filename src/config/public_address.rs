@@ -6,10 +6,10 @@ use std::{
     str::FromStr,
 };
 
+use djdns_page::name::Name;
 use serde::Deserialize;
 
 use super::contact::Contact;
-use crate::page::name::Name;
 
 /// An address or a host name, with an optional port.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

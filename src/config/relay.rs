@@ -1,7 +1,8 @@
 //! The settings of `[peers]` that limit what this node relays for other nodes (N11).
 
+use djdns_network::{limits::*, relay::RelayLimits};
+
 use super::{peers::Peers, size::Size};
-use crate::{limits::*, network::relay::RelayLimits};
 
 impl Peers {
     /// Each limit: its name, its value, and whether it is written.

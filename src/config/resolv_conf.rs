@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use crate::util::text_file;
+use djdns_base::util::text_file;
 
 /// The contents of a resolv.conf(5).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use djdns_base::util::sort::CompactSort as _;
+
 use super::system_files::{concatenate_files, list_file_names};
-use crate::util::sort::CompactSort as _;
 
 /// The interfaces that come first by default: `interface_order` and `dynamic_order` of resolvconf.conf(5).
 const DEFAULT_INTERFACE_ORDER: [&str; 6] = ["lo", "tap", "tun", "vpn", "wg", "ppp"];

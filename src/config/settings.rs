@@ -8,6 +8,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::text_file;
+use djdns_dns::{Overrides, Upstream, Upstreams, upstream::UpstreamOrder};
+use djdns_os::platform::Platform;
+use djdns_page::name::Name;
+
 use super::{
     Config, file,
     home_network::{self, DefaultUpstreams, LocalIpv6Subnets},
@@ -16,14 +21,7 @@ use super::{
     system_files,
     upstream::Address,
 };
-use crate::{
-    api::problem::SettingProblem,
-    dns::{Overrides, Upstream, Upstreams, upstream::UpstreamOrder},
-    limits::HOSTS_BYTES_MAX,
-    os::platform::Platform,
-    page::name::Name,
-    util::text_file,
-};
+use crate::{api::problem::SettingProblem, limits::HOSTS_BYTES_MAX};
 
 /// The hosts file (hosts(5)).
 pub(crate) const HOSTS_FILE: &str = system_files::HOSTS_FILE;
@@ -223,8 +221,10 @@ fn filter_out_self(
 mod tests {
     use std::fs;
 
+    use djdns_page::record::RecordType;
+
     use super::*;
-    use crate::{config::system_dns::tests::machine, page::record::RecordType};
+    use crate::config::system_dns::tests::machine;
 
     fn config(text: &str) -> Config {
         Config::parse(text).unwrap()

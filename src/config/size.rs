@@ -47,5 +47,5 @@ fn parse_byte_size(text: &str) -> Option<u64> {
 
 /// Writes a number of bytes in the largest unit that needs no fraction.
 pub(crate) fn size_words(bytes: u64) -> String {
-    crate::util::plural::format_in_whole_unit(bytes, &SIZE_UNITS, " bytes")
+    djdns_base::util::plural::format_in_whole_unit(bytes, &SIZE_UNITS, " bytes")
 }

@@ -2,11 +2,11 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use djdns_beacon::web_address::WebAddress;
+use djdns_network::stream::dial::ProxyUrl;
 use serde::Deserialize;
 
-use crate::{
-    beacon::web_address::WebAddress, config::contact::Contact, network::stream::dial::ProxyUrl,
-};
+use crate::config::contact::Contact;
 
 const DEFAULT_PORT: u16 = 8057;
 

@@ -10,6 +10,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_dns::Upstream;
+use djdns_os::{interfaces, resolver_settings};
+
 pub(crate) use super::system_files::{hosts_file, place, read};
 use super::{
     file,
@@ -21,9 +24,7 @@ use super::{
 pub(crate) use crate::api::upstream::{LeftOut, Reason};
 use crate::{
     api::{problem::SettingProblem, upstream::CONTAINER_NAMESERVER},
-    dns::Upstream,
     limits::CONFIG_BYTES_MAX,
-    os::{interfaces, resolver_settings},
     text::problem::describe_no_upstream,
 };
 

@@ -7,12 +7,11 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
+use djdns_base::util::{sort::CompactSort as _, text_file};
+use djdns_os::{platform::Platform, resolver_settings};
+
 use super::file;
-use crate::{
-    limits::CONFIG_BYTES_MAX,
-    os::{platform::Platform, resolver_settings},
-    util::{sort::CompactSort as _, text_file},
-};
+use crate::limits::CONFIG_BYTES_MAX;
 
 /// The hosts file (hosts(5)).
 pub(super) const HOSTS_FILE: &str = "/etc/hosts";

@@ -4,8 +4,9 @@
 
 use std::path::Path;
 
+use djdns_page::name::Name;
+
 use super::system_files::{self, concatenate_files, list_file_names};
-use crate::page::name::Name;
 
 const FILES: [&str; 8] = [
     "/etc/systemd/timesyncd.conf",

@@ -8,19 +8,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::text_file;
+use djdns_dns::{
+    access::Prefix,
+    transfer::{Algorithm, Key, Rules, tsig::SecretRefusal},
+};
+use djdns_os::{path_error, permissions, platform::Platform};
+use djdns_page::{name, name::Name};
 use serde::Deserialize;
 
 use super::{errors, file, public::TransferablePages};
-use crate::{
-    dns::{
-        access::Prefix,
-        transfer::{Algorithm, Key, Rules, tsig::SecretRefusal},
-    },
-    limits::{NOTIFY_MIRRORS_MAX, TSIG_FILE_BYTES_MAX},
-    os::{path_error, permissions, platform::Platform},
-    page::name::{self, Name},
-    util::text_file,
-};
+use crate::limits::{NOTIFY_MIRRORS_MAX, TSIG_FILE_BYTES_MAX};
 
 /// The section `[transfer]`. Without a key no zone is transferred.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -176,7 +174,9 @@ fn read_secret(path: &Path) -> Result<Vec<u8>, TransferError> {
 mod tests {
     use std::{fs, io::Write};
 
-    use crate::{config::Config, os::permissions};
+    use djdns_os::permissions;
+
+    use crate::config::Config;
 
     #[test]
     fn an_incomplete_section_is_refused() {

@@ -9,6 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_page::name::Name;
 use serde::{Deserialize, de::IgnoredAny};
 use toml::Spanned;
 
@@ -19,9 +20,7 @@ use super::{
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
-use crate::{
-    api::problem::SettingProblem, page::name::Name, text::problem::explain_unusable_host_name,
-};
+use crate::{api::problem::SettingProblem, text::problem::explain_unusable_host_name};
 
 type SpannedString = Spanned<String>;
 type SpannedList = Spanned<Vec<SpannedString>>;

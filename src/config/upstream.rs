@@ -8,12 +8,9 @@ use std::{
     net::{IpAddr, Ipv6Addr},
 };
 
+use djdns_dns::Upstream;
+use djdns_page::{name, name::Name};
 use serde::Deserialize;
-
-use crate::{
-    dns::Upstream,
-    page::name::{self, Name},
-};
 
 /// A domain name in any script.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]

@@ -2,8 +2,10 @@
 
 use std::net::SocketAddr;
 
+use djdns_dns::Access;
+
 use super::{Config, ConfigError, door::HttpListen, hooks::ConfigHooks};
-use crate::{api::problem::SettingProblem, dns::Access, hooks::Features};
+use crate::{api::problem::SettingProblem, hooks::Features};
 
 impl Config {
     /// Refuses an address that other machines can reach, if `allow` is empty. `djdns serve` refuses it,

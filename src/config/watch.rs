@@ -11,14 +11,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_os::{change_notices::ChangeNotices, file_system::FileVersion, platform::Platform};
 use tokio::time::{sleep, timeout};
 
 use super::{system_dns, system_files};
-use crate::{
-    clock,
-    os::{change_notices::ChangeNotices, file_system::FileVersion, platform::Platform},
-    util::sort::CompactSort as _,
-};
+use crate::clock;
 
 /// The polling interval (choice: a person hardly notices the delay on a new network).
 pub(crate) const EVERY: Duration = Duration::from_secs(3);

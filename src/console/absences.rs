@@ -1,5 +1,6 @@
 //! The warning that absences endanger a page, with the button that proposes to remove the absent members.
 
+use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
 use super::{
@@ -16,7 +17,6 @@ use crate::{
         absence::{LockRemedy, LockWarning, SilentVoters},
         vote_flow::LoanSummary,
     },
-    key::PublicKey,
     limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
     text::{
         absence::{STRANDED_SEATS, UNLENT_SEATS_NOTE, absent_removal_command},

@@ -1,5 +1,7 @@
 //! The people who ask to join a page, each with a button, among the people who have joined.
 
+use djdns_base::{key::PublicKey, util::plural::join_displayed};
+use djdns_governance::{limits::ROSTER_BATCH_MAX, petition::is_namesake};
 use maud::{Html, html};
 
 use super::{
@@ -14,11 +16,8 @@ use crate::{
         report::{Member, PageReport, PageSummary},
     },
     client::{Petition, Result},
-    governance::petition::is_namesake,
-    key::PublicKey,
-    limits::{REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
+    limits::REVIEW_PARTS_MAX,
     text::{change::warn_of_duplicate_name, display_domain_ascii, member_batch},
-    util::plural::join_displayed,
 };
 
 /// The most requests that get their own buttons (choice: a few screens). Anyone who has the invitation can send a request.

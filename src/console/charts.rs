@@ -5,6 +5,7 @@
 pub(super) mod carriers;
 mod plot;
 
+use djdns_base::{time::Timestamp, util::plural::size};
 use maud::{Html, html};
 use plot::{Chart, ChartUnit, Series};
 
@@ -19,8 +20,6 @@ use crate::{
         running::{Stats, UpstreamReport},
     },
     client::{Client, Result},
-    time::Timestamp,
-    util::plural::size,
 };
 
 const HOUR: u64 = 3600;

@@ -1,5 +1,7 @@
 //! Founding a page: the form, who decides in the meantime, and the form that ends the founding early.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{founding::FRIENDS_MAX, limits::PERSON_NAME_CHARS_MAX};
 use maud::{Html, html};
 
 use super::{
@@ -13,9 +15,6 @@ use super::{
 use crate::{
     api::report::{PageReport, PageSummary},
     client::pages::lookup,
-    governance::founding::FRIENDS_MAX,
-    key::PublicKey,
-    limits::PERSON_NAME_CHARS_MAX,
     text::display_domain_ascii,
 };
 

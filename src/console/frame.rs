@@ -1,5 +1,6 @@
 //! The frame of every view: navigation, the outcome of the last action, the content, and the parts of features.
 
+use djdns_os::browser::has_old_safari;
 use maud::{DOCTYPE, Html, html};
 
 use super::{
@@ -8,7 +9,7 @@ use super::{
     markup::{StatusTone, render_sentence, sanitize, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
-use crate::{hooks::Features, os::browser::has_old_safari};
+use crate::hooks::Features;
 
 /// The navigation. Six entries fit in one row on a phone.
 fn navigation_entries() -> Vec<(ConsoleRoute, &'static str, &'static str, Icon)> {

@@ -1,5 +1,6 @@
 //! What a member holds, and the buttons that end what a removed member has kept.
 
+use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
 use super::{
@@ -14,8 +15,7 @@ use crate::{
         report::PageReport,
     },
     client::Result,
-    key::PublicKey,
-    text::{display_domain_ascii, grants::describe_member_grant},
+    text::{display_domain_ascii, grants::describe_member_grant, sentence::ReaderContext},
 };
 
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.
@@ -79,5 +79,7 @@ fn render_leftover_grants(
 }
 
 fn render_grant_line(console: &Console<'_>, grant: &AccessGrant, member: &PublicKey) -> Html {
-    render_untrusted_text(&describe_member_grant(grant, *member).line(console.people.reader()))
+    render_untrusted_text(
+        &describe_member_grant(grant, *member).line(ReaderContext::new(console.people)),
+    )
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, time::Timestamp, util::plural::size};
 use maud::{Html, html};
 
 use super::{
@@ -10,10 +11,7 @@ use super::{
 };
 use crate::{
     api::tree::{PageHierarchy, PageStorageState, TreeRow},
-    id::Id,
     text::{display_domain, tree},
-    time::Timestamp,
-    util::plural::size,
 };
 
 /// The most pages that are listed (choice: a readable number).

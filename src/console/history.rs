@@ -2,6 +2,7 @@
 //!
 //! Why? and Votes show the same rows.
 
+use djdns_base::id::Id;
 use maud::{Html, html};
 
 use super::{
@@ -28,11 +29,7 @@ use crate::{
         sentence::ChangeReview,
         timeline::UnseenChanges,
     },
-    client::{
-        Result,
-        timeline::{self, seen},
-    },
-    id::Id,
+    client::{Result, timeline, timeline::seen},
     text::{display_domain_ascii, display_page_name},
 };
 

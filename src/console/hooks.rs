@@ -1,12 +1,10 @@
 //! What the console's views need from features.
 
+use djdns_page::{name::Name, record::RecordType};
 use maud::Html;
 
 use super::{Console, FeatureView, OwnKey};
-use crate::{
-    api::{report::PageSummary, sentence::ChangeReview},
-    page::{name::Name, record::RecordType},
-};
+use crate::api::{report::PageSummary, sentence::ChangeReview};
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait ViewHooks {

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use djdns_base::util::advice::Advice;
 use maud::{Html, html};
 
 use super::{
@@ -22,7 +23,7 @@ use super::{
 use crate::{
     api::{proposal::VotedProposals, sentence::ChangeReview},
     client::{Id, Inbox, PageInbox, Petition, PetitionState, Result},
-    text::{advice::Advice, request::RequestProgress, review::standing},
+    text::{request::RequestProgress, review::standing, sentence::ReaderContext},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -172,7 +173,7 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
     let own: Vec<OwnKey> =
         own_keys(console).iter().filter(|own| own.public == inbox.key).cloned().collect();
     let people = console.people;
-    let reader = people.reader();
+    let reader = ReaderContext::new(people);
     let unsealed: Vec<Advice> =
         inbox.obstacles.iter().map(|data| standing::describe_obstacle(data, reader)).collect();
     html! {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use djdns_beacon::Invitation;
+use djdns_discovery::limits::DOORBELL_EAGER_TIME;
 use maud::{Html, html};
 use qrcode::{Color, EcLevel, QrCode};
 
@@ -13,9 +15,7 @@ use super::{
 };
 use crate::{
     api::report::PageSummary,
-    beacon::Invitation,
     client::{Result, dht_entry},
-    limits::DOORBELL_EAGER_TIME,
     text::display_domain_ascii,
 };
 

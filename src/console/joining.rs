@@ -1,5 +1,6 @@
 //! Joining a page: the form for an invitation, and the steps until this machine hosts the page.
 
+use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
 use super::{
@@ -18,7 +19,6 @@ use crate::{
         report::PageReport,
     },
     client::{Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked},
-    key::PublicKey,
 };
 
 /// A request to join a page that this machine does not host yet.

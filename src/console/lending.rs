@@ -1,5 +1,7 @@
 //! Lent votes: the form that lends and splits a vote, who carries the votes of a page, and the user's notices about both.
 
+use djdns_base::{key::PublicKey, util::plural::format_percent};
+use djdns_governance::limits::{BASIS_POINTS, LENDING_ROWS_MAX};
 use maud::{Html, html};
 
 use super::{
@@ -18,14 +20,11 @@ use crate::{
         report::{Member, PageReport},
         vote_flow::{LoanFault, LoanSummary},
     },
-    key::PublicKey,
-    limits::{BASIS_POINTS, LENDING_ROWS_MAX},
     text::{
         absence::{member_command_argument, warn_if_all_must_vote},
         display_domain_ascii,
         seats::SEAT_EXPLANATION,
     },
-    util::plural::format_percent,
 };
 
 /// The names of the fields of each delegate and her percentage.

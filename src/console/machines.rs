@@ -4,6 +4,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
+use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
 use maud::{Html, html};
 
 use super::{
@@ -22,10 +23,7 @@ use crate::{
         seats::SeatOverview,
         sentence::{RichText, SentencePart},
     },
-    key::PublicKey,
-    text::sentence::words,
-    time::Timestamp,
-    util::sort::CompactSort as _,
+    text::sentence::{ReaderContext, words},
 };
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
@@ -200,7 +198,7 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
             )
         }
     };
-    let obstacle = seal.blocked(people.reader());
+    let obstacle = seal.blocked(ReaderContext::new(people));
 
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }

@@ -1,13 +1,13 @@
 //! Small parts of pages: text of other people, times, commands, tables.
 
-use maud::{Html, Output, ToHtml, html};
-
-pub(crate) use crate::text::plain_text::sanitize;
-use crate::{
-    text::shell_word::shell_quote,
+use djdns_base::{
     time::{Timestamp, lasted},
     util::plural::singular_or_plural,
 };
+use maud::{Html, Output, ToHtml, html};
+
+pub(crate) use crate::text::plain_text::sanitize;
+use crate::text::shell_word::shell_quote;
 
 /// Text of other people: in its own direction, without characters that steer others.
 pub(crate) fn render_untrusted_text(text: &str) -> Html {

@@ -4,17 +4,15 @@
 //! shown record, and `n0.alias.` for the first new record if it is an alias. The hidden field `basis` has the state that the form showed.
 
 use data_encoding::BASE64URL_NOPAD;
+use djdns_page::{
+    codec,
+    delta::revision::RevisionBasis,
+    entry::{Rdata, RecordSet},
+    record::RecordType,
+};
 
 use super::FormFields;
-use crate::{
-    page::{
-        codec,
-        delta::revision::RevisionBasis,
-        entry::{Rdata, RecordSet},
-        record::RecordType,
-    },
-    text::record_kinds::{self, RecordFormKind},
-};
+use crate::text::{record_kinds, record_kinds::RecordFormKind};
 
 /// The field with the TTL of the types that the name does not have yet.
 pub(crate) const NEW_TTL_FIELD: &str = "ttl.new";

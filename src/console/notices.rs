@@ -2,6 +2,7 @@
 //!
 //! A notice is known by its subject: a text that changes when the notice has something new to say, and that has no times.
 
+use djdns_base::id::Id;
 use maud::{Html, html};
 
 use super::{
@@ -11,13 +12,13 @@ use super::{
     ui::{Icon, icon},
 };
 use crate::{
-    api::grants::GrantProblem,
-    api::problem::stop::PageStall,
-    api::problem::{
-        DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
-        Problem, ProblemKind, Remedy, Severity,
+    api::{
+        grants::GrantProblem,
+        problem::{
+            DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
+            Problem, ProblemKind, Remedy, Severity, stop::PageStall,
+        },
     },
-    id::Id,
     text::grants::describe_stored_access,
 };
 
@@ -172,8 +173,10 @@ fn dismissal_key(kind: &ProblemKind) -> String {
 mod tests {
     use std::time::Duration;
 
+    use djdns_base::key::SecretKey;
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{key::SecretKey, page::name::Name};
 
     fn club() -> Name {
         Name::parse("club").unwrap()

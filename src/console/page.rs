@@ -6,6 +6,8 @@ mod settings;
 mod table;
 mod upload;
 
+use djdns_base::util::people::DisplayWithNames;
+use djdns_page::name::{Name, Owner};
 use maud::{Html, html};
 
 use super::{
@@ -23,8 +25,7 @@ use crate::{
         report::PageReport,
     },
     client::{ClientError, Result, propose::plan::is_claimed_page},
-    page::name::{Name, Owner},
-    text::{display_domain_ascii, people::DisplayWithNames, spelling::to_unicode_name},
+    text::{display_domain_ascii, spelling::to_unicode_name},
 };
 
 /// The most names that are shown (choice: a few screens).

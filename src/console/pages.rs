@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::id::Id;
+use djdns_page::{name::Name, outside_use::OutsideUse};
 use maud::{Html, html};
 
 use super::{
@@ -20,8 +22,6 @@ use crate::{
         report::{PageSummary, StorageReason},
     },
     client::{Result, pages::lookup},
-    id::Id,
-    page::{name::Name, outside_use::OutsideUse},
     text::{display_domain_ascii, pages as remarks},
 };
 

@@ -1,5 +1,10 @@
 //! The list of a page's members, with their machines. The actions of each person are behind one button.
 
+use djdns_base::{
+    key::PublicKey,
+    util::{plural::format_percent, sort::CompactSort as _},
+};
+use djdns_governance::limits::LARGE_PAGE_MEMBERS;
 use maud::{Html, html};
 
 use super::{
@@ -14,10 +19,8 @@ use crate::{
     api::report::{Member, PageReport, machines::MachinesQuery},
     client::machine_states::MemberMachineStatus,
     console::{form::TextInput, membership, ui::avatar},
-    key::PublicKey,
-    limits::{LARGE_PAGE_MEMBERS, SHORT_LIST_ROWS},
+    limits::SHORT_LIST_ROWS,
     text::display_domain_ascii,
-    util::{plural::format_percent, sort::CompactSort as _},
 };
 
 pub(crate) fn render_member_list(

@@ -1,5 +1,11 @@
 //! The network: whether this machine can be reached, the people of the user's pages, and all connections.
 
+use djdns_base::{
+    key::PublicKey,
+    time::lasted,
+    util::{advice::Advice, plural::join_displayed},
+};
+use djdns_sync::How;
 use maud::{Html, html};
 
 use super::{
@@ -23,11 +29,6 @@ use crate::{
         },
     },
     client::Result,
-    key::PublicKey,
-    sync::How,
-    text::advice::Advice,
-    time::lasted,
-    util::plural::join_displayed,
 };
 
 /// Connections that are listed (choice: a readable number).

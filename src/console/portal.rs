@@ -1,5 +1,6 @@
 //! The notices about a network's login page, with the buttons that turn portal mode on and off.
 
+use djdns_base::time::lasted;
 use maud::{Html, html};
 
 use super::{
@@ -11,7 +12,6 @@ use crate::{
     api::{problem::Problem, public_names::PublicNamesProblem},
     limits::PORTAL_DURATION_DEFAULT,
     text::capitalize,
-    time::lasted,
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console has the command instead.

@@ -8,12 +8,10 @@ mod words;
 
 pub(crate) use card::state_badge;
 pub(crate) use contents::{render_details, render_votes_and_details};
+use djdns_base::{id::Id, key::RawKey};
 pub(crate) use forms::{VotingContext, hidden_field, render_signing_fields};
 use maud::{Html, html};
 pub(crate) use words::{SentenceRenderer, render_advice};
-
-pub(crate) use crate::api::item::VotableItem;
-pub(super) use crate::client::review::ReviewsById;
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey,
@@ -21,12 +19,12 @@ use super::{
     markup::{build_url, format_count, format_number},
     ui::{Icon, back_link, equivalent_command, icon, page_header},
 };
+pub(crate) use crate::api::item::VotableItem;
+pub(super) use crate::client::review::ReviewsById;
 use crate::{
     api::{proposal::RivalProposal, report::PageSummary},
     client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
     hooks::Features,
-    id::Id,
-    key::RawKey,
     text::display_domain_ascii,
 };
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
+use djdns_governance::petition::is_namesake;
 use maud::{Html, html};
 
 use super::{
@@ -14,10 +16,7 @@ use super::{
 use crate::{
     api::{machines::MemberMachines, old_key::OldKeyProblem},
     client::{Result, signing::fetch_draft_unchecked},
-    governance::petition::is_namesake,
-    key::PublicKey,
     text::capitalize,
-    util::collect::CollectTree as _,
 };
 
 /// The address to which the form that saves a recovery code is sent, and the name of the file.

@@ -1,5 +1,6 @@
 //! Lent seats: their part of the People view, a newcomer's choice, and the step before a delegate's departure.
 
+use djdns_base::util::advice::Advice;
 use maud::{Html, html};
 
 use super::{
@@ -11,7 +12,7 @@ use super::{
 };
 use crate::{
     api::seats::{DepartureForecast, SeatLoanProblem},
-    text::{advice::Advice, display_domain, member_batch, seats as text},
+    text::{display_domain, member_batch, seats as text},
 };
 
 /// The field at which a form stops before a departure, if members have vanished.

@@ -1,5 +1,7 @@
 //! This machine on the home view: its health, and the line for root that lets all programs use the pages' names.
 
+use djdns_base::util::plural::join_displayed;
+use djdns_os::platform::Platform;
 use maud::{Html, html};
 
 use super::{
@@ -13,12 +15,10 @@ use crate::{
         problem::{InternalProblem, Problem, ProblemKind, Severity},
         status::NodeStatus,
     },
-    os::platform::Platform,
     text::{
         capitalize,
         problem::{find_worst_problem, headline, listed_problems},
     },
-    util::plural::join_displayed,
 };
 
 /// The most warnings above the clubs on the home view (choice: half a screen of a phone). The card has the rest.

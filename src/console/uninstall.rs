@@ -1,5 +1,6 @@
 //! The view that removes djdns from this machine.
 
+use djdns_os::platform::Platform;
 use maud::{Html, html};
 
 use super::{
@@ -10,7 +11,6 @@ use super::{
 use crate::{
     api::uninstall::{Installation, InstalledItem, InstalledItemKind},
     client::Result,
-    os::platform::Platform,
     text::{
         capitalize,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},

@@ -1,5 +1,7 @@
 //! Why a name is answered as it is.
 
+use djdns_base::{time::lasted, util::people::DisplayWithNames};
+use djdns_page::{name::Name, record::RecordType};
 use maud::{Html, html};
 
 use super::{
@@ -19,9 +21,7 @@ use crate::{
     },
     client::Result,
     hooks::Features,
-    page::{name::Name, record::RecordType},
-    text::{display_domain, people::DisplayWithNames},
-    time::lasted,
+    text::display_domain,
 };
 
 /// The record types to choose from. The address of the view accepts any other type too.

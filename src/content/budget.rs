@@ -7,19 +7,19 @@
 //! copies. Spare copies give way only to hosted sites, pinned music, the files of tasks, followed trees, kept subpages and a page's
 //! history.
 
-use crate::{
+use djdns_base::{
     id::Id,
     limits::{KIB, MIB},
 };
 
 /// The reserve on a large disk (choice: a large page can still be rewritten).
-pub(crate) const RESERVE_MAX: u64 = 512 * MIB as u64;
+pub const RESERVE_MAX: u64 = 512 * MIB as u64;
 /// The reserve on a nearly full disk (choice: a few hundred votes and seals).
 const RESERVE_MIN: u64 = 256 * KIB as u64;
 
 /// Why an item is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum RetentionPriority {
+pub enum RetentionPriority {
     /// It was played or visited.
     #[default]
     Cached,
@@ -35,7 +35,7 @@ pub(crate) enum RetentionPriority {
 
 /// Something that takes disk space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct StoredItem {
+pub struct StoredItem {
     pub priority: RetentionPriority,
     pub kind: ItemKind,
     /// The order of the last use among the items of its kind.
@@ -45,7 +45,7 @@ pub(crate) struct StoredItem {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ItemKind {
+pub enum ItemKind {
     Content,
     SitePart,
 }
@@ -53,24 +53,24 @@ pub(crate) enum ItemKind {
 /// A download would use the reserve.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("the disk is full, apart from the space that is left for votes and seals")]
-pub(crate) struct NoSpace;
+pub struct NoSpace;
 
 /// The items to remove.
-pub(crate) struct EvictionPlan {
+pub struct EvictionPlan {
     pub items: Vec<StoredItem>,
     /// Whether they free as much as is lacking.
     pub is_enough: bool,
 }
 
 /// The free space that downloads leave: an eighth of the space that djdns could use.
-pub(crate) fn compute_disk_reserve(free: u64, used: u64) -> u64 {
+pub fn compute_disk_reserve(free: u64, used: u64) -> u64 {
     (free.saturating_add(used) / 8).clamp(RESERVE_MIN, RESERVE_MAX)
 }
 
 /// Selects items up to the priority `highest` that free `lacking` bytes.
 ///
 /// Cached items free up to `extra` more bytes, so that not every small download needs a selection.
-pub(crate) fn plan_eviction(
+pub fn plan_eviction(
     mut stored: Vec<StoredItem>,
     highest: RetentionPriority,
     lacking: u64,

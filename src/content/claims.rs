@@ -4,22 +4,20 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
+use djdns_page::{codec, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::message::InventoryOf;
-use crate::{
-    id::Id,
-    limits::{CONTENT_INVENTORY_MAX, REQUEST_BYTES_MAX},
-    page::{codec, entry::Rdata},
-};
+use crate::limits::CONTENT_INVENTORY_MAX;
 
 const REQUEST_TAG: u8 = 43;
 /// The maximum size of an encoded [`ClaimsResponse`].
-pub(crate) const RESPONSE_BYTES_MAX: usize = CONTENT_INVENTORY_MAX + 64;
+pub const RESPONSE_BYTES_MAX: usize = CONTENT_INVENTORY_MAX + 64;
 
 /// What a node says about one file. The numbers are sent to peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FileClaim {
+pub enum FileClaim {
     Absent = 0,
     /// The node has the file, but may delete it at any time.
     Cached = 1,
@@ -34,7 +32,7 @@ pub(crate) enum FileClaim {
 }
 
 impl FileClaim {
-    pub(crate) fn from_octet(octet: u8) -> FileClaim {
+    pub fn from_octet(octet: u8) -> FileClaim {
         match octet {
             0 => FileClaim::Absent,
             1 => FileClaim::Cached,
@@ -51,14 +49,14 @@ impl FileClaim {
     }
 
     /// Whether the file can be fetched from the node.
-    pub(crate) fn has_file(self) -> bool {
+    pub fn has_file(self) -> bool {
         !matches!(self, FileClaim::Absent | FileClaim::Declined)
     }
 }
 
 /// What this node offers to keep of a page's files.
 #[derive(Default)]
-pub(crate) struct StorageOffer {
+pub struct StorageOffer {
     /// The number of copies that it aims at. 0 if it keeps none.
     pub copies: usize,
     /// The bytes that it has free for further copies.
@@ -71,7 +69,7 @@ pub(crate) struct StorageOffer {
 
 impl StorageOffer {
     /// Adds the declined files to the claims about the stored files. A promise counts more than an earlier removal.
-    pub(crate) fn add_declined_claims(
+    pub fn add_declined_claims(
         &self,
         mut stored: HashMap<[u8; 8], FileClaim>,
     ) -> HashMap<[u8; 8], FileClaim> {
@@ -87,7 +85,7 @@ impl StorageOffer {
 
 /// The response.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ClaimsResponse {
+pub struct ClaimsResponse {
     /// As [`StorageOffer::copies`].
     pub copies: u32,
     /// As [`StorageOffer::room`].
@@ -97,16 +95,16 @@ pub(crate) struct ClaimsResponse {
 }
 
 /// The first eight octets of a root, by which requests name a file.
-pub(crate) fn root_prefix(root: &Id) -> [u8; 8] {
+pub fn root_prefix(root: &Id) -> [u8; 8] {
     root.as_bytes().first_chunk().copied().unwrap_or_default()
 }
 
-pub(crate) fn encode_request(files: InventoryOf) -> Vec<u8> {
+pub fn encode_request(files: InventoryOf) -> Vec<u8> {
     codec::encode(&(REQUEST_TAG, files))
 }
 
 /// `None` if the bytes are another request, or malformed.
-pub(crate) fn decode_request(bytes: &[u8]) -> Option<InventoryOf> {
+pub fn decode_request(bytes: &[u8]) -> Option<InventoryOf> {
     let (tag, files): (u8, InventoryOf) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
     let length = files.roots.0.len();
     let fits = length.is_multiple_of(8) && length / 8 <= CONTENT_INVENTORY_MAX;
@@ -116,7 +114,7 @@ pub(crate) fn decode_request(bytes: &[u8]) -> Option<InventoryOf> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::content::message::Request;
+    use crate::message::Request;
 
     /// C3 accepts a request for claims, and refuses a broken list of roots.
     #[test]
@@ -127,7 +125,7 @@ mod tests {
         };
 
         let bytes = encode_request(files(16));
-        assert!(crate::sync::request_kind::RequestKind::Content.matches(&bytes));
+        assert!(djdns_sync::request_kind::RequestKind::Content.matches(&bytes));
         assert_eq!(decode_request(&bytes), Some(files(16)));
 
         assert_eq!(decode_request(&encode_request(files(9))), None);

@@ -1,10 +1,10 @@
 //! SHA-256 of a content and of its blocks in one pass (C1).
 
-use crate::id::{Id, sha256::Hasher};
+use djdns_base::id::{Id, sha256::Hasher};
 
 /// The hash of a content that is read in order.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ContentHasher(Hasher);
+pub struct ContentHasher(Hasher);
 
 impl ContentHasher {
     /// Takes the next part of the content, and returns the hash of that part alone. Both read it while it is in the cache.
@@ -14,12 +14,12 @@ impl ContentHasher {
     }
 
     /// Takes the next part of the content.
-    pub(crate) fn update(&mut self, part: &[u8]) {
+    pub fn update(&mut self, part: &[u8]) {
         self.0.update(part);
     }
 
     /// The hash of all parts.
-    pub(crate) fn finish(&self) -> Id {
+    pub fn finish(&self) -> Id {
         self.0.clone().finish()
     }
 }

@@ -9,15 +9,16 @@ use std::{
     time::Duration,
 };
 
-use super::pieces::Pieces;
-use crate::{
+use djdns_base::{
     key::PublicKey,
-    limits::{
-        CONTENT_ASKED_PER_PEER, CONTENT_FAST, CONTENT_LATE, CONTENT_PATIENCE, CONTENT_REST,
-        CONTENT_RUN_MAX,
-    },
     time::{Tick, to_millis},
     util::collect::CollectTree as _,
+};
+
+use super::pieces::Pieces;
+use crate::limits::{
+    CONTENT_ASKED_PER_PEER, CONTENT_FAST, CONTENT_LATE, CONTENT_PATIENCE, CONTENT_REST,
+    CONTENT_RUN_MAX,
 };
 
 /// Missing pieces that are looked through for one that a peer has (choice: a peer that lacks so many in a row is asked
@@ -28,7 +29,7 @@ const CORRUPT_PIECES_MAX: u32 = 8;
 
 /// A content that is being fetched.
 #[derive(Debug)]
-pub(crate) struct Fetch {
+pub struct Fetch {
     have: Pieces,
     /// Pieces that are neither here nor requested.
     open: BTreeSet<u32>,
@@ -52,7 +53,7 @@ struct PieceSource {
 
 /// A request for pieces that follow each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Ask {
+pub struct Ask {
     pub peer: PublicKey,
     /// The first one.
     pub piece: u32,
@@ -61,7 +62,7 @@ pub(crate) struct Ask {
 
 /// The outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     /// So many of the pieces are stored, from the first on. The others stay open.
     Stored(u32),
     /// So many are stored, and the bytes of the next are not that piece.
@@ -78,7 +79,7 @@ pub(crate) enum Outcome {
 
 impl Fetch {
     /// A content of which these pieces are here.
-    pub(crate) fn new(have: Pieces) -> Fetch {
+    pub fn new(have: Pieces) -> Fetch {
         let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect_tree();
         let asked = Default::default();
         let peers = Default::default();
@@ -86,17 +87,17 @@ impl Fetch {
     }
 
     /// The pieces that are here.
-    pub(crate) fn have(&self) -> &Pieces {
+    pub fn have(&self) -> &Pieces {
         &self.have
     }
 
     /// Requests this piece and those after it first.
-    pub(crate) fn read_from(&mut self, piece: u32) {
+    pub fn read_from(&mut self, piece: u32) {
         self.reader = piece;
     }
 
     /// Notes which pieces a peer has.
-    pub(crate) fn peer_has(&mut self, peer: PublicKey, has: Pieces) {
+    pub fn peer_has(&mut self, peer: PublicKey, has: Pieces) {
         match self.peers.get_mut(&peer) {
             Some(peer) => peer.has = has,
             None => {
@@ -111,17 +112,17 @@ impl Fetch {
     }
 
     /// Forgets a peer that left. Its requests end with [`Outcome::Failed`].
-    pub(crate) fn peer_left(&mut self, peer: &PublicKey) {
+    pub fn peer_left(&mut self, peer: &PublicKey) {
         self.peers.remove(peer);
     }
 
     /// The peers that have pieces.
-    pub(crate) fn peers(&self) -> impl Iterator<Item = &PublicKey> {
+    pub fn peers(&self) -> impl Iterator<Item = &PublicKey> {
         self.peers.iter().filter(|(_, peer)| peer.has.held() > 0).map(|(key, _)| key)
     }
 
     /// The requests to send now.
-    pub(crate) fn next(&mut self, now: u64) -> Vec<Ask> {
+    pub fn next(&mut self, now: u64) -> Vec<Ask> {
         let now = Tick(now);
         let mut asks = Vec::new();
         // A request for each peer in turn, the fastest first.
@@ -145,7 +146,7 @@ impl Fetch {
     }
 
     /// Notes the end of a request.
-    pub(crate) fn ended(&mut self, ask: Ask, outcome: Outcome, now: u64) {
+    pub fn ended(&mut self, ask: Ask, outcome: Outcome, now: u64) {
         let now = Tick(now);
         let stored = match outcome {
             Outcome::Stored(stored) | Outcome::False(stored) => stored,
@@ -236,8 +237,9 @@ impl PieceSource {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

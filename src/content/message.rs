@@ -1,26 +1,23 @@
 //! Requests for content between peers, and their answers (C3).
 //!
-//! They continue the tags of [`crate::sync::message::Request`]. A node that does not know them says so, and is not asked
+//! They continue the tags of `djdns_sync::message::Request`. A node that does not know them says so, and is not asked
 //! again on this connection. Pieces travel without an encoding of their own: they are long, and proved by the tree.
 
+use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
+use djdns_page::{codec, codec::tagged, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{
     pieces::Pieces,
     tree::{Tree, count},
 };
-use crate::{
-    id::Id,
-    limits::{
-        CONTENT_INVENTORY_MAX, CONTENT_PIECE_BYTES, CONTENT_PIECES_MAX, CONTENT_RUN_MAX,
-        REQUEST_BYTES_MAX,
-    },
-    page::{codec, codec::tagged, entry::Rdata},
+use crate::limits::{
+    CONTENT_INVENTORY_MAX, CONTENT_PIECE_BYTES, CONTENT_PIECES_MAX, CONTENT_RUN_MAX,
 };
 
 /// Pieces of the content with this root, one after the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PieceOf {
+pub struct PieceOf {
     pub root: Id,
     /// The first one.
     pub piece: u32,
@@ -30,7 +27,7 @@ pub(crate) struct PieceOf {
 
 /// A question what a node has of the content with this root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HoldingOf {
+pub struct HoldingOf {
     pub root: Id,
     /// Whether the hashes of its pieces are wanted too.
     pub hashes: bool,
@@ -38,16 +35,16 @@ pub(crate) struct HoldingOf {
 
 /// A question which contents of a page a node has whole.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct InventoryOf {
+pub struct InventoryOf {
     pub page: Id,
     /// The first eight octets of each root.
     pub roots: Rdata,
 }
 
 tagged! {
-/// A request for content.
+    /// A request for content.
     #[derive(Clone, Debug, PartialEq, Eq)]
-    pub(crate) enum Request {
+    pub enum Request {
 /// The node's pieces of a content: a [`HeldPieces`].
         14 => Holding(HoldingOf),
 /// Some pieces: a [`PieceAnswer`].
@@ -59,7 +56,7 @@ tagged! {
 
 /// A node's pieces of a content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HeldPieces {
+pub struct HeldPieces {
     /// Bytes of the content; 0 if the node has nothing of it.
     pub size: u64,
     /// A bit for each piece.
@@ -70,7 +67,7 @@ pub(crate) struct HeldPieces {
 
 /// Which of the requested contents a node has whole.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Inventory {
+pub struct Inventory {
     /// Whether the node keeps copies for the page to which they belong.
     pub keeps: bool,
     /// A bit for each content.
@@ -79,7 +76,7 @@ pub(crate) struct Inventory {
 
 /// The answer to a request for pieces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PieceAnswer {
+pub enum PieceAnswer {
     /// The node does not have it.
     Absent,
     /// The node sends too much already. Milliseconds until it may send this.
@@ -90,12 +87,12 @@ pub(crate) enum PieceAnswer {
 
 impl Request {
     /// Encodes the message.
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Reads a request. `None` if it is not one for content.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
+    pub fn decode(bytes: &[u8]) -> Option<Request> {
         let request = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let fits = match &request {
             Request::Inventory(InventoryOf { roots, .. }) => {
@@ -108,7 +105,7 @@ impl Request {
     }
 
     /// The maximum size of the answer.
-    pub(crate) fn answer_bytes_max(&self) -> usize {
+    pub fn answer_bytes_max(&self) -> usize {
         match self {
             Request::Holding(HoldingOf { hashes: true, .. }) => CONTENT_PIECES_MAX * 33 + 64,
             Request::Holding(_) => CONTENT_PIECES_MAX / 8 + 64,
@@ -120,12 +117,12 @@ impl Request {
 
 impl HeldPieces {
     /// Nothing.
-    pub(crate) fn none() -> HeldPieces {
+    pub fn none() -> HeldPieces {
         HeldPieces { size: 0, pieces: Rdata(Box::default()), hashes: Rdata(Box::default()) }
     }
 
     /// These pieces of the content with this tree.
-    pub(crate) fn of(tree: &Tree, pieces: &Pieces, hashes: bool) -> HeldPieces {
+    pub fn of(tree: &Tree, pieces: &Pieces, hashes: bool) -> HeldPieces {
         let hashes = tree.pieces().iter().filter(|_| hashes).flat_map(|hash| *hash.as_bytes());
         HeldPieces {
             size: tree.size(),
@@ -135,12 +132,12 @@ impl HeldPieces {
     }
 
     /// The pieces that the node has.
-    pub(crate) fn pieces(&self) -> Option<Pieces> {
+    pub fn pieces(&self) -> Option<Pieces> {
         Pieces::read(&self.pieces.0, count(self.size))
     }
 
     /// The tree, if it is that of the content with this root and size.
-    pub(crate) fn tree(&self, root: &Id, size: u64) -> Option<Tree> {
+    pub fn tree(&self, root: &Id, size: u64) -> Option<Tree> {
         let (hashes, rest) = self.hashes.0.as_chunks();
         let hashes = hashes.iter().map(|hash| Id::from_bytes(*hash)).collect();
         let tree = Tree::new(self.size, hashes).filter(|_| rest.is_empty());
@@ -150,7 +147,7 @@ impl HeldPieces {
 
 impl PieceAnswer {
     /// Encodes the answer.
-    pub(crate) fn encode(self) -> Vec<u8> {
+    pub fn encode(self) -> Vec<u8> {
         // The kind stands at the end, so that no long piece is moved.
         let (mut bytes, kind) = match self {
             PieceAnswer::Absent => (Vec::new(), 0),
@@ -162,7 +159,7 @@ impl PieceAnswer {
     }
 
     /// Reads an answer. `None` if it is malformed.
-    pub(crate) fn decode(mut bytes: Vec<u8>) -> Option<PieceAnswer> {
+    pub fn decode(mut bytes: Vec<u8>) -> Option<PieceAnswer> {
         match bytes.pop()? {
             0 if bytes.is_empty() => Some(PieceAnswer::Absent),
             1 => bytes.try_into().ok().map(|wait| PieceAnswer::Later(u32::from_be_bytes(wait))),
@@ -175,7 +172,7 @@ impl PieceAnswer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::content::tree::Digester;
+    use crate::tree::Digester;
 
     #[test]
     fn requests_are_no_requests_of_the_sync_engine() {
@@ -186,13 +183,13 @@ mod tests {
             Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 16].into()) }),
         ] {
             let bytes = request.encode();
-            assert!(crate::sync::request_kind::RequestKind::Content.matches(&bytes));
+            assert!(djdns_sync::request_kind::RequestKind::Content.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
-            assert!(crate::sync::message::Request::decode(&bytes).is_err());
+            assert!(djdns_sync::message::Request::decode(&bytes).is_err());
         }
         let uneven = Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 9].into()) });
         assert_eq!(Request::decode(&uneven.encode()), None);
-        let other = crate::sync::message::Request::Genesis(root);
+        let other = djdns_sync::message::Request::Genesis(root);
         assert_eq!(Request::decode(&other.encode()), None);
     }
 

@@ -3,11 +3,11 @@
 //! All nodes that keep copies rank each other by a hash for every content. With the same view of who has what they choose
 //! the same nodes, and no one has to coordinate them.
 
-pub(crate) mod share;
+pub mod share;
 
 /// How many copies of a page's content there should be, and how much of it this node may hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Keep {
+pub struct Keep {
     pub copies: usize,
     /// Bytes on this node.
     pub bytes_max: u64,
@@ -17,15 +17,16 @@ pub(crate) struct Keep {
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
+    use djdns_base::{
+        id::Id,
+        key::{PublicKey, SecretKey},
+    };
+
     use super::{
         share::{ListedFile, ReplicaCapacity, ReplicaHolder},
         *,
     };
-    use crate::{
-        content::claims::FileClaim,
-        id::Id,
-        key::{PublicKey, SecretKey},
-    };
+    use crate::claims::FileClaim;
 
     /// A content of the page.
     #[derive(Clone, Debug, PartialEq, Eq)]

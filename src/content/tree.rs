@@ -2,11 +2,10 @@
 //!
 //! Missing leaves of the last piece are zeroes, and so are those that fill the tree up to a power of two.
 
+use djdns_base::id::{Id, sha256::HashEngine};
+
 use super::digest::ContentHasher;
-use crate::{
-    id::{Id, sha256::HashEngine},
-    limits::{CONTENT_BLOCK_BYTES, CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
-};
+use crate::limits::{CONTENT_BLOCK_BYTES, CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES};
 
 /// Blocks of a whole piece.
 const BLOCKS_PER_PIECE: usize = CONTENT_PIECE_BYTES / CONTENT_BLOCK_BYTES;
@@ -29,7 +28,7 @@ pub struct ContentHashes {
 
 /// Hashes content that arrives in order.
 #[derive(Default)]
-pub(crate) struct Digester {
+pub struct Digester {
     content: ContentHasher,
     pieces: Vec<Id>,
     /// The hashes of the blocks of the next piece.
@@ -63,12 +62,12 @@ impl Tree {
     }
 
     /// Whether these are the bytes of a piece.
-    pub(crate) fn proves(&self, piece: u32, bytes: &[u8]) -> bool {
+    pub fn proves(&self, piece: u32, bytes: &[u8]) -> bool {
         self.verify_piece_and_digest(piece, bytes, None)
     }
 
     /// As [`Tree::proves`], and goes on with the hash of the whole content, if that has come to this piece.
-    pub(crate) fn verify_piece_and_digest(
+    pub fn verify_piece_and_digest(
         &self,
         piece: u32,
         bytes: &[u8],
@@ -82,7 +81,7 @@ impl Tree {
 
 impl Digester {
     /// Takes the next bytes.
-    pub(crate) fn update(&mut self, mut bytes: &[u8]) {
+    pub fn update(&mut self, mut bytes: &[u8]) {
         self.size += bytes.len() as u64;
         if !self.block.is_empty() {
             let taken = bytes.len().min(CONTENT_BLOCK_BYTES - self.block.len());
@@ -99,7 +98,7 @@ impl Digester {
     }
 
     /// The hashes. `None` if there were no bytes, or too many.
-    pub(crate) fn finish(mut self) -> Option<ContentHashes> {
+    pub fn finish(mut self) -> Option<ContentHashes> {
         let block = std::mem::take(&mut self.block);
         if !block.is_empty() {
             self.add(&block);
@@ -120,18 +119,18 @@ impl Digester {
 }
 
 /// The number of pieces of a content.
-pub(crate) fn count(size: u64) -> u32 {
+pub fn count(size: u64) -> u32 {
     u32::try_from(size.div_ceil(CONTENT_PIECE_BYTES as u64)).unwrap_or(u32::MAX)
 }
 
 /// Bytes of a piece; 0 if the content has no such piece.
-pub(crate) fn length(size: u64, piece: u32) -> usize {
+pub fn length(size: u64, piece: u32) -> usize {
     let before = u64::from(piece) * CONTENT_PIECE_BYTES as u64;
     size.saturating_sub(before).min(CONTENT_PIECE_BYTES as u64) as usize
 }
 
 /// The root of a content that has one piece.
-pub(crate) fn single_piece_root(bytes: &[u8]) -> Id {
+pub fn single_piece_root(bytes: &[u8]) -> Id {
     hash_piece(bytes, true, None)
 }
 

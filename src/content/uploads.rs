@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::{key::PublicKey, limits::CONTENT_PIECE_BYTES};
+use djdns_base::key::PublicKey;
+
+use crate::limits::CONTENT_PIECE_BYTES;
 
 /// Milliseconds for which a refused peer counts as waiting (choice: it comes back at the time in the refusal).
 const REFUSED_PEER_WAIT_MS: u64 = 5_000;
@@ -11,7 +13,7 @@ const REFUSED_PEER_WAIT_MS: u64 = 5_000;
 ///
 /// Each piece goes to the waiting peer that got its last one first.
 #[derive(Debug, Default)]
-pub(crate) struct Uploads {
+pub struct Uploads {
     /// Bytes per second; `None` without a limit.
     rate: Option<u64>,
     /// Bytes that may be sent now, in thousandths; negative after a long piece.
@@ -31,7 +33,7 @@ struct PeerUploadTimes {
 
 impl Uploads {
     /// Sets the limit.
-    pub(crate) fn set_rate(&mut self, rate: Option<u64>) {
+    pub fn set_rate(&mut self, rate: Option<u64>) {
         self.rate = rate.map(|rate| rate.max(1));
     }
 
@@ -39,7 +41,7 @@ impl Uploads {
     ///
     /// # Errors
     /// Milliseconds until it may ask again.
-    pub(crate) fn take(&mut self, peer: &PublicKey, bytes: usize, now: u64) -> Result<(), u32> {
+    pub fn take(&mut self, peer: &PublicKey, bytes: usize, now: u64) -> Result<(), u32> {
         let Some(rate) = self.rate else { return Ok(()) };
         let passed = now.saturating_sub(self.at).min(1_000_000) as i64;
         let full = rate.max(CONTENT_PIECE_BYTES as u64) as i64 * 1000;
@@ -65,8 +67,9 @@ impl Uploads {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn peer(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

@@ -2,12 +2,10 @@
 //!
 //! [`declare_calls`] defines a call once. `Client::call` sends it, and `daemon::handlers::registry` finds its one handler.
 
+use djdns_page::codec;
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{
-    api::{error::daemon::DaemonError, failure::Failure},
-    page::codec,
-};
+use crate::api::{error::daemon::DaemonError, failure::Failure};
 
 /// The arguments of a call.
 pub trait Call: Serialize + DeserializeOwned + 'static {

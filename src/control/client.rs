@@ -6,6 +6,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::{control_socket, control_socket::Stream, signals};
+
 use super::{
     Reply, Request, Response,
     call::{self, Call},
@@ -15,7 +17,6 @@ use super::{
 use crate::{
     api::{error::daemon::DaemonError, failure::Failure},
     limits::{CONTROL_IDLE, CONTROL_SILENCE},
-    os::{control_socket, control_socket::Stream, signals},
 };
 
 /// A connection to a running daemon.

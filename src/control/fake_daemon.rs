@@ -2,8 +2,9 @@
 
 use std::{path::Path, thread};
 
+use djdns_os::control_socket;
+
 use super::{Reply, Request, Response, greeting::Greeting, read_message, server, write_message};
-use crate::os::control_socket;
 
 /// Responds to so many greetings of one client. It closes the connection then, or at a call. The thread returns the number of calls.
 pub(crate) fn start(data_dir: &Path, version: &str, greetings: usize) -> thread::JoinHandle<usize> {
@@ -23,4 +24,14 @@ pub(crate) fn start(data_dir: &Path, version: &str, greetings: usize) -> thread:
         }
         0
     })
+}
+
+/// The client's and the daemon's end of a new connection.
+pub(super) fn pair() -> (control_socket::Stream, control_socket::Stream) {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("control.sock");
+    let listener = control_socket::bind(&path).unwrap();
+    let client =
+        control_socket::connect(&path, std::time::Duration::from_secs(60)).unwrap().unwrap();
+    (client, control_socket::accept(&listener).unwrap())
 }

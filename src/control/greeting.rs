@@ -5,12 +5,10 @@
 
 use std::{cmp::Ordering, net::SocketAddr};
 
+use djdns_base::util::{plural::to_strings, version::compare_minor_versions};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
 
-use crate::{
-    api::error::{client::ClientError, daemon::DaemonError},
-    util::{plural::to_strings, version::compare_minor_versions},
-};
+use crate::api::error::{client::ClientError, daemon::DaemonError};
 
 /// What a daemon of any version says about itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

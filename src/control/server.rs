@@ -16,6 +16,15 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_os::{
+    control_socket,
+    control_socket::{AsyncListener, Listener, Stream},
+    runtime::Spawner,
+    scheduling,
+};
+use djdns_store::disk::pending::DISK_CALLS;
+
 use super::{
     Reply, Request, Response, call::Call, calls::ReadStatus, greeting::Greeting, read_message,
     socket_path, write_message,
@@ -23,14 +32,6 @@ use super::{
 use crate::{
     api::{error::daemon::DaemonError, failure::Failure},
     limits::{CONTROL_ALIVE, CONTROL_CLIENTS_MAX, CONTROL_IDLE, CONTROL_TRANSFER_IDLE},
-    os::{
-        control_socket,
-        control_socket::{AsyncListener, Listener, Stream},
-        scheduling,
-    },
-    runtime::Spawner,
-    store::disk::pending::DISK_CALLS,
-    util::mutex::lock,
 };
 
 /// Executes the requests of one client and keeps what it staged.
@@ -340,7 +341,7 @@ mod tests {
     fn excess_clients_are_rejected_immediately() {
         let dir = tempfile::tempdir().unwrap();
         let listener = bind(dir.path()).unwrap();
-        let runtime = crate::runtime::SharedRuntime::start().unwrap();
+        let runtime = djdns_os::runtime::SharedRuntime::start().unwrap();
         start(runtime.spawner(), listener, || Box::new(Slow(mpsc::channel().1))).unwrap();
         let path = socket_path(dir.path());
         let connect = |_| control_socket::connect(&path, CONTROL_IDLE).unwrap().unwrap();
@@ -362,7 +363,7 @@ mod tests {
 
     impl Conversation {
         fn begin(request: &Request, disk_wait: fn() -> Duration) -> Conversation {
-            let (mut client, mut served) = control_socket::pair();
+            let (mut client, mut served) = crate::control::fake_daemon::pair();
             let (finish_work, finished) = mpsc::channel();
             let alive = Duration::from_millis(1);
             let server = thread::spawn(move || {
@@ -424,7 +425,7 @@ mod tests {
     #[test]
     fn only_a_transfer_outlasts_the_idle_timeout() {
         let idle = Duration::from_millis(1);
-        let (mut client, mut served) = control_socket::pair();
+        let (mut client, mut served) = crate::control::fake_daemon::pair();
         served.set_timeout(idle).unwrap();
         assert!(next_request(&mut served, &IdleSession { is_transferring: false }).is_err());
 
@@ -466,7 +467,7 @@ mod tests {
 
     #[test]
     fn a_client_of_another_version_gets_the_version() {
-        let (mut client, mut served) = control_socket::pair();
+        let (mut client, mut served) = crate::control::fake_daemon::pair();
         write_message(&mut client, &"Pages").unwrap();
         assert!(read_request(&mut served).is_err());
 
@@ -481,9 +482,9 @@ mod tests {
     fn a_client_without_permission_is_rejected() {
         let refusal =
             |stream| admit_client(stream, &Arc::default()).err().map(|error| error.to_string());
-        let (_client, own) = control_socket::pair();
+        let (_client, own) = crate::control::fake_daemon::pair();
         assert_eq!(refusal(own), None);
-        let unknown = control_socket::unknown_user_stream();
+        let unknown = control_socket::unknown_user_stream().unwrap();
         assert_eq!(refusal(unknown).as_deref(), Some(control_socket::OTHER_USER));
     }
 }

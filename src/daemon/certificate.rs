@@ -25,6 +25,16 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use djdns_base::{
+    time::Timestamp,
+    util::{crypto_provider::crypto_provider, mutex::lock, text_file},
+};
+use djdns_dns::{Places, Tls, encrypted::TlsError};
+use djdns_os::{
+    file_system,
+    permissions::{create_private, create_public, exposed_mode, private_command},
+};
+use djdns_store::disk::sync_dir;
 use rustls::{
     CertificateError, Error, InconsistentKeys, RootCertStore,
     client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
@@ -38,18 +48,10 @@ use sha2::{Digest, Sha256};
 use crate::{
     api::problem::DaemonProblem,
     config::{file, tls::CertificateFiles},
-    dns::{Places, Tls, encrypted::TlsError},
     limits::{
         DNS_CERTIFICATE_AHEAD, DNS_CERTIFICATE_BEFORE, DNS_CERTIFICATE_FILE_BYTES_MAX,
         DNS_CERTIFICATE_LIFE, DNS_CERTIFICATE_TOLD,
     },
-    os::{
-        file_system,
-        permissions::{create_private, create_public, exposed_mode, private_command},
-    },
-    store::disk::sync_dir,
-    time::Timestamp,
-    util::{crypto_provider::crypto_provider, mutex::lock, text_file},
 };
 
 /// The files of the self-signed certificate and its key, in the data directory.
@@ -589,8 +591,9 @@ fn write_atomically(
 mod tests {
     use std::fs;
 
+    use djdns_os::permissions;
+
     use super::*;
-    use crate::os::permissions;
 
     const NOW: u64 = 1_800_000_000;
     const DAY: u64 = 86_400;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use djdns_discovery::NetworkChanges;
+use djdns_os::runtime::spawn_blocking;
 use tokio::time::sleep;
 
 use crate::{
-    discovery::{self, NetworkChanges},
     node::{Node, addresses::AddressEvidence, follower},
     peers::{PeersService, handle::PeersHandle},
-    runtime::spawn_blocking,
 };
 
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
@@ -36,5 +36,5 @@ pub(super) async fn keep_names_current(
 /// This machine's addresses according to the interfaces and the peers.
 pub(super) fn collect_address_evidence(peers: Option<&PeersService>) -> AddressEvidence {
     let outside = peers.map_or_default(PeersService::public_address_evidence);
-    AddressEvidence { interfaces: discovery::publishable_addresses(), ..outside }
+    AddressEvidence { interfaces: djdns_discovery::publishable_addresses(), ..outside }
 }

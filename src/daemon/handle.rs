@@ -10,6 +10,24 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::{
+    time::{Tick, Timestamp},
+    util::{extensions::Extensions, mutex::lock, opaque::OpaqueBox, plural::to_strings},
+};
+use djdns_beacon::Beacon;
+use djdns_dns::{
+    Answer, Forward, QueryObserver, Rcode, Upstream, View,
+    encrypted::DOH_PATH,
+    follow,
+    follow::ServerPageFetcher,
+    forward::{dnssec::TrustChain, pool::Server},
+    limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
+    query_name::QueryName,
+    service::OutsideQuery,
+    transfer::secondary::SecondaryState,
+};
+use djdns_os::{firewall, firewall::BlockRule, interfaces, runtime::Spawner};
+use djdns_page::name::Name;
 use tokio::{runtime::Handle, time::sleep};
 
 use super::{
@@ -24,32 +42,12 @@ use crate::{
         status::UpstreamStatus,
         upstream::{LeftOut, ResolverRequirements},
     },
-    beacon::Beacon,
     clock,
     config::settings::Settings,
-    dns::{
-        Answer, Forward, QueryObserver, Rcode, Upstream, View,
-        encrypted::DOH_PATH,
-        follow::{self, ServerPageFetcher},
-        forward::{dnssec::TrustChain, pool::Server},
-        query_name::QueryName,
-        service::OutsideQuery,
-        transfer::secondary::SecondaryState,
-    },
-    hooks::{Extensions, Features},
-    limits::{
-        FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD, LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES,
-    },
+    hooks::Features,
+    limits::{LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES},
     node::Node,
-    os::{
-        firewall::{self, BlockRule},
-        interfaces,
-    },
-    page::name::Name,
     peers::{PeersService, handle::PeersHandle},
-    runtime::Spawner,
-    time::{Tick, Timestamp},
-    util::{mutex::lock, opaque::OpaqueBox, plural::to_strings},
 };
 
 mod home_network;
@@ -525,8 +523,10 @@ pub(crate) trait ListenerHooks {
 mod tests {
     use std::time::Duration;
 
+    use djdns_dns::forward::pool::Pool;
+
     use super::*;
-    use crate::{api::problem::Severity, dns::forward::pool::Pool};
+    use crate::api::problem::Severity;
 
     const CLOCK: ClockReading =
         ClockReading { now: Timestamp(1_800_000_100), ticks: Tick(100_000) };

@@ -1,16 +1,17 @@
 //! What the start of a daemon needs from features.
 
-use std::{any::Any, net::SocketAddr, sync::Arc};
+use std::{
+    any::Any,
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
+
+use djdns_dns::{Access, Answer, Query, View, service::SignedMessageHandler};
+use djdns_http::FeatureEndpoint;
+use djdns_os::runtime::Spawner;
 
 use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig, ports::FallbackPorts};
-use crate::{
-    api::problem::Problem,
-    dns::{Access, service::SignedMessageHandler},
-    http::FeatureEndpoint,
-    node::Node,
-    peers::handle::PeersHandle,
-    runtime::Spawner,
-};
+use crate::{api::problem::Problem, node::Node, peers::handle::PeersHandle};
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait DaemonHooks {
@@ -47,4 +48,7 @@ pub(crate) trait DaemonHooks {
 
     /// The lines that features add to the greeting of `djdns serve`.
     fn startup_message_lines(daemon: &DaemonHandle) -> Vec<String>;
+
+    /// An answer that replaces the answer of the pages to an unsigned query.
+    fn answer_query(view: &View, query: &Query<'_>, client: IpAddr) -> Option<Answer<'static>>;
 }

@@ -4,7 +4,9 @@
 
 use std::{collections::VecDeque, sync::Mutex};
 
-use crate::{api::report::day::HourReport, util::mutex::lock};
+use djdns_base::util::mutex::lock;
+
+use crate::api::report::day::HourReport;
 
 pub(super) const HOUR_SECONDS: u64 = 3600;
 /// Hours that are kept.

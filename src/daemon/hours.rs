@@ -2,12 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_base::util::collect::CollectTree as _;
+
 use super::{handle::DaemonHandle, hourly_counts::HOUR_SECONDS};
 use crate::{
     api::report::day::{HourReport, LatencyTotal},
     node::Node,
     peers::PeersService,
-    util::collect::CollectTree as _,
 };
 
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.

@@ -9,6 +9,17 @@ use std::{
 
 use anyhow::bail;
 use arc_swap::ArcSwap;
+use djdns_base::{
+    key::PublicKey,
+    time::Timestamp,
+    util::people::{DisplayNames, DisplayWithNames},
+};
+use djdns_dns::{Access, transfer::secondary::SecondaryState};
+use djdns_http::{
+    Audience, Health, Http, PageRequest, RunningServer, StatusProvider,
+    metrics::{Family, Histogram},
+};
+use djdns_os::control_socket;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
@@ -24,20 +35,9 @@ use crate::{
     },
     config::door::HttpListen,
     control::socket_path,
-    dns::{Access, transfer::secondary::SecondaryState},
-    http::{
-        Audience, Health, Http, PageRequest, RunningServer, StatusProvider,
-        metrics::{Family, Histogram},
-    },
-    key::PublicKey,
     limits::METRICS_PAGES_MAX,
     node::Node,
-    os::control_socket,
-    text::{
-        people::{DisplayNames, DisplayWithNames},
-        problem::{describe_health_without_ids, listed_problems, summarize_health},
-    },
-    time::Timestamp,
+    text::problem::{describe_health_without_ids, listed_problems, summarize_health},
 };
 
 /// Answers a request for the console with a session of the daemon, at a time. `None` if the console has no such path.

@@ -12,6 +12,16 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::util::mutex::lock;
+use djdns_dns::{
+    Access, Forward, Overrides, Upstream,
+    access::NoAccessList,
+    forward::{Ambient, Roots, Rules, dnssec::ValidationSettings},
+    upstream,
+    view::SearchDomains,
+};
+use djdns_http::ProxyNames;
+use djdns_os::runtime::{Spawner, spawn_blocking};
 
 use super::{
     ServeOptions,
@@ -37,24 +47,14 @@ use crate::{
         transfer::TransferError,
         watch::{Change, ConfigWatcher, Watch},
     },
-    dns::{
-        Access, Forward, Overrides, Upstream,
-        access::NoAccessList,
-        forward::{Ambient, Roots, Rules, dnssec::ValidationSettings},
-        upstream,
-        view::SearchDomains,
-    },
     hooks::Features,
-    http::ProxyNames,
     limits::HOSTS_BLOCKING_READ_BYTES_MAX,
     node::{
         Node,
         hooks::{FeatureSettings, NodeHooks},
     },
     random,
-    runtime::{Spawner, spawn_blocking},
     text::problem::QUERY_LOG_IS_ON,
-    util::mutex::lock,
 };
 
 /// The configuration in force.
@@ -661,8 +661,10 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{config::peers::Lan, page::name::Name};
+    use crate::config::peers::Lan;
 
     #[test]
     fn a_reload_names_changed_and_pending_settings() {

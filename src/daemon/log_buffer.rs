@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::mutex::lock;
 use tracing::{
     Event, Level, Subscriber,
     field::{Field, Visit},
@@ -20,7 +21,6 @@ use crate::{
     api::report::running::{LogLine, LogPart, LogSeverity},
     clock,
     limits::{LOG_LINE_CHARACTERS_MAX, LOG_LINES_MAX},
-    util::mutex::lock,
 };
 
 /// A ring buffer of log lines. Clones share their contents.

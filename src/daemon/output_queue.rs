@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use crate::util::mutex::lock;
+use djdns_base::util::mutex::lock;
 
 /// The sending side. The thread runs until the process ends.
 pub(super) struct OutputQueue(Arc<SharedOutputQueue>);

@@ -8,26 +8,23 @@ use std::{
     path::Path,
 };
 
+use djdns_base::id::Id;
+use djdns_dns::{ListenError, Listeners};
+use djdns_http::Http;
+use djdns_store::{
+    Store, atomic_file,
+    disk::RealDisk,
+    files::{FileFormat, FileSpec, PORTS},
+};
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     api::problem::{BindFailure, BindReason},
     config::{
-        Config, Environment, content,
-        dht::{self, DhtListen},
-        directories,
-        door::HttpListen,
+        Config, Environment, content, dht, dht::DhtListen, directories, door::HttpListen,
         peers::PeerListen,
     },
-    dns::{ListenError, Listeners},
-    http::Http,
-    id::Id,
     peers,
-    store::{
-        Store, atomic_file,
-        disk::RealDisk,
-        files::{FileFormat, FileSpec, PORTS},
-    },
 };
 
 mod port_53;

@@ -6,10 +6,10 @@ use std::{
     time::Duration,
 };
 
+use djdns_dns::is_present;
 use hickory_proto::op::{Message, MessageType, ResponseCode};
 
 use super::systemd::notify::{TEST_QUERY, probe_address};
-use crate::dns::is_present;
 
 /// The queries to one address, and the wait for each answer (choice: an overloaded socket drops single queries).
 const TRIES: u32 = 3;

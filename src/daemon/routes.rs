@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 
+use djdns_os::{
+    interfaces::{DefaultRoute, NetworkChanges, default_routes},
+    limits::INTERFACES_SETTLE_DELAY,
+    runtime::{Spawner, spawn_blocking},
+};
 use tokio::time::sleep;
 
 use super::live_config::LiveConfig;
-use crate::{
-    config::home_network::LocalIpv6Subnets,
-    limits::INTERFACES_SETTLE_DELAY,
-    node::root_names,
-    os::interfaces::{DefaultRoute, NetworkChanges, default_routes},
-    runtime::{Spawner, spawn_blocking},
-};
+use crate::{config::home_network::LocalIpv6Subnets, node::root_names};
 
 /// How this machine is attached to its network.
 #[derive(PartialEq, Eq)]

@@ -13,20 +13,23 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{
+    id::Id,
+    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock},
+};
+use djdns_dns::{
+    Fetch, Transfers,
+    limits::NOTIFY_FIRST_WAIT,
+    transfer::{Rules, SealedZone},
+};
+use djdns_governance::Governance;
+use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_page::name::Name;
 use tokio::{sync::Notify, time::timeout};
 
 use crate::{
-    dns::{
-        Fetch, Transfers,
-        transfer::{Rules, SealedZone},
-    },
-    governance::Governance,
-    id::Id,
-    limits::{NOTIFY_FIRST_WAIT, PUBLIC_SUBPAGE_RETRY_MAX},
+    limits::PUBLIC_SUBPAGE_RETRY_MAX,
     node::{Node, transferred::IntendedPage},
-    page::name::Name,
-    runtime::{Spawner, spawn_blocking},
-    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock},
 };
 
 mod domains;

@@ -8,6 +8,9 @@ use std::{
 };
 
 use anyhow::{Context, anyhow};
+use djdns_dns::{Access, EncryptedListeners, ListenError, Listeners, is_present};
+use djdns_http::Http;
+use djdns_os::{platform::Platform, port_owner, privileges, service_manager};
 
 use super::{
     ServeOptions,
@@ -21,10 +24,7 @@ use crate::{
         problem::{BindFailure, BindReason, Problem, ProblemKind},
     },
     config::peers::PeerListen,
-    dns::{Access, EncryptedListeners, ListenError, Listeners, is_present},
     hooks::Features,
-    http::Http,
-    os::{platform::Platform, port_owner, privileges, service_manager},
     peers::sockets::PeerSockets,
     text::problem::format_for_startup,
 };

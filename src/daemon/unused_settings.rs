@@ -4,13 +4,14 @@
 
 use std::{env, net::SocketAddr};
 
+use djdns_dns::Upstream;
+use djdns_page::name::Name;
+
 use super::ServeOptions;
 use crate::{
     api::problem::SettingProblem,
     config::{Config, door::HttpListen, unused},
-    dns::Upstream,
     node::{Node, hooks::FeatureSettings},
-    page::name::Name,
 };
 
 /// The options with which a daemon was started. A reload changes none of it.

@@ -11,19 +11,16 @@ use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6},
 };
 
+use djdns_base::time::{MonotonicClock, Tick, Timestamp, to_millis};
+use djdns_beacon::{Beacon, limits::*};
+use djdns_os::{refused_sends::SendRefusal, runtime, sockets, udp};
+use djdns_sync::How;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{net::UdpSocket, sync::watch, task::AbortHandle, time};
 
 use self::talk::BroadcastSchedule;
 use super::{DiscoveryError, NetworkChanges, Options, Sighting, SightingCallback, interfaces};
-use crate::{
-    beacon::Beacon,
-    limits::*,
-    os::{refused_sends::SendRefusal, sockets, udp},
-    runtime,
-    sync::How,
-    time::{MonotonicClock, Tick, Timestamp, to_millis},
-};
+use crate::limits::*;
 
 /// The link-local multicast group for IPv6 (RFC 4291 section 2.7, not a well-known one). It ends with the letters
 /// "djdns".

@@ -10,38 +10,38 @@ use std::{
     sync::Arc,
 };
 
-use crate::{
-    beacon::Beacon,
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    limits::DOORBELL_NODES_PER_POLL,
     time::MonotonicClock,
     util::{octets, sort::CompactSort as _},
 };
+use djdns_beacon::Beacon;
 
-pub(crate) mod agenda;
-pub(crate) mod doorbell;
+use crate::limits::DOORBELL_NODES_PER_POLL;
+
+pub mod agenda;
+pub mod doorbell;
 mod driver;
 mod engine;
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
-pub(crate) mod krpc;
+#[doc(hidden)]
+pub mod fuzz;
+pub mod krpc;
 mod lookup;
-pub(crate) mod message;
+pub mod message;
 mod routing;
 mod server;
-pub(crate) mod topic;
+pub mod topic;
 
+pub use djdns_beacon::scope::{is_global, is_public};
 use driver::{EngineDriver, JobHandle};
 use engine::DhtEngine;
 pub use engine::DhtRole;
-pub(crate) use engine::JobPriority;
+pub use engine::JobPriority;
 use krpc::{KrpcBody, KrpcQuery, MutableItem};
 use lookup::RespondingNode;
-pub(crate) use routing::DhtKey;
+pub use routing::DhtKey;
 use topic::Topic;
-
-pub(crate) use crate::beacon::scope::{is_global, is_public};
 
 /// The salt of the item with a node's beacon (BEP 44).
 const BEACON_SALT: &[u8] = b"djdns/1";
@@ -71,7 +71,7 @@ impl Dht {
     }
 
     /// Restricts lookups to nodes at djdns' default port, or lifts that restriction.
-    pub(crate) fn set_private(&self, is_private: bool) {
+    pub fn set_private(&self, is_private: bool) {
         self.0.with_engine(|engine| engine.set_private(is_private));
     }
 
@@ -106,7 +106,7 @@ impl Dht {
     }
 
     /// [`Dht::announce`] under any key.
-    pub(crate) async fn announce_under_key(
+    pub async fn announce_under_key(
         &self,
         key: DhtKey,
         port: u16,
@@ -134,7 +134,7 @@ impl Dht {
     }
 
     /// [`Dht::find`] under any key.
-    pub(crate) async fn find_peers_under_key(
+    pub async fn find_peers_under_key(
         &self,
         key: DhtKey,
         priority: JobPriority,
@@ -147,7 +147,7 @@ impl Dht {
 
     /// [`Dht::find_peers_under_key`] without a lookup: queries a few of the nodes that the last lookup found, a different choice for
     /// each `turn`. False: no node responded.
-    pub(crate) async fn poll_recent_nodes(
+    pub async fn poll_recent_nodes(
         &self,
         key: DhtKey,
         turn: usize,
@@ -182,12 +182,12 @@ impl Dht {
     }
 
     /// The newest beacon that a node has published, if it is one of this node and not expired.
-    pub(crate) async fn beacon_of(&self, key: &PublicKey, now: u64) -> Option<Beacon> {
+    pub async fn beacon_of(&self, key: &PublicKey, now: u64) -> Option<Beacon> {
         parse_beacon_item(key, &self.get_item(key, BEACON_SALT).await?, now)
     }
 
     /// Stores a mutable item (BEP 44).
-    pub(crate) async fn put_item(
+    pub async fn put_item(
         &self,
         signer: &SecretKey,
         salt: &[u8],
@@ -205,7 +205,7 @@ impl Dht {
     }
 
     /// The value of the newest mutable item of a signer.
-    pub(crate) async fn get_item(&self, signer: &PublicKey, salt: &[u8]) -> Option<Vec<u8>> {
+    pub async fn get_item(&self, signer: &PublicKey, salt: &[u8]) -> Option<Vec<u8>> {
         self.find_newest_item(signer, salt, JobPriority::Urgent).await.0.map(|item| item.value)
     }
 
@@ -277,7 +277,7 @@ fn parse_beacon_item(key: &PublicKey, value: &[u8], now: u64) -> Option<Beacon> 
 }
 
 /// The address, if it is an IPv4 address.
-pub(crate) fn as_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
+pub fn as_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
     match address {
         SocketAddr::V4(address) => Some(address),
         SocketAddr::V6(_) => None,
@@ -286,8 +286,9 @@ pub(crate) fn as_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_beacon::limits::BEACON_LIFE_MAX;
+
     use super::*;
-    use crate::limits::BEACON_LIFE_MAX;
 
     fn key(n: u8) -> SecretKey {
         SecretKey::from_seed(&[n; 32])

@@ -4,14 +4,15 @@
 
 use std::{collections::BTreeMap, net::IpAddr};
 
-use crate::{
-    beacon::Beacon,
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
     time::{Tick, Timestamp},
     util::rate_limiter::{Rate, RateLimiter},
 };
+use djdns_beacon::{Beacon, limits::*};
+
+use crate::limits::*;
 
 /// Signature checks for all sources together, and for one source.
 const SIGNATURE_CHECK_RATE: Rate =
@@ -149,8 +150,9 @@ impl KnownBeacon {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u32) -> SecretKey {
         let mut seed = [0; 32];

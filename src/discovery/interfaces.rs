@@ -2,21 +2,20 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_beacon::{
+    Beacon,
+    limits::BEACON_ADDRESSES_MAX,
+    scope::{is_global, is_public},
+};
+use djdns_os::{
+    interfaces::{default_routes, ipv6_states},
+    platform::Platform,
+    port_helper::ADDRESS_LABEL,
+};
 use if_addrs::{IfAddr, Interface};
 
-use crate::{
-    beacon::{
-        Beacon,
-        scope::{is_global, is_public},
-    },
-    limits::{BEACON_ADDRESSES_ALWAYS_FITTING, BEACON_ADDRESSES_MAX},
-    os::{
-        interfaces::{default_routes, ipv6_states},
-        platform::Platform,
-        port_helper::ADDRESS_LABEL,
-    },
-    util::sort::CompactSort as _,
-};
+use crate::limits::BEACON_ADDRESSES_ALWAYS_FITTING;
 
 /// The interface addresses on which this node listens, for its beacon. The most useful address comes first.
 ///
@@ -30,7 +29,7 @@ pub fn own_addresses(listening: &[SocketAddr]) -> Vec<SocketAddr> {
 
 /// [`own_addresses`] after the addresses that the operator or the router `stated`, and the addresses that other machines
 /// `observed`.
-pub(crate) fn beacon_addresses(
+pub fn beacon_addresses(
     stated: &[SocketAddr],
     observed: &[SocketAddr],
     listening: &[SocketAddr],
@@ -39,7 +38,7 @@ pub(crate) fn beacon_addresses(
 }
 
 /// The best public IPv6 address of an interface on which this node listens.
-pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<SocketAddr> {
+pub fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<SocketAddr> {
     let mut locals = local_addresses();
     locals.retain(|local| local.interface == interface && local.ip.is_ipv6());
     let is_there = |address: &SocketAddr| locals.iter().any(|local| local.ip == address.ip());
@@ -50,7 +49,7 @@ pub(crate) fn public_ipv6(listening: &[SocketAddr], interface: u32) -> Option<So
 /// The interface addresses that a name can have, the best first: by the default route, then by lifetime.
 ///
 /// Leaves out link-local and deprecated addresses, bridges for containers, and the private addresses of VPNs.
-pub(crate) fn publishable_addresses() -> Vec<IpAddr> {
+pub fn publishable_addresses() -> Vec<IpAddr> {
     let mut locals = local_addresses();
     locals.retain(|local| {
         rank_address(&local.ip) < OFF_LINK_RANK_MAX
@@ -63,7 +62,7 @@ pub(crate) fn publishable_addresses() -> Vec<IpAddr> {
 }
 
 /// Whether an IPv4 address is in the subnet of a bridge to this machine's containers or virtual machines.
-pub(crate) fn is_on_container_bridge(ip: IpAddr) -> bool {
+pub fn is_on_container_bridge(ip: IpAddr) -> bool {
     let IpAddr::V4(ip) = ip else { return false };
 
     active_interfaces().iter().any(|interface| {
@@ -426,8 +425,8 @@ mod tests {
         let stated = parse(&["[2001:db8:1::1]:9", "[2001:db8:1::2]:9"]);
         let mut found = order_beacon_addresses(&stated, &[], &parse(&["[::]:9"]), &locals(&lines));
         let signed = |addresses: &[SocketAddr]| {
-            let key = crate::key::SecretKey::from_seed(&[1; 32]);
-            let letters = crate::limits::PRESENCE_BEACON_BYTES_MAX;
+            let key = djdns_base::key::SecretKey::from_seed(&[1; 32]);
+            let letters = djdns_base::limits::PRESENCE_BEACON_BYTES_MAX;
             Beacon::sign_within(&key, addresses, 4_000_000_000, letters).unwrap()
         };
         assert_eq!(signed(&found).addresses()[..2], stated);

@@ -10,6 +10,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::{MonotonicClock, Tick, Timestamp},
+    util::mutex::lock,
+};
+use djdns_beacon::{Beacon, limits::*};
+use djdns_os::{limits::*, process, runtime};
+use djdns_sync::How;
 use mdns_sd::{
     Receiver, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent, ServiceInfo, TxtProperty,
 };
@@ -23,15 +30,7 @@ use super::{
     intake::{BeaconIntake, IntakeOutcome},
     interfaces::lan_port,
 };
-use crate::{
-    beacon::Beacon,
-    limits::*,
-    os::process,
-    runtime,
-    sync::How,
-    time::{MonotonicClock, Tick, Timestamp},
-    util::mutex::lock,
-};
+use crate::limits::*;
 
 const SERVICE_TYPE: &str = "_djdns._udp.local.";
 
@@ -309,8 +308,9 @@ async fn count_cached_records(daemon: &ServiceDaemon) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn the_cache_is_measured_when_memory_grows() {

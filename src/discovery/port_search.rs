@@ -14,25 +14,28 @@ use std::{
     net::SocketAddrV4,
 };
 
-use self::note::{NatEndpoint, Nonce, SearchNote, VerifiedNote};
-use crate::{
-    beacon::{
-        scope::is_public,
-        ticket::{InvitationTicket, TicketProof},
-    },
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
     time::{Tick, Timestamp},
 };
+use djdns_beacon::{
+    limits::*,
+    scope::is_public,
+    ticket::{InvitationTicket, TicketProof},
+};
 
-pub(crate) mod note;
+use self::note::{NatEndpoint, Nonce, SearchNote, VerifiedNote};
+use crate::limits::*;
+
+pub mod note;
 #[cfg(test)]
 mod tests;
 
 /// What this node knows about the other node of a search.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PeerRelation {
+pub struct PeerRelation {
     /// The pages that the user chose.
     pub pages: Vec<Id>,
     /// Whether the other node is a participant's machine in one of these pages.
@@ -43,7 +46,7 @@ pub(crate) struct PeerRelation {
 
 /// This node at one moment.
 #[derive(Clone, Copy)]
-pub(crate) struct OwnSearchContext<'a> {
+pub struct OwnSearchContext<'a> {
     pub key: &'a SecretKey,
     pub place: NatEndpoint,
     /// A new random nonce.
@@ -53,7 +56,7 @@ pub(crate) struct OwnSearchContext<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PortSearchStep {
+pub enum PortSearchStep {
     /// Leave a note for the other node. `ring`: an address whose doorbell is rung, so that the note is read.
     Publish {
         note: SearchNote,
@@ -76,7 +79,7 @@ pub(crate) enum PortSearchStep {
 
 /// The searches of a node, and their common limits.
 #[derive(Default)]
-pub(crate) struct PortSearches {
+pub struct PortSearches {
     running: BTreeMap<PublicKey, ActivePortSearch>,
     /// The last searches, newest first.
     spent: VecDeque<BudgetCharge>,
@@ -129,7 +132,7 @@ impl PeerRelation {
 
 impl PortSearches {
     /// Offers a search to a node that does not respond. True: a search has begun, and [`PortSearches::next_step`] has to drive it.
-    pub(crate) fn offer_search(
+    pub fn offer_search(
         &mut self,
         to: PublicKey,
         ties: &PeerRelation,
@@ -146,7 +149,7 @@ impl PortSearches {
     }
 
     /// Takes in a note. True: a search has begun, and [`PortSearches::next_step`] has to drive it.
-    pub(crate) fn on_note(
+    pub fn on_note(
         &mut self,
         VerifiedNote { sender, note }: VerifiedNote,
         ties: &PeerRelation,
@@ -188,12 +191,7 @@ impl PortSearches {
     }
 
     /// The next step of the search with a node. After [`PortSearchStep::End`] the caller calls [`PortSearches::end_search`].
-    pub(crate) fn next_step(
-        &mut self,
-        with: &PublicKey,
-        date: Timestamp,
-        now: Tick,
-    ) -> PortSearchStep {
+    pub fn next_step(&mut self, with: &PublicKey, date: Timestamp, now: Tick) -> PortSearchStep {
         let Some(search) = self.running.get_mut(with).filter(|search| now < search.ends_at) else {
             return PortSearchStep::End;
         };
@@ -240,7 +238,7 @@ impl PortSearches {
     }
 
     /// Forgets a search that is over, or whose node is connected. Returns the node's address, if it has sent a note.
-    pub(crate) fn end_search(&mut self, with: &PublicKey) -> Option<SocketAddrV4> {
+    pub fn end_search(&mut self, with: &PublicKey) -> Option<SocketAddrV4> {
         self.turn.take_if(|turn| turn == with);
         Some(self.running.remove(with)?.other?.place.address)
     }

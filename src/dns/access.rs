@@ -36,7 +36,7 @@ impl Prefix {
     }
 
     /// Whether the prefix has more public addresses than an organisation has: more than a /8, or in IPv6 a /16.
-    pub(crate) fn is_too_broad(&self) -> bool {
+    pub fn is_too_broad(&self) -> bool {
         let bits = self.0.prefix_len();
         match self.0.addr() {
             IpAddr::V4(_) => bits < 8,

@@ -3,13 +3,15 @@
 //! The addresses come from pages and never through a CNAME. They are dropped first when a response is too
 //! long.
 
+use djdns_page::record::RecordType;
+
 use super::{
     answer::{Answer, Part, target_at},
     packed_name::Prebuilt,
     query_name::QueryName,
     view::{AuthoritativePage, Authority, PageView, View},
 };
-use crate::{limits::ADDITIONAL_SETS_MAX, page::record::RecordType};
+use crate::limits::ADDITIONAL_SETS_MAX;
 
 const ADDRESS_TYPES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
 

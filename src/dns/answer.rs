@@ -5,6 +5,9 @@
 
 use std::borrow::Cow;
 
+use djdns_base::id::Id;
+use djdns_page::{name::Name, record::RecordType};
+
 pub use super::rcode::Rcode;
 use super::{
     packed_name::{Prebuilt, Record, push_record, records},
@@ -12,11 +15,7 @@ use super::{
     query_name::{QueryName, name_len},
     source::{Source, UpstreamOrigin},
 };
-use crate::{
-    id::Id,
-    limits::EDE_TEXT_BYTES_MAX,
-    page::{name::Name, record::RecordType},
-};
+use crate::limits::EDE_TEXT_BYTES_MAX;
 
 /// The answer to one query.
 #[derive(Clone, Debug, Default)]
@@ -81,25 +80,25 @@ impl ExtendedError {
     }
 }
 
-pub(crate) const EDE_OTHER: u16 = 0;
+pub const EDE_OTHER: u16 = 0;
 pub(super) const EDE_STALE: u16 = 3;
 pub(super) const EDE_CACHED_ERROR: u16 = 13;
 pub(super) const EDE_NOT_READY: u16 = 14;
-pub(crate) const EDE_PROHIBITED: u16 = 18;
+pub const EDE_PROHIBITED: u16 = 18;
 pub(super) const EDE_STALE_NXDOMAIN: u16 = 19;
 pub(super) const EDE_NO_REACHABLE_AUTHORITY: u16 = 22;
 pub(super) const EDE_NOT_AUTHORITATIVE: u16 = 20;
-pub(crate) const EDE_NOT_SUPPORTED: u16 = 21;
+pub const EDE_NOT_SUPPORTED: u16 = 21;
 /// This server made the answer itself (IANA registry of extended DNS errors).
 pub(super) const EDE_SYNTHESIZED: u16 = 29;
 pub(super) const EDE_INVALID_TYPE: u16 = 30;
 
-pub(crate) const CLASS_IN: u16 = 1;
+pub const CLASS_IN: u16 = 1;
 /// Text of the extended error for a page that may be outdated (T6).
 pub(super) const STALE_PAGE_TEXT: &str =
     "this page may be outdated: too few nodes confirm its version";
 /// Text of the extended error for a name outside the pages, by servers without a resolver.
-pub(crate) const NOT_ASKED: &str = "no page has this name, and the query is not forwarded upstream";
+pub const NOT_ASKED: &str = "no page has this name, and the query is not forwarded upstream";
 /// The pseudo-type NXNAME. It exists neither in records nor in queries (RFC 9824 section 3.5).
 pub(super) const NXNAME: RecordType = RecordType(128);
 

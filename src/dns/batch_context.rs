@@ -10,8 +10,8 @@ use super::{
     batch::{Batch, Datagram, ReturnPath, Room},
     cookie::Moment,
     counters::Tally,
-    fast_path::{self, FastPathOutcome, SimpleQuery},
-    hooks::DnsHooks,
+    fast_path,
+    fast_path::{FastPathOutcome, SimpleQuery},
     options::Client,
     query_name::QueryName,
     response_cache::ResponseCache,
@@ -19,10 +19,7 @@ use super::{
     shutdown::ShutdownSignal,
     view::{Authority, BatchLookup},
 };
-use crate::{
-    hooks::Features,
-    limits::{DNS_WORKERS_MAX, PAGE_QUERIES_RESERVED},
-};
+use crate::limits::{DNS_WORKERS_MAX, PAGE_QUERIES_RESERVED};
 
 /// Takes a query that must wait, with the way back to its client.
 type DeferQueryFn<'a> = dyn FnMut(PendingResponseFuture, ReturnPath) + 'a;
@@ -158,7 +155,7 @@ impl<'s> BatchContext<'s> {
     ) -> Result<usize, NoAnswerYet> {
         let service = self.service;
         let client = from.ip();
-        if Features::may_answer_query(view, simple.path, simple.qtype, client) {
+        if view.may_answer_with_gateway(simple.path, simple.qtype, client) {
             return self.answer_by_general_path(message, from, buffer).map(|(len, _)| len);
         }
 

@@ -5,16 +5,14 @@ use std::{
     net::{IpAddr, SocketAddr, TcpListener, UdpSocket},
 };
 
+use djdns_os::{platform::Platform, sockets, udp};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use super::{
     port_owner::{self, Holder},
     workers,
 };
-use crate::{
-    limits::{DNS_UDP_BUFFER_BYTES, DNS_UDP_SEND_BYTES},
-    os::{platform::Platform, sockets, udp},
-};
+use crate::limits::{DNS_UDP_BUFFER_BYTES, DNS_UDP_SEND_BYTES};
 
 /// Why a socket cannot be bound.
 #[derive(Debug, thiserror::Error)]

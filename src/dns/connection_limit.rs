@@ -9,9 +9,8 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::util::mutex::lock;
 use tokio::sync::Notify;
-
-use crate::util::mutex::lock;
 
 /// The open connections. Cheap to clone.
 #[derive(Clone)]

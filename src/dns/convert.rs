@@ -1,5 +1,6 @@
 //! Converts names and records between wire form and hickory's types.
 
+use djdns_page::{name::Name, record::RecordType};
 use hickory_proto::{
     rr::{
         self, RData, Record,
@@ -8,15 +9,13 @@ use hickory_proto::{
     serialize::binary::{BinDecodable, BinDecoder, BinEncodable, BinEncoder, NameEncoding},
 };
 
-use crate::page::{name::Name, record::RecordType};
-
 /// Reads the name at the start of `wire`, and keeps its letter case.
 pub(super) fn read_name(wire: &[u8]) -> Option<rr::Name> {
     rr::Name::read(&mut BinDecoder::new(wire)).ok()
 }
 
 /// The name in lower case.
-pub(crate) fn from_hickory_name(name: &rr::Name) -> Option<Name> {
+pub fn from_hickory_name(name: &rr::Name) -> Option<Name> {
     let mut wire = Vec::with_capacity(name.len() + 1);
     for label in name {
         wire.push(u8::try_from(label.len()).ok()?);
@@ -60,7 +59,7 @@ pub(super) fn to_hickory_record(
 }
 
 /// The wire form without name compression.
-pub(crate) fn encode_uncompressed(value: &dyn BinEncodable) -> Option<Vec<u8>> {
+pub fn encode_uncompressed(value: &dyn BinEncodable) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     let mut encoder = BinEncoder::new(&mut bytes);
     encoder.set_name_encoding(NameEncoding::Uncompressed);

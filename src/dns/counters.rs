@@ -98,7 +98,7 @@ pub struct Times {
 
 /// Upper bounds of the histogram's buckets, ascending (choice: from the latency of an answer from memory to
 /// the patience of a person).
-pub(crate) const BOUNDS: [Duration; 15] = [
+pub const BOUNDS: [Duration; 15] = [
     Duration::from_micros(50),
     Duration::from_micros(100),
     Duration::from_micros(250),

@@ -32,7 +32,7 @@ pub(super) mod doq;
 mod tls;
 mod write_timeout;
 
-pub(crate) use doh::PATH as DOH_PATH;
+pub use doh::PATH as DOH_PATH;
 pub use tls::{Tls, TlsError};
 
 /// Addresses of the encrypted listeners, by protocol. With port 0 the system chooses a port.

@@ -8,6 +8,13 @@ mod opt;
 
 use std::ptr;
 
+use djdns_base::{id::Id, util::octets};
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+use djdns_page::{
+    apex,
+    limits::{NAME_BYTES_MAX, NEGATIVE_TTL},
+    record::RecordType,
+};
 pub(super) use opt::{CookieOption, EMPTY_OPT_BYTES, QueryOpt, begins_with_cookie};
 
 use super::{
@@ -23,15 +30,7 @@ use super::{
     suffix,
     view::{AuthoritativePage, Authority, PageView, UNTRUSTED_PATH_TTL, View},
 };
-use crate::{
-    id::Id,
-    limits::{
-        ADDITIONAL_SETS_MAX, NAME_BYTES_MAX, NEGATIVE_TTL, UDP_ANSWER_BYTES_MAX,
-        UDP_ANSWER_BYTES_PLAIN,
-    },
-    page::{apex, record::RecordType},
-    util::octets,
-};
+use crate::limits::{ADDITIONAL_SETS_MAX, UDP_ANSWER_BYTES_PLAIN};
 
 /// A written answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,10 +8,11 @@ mod recursion;
 
 use std::{iter::successors, pin::Pin, time::Duration};
 
+use djdns_page::record::RecordType;
 use tokio::time::{sleep, timeout_at};
 
 use self::recursion::RecursionContext;
-pub(crate) use self::recursion::ServerPageFetcher;
+pub use self::recursion::ServerPageFetcher;
 use super::{
     Answer, OutsideQuery, Rcode, Resolver, View,
     answer::{
@@ -22,16 +23,13 @@ use super::{
     query_name::QueryName,
     referral::{Referral, find_alias_target},
 };
-use crate::{
-    limits::{CNAME_CHAIN_MAX, FORWARD_DEADLINE, FORWARD_FAREWELL},
-    page::record::RecordType,
-};
+use crate::limits::{CNAME_CHAIN_MAX, FORWARD_DEADLINE, FORWARD_FAREWELL};
 
 /// How long all steps of one query may take.
 const QUERY_TIMEOUT: Duration = FORWARD_DEADLINE.saturating_sub(FORWARD_FAREWELL);
 
 /// Whether other servers have the rest of an answer to a query for `asked`.
-pub(crate) fn continues_outside_pages(answer: &Answer<'_>, asked: &QueryName) -> bool {
+pub fn continues_outside_pages(answer: &Answer<'_>, asked: &QueryName) -> bool {
     answer.outside.is_some() || Referral::is_in_answer(answer, asked)
 }
 
@@ -50,7 +48,7 @@ pub(super) fn ends_in_loop(answer: &Answer<'_>, asked: &QueryName) -> bool {
 type AnswerFuture<'a, 'v> = Pin<Box<dyn Future<Output = Answer<'v>> + Send + 'a>>;
 
 /// Continues the answer `begun`, whose aliases lead out of the pages. `wanted` is the query.
-pub(crate) fn follow_aliases<'a, 'v: 'a>(
+pub fn follow_aliases<'a, 'v: 'a>(
     view: &'v View,
     begun: Answer<'v>,
     wanted: OutsideQuery,

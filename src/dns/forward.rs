@@ -23,6 +23,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, time::Tick, util::mutex::lock};
+use djdns_page::{name::Name, record::RecordType};
 use futures_util::future::BoxFuture;
 
 use super::{
@@ -32,34 +34,28 @@ use super::{
     service::{LookupFuture, OutsideQuery},
     zone_resolver::{AttemptBudget, DelegatedZone, ZoneError, ZoneResolver},
 };
-use crate::{
-    id::Id,
-    limits::*,
-    page::{name::Name, record::RecordType},
-    time::Tick,
-    util::mutex::lock,
-};
+use crate::limits::*;
 
-pub(crate) mod bailiwick;
+pub mod bailiwick;
 pub(crate) mod cache;
-pub(crate) mod dns64;
-pub(crate) mod dnssec;
-pub(crate) mod exchange;
+pub mod dns64;
+pub mod dnssec;
+pub mod exchange;
 mod flights;
-pub(crate) mod home;
+pub mod home;
 mod local;
 pub(crate) mod loops;
 mod network;
 mod policy;
-pub(crate) mod pool;
+pub mod pool;
 mod ports;
-pub(crate) mod reply;
-pub(crate) mod secure;
+pub mod reply;
+pub mod secure;
 mod servers;
 mod signals;
 
 use cache::{Freshness, Hit};
-pub(crate) use network::portal::PortalUnavailable;
+pub use network::portal::PortalUnavailable;
 use network::{ForwardingState, zones::server_set_id};
 pub use secure::Roots;
 
@@ -97,7 +93,7 @@ pub struct Counters {
 
 /// What validation has found in the current network.
 #[derive(Debug, Default)]
-pub(crate) struct ValidationFaults {
+pub struct ValidationFaults {
     /// The upstreams that remove signatures.
     pub stripping: Vec<Upstream>,
     /// The upstreams that forge addresses.
@@ -112,7 +108,7 @@ pub(crate) struct ValidationFaults {
 
 impl ValidationFaults {
     /// Whether the answers of an upstream fail validation, whatever their domain.
-    pub(crate) fn blames(&self, upstream: &Upstream) -> bool {
+    pub fn blames(&self, upstream: &Upstream) -> bool {
         [&self.stripping, &self.forging, &self.keyless].iter().any(|list| list.contains(upstream))
     }
 }
@@ -181,7 +177,7 @@ impl Forward {
     }
 
     /// Empties the cache, including expired answers and failures. Returns the number of removed answers.
-    pub(crate) fn flush_cache(&self) -> usize {
+    pub fn flush_cache(&self) -> usize {
         // It is freed here, outside its lock.
         let cache = self.current_network().take_cache();
         self.0.changes.fetch_add(1, Ordering::Relaxed);
@@ -198,18 +194,18 @@ impl Forward {
     }
 
     /// Waits until [`Forward::find_loops`] has found a loop.
-    pub(crate) async fn wait_for_loop_detected(&self) {
+    pub async fn wait_for_loop_detected(&self) {
         self.0.loop_found.notified().await;
     }
 
     /// The chain of trust of a name, if answers are validated.
-    pub(crate) async fn chain_of_trust(&self, name: &QueryName) -> Option<dnssec::TrustChain> {
+    pub async fn chain_of_trust(&self, name: &QueryName) -> Option<dnssec::TrustChain> {
         let network = self.current_network();
         Some(Box::pin(network.validator()?.trace_chain_of_trust(&network, name)).await)
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.
-    pub(crate) fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+    pub fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
         self.current_network().find_out_of_zone_answer(name)
     }
 
@@ -243,7 +239,7 @@ impl Forward {
     }
 
     /// What validation has found in the current network.
-    pub(crate) fn validation_faults(&self) -> ValidationFaults {
+    pub fn validation_faults(&self) -> ValidationFaults {
         let network = self.current_network();
         let Some(validator) = network.validator() else { return ValidationFaults::default() };
 
@@ -266,17 +262,17 @@ impl Forward {
     }
 
     /// The resolvers that get a name of the home, in order. Empty if the name goes to the upstreams.
-    pub(crate) fn home_resolvers(&self, name: &QueryName) -> Vec<Upstream> {
+    pub fn home_resolvers(&self, name: &QueryName) -> Vec<Upstream> {
         self.current_network().home_resolvers(name)
     }
 
     /// The network's resolvers that would get a name with the user's consent.
-    pub(crate) fn resolvers_needing_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
+    pub fn resolvers_needing_consent_for(&self, name: &QueryName) -> Vec<Upstream> {
         self.current_network().resolvers_needing_consent_for(name)
     }
 
     /// The network's resolvers, if they do not respond to queries for the home's names.
-    pub(crate) fn unresponsive_home_resolvers(&self) -> Vec<Upstream> {
+    pub fn unresponsive_home_resolvers(&self) -> Vec<Upstream> {
         self.current_network().unresponsive_home_resolvers()
     }
 
@@ -286,7 +282,7 @@ impl Forward {
     }
 
     /// Number of cached answers, and their approximate size in bytes.
-    pub(crate) fn cache_size(&self) -> (usize, usize) {
+    pub fn cache_size(&self) -> (usize, usize) {
         self.current_network().cache_size()
     }
 

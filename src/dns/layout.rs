@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::page::record::RecordType;
+use djdns_page::record::RecordType;
 
 pub(super) const HEADER_BYTES: usize = 12;
 /// Offsets of the header's counts.

@@ -13,6 +13,7 @@ use std::{
     sync::Arc,
 };
 
+use djdns_os::{open_files, udp};
 use tokio::{
     sync::{Semaphore, watch},
     task::JoinSet,
@@ -29,12 +30,9 @@ use super::{
     stream::StreamListener,
     workers::{self, UdpWorkers, WorkerContext},
 };
-use crate::{
-    limits::{
-        DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_TCP_CONNECTIONS_MAX, FORWARD_WAITING_MAX,
-        FORWARD_WAITING_MIN, PAGE_QUERIES_RESERVED,
-    },
-    os::{open_files, udp},
+use crate::limits::{
+    DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_TCP_CONNECTIONS_MAX, FORWARD_WAITING_MAX,
+    FORWARD_WAITING_MIN, PAGE_QUERIES_RESERVED,
 };
 
 /// Bound sockets that are not served yet.

@@ -4,6 +4,9 @@
 
 use std::borrow::Cow;
 
+use djdns_base::{id::Id, limits::PAGES_MEMORY_MAX};
+use djdns_page::{apex, limits::NEGATIVE_TTL, name::Name, record::RecordType};
+
 use super::{
     additional,
     answer::{
@@ -20,11 +23,7 @@ use super::{
     suffix,
     view::{AuthoritativePage, Authority, PageProvenance, PageView, Trouble, View},
 };
-use crate::{
-    id::Id,
-    limits::{CNAME_CHAIN_MAX, NEGATIVE_TTL, OWN_NAME_TTL, PAGES_MEMORY_MAX},
-    page::{apex, name::Name, record::RecordType},
-};
+use crate::limits::{CNAME_CHAIN_MAX, OWN_NAME_TTL};
 
 mod light;
 
@@ -71,7 +70,7 @@ impl<'v> Answer<'v> {
     }
 
     /// Looks up a name in the pages: RFC 1034 section 4.3.2, repeated for each alias.
-    pub(crate) fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
+    pub fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
         let mut search = LookupState {
             view,
             qtype,
@@ -126,7 +125,7 @@ fn describe_hidden_name(view: &View, name: &QueryName) -> Option<String> {
 }
 
 /// Names that this machine gives itself and a page has as well: the page answers them.
-pub(crate) fn local_names_shadowed_by_pages(view: &View) -> Vec<Name> {
+pub fn local_names_shadowed_by_pages(view: &View) -> Vec<Name> {
     let names = view.local_overrides().all().filter_map(QueryName::read);
     let is_page = |name: &QueryName| {
         // The first check is much faster, and rules out the names of a blocklist.
@@ -137,7 +136,7 @@ pub(crate) fn local_names_shadowed_by_pages(view: &View) -> Vec<Name> {
 }
 
 /// Whether a page answers a domain without delegating it, so that a forwarding rule does not count for it.
-pub(crate) fn is_answered_by_page(view: &View, domain: &Name) -> bool {
+pub fn is_answered_by_page(view: &View, domain: &Name) -> bool {
     let answer = Answer::look_up(view, &QueryName::from(domain), RecordType::A);
     answer.source == Source::Page && answer.authoritative
 }
@@ -537,7 +536,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::dns::Overrides;
+    use crate::Overrides;
 
     fn name(text: &str) -> Name {
         Name::parse(text).unwrap()

@@ -11,12 +11,10 @@
 //!
 //! A record whose owner is the queried name can thereby be copied into a response unchanged.
 
-use crate::{
-    id::Id,
-    page::{
-        entry::{RecordSets, Records},
-        record::{PageLink, RecordType},
-    },
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::{RecordSets, Records},
+    record::{PageLink, RecordType},
 };
 
 /// A name that exists in a page: with record sets, or an empty non-terminal (RFC 8020).
@@ -168,7 +166,7 @@ impl<'v> PackedName<'v> {
 
     /// Whether there is an NS record set: a delegation, because the apex NS is not stored.
     #[inline]
-    pub(crate) fn is_delegation(self) -> bool {
+    pub fn is_delegation(self) -> bool {
         self.0[0] & FLAG_DELEGATION != 0
     }
 
@@ -179,7 +177,7 @@ impl<'v> PackedName<'v> {
 
     /// Whether there is a DNAME.
     #[inline]
-    pub(crate) fn is_subtree_alias(self) -> bool {
+    pub fn is_subtree_alias(self) -> bool {
         self.0[0] & FLAG_SUBTREE_ALIAS != 0
     }
 

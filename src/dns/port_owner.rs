@@ -1,3 +1,3 @@
 //! Finds the process that uses a port, for error messages.
 
-pub(crate) use crate::os::port_owner::{Holder, of};
+pub(crate) use djdns_os::port_owner::{Holder, of};

@@ -7,6 +7,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use djdns_page::record::RecordType;
 use hickory_proto::rr::{DNSClass, rdata::opt::EdnsOption};
 use hickory_server::{net::xfer::Protocol, server::Request};
 
@@ -16,7 +17,6 @@ use super::{
     layout,
     query_name::QueryName,
 };
-use crate::page::record::RecordType;
 
 /// A message that must be answered.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ pub struct Question<'q> {
 
 impl Question<'_> {
     /// Whether the question asks for records of class IN. Class ANY includes them (RFC 1035 section 3.2.5).
-    pub(crate) fn includes_class_in(&self) -> bool {
+    pub fn includes_class_in(&self) -> bool {
         matches!(DNSClass::from(self.class), DNSClass::IN | DNSClass::ANY)
     }
 }
@@ -197,12 +197,12 @@ impl<'q> Query<'q> {
     }
 
     /// Whether this is a dynamic update (RFC 2136). Its zone section is read as the question.
-    pub(crate) fn is_update(&self) -> bool {
+    pub fn is_update(&self) -> bool {
         self.opcode == OPCODE_UPDATE
     }
 
     /// Whether this asks for a zone transfer.
-    pub(crate) fn is_transfer(&self) -> bool {
+    pub fn is_transfer(&self) -> bool {
         let qtype = self.question.as_ref().map(|question| question.qtype);
         self.is_question() && matches!(qtype, Some(RecordType::AXFR | RecordType::IXFR))
     }

@@ -1,6 +1,6 @@
 //! The queried name in lower case, with the offsets of its labels. It needs no allocation.
 
-use crate::{limits::NAME_BYTES_MAX, page::name::Name};
+use djdns_page::{limits::NAME_BYTES_MAX, name::Name};
 
 /// An absolute name in lower-case wire form, with the offsets of its labels. Every name above it is a slice
 /// of it, so lookups need no allocation.
@@ -31,7 +31,7 @@ impl QueryName {
     /// Does the same as [`QueryName::read`], and overwrites this name. After `false` its content is
     /// undefined.
     #[inline(always)]
-    pub(crate) fn read_into(&mut self, bytes: &[u8]) -> bool {
+    pub fn read_into(&mut self, bytes: &[u8]) -> bool {
         let mut at = 0;
         let mut labels = 0;
         loop {
@@ -80,7 +80,7 @@ impl QueryName {
 
     /// The label at which the name `above` begins, if this name is at or below it.
     #[inline]
-    pub(crate) fn cut_at(&self, above: &[u8]) -> Option<usize> {
+    pub fn cut_at(&self, above: &[u8]) -> Option<usize> {
         let start = self.wire().len().checked_sub(above.len())?;
         let label =
             self.starts[..=self.labels()].iter().position(|at| usize::from(*at) == start)?;

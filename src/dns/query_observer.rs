@@ -41,13 +41,13 @@ impl QueryObserver {
     }
 
     /// Turns the query log on or off.
-    pub(crate) fn set_logging(&self, on: bool) {
+    pub fn set_logging(&self, on: bool) {
         self.is_logging.store(on, Ordering::Relaxed);
     }
 
     /// Whether the query log is on.
     #[inline]
-    pub(crate) fn is_logging(&self) -> bool {
+    pub fn is_logging(&self) -> bool {
         self.is_logging.load(Ordering::Relaxed)
     }
 

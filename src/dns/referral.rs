@@ -4,6 +4,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use djdns_base::id::Id;
+use djdns_page::record::RecordType;
+
 use super::{
     Answer, Rcode, Source, View,
     answer::{MissingPage, Part},
@@ -12,11 +15,7 @@ use super::{
     view::{AuthoritativePage, Authority},
     zone_resolver::DelegatedZone,
 };
-use crate::{
-    id::Id,
-    limits::{SERVER_ADDRESSES_MAX, ZONE_SERVERS_MAX},
-    page::record::RecordType,
-};
+use crate::limits::{SERVER_ADDRESSES_MAX, ZONE_SERVERS_MAX};
 
 /// A zone cut above a name.
 pub(super) struct Referral {
@@ -220,7 +219,7 @@ impl NameServerTarget {
 }
 
 /// The zone that an answer to `asked` refers to, and its name servers: at most one more than are used.
-pub(crate) fn extract_delegation(
+pub fn extract_delegation(
     answer: &Answer<'_>,
     asked: &QueryName,
 ) -> Option<(QueryName, Vec<QueryName>)> {
@@ -259,7 +258,7 @@ pub(super) fn extract_addresses<'a, 'v: 'a>(
 }
 
 /// The target of the alias at `name`, in an answer to a query for `asked`.
-pub(crate) fn find_alias_target(
+pub fn find_alias_target(
     found: &Answer<'_>,
     name: &QueryName,
     asked: &QueryName,

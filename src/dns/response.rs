@@ -5,6 +5,8 @@
 //! Addresses keep the order that the page or the upstream gives them, and are not rotated. The length counts after compression, which
 //! covers owners, and the names in CNAME, MX, NS, PTR and SOA records.
 
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+use djdns_page::record::RecordType;
 use hickory_proto::{
     ProtoError,
     op::{Edns, EmitAndCount, MessageType, Metadata, OpCode, ResponseCode, emit_message_parts},
@@ -21,10 +23,7 @@ use super::{
     source::Source,
     wire::{EDE_OPTION, EdnsOption, Transport},
 };
-use crate::{
-    limits::{DNS_PADDING_BLOCK, UDP_ANSWER_BYTES_MAX},
-    page::record::RecordType,
-};
+use crate::limits::DNS_PADDING_BLOCK;
 
 mod long;
 

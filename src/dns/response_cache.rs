@@ -10,6 +10,7 @@
 
 use std::{hash::BuildHasher, iter, mem, ptr};
 
+use djdns_base::util::octets;
 use foldhash::quality::RandomState;
 
 use super::{
@@ -22,10 +23,7 @@ use super::{
     view::BatchLookup,
     wire,
 };
-use crate::{
-    limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX},
-    util::octets,
-};
+use crate::limits::{DNS_REPLIES_HELD, DNS_REPLIES_PER_WORKER, DNS_REPLY_BYTES_MAX};
 
 /// Responses of the last seconds.
 pub(crate) struct ResponseCache {
@@ -306,7 +304,7 @@ impl<'q> ResponseCacheKey<'q> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dns::query_name::QueryName;
+    use crate::query_name::QueryName;
 
     fn query(name: &[u8], flags: [u8; 2], opt: &[u8]) -> Vec<u8> {
         let head = [7, 8, flags[0], flags[1], 0, 1, 0, 0, 0, 0, 0, u8::from(!opt.is_empty())];

@@ -21,6 +21,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 use hickory_server::net::xfer::Protocol;
 use tokio::time::{sleep, timeout};
 
@@ -28,23 +29,22 @@ use super::{
     Access, Answer, Cookies, Fetch, Query, QueryObserver, Rcode, Source, Transport, View,
     answer::{EDE_NOT_READY, EDE_OTHER, EDE_PROHIBITED, MissingPage},
     cookie::Moment,
-    fast_path::{self, FastPathOutcome, SimpleQuery, WrittenAnswer},
-    follow::{self, ServerPageFetcher},
-    hooks::DnsHooks,
+    fast_path,
+    fast_path::{FastPathOutcome, SimpleQuery, WrittenAnswer},
+    follow,
+    follow::ServerPageFetcher,
+    hooks::AnswerOverride,
     lookup::ALIAS_LOOP_TEXT,
-    options::{self, Client},
+    options,
+    options::Client,
     query::{Fault, Keepalive, parse_request},
     query_name::QueryName,
     response::DnsResponse,
     transfer::{Transfer, Transfers, tsig::ResponseSigner},
     wire,
 };
-use crate::{
-    hooks::Features,
-    limits::{
-        HOSTS_LOAD_TIMEOUT, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
-        UDP_ANSWER_BYTES_MAX,
-    },
+use crate::limits::{
+    HOSTS_LOAD_TIMEOUT, HOSTS_POLL_INTERVAL, MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE,
 };
 
 pub(super) mod face;
@@ -52,12 +52,12 @@ mod signed;
 mod waiting;
 
 use face::Face;
-pub(crate) use signed::{
+pub use signed::{
     MessageRoute, ParsedMessage, QueryingCredential, SignedMessageHandler, TsigParseResult,
 };
 use waiting::PendingQuery;
-pub(super) use waiting::{CompletedResponse, PendingResponseFuture, QueryStartOutcome};
-pub(crate) use waiting::{JobResult, PendingWork, SignedMessageJob};
+pub(super) use waiting::{CompletedResponse, PendingResponseFuture};
+pub use waiting::{JobResult, PendingWork, QueryStartOutcome, SignedMessageJob};
 
 pub use super::resolver::{LookupFuture, OutsideQuery, Resolver};
 
@@ -74,7 +74,7 @@ pub enum Reply {
 }
 
 /// A transport's next step with a message.
-pub(super) enum MessageDispatch {
+pub enum MessageDispatch {
     /// Nothing, for this reason.
     Silence(&'static str),
     /// Send this response, which comes from this source.
@@ -87,7 +87,7 @@ pub(super) enum MessageDispatch {
 
 /// How a message reaches the service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TransportKind {
+pub enum TransportKind {
     /// A UDP datagram from this port.
     Datagram(u16),
     /// A TCP or TLS connection, which can carry a zone transfer.
@@ -99,7 +99,7 @@ pub(crate) enum TransportKind {
 }
 
 /// The inputs of a response, apart from the query.
-pub(crate) struct RequestContext {
+pub struct RequestContext {
     pub client: Client,
     pub signing: ResponseSigner,
     /// Set if a credential has signed a query for one of its names.
@@ -129,6 +129,7 @@ pub(super) struct ServiceComponents {
     pub(super) observer: Option<QueryObserver>,
     transfers: Option<Transfers>,
     signed_handler: Option<Arc<dyn SignedMessageHandler>>,
+    answer_override: Option<AnswerOverride>,
 }
 
 impl Service {
@@ -144,6 +145,7 @@ impl Service {
             observer: None,
             transfers: None,
             signed_handler: None,
+            answer_override: None,
         }))
     }
 
@@ -185,8 +187,14 @@ impl Service {
 
     /// Adds the handler of signed messages.
     #[must_use]
-    pub(crate) fn with_signed_handler(self, handler: Arc<dyn SignedMessageHandler>) -> Service {
+    pub fn with_signed_handler(self, handler: Arc<dyn SignedMessageHandler>) -> Service {
         self.with_components(|parts| parts.signed_handler = Some(handler))
+    }
+
+    /// Adds answers that replace those of the pages.
+    #[must_use]
+    pub fn with_answer_override(self, answer: AnswerOverride) -> Service {
+        self.with_components(|parts| parts.answer_override = Some(answer))
     }
 
     /// Answers a message if that needs no waiting. No input makes this panic.
@@ -225,7 +233,7 @@ impl Service {
     }
 
     /// Parses a message, and answers it if that needs no waiting.
-    pub(super) fn dispatch_message(
+    pub fn dispatch_message(
         &self,
         message: &[u8],
         client: Client,
@@ -342,7 +350,7 @@ impl Service {
 
         let view = self.0.views.load();
         let recursive = self.0.outside.is_some();
-        if Features::may_answer_query(&view, simple.path, simple.qtype, client.address) {
+        if view.may_answer_with_gateway(simple.path, simple.qtype, client.address) {
             return None;
         }
 
@@ -568,7 +576,7 @@ impl Service {
 
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, ResponseSigner::None);
-        let feature_answer = || Features::answer_query(view, query, client.address);
+        let feature_answer = || self.0.answer_override?(view, query, client.address);
         let mut answer = self
             .answer_from_edns_options(query, client)
             .or_else(|| if is_signed { None } else { feature_answer() })
@@ -696,11 +704,10 @@ impl Answer<'_> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{
-        dns::{Overrides, shutdown::ShutdownSignal},
-        page::name::Name,
-    };
+    use crate::{Overrides, shutdown::ShutdownSignal};
 
     #[tokio::test(start_paused = true)]
     async fn only_outside_names_wait_for_the_hosts_file() {

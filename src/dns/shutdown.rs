@@ -6,11 +6,11 @@ use crate::limits::DNS_FAREWELL;
 
 /// Signals the shutdown. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct ShutdownSignal(watch::Receiver<()>);
+pub struct ShutdownSignal(watch::Receiver<()>);
 
 impl ShutdownSignal {
     /// The shutdown begins when the sender is dropped.
-    pub(super) fn from_receiver(stopped: watch::Receiver<()>) -> ShutdownSignal {
+    pub fn from_receiver(stopped: watch::Receiver<()>) -> ShutdownSignal {
         ShutdownSignal(stopped)
     }
 

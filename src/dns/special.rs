@@ -6,14 +6,14 @@
 
 use std::{collections::HashMap, net::IpAddr, sync::LazyLock};
 
-use foldhash::quality::RandomState;
-
-use super::{answer::Rcode, query_name::QueryName};
-use crate::page::{
+use djdns_page::{
     apex,
     name::{Name, parse_labels},
     record::RecordType,
 };
+use foldhash::quality::RandomState;
+
+use super::{answer::Rcode, query_name::QueryName};
 
 /// The special names, without the excepted ones.
 #[derive(Clone, Debug, Default)]
@@ -23,7 +23,7 @@ pub struct Special {
 
 /// The answer for a special name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Local {
+pub struct Local {
     /// Index of the label at which the special zone begins.
     pub zone: usize,
     pub rcode: Rcode,
@@ -57,7 +57,7 @@ impl Special {
     }
 
     /// The answer for this name and type. `None` when the name is not special.
-    pub(crate) fn look_up(&self, name: &QueryName, qtype: RecordType) -> Option<Local> {
+    pub fn look_up(&self, name: &QueryName, qtype: RecordType) -> Option<Local> {
         let find = |label| Some((label, ZONES.get(name.suffix(label))?));
         let (zone, (rule, why)) = (0..name.labels()).find_map(find)?;
         // There may be thousands of exceptions, so only special names are compared with them.
@@ -95,7 +95,7 @@ pub(crate) fn local_network_zones() -> impl Iterator<Item = Name> {
 
 /// Whether an address belongs to a home or company network: private (RFC 1918, RFC 4193), shared (RFC 6598) or
 /// link-local. Loopback addresses do not.
-pub(crate) fn is_private_address(address: IpAddr) -> bool {
+pub fn is_private_address(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(ip) => {
             let [first, second, ..] = ip.octets();

@@ -6,20 +6,21 @@
 use super::query_name::QueryName;
 
 /// The suffix in wire form, the root's zero octet included.
-pub(crate) const SUFFIX: &[u8] = b"\x05djdns\x03alt\x00";
+pub const SUFFIX: &[u8] = b"\x05djdns\x03alt\x00";
 /// Number of its labels.
 const SUFFIX_LABEL_COUNT: usize = 2;
 
 /// Removes the suffix. `None` when the name does not have it.
-pub(crate) fn strip(name: &QueryName) -> Option<QueryName> {
+pub fn strip(name: &QueryName) -> Option<QueryName> {
     let end = name.labels().checked_sub(SUFFIX_LABEL_COUNT)?;
     (name.suffix(end) == SUFFIX).then(|| name.graft(end, &[0]))?
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     #[test]
     fn a_name_below_the_suffix_is_stripped() {

@@ -12,13 +12,13 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::util::octets;
 use foldhash::{
     SharedSeed,
     quality::{FoldHasher, RandomState},
 };
 
 use super::packed_name::PackedName;
-use crate::util::octets;
 
 mod builder;
 mod radix_vec;
@@ -417,10 +417,10 @@ fn name_bytes_at<'b>(ends: &[[u8; END_OFFSET_BYTES]], nodes: &'b [u8], n: usize)
 mod tests {
     use std::collections::BTreeMap;
 
+    use djdns_page::entry::RecordSets;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::page::entry::RecordSets;
 
     fn node(owner: &[u8], children: u32) -> Vec<u8> {
         PackedName::build(owner, children, &RecordSets::NONE, 0)

@@ -12,6 +12,10 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::id::Id;
+use djdns_page::{
+    Page, apex, apex::Nameservers, credential::Credential, name::Name, record::RecordType,
+};
 use imbl::OrdMap;
 use tokio::sync::Semaphore;
 
@@ -21,44 +25,33 @@ use super::{
     answer::{EDE_NOT_READY, EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED, Part},
     query::Question,
 };
-use crate::{
-    id::Id,
-    limits::TRANSFERS_MAX,
-    page::{
-        Page,
-        apex::{self, Nameservers},
-        credential::Credential,
-        name::Name,
-        record::RecordType,
-    },
-};
+use crate::limits::TRANSFERS_MAX;
 
 mod ixfr;
-pub(crate) mod metrics;
+pub mod metrics;
 pub(crate) mod notify;
-pub(crate) mod public_serial;
-pub(crate) mod public_zone;
+pub mod public_serial;
+pub mod public_zone;
 mod records;
-pub(crate) mod refusal;
+pub mod refusal;
 pub(crate) mod secondaries;
-pub(crate) mod secondary;
-pub(crate) mod serial_checks;
+pub mod secondary;
+pub mod serial_checks;
 mod stream;
 #[cfg(test)]
 mod tests;
-pub(crate) mod tsig;
+pub mod tsig;
 
+use ixfr::IxfrDiff;
 pub use ixfr::SealedZone;
 pub(crate) use ixfr::ZoneHistory;
 pub(crate) use metrics::TransferMetrics;
+use metrics::{RunningTransfer, TransferEvent};
 pub use notify::{Notifier, NotifyOutcome};
-pub(crate) use secondaries::{Moment, Secondaries};
+use refusal::Refusal;
+pub use secondaries::{Moment, Secondaries};
 pub(crate) use stream::Transfer;
 pub use tsig::{Algorithm, Key};
-
-use ixfr::IxfrDiff;
-use metrics::{RunningTransfer, TransferEvent};
-use refusal::Refusal;
 use tsig::{Fault, MalformedTsig, ResponseSigner, Signer, TsigMessage};
 
 /// Which clients may transfer pages.
@@ -83,27 +76,27 @@ impl Rules {
 
     /// Names the public nameservers of pages. They have copies of the zones, which these rules transfer.
     #[must_use]
-    pub(crate) fn with_public(self, public: BTreeMap<Name, Nameservers>) -> Rules {
+    pub fn with_public(self, public: BTreeMap<Name, Nameservers>) -> Rules {
         Rules { public, ..self }
     }
 
     /// Limits the key to these pages.
     #[must_use]
-    pub(crate) fn with_pages(self, pages: Option<BTreeSet<Name>>) -> Rules {
+    pub fn with_pages(self, pages: Option<BTreeSet<Name>>) -> Rules {
         Rules { pages, ..self }
     }
 
     /// Whether the key may transfer this page.
-    pub(crate) fn allows_page(&self, page: &Name) -> bool {
+    pub fn allows_page(&self, page: &Name) -> bool {
         self.pages.as_ref().is_none_or(|pages| pages.contains(page))
     }
 
     /// The public domains that the key may transfer.
-    pub(crate) fn public_domains(&self) -> impl Iterator<Item = (&Name, &Nameservers)> {
+    pub fn public_domains(&self) -> impl Iterator<Item = (&Name, &Nameservers)> {
         self.public.iter().filter(|(name, _)| self.allows_page(name))
     }
 
-    pub(crate) fn is_public_domain(&self, page: &Name) -> bool {
+    pub fn is_public_domain(&self, page: &Name) -> bool {
         self.public.contains_key(page) && self.allows_page(page)
     }
 
@@ -183,13 +176,13 @@ impl Transfers {
     }
 
     /// The key under which the daemon puts the one zone that has this name.
-    pub(crate) fn zone_key(name: &Name) -> Id {
+    pub fn zone_key(name: &Name) -> Id {
         Id::hash(&[b"zone/", name.wire()])
     }
 
     /// Sets the newest state of a public domain, which has the names of its subpages. Unless the state `continues` the
     /// earlier states, every secondary gets the whole zone.
-    pub(crate) fn update_public_domain(&self, name: &Name, now: SealedZone, continues: bool) {
+    pub fn update_public_domain(&self, name: &Name, now: SealedZone, continues: bool) {
         let zones = self.shared.zones.load();
         let key = Transfers::zone_key(name);
         let mut zone = match zones.get(&key).filter(|_| continues) {
@@ -201,7 +194,7 @@ impl Transfers {
     }
 
     /// Drops the zone under [`Transfers::zone_key`]. Returns whether there was one.
-    pub(crate) fn remove_zone(&self, name: &Name) -> bool {
+    pub fn remove_zone(&self, name: &Name) -> bool {
         let rest = self.shared.zones.load().extract(&Transfers::zone_key(name));
         rest.map(|(_, rest)| self.shared.zones.store(Arc::new(rest))).is_some()
     }
@@ -292,7 +285,7 @@ impl Transfers {
     ///
     /// # Errors
     /// The answer, if no slot is free.
-    pub(crate) fn reserve_slot(
+    pub fn reserve_slot(
         &self,
         query: &Query<'_>,
         client: Client,
@@ -306,7 +299,7 @@ impl Transfers {
 
     /// Starts the transfer of the records of `page` that a credential may change. IXFR gets the whole page too, because
     /// changes that are not sealed have no serial of their own.
-    pub(crate) fn start_for_credential(
+    pub fn start_for_credential(
         &self,
         query: &Query<'_>,
         page: &Page,

@@ -10,18 +10,16 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::util::octets;
+use djdns_page::{name::Name, record::RecordType};
 use foldhash::quality::RandomState;
 use serde::Deserialize;
 
 use super::{address_table::AddressTable, forward::dnssec::ValidationSettings};
-use crate::{
-    limits::OVERRIDE_REVERSE_NAMES_MAX,
-    page::{name::Name, record::RecordType},
-    util::octets,
-};
+use crate::limits::OVERRIDE_REVERSE_NAMES_MAX;
 
-pub(crate) mod home_network;
-pub(crate) mod local_entry;
+pub mod home_network;
+pub mod local_entry;
 
 use home_network::HomeNetwork;
 
@@ -281,7 +279,7 @@ impl fmt::Display for Upstream {
 /// Which resolver of a list gets a query first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) enum UpstreamOrder {
+pub enum UpstreamOrder {
     #[default]
     Fastest,
     /// The first one. The others only take over.
@@ -290,7 +288,7 @@ pub(crate) enum UpstreamOrder {
 
 impl UpstreamOrder {
     /// The value in the configuration.
-    pub(crate) fn config_value(self) -> &'static str {
+    pub fn config_value(self) -> &'static str {
         match self {
             UpstreamOrder::Fastest => "fastest",
             UpstreamOrder::Listed => "listed",
@@ -318,13 +316,13 @@ pub struct Upstreams {
     /// Whether AD is believed on every path.
     trusts_ad: bool,
     /// Whether and how the answers of the default resolvers are validated.
-    pub(crate) validation: Option<ValidationSettings>,
+    pub validation: Option<ValidationSettings>,
     /// The order within the default resolvers, and within each rule.
-    pub(crate) order: UpstreamOrder,
+    pub order: UpstreamOrder,
     /// The addresses that this machine's own entries give to the host names of encrypted resolvers.
     pub(super) host_addresses: Vec<(Name, IpAddr)>,
     /// The current network's own resolvers, also if other upstreams are chosen.
-    pub(crate) home: HomeNetwork,
+    pub home: HomeNetwork,
 }
 
 impl Upstreams {
@@ -348,12 +346,12 @@ impl Upstreams {
     }
 
     /// Sets whether the AD bit of every resolver is passed on, as with `options trust-ad` in resolv.conf(5).
-    pub(crate) fn set_trust_ad(&mut self, trusts_ad: bool) {
+    pub fn set_trust_ad(&mut self, trusts_ad: bool) {
         self.trusts_ad = trusts_ad;
     }
 
     /// Takes the addresses for the host names of encrypted resolvers from the overrides and the hosts file.
-    pub(crate) fn set_host_addresses(&mut self, overrides: &Overrides) {
+    pub fn set_host_addresses(&mut self, overrides: &Overrides) {
         let mut found = Vec::new();
         for host in self.all_resolvers().into_iter().filter_map(Upstream::host_to_look_up) {
             let addresses = overrides.addresses(host.wire()).unwrap_or_default();
@@ -367,7 +365,7 @@ impl Upstreams {
     }
 
     /// Whether any resolver is asked with encryption, or answers are validated.
-    pub(crate) fn uses_encryption_or_dnssec(&self) -> bool {
+    pub fn uses_encryption_or_dnssec(&self) -> bool {
         let is_encrypted = |upstream: &Upstream| upstream.transport != Transport::Plain;
         self.validation.is_some() || self.all_resolvers().into_iter().any(is_encrypted)
     }
@@ -380,7 +378,7 @@ impl Upstreams {
     }
 
     /// The resolvers for a name in lower-case wire form: those of the longest matching rule. May be empty.
-    pub(crate) fn for_name(&self, wire_lowercase_name: &[u8]) -> &[Upstream] {
+    pub fn for_name(&self, wire_lowercase_name: &[u8]) -> &[Upstream] {
         if self.rules.is_empty() {
             return &self.default;
         }
@@ -400,7 +398,7 @@ impl Upstreams {
     }
 
     /// Every resolver once, including those of rules.
-    pub(crate) fn all_resolvers(&self) -> Vec<&Upstream> {
+    pub fn all_resolvers(&self) -> Vec<&Upstream> {
         let mut seen = HashSet::new();
         self.default
             .iter()
@@ -459,7 +457,7 @@ impl Overrides {
     }
 
     /// Notes that a name has no records but its addresses.
-    pub(crate) fn mark_addresses_only(&mut self, name: &Name) {
+    pub fn mark_addresses_only(&mut self, name: &Name) {
         Arc::make_mut(&mut self.addresses).add(name.wire(), &[]);
         self.only.insert(name.wire().into());
         self.index_if_wildcard(name);
@@ -482,7 +480,7 @@ impl Overrides {
 
     /// The data of the records that a name in lower-case wire form has of this type, and their type. `None`: they are to
     /// be looked up elsewhere.
-    pub(crate) fn find_records(
+    pub fn find_records(
         &self,
         wire_lowercase_name: &[u8],
         qtype: RecordType,

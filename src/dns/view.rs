@@ -26,13 +26,22 @@ mod nameservers;
 mod root_names;
 mod search_domains;
 
-pub(crate) use authentic::PageProvenance;
+pub use authentic::PageProvenance;
 use authentic::PageTrustState;
 pub(super) use authentic::UNTRUSTED_PATH_TTL;
 use child_counts::{ChildCounts, count_at_parent};
+use djdns_base::id::Id;
+use djdns_page::{
+    apex::Nameservers,
+    entry::{EntryRef, RecordSets},
+    name::{Name, Owner},
+    owner_key,
+    record::RecordType,
+    trie::partial::StoredBuckets,
+};
 pub(super) use group::BatchLookup;
-pub(crate) use root_names::ReverseConsent;
-pub(crate) use search_domains::SearchDomains;
+pub use root_names::ReverseConsent;
+pub use search_domains::SearchDomains;
 
 use super::{
     Overrides, icann,
@@ -42,18 +51,7 @@ use super::{
     suffix,
     table::{self, PackedNameTable},
 };
-use crate::{
-    id::Id,
-    limits::STALE_TTL,
-    page::{
-        apex::Nameservers,
-        entry::{EntryRef, RecordSets},
-        name::{Name, Owner},
-        owner_key,
-        record::RecordType,
-        trie::partial::StoredBuckets,
-    },
-};
+use crate::limits::STALE_TTL;
 
 /// Names come from other people, so each process hashes them with a random seed.
 type HashMap<K, V> = GenericHashMap<K, V, RandomState, DefaultSharedPtr>;
@@ -159,7 +157,7 @@ pub struct PageView {
 }
 
 /// Result of a walk from the anchor down to a name.
-pub(crate) enum Authority<'v> {
+pub enum Authority<'v> {
     /// This page is authoritative.
     Page(AuthoritativePage<'v>),
     /// The authoritative page is not held, is damaged, or has another name than its link (P6). Its name
@@ -170,7 +168,7 @@ pub(crate) enum Authority<'v> {
 }
 
 /// The page that is authoritative for a name.
-pub(crate) struct AuthoritativePage<'v> {
+pub struct AuthoritativePage<'v> {
     pub page: &'v PageView,
     /// Index of the label at which the page's name begins.
     pub cut: usize,
@@ -214,42 +212,54 @@ impl View {
 
     /// Sets the zones that the resolver of this network knows best. Their names are forwarded even if they are special.
     #[must_use]
-    pub(crate) fn with_network_zones(&self, zones: Arc<[Name]>) -> View {
+    pub fn with_network_zones(&self, zones: Arc<[Name]>) -> View {
         View { network_zones: zones, ..self.clone() }
     }
 
     /// Sets the names of the configuration and the hosts file. They are answered if no page has them.
     #[must_use]
-    pub(crate) fn with_local_overrides(&self, own_names: Arc<Overrides>) -> View {
+    pub fn with_local_overrides(&self, own_names: Arc<Overrides>) -> View {
         View { own_names, awaits_hosts: false, ..self.clone() }
     }
 
     /// Answers this machine's programs with the gateway's address for web names at or below these labels (W5).
     /// Replaces the labels that were set before.
     #[must_use]
-    pub(crate) fn with_gateway(&self, address: IpAddr, labels: &[Name]) -> View {
+    pub fn with_gateway(&self, address: IpAddr, labels: &[Name]) -> View {
         View { gateway: (!labels.is_empty()).then(|| (address, labels.into())), ..self.clone() }
     }
 
     /// Sets whether only web names without an address get the gateway's address.
     #[must_use]
-    pub(crate) fn with_web_addresses_kept(self, keeps_addresses: bool) -> View {
+    pub fn with_web_addresses_kept(self, keeps_addresses: bool) -> View {
         View { keeps_addresses, ..self }
     }
 
-    pub(crate) fn keeps_web_addresses(&self) -> bool {
+    pub fn keeps_web_addresses(&self) -> bool {
         self.keeps_addresses
     }
 
     /// The gateway's address and the enabled labels, if there are any.
     #[inline]
-    pub(crate) fn gateway(&self) -> Option<(IpAddr, &[Name])> {
+    pub fn gateway(&self) -> Option<(IpAddr, &[Name])> {
         self.gateway.as_ref().map(|(address, labels)| (*address, &labels[..]))
+    }
+
+    /// Whether a program of this machine asks for an address below a label of the gateway. Runs for every query.
+    #[inline]
+    pub fn may_answer_with_gateway(
+        &self,
+        name: &QueryName,
+        qtype: RecordType,
+        client: IpAddr,
+    ) -> bool {
+        self.gateway()
+            .is_some_and(|(_, labels)| is_local_address_query(labels, name, qtype, client))
     }
 
     /// Holds back names outside the pages until [`View::with_local_overrides`], because the hosts file may block them.
     #[must_use]
-    pub(crate) fn with_hosts_file_pending(&self) -> View {
+    pub fn with_hosts_file_pending(&self) -> View {
         View { awaits_hosts: true, ..self.clone() }
     }
 
@@ -284,7 +294,7 @@ impl View {
 
     /// Removes an anchor.
     #[must_use]
-    pub(crate) fn without_anchor(&self, name: &Name) -> View {
+    pub fn without_anchor(&self, name: &Name) -> View {
         let mut view = self.clone();
         view.anchors.remove(name.wire());
         view.root = view.root.filter(|_| !name.is_root());
@@ -330,7 +340,7 @@ impl View {
 
     /// Adds a light copy, or updates it with the entries that have changed (N12). Empty sets delete a name.
     #[must_use]
-    pub(crate) fn with_light_copy(
+    pub fn with_light_copy(
         &self,
         meta: PageMeta,
         buckets: Arc<StoredBuckets>,
@@ -351,7 +361,7 @@ impl View {
     }
 
     /// Whether a page is a light copy.
-    pub(crate) fn is_light_copy(&self, page: &Id) -> bool {
+    pub fn is_light_copy(&self, page: &Id) -> bool {
         self.page(page).is_some_and(PageView::is_light_copy)
     }
 
@@ -381,7 +391,7 @@ impl View {
 
     /// Clears the problem of a page.
     #[must_use]
-    pub(crate) fn without_trouble(&self, page: &Id) -> View {
+    pub fn without_trouble(&self, page: &Id) -> View {
         let mut view = self.clone();
         view.troubles.remove(page);
         view
@@ -394,7 +404,7 @@ impl View {
 
     /// Removes a page.
     #[must_use]
-    pub(crate) fn without_page(&self, page: &Id) -> View {
+    pub fn without_page(&self, page: &Id) -> View {
         let mut view = self.clone();
         view.pages.remove(page);
         view.troubles.remove(page);
@@ -422,22 +432,22 @@ impl View {
 
     /// Finds the page that is authoritative for `qtype` at `path`, and marks all pages on the way as used.
     /// Labels are counted in `path`, including the suffix.
-    pub(crate) fn find_authority(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
+    pub fn find_authority(&self, path: &QueryName, qtype: RecordType) -> Authority<'_> {
         let place = self.walk_to_authority(path, qtype, PageView::mark_queried);
         if self.arriving.is_empty() { place } else { self.treat_held_page_as_missing(place) }
     }
 
     /// The pages that queries used since the last call.
-    pub(crate) fn take_asked(&self) -> BTreeSet<Id> {
+    pub fn take_asked(&self) -> BTreeSet<Id> {
         let asked = self.pages.values().filter(|page| page.asked.swap(false, Ordering::Relaxed));
         asked.map(|page| page.meta.id).collect()
     }
 
-    pub(crate) fn local_overrides(&self) -> &Overrides {
+    pub fn local_overrides(&self) -> &Overrides {
         &self.own_names
     }
 
-    pub(crate) fn with_lost_anchors(&self, has_lost_anchors: bool) -> View {
+    pub fn with_lost_anchors(&self, has_lost_anchors: bool) -> View {
         View { has_lost_anchors, ..self.clone() }
     }
 
@@ -463,14 +473,14 @@ impl View {
 
     /// Whether a name is hidden, and the root page has its top-level domain. Only then an answer needs an
     /// explanation.
-    pub(crate) fn hides_root_page_name(&self, path: &QueryName) -> bool {
+    pub fn hides_root_page_name(&self, path: &QueryName) -> bool {
         let Some((label, id)) = self.find_deepest_anchor(path) else { return false };
         let known = |page: &PageView| page.node(path.owner(label - 1, label)).is_some();
         self.is_hidden_by_public_dns(path, label) && self.page(&id).is_some_and(known)
     }
 
     /// Whether the public DNS would win against a root page that has this name.
-    pub(crate) fn hides_root_name(&self, name: &Name) -> bool {
+    pub fn hides_root_name(&self, name: &Name) -> bool {
         let path = QueryName::from(name);
         self.is_hidden_by_public_dns(&path, path.labels())
     }
@@ -621,7 +631,7 @@ impl PageView {
     }
 
     /// Builds a page of about this many encoded entries, which were checked before.
-    pub(crate) fn build_encoded<'e>(
+    pub fn build_encoded<'e>(
         meta: PageMeta,
         names: usize,
         entries: impl Iterator<Item = EntryRef<'e>>,
@@ -653,12 +663,12 @@ impl PageView {
 
     /// The buckets of a light copy; none for a whole page.
     #[inline]
-    pub(crate) fn buckets(&self) -> Option<&StoredBuckets> {
+    pub fn buckets(&self) -> Option<&StoredBuckets> {
         self.buckets.as_deref()
     }
 
     #[inline]
-    pub(crate) fn is_light_copy(&self) -> bool {
+    pub fn is_light_copy(&self) -> bool {
         self.buckets.is_some()
     }
 
@@ -683,7 +693,7 @@ impl PageView {
     }
 
     /// Number of existing names.
-    pub(crate) fn name_count(&self) -> usize {
+    pub fn name_count(&self) -> usize {
         self.nodes.len()
     }
 
@@ -722,4 +732,16 @@ impl PageView {
         }
         page
     }
+}
+
+#[inline(never)]
+fn is_local_address_query(
+    labels: &[Name],
+    name: &QueryName,
+    qtype: RecordType,
+    client: IpAddr,
+) -> bool {
+    matches!(qtype, RecordType::A | RecordType::AAAA | RecordType::HTTPS)
+        && client.to_canonical().is_loopback()
+        && labels.iter().any(|label| name.cut_at(label.wire()).is_some())
 }

@@ -1,7 +1,8 @@
 //! A query that is resolved outside the pages.
 
+use djdns_page::record::RecordType;
+
 use super::query_name::QueryName;
-use crate::page::record::RecordType;
 
 /// A query for a name outside the pages.
 #[derive(Clone, Copy)]

@@ -1,5 +1,8 @@
 //! Transports and their limits, and what can be read from a written response.
 
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+use djdns_page::record::RecordType;
+
 pub use super::response::write;
 use super::{
     layout::{
@@ -8,10 +11,7 @@ use super::{
     },
     query::Query,
 };
-use crate::{
-    limits::{UDP_ANSWER_BYTES_MAX, UDP_ANSWER_BYTES_PLAIN},
-    page::record::RecordType,
-};
+use crate::limits::UDP_ANSWER_BYTES_PLAIN;
 
 /// Transport of a message, which limits its length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

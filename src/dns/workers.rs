@@ -22,6 +22,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_os::{
+    limits::DNS_UDP_BATCH,
+    read_watch::ReadWatch,
+    scheduling, waker,
+    waker::{Waiter, Waker},
+};
 use futures_util::FutureExt;
 use tokio::{
     runtime::{self, Handle, RuntimeMetrics},
@@ -39,15 +46,7 @@ use super::{
     service::PendingResponseFuture,
     shutdown::ShutdownSignal,
 };
-use crate::{
-    limits::{DNS_UDP_BATCH, DNS_WORKERS_MAX},
-    os::{
-        read_watch::ReadWatch,
-        scheduling,
-        waker::{self, Waiter, Waker},
-    },
-    util::mutex::lock,
-};
+use crate::limits::DNS_WORKERS_MAX;
 
 /// Number of workers: one for each processor that this process may use.
 pub(super) fn worker_count() -> usize {

@@ -10,6 +10,7 @@ use std::{
     },
 };
 
+use djdns_base::id::Id;
 use futures_util::future::BoxFuture;
 
 use super::{
@@ -17,7 +18,6 @@ use super::{
     query_name::QueryName,
     resolver::OutsideQuery,
 };
-use crate::id::Id;
 
 /// A delegated zone.
 #[derive(Clone)]

@@ -7,17 +7,17 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use imbl::OrdMap;
-use serde::Serialize;
-
-use crate::{
-    features::agents::limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_KEY_LIFE},
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::CLOCK_SET_BACK_MIN,
     time::Timestamp,
     util::{quota::QuotaUsage, retries::HostRetrySchedule},
 };
+use imbl::OrdMap;
+use serde::Serialize;
+
+use crate::features::agents::limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MAIL_KEY_LIFE};
 
 pub(crate) mod api;
 pub(crate) mod asked;
@@ -57,12 +57,11 @@ pub(crate) use rows::{
     AgentRefusal, Attempt, Change, Job, OutgoingMessage, ReceivedText, Recipient, RequestedTask,
     Row,
 };
-pub(crate) use task::TaskState;
-
 use rows::{
     HeldMessage, HostHandoverState, RelayState, RemoteAgentCard, agent_row_id, decode_row,
     encode_row,
 };
+pub(crate) use task::TaskState;
 
 /// All state of agents on a node.
 #[derive(Clone, Default)]

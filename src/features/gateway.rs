@@ -16,5 +16,4 @@ pub(crate) mod node;
 mod notice;
 pub(crate) mod pass;
 pub(crate) mod public;
-pub(crate) mod store;
 pub(crate) mod text;

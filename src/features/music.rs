@@ -39,5 +39,4 @@ pub(crate) mod merge;
 pub(crate) mod node;
 mod peers;
 pub(crate) mod search;
-pub(crate) mod store;
 pub(crate) mod text;

@@ -5,7 +5,8 @@
 //! response   status:u8                                            then, after status 0, the service's bytes
 //! ```
 
-use crate::{id::Id, key::RawKey, page::name::Name};
+use djdns_base::{id::Id, key::RawKey};
+use djdns_page::name::Name;
 
 pub(crate) mod api;
 pub(crate) mod calls;

@@ -40,17 +40,14 @@ mod zip;
 
 use std::{borrow::Cow, collections::HashMap, ops::Range};
 
+use djdns_base::{id::Id, util::plural::format_exact_byte_size};
+use djdns_content::tree::single_piece_root;
+use djdns_page::{codec, rdata::SiteRecord};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    content::tree::single_piece_root,
-    features::sites::limits::{
-        SITE_BYTES_MAX, SITE_FILES_MAX, SITE_INDEX_BYTES_MAX, SITE_MANIFEST_BYTES_MAX,
-        SITE_PART_BYTES_MAX, SITE_PATH_BYTES_MAX,
-    },
-    id::Id,
-    page::{codec, rdata::SiteRecord},
-    util::plural::format_exact_byte_size,
+use crate::features::sites::limits::{
+    SITE_BYTES_MAX, SITE_FILES_MAX, SITE_INDEX_BYTES_MAX, SITE_MANIFEST_BYTES_MAX,
+    SITE_PART_BYTES_MAX, SITE_PATH_BYTES_MAX,
 };
 
 /// The version of the format.

@@ -9,7 +9,7 @@
 
 use std::{future::Future, pin::Pin, sync::Arc};
 
-use crate::page::{
+use djdns_page::{
     Page,
     change::RecordUpdate,
     credential::Credential,
@@ -196,10 +196,7 @@ impl DnsUpdate {
                 .into_iter()
                 .map(Prerequisite::from_wire_record)
                 .collect::<Result<_, _>>()?,
-            changes: changes
-                .into_iter()
-                .map(RecordUpdate::from_wire_record)
-                .collect::<Result<_, _>>()?,
+            changes: changes.into_iter().map(parse_record_update).collect::<Result<_, _>>()?,
         })
     }
 
@@ -258,23 +255,19 @@ impl Prerequisite {
     }
 }
 
-impl RecordUpdate {
-    fn from_wire_record(record: WireRecord) -> Result<RecordUpdate, UpdateRefusal> {
-        let WireRecord { name, class, rtype, ttl, rdata } = record;
-        match class {
-            CLASS_ANY | CLASS_NONE if ttl != 0 => {
-                Err(UpdateRefusal::Malformed("a deletion has a TTL"))
-            }
-            CLASS_ANY if !rdata.is_empty() => {
-                Err(UpdateRefusal::Malformed("the deletion of a record set has data"))
-            }
-            CLASS_ANY if rtype == RecordType::ANY => Ok(RecordUpdate::DeleteName(name)),
-            _ if !rtype.is_data() => Err(UpdateRefusal::Malformed("a change has a query type")),
-            CLASS_IN => Ok(RecordUpdate::Add { name, rtype, ttl, rdata }),
-            CLASS_ANY => Ok(RecordUpdate::DeleteSet(name, rtype)),
-            CLASS_NONE => Ok(RecordUpdate::DeleteRecord(name, rtype, rdata)),
-            _ => Err(UpdateRefusal::Malformed("a change has an unknown class")),
+fn parse_record_update(record: WireRecord) -> Result<RecordUpdate, UpdateRefusal> {
+    let WireRecord { name, class, rtype, ttl, rdata } = record;
+    match class {
+        CLASS_ANY | CLASS_NONE if ttl != 0 => Err(UpdateRefusal::Malformed("a deletion has a TTL")),
+        CLASS_ANY if !rdata.is_empty() => {
+            Err(UpdateRefusal::Malformed("the deletion of a record set has data"))
         }
+        CLASS_ANY if rtype == RecordType::ANY => Ok(RecordUpdate::DeleteName(name)),
+        _ if !rtype.is_data() => Err(UpdateRefusal::Malformed("a change has a query type")),
+        CLASS_IN => Ok(RecordUpdate::Add { name, rtype, ttl, rdata }),
+        CLASS_ANY => Ok(RecordUpdate::DeleteSet(name, rtype)),
+        CLASS_NONE => Ok(RecordUpdate::DeleteRecord(name, rtype, rdata)),
+        _ => Err(UpdateRefusal::Malformed("a change has an unknown class")),
     }
 }
 

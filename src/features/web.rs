@@ -2,14 +2,13 @@
 //!
 //! A web name leads a browser to a site, to a service at home, or to a server with a TLSA record.
 
-use self::origin::TlsaOrigin;
-use crate::{
-    id::Id,
-    page::{
-        name::Name,
-        rdata::{ServiceRecord, SiteRecord},
-    },
+use djdns_base::id::Id;
+use djdns_page::{
+    name::Name,
+    rdata::{ServiceRecord, SiteRecord},
 };
+
+use self::origin::TlsaOrigin;
 
 mod daemon;
 pub(crate) mod dns;

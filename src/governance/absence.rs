@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use djdns_base::key::RawKey;
+use djdns_page::genesis::Roster;
+
 use super::{
     lending::{Row, Rows},
     presence::Presence,
     *,
 };
-use crate::{key::RawKey, page::genesis::Roster};
 
 impl Governance {
     /// A page without open statements, with its presences as sealed.
@@ -106,7 +108,7 @@ impl Governance {
     }
 
     /// The operation that added a participant; none for a founder.
-    pub(crate) fn joined_by(&self, key: &PublicKey) -> Option<Id> {
+    pub fn joined_by(&self, key: &PublicKey) -> Option<Id> {
         self.page.seat(key)?.joined_by
     }
 

@@ -266,7 +266,7 @@ impl Governance {
     }
 
     /// The known operations that a ballot row naming `target` counts on.
-    pub(crate) fn operations_for_target(&self, target: &Id) -> Vec<Id> {
+    pub fn operations_for_target(&self, target: &Id) -> Vec<Id> {
         match self.batches.get(target).and_then(|batch| batch.as_batch()) {
             Some(batch) => batch.operations.clone(),
             None => vec![*target],
@@ -320,7 +320,7 @@ impl Governance {
 
     /// The batches through which a row counts on an operation of this author: the author's own,
     /// each the one that counts in its slot (G5b).
-    pub(crate) fn batches_containing(
+    pub fn batches_containing(
         &self,
         operation: &Id,
         author: &PublicKey,

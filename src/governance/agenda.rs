@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{petition::citation::RequestCitation, *};
 
 /// A batch, or an operation outside batches.
-pub(crate) struct AgendaItem<'p> {
+pub struct AgendaItem<'p> {
     page: &'p Governance,
     pub statement: &'p Statement,
     /// Its open operations that are not abandoned.
@@ -21,7 +21,7 @@ pub(crate) struct AgendaItem<'p> {
 }
 
 /// The batches in the order of their ids, and then the other operations. Abandoned proposals are left out.
-pub(crate) fn list_items(page: &Governance) -> Vec<AgendaItem<'_>> {
+pub fn list_items(page: &Governance) -> Vec<AgendaItem<'_>> {
     let mut items = Vec::new();
     let mut listed = BTreeSet::new();
 
@@ -65,7 +65,7 @@ pub(crate) fn list_items(page: &Governance) -> Vec<AgendaItem<'_>> {
 }
 
 /// The operations of the batches that can no longer take effect as a whole.
-pub(crate) fn stranded_operations(page: &Governance) -> BTreeSet<Id> {
+pub fn stranded_operations(page: &Governance) -> BTreeSet<Id> {
     let mut stranded = BTreeSet::new();
     for batch in page.batches().filter(|batch| !page.is_batch_replaced(batch)) {
         stranded.extend(AgendaItem::from_batch(page, batch).stranded);
@@ -74,7 +74,7 @@ pub(crate) fn stranded_operations(page: &Governance) -> BTreeSet<Id> {
 }
 
 /// The batch by which people vote on an operation together with other operations.
-pub(crate) fn batch_of<'p>(page: &'p Governance, operation: &Proposal) -> Option<&'p Statement> {
+pub fn batch_of<'p>(page: &'p Governance, operation: &Proposal) -> Option<&'p Statement> {
     let id = operation.statement.id();
     let author = operation.statement.author();
 
@@ -86,7 +86,7 @@ pub(crate) fn batch_of<'p>(page: &'p Governance, operation: &Proposal) -> Option
 
 impl<'p> AgendaItem<'p> {
     /// The item of an open batch or operation, also if it is abandoned or a part of a batch.
-    pub(crate) fn find(page: &'p Governance, id: &Id) -> Option<AgendaItem<'p>> {
+    pub fn find(page: &'p Governance, id: &Id) -> Option<AgendaItem<'p>> {
         match page.batch(id) {
             Some(batch) => Some(AgendaItem::from_batch(page, batch)),
             None => Some(AgendaItem::from_operation(page, page.proposal(id)?)),
@@ -137,27 +137,27 @@ impl<'p> AgendaItem<'p> {
         item
     }
 
-    pub(crate) fn id(&self) -> Id {
+    pub fn id(&self) -> Id {
         self.statement.id()
     }
 
-    pub(crate) fn is_batch(&self) -> bool {
+    pub fn is_batch(&self) -> bool {
         self.statement.as_batch().is_some()
     }
 
     /// Whether an approval of this operation would apply only a part of a batch.
-    pub(crate) fn is_operation_stranded(&self, operation: &Proposal) -> bool {
+    pub fn is_operation_stranded(&self, operation: &Proposal) -> bool {
         self.stranded.contains(&operation.statement.id())
     }
 
     /// Whether no operation is left that should get an approval.
-    pub(crate) fn is_stranded(&self) -> bool {
+    pub fn is_stranded(&self) -> bool {
         !self.stranded.is_empty()
             && self.approvable_operations().is_some_and(|rest| rest.is_empty())
     }
 
     /// Its operations that are offered to voters.
-    pub(crate) fn votable_operations(&self) -> impl Iterator<Item = &'p Proposal> {
+    pub fn votable_operations(&self) -> impl Iterator<Item = &'p Proposal> {
         self.operations.iter().copied().filter(|operation| {
             self.page.state(operation) == State::Open
                 && !self.is_operation_stranded(operation)
@@ -166,14 +166,14 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Its operations that more approvals could put into effect, also if they are stranded.
-    pub(crate) fn viable_operations(&self) -> impl Iterator<Item = &'p Proposal> {
+    pub fn viable_operations(&self) -> impl Iterator<Item = &'p Proposal> {
         self.operations.iter().copied().filter(|operation| {
             self.page.state(operation) == State::Open && !has_lost_to_rival(self.page, operation)
         })
     }
 
     /// The later batch that has replaced this batch, and has all of its operations that are still wanted.
-    pub(crate) fn correcting_batch(&self) -> Option<&'p Statement> {
+    pub fn correcting_batch(&self) -> Option<&'p Statement> {
         if !self.is_batch() || !self.page.is_batch_replaced(self.statement) {
             return None;
         }
@@ -190,14 +190,14 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Whether its author has withdrawn or rejected all of it.
-    pub(crate) fn is_withdrawn_by_author(&self) -> bool {
+    pub fn is_withdrawn_by_author(&self) -> bool {
         let operations = self.page.operations_for_target(&self.id());
         let mut open = operations.iter().filter_map(|id| self.page.proposal(id)).peekable();
         open.peek().is_some() && open.all(|operation| self.page.is_withdrawn_by_author(operation))
     }
 
     /// The operations that an approval should cover, if some are abandoned or stranded. `None` means the whole item.
-    pub(crate) fn approvable_operations(&self) -> Option<Vec<Id>> {
+    pub fn approvable_operations(&self) -> Option<Vec<Id>> {
         let mut remainder = Vec::new();
         let mut has_abandoned = false;
 
@@ -216,7 +216,7 @@ impl<'p> AgendaItem<'p> {
     }
 
     /// Whether some names of a batch are changed already, although the batch asks for one decision.
-    pub(crate) fn is_partly_in_effect(&self) -> bool {
+    pub fn is_partly_in_effect(&self) -> bool {
         self.votable_operations()
             .any(|proposal| proposal.sets().is_some() && granting_ballot(proposal).is_none())
             && batch_operations(self.statement).iter().any(|id| is_in_effect(self.page, id))
@@ -224,7 +224,7 @@ impl<'p> AgendaItem<'p> {
 }
 
 /// Whether an operation is ratified or sealed.
-pub(crate) fn is_in_effect(page: &Governance, id: &Id) -> bool {
+pub fn is_in_effect(page: &Governance, id: &Id) -> bool {
     match page.proposal(id) {
         Some(operation) => page.state(operation) == State::Ratified,
         None => matches!(page.outcome(id), Some(Outcome::Sealed(_))),

@@ -3,8 +3,9 @@
 //! Afterwards a page is again a pure function of its sealed state and the open statements, whether
 //! those came before the seal or come after it.
 
+use djdns_page::{Head, genesis::Roster};
+
 use super::{operation_tree::OperationTree, *};
-use crate::page::{Head, genesis::Roster};
 
 /// Side effects of operations that end.
 #[derive(Default)]
@@ -61,7 +62,7 @@ impl Governance {
     /// Ends an operation that arrived after it had ended, and the operations that build on it (G10). `old_base_time` is the
     /// time of its base, if that is a seal of this page from before the window. Returns the owners whose answers change, or
     /// `None` if the operation is known or may still count.
-    pub(crate) fn end_late_operation(
+    pub fn end_late_operation(
         &mut self,
         statement: &Statement,
         old_base_time: Option<u64>,
@@ -103,7 +104,7 @@ impl Governance {
     }
 
     /// The unknown operations on which open operations build.
-    pub(crate) fn missing_parents(&self) -> impl Iterator<Item = Id> {
+    pub fn missing_parents(&self) -> impl Iterator<Item = Id> {
         self.operations.values().filter_map(|proposal| {
             let parent = proposal.operation().change.parent();
             let is_known = self.operations.contains_key(&parent)

@@ -5,18 +5,15 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{KeyRefusal, PublicKey, RawKey, SecretKey, WrongSignature},
+};
+use djdns_page::{Head, codec, codec::CodecRefusal};
 use serde::{Deserialize, Serialize};
 
 use super::envelope::{self, Envelope};
-use crate::{
-    id::{Id, Kind},
-    key::{KeyRefusal, PublicKey, RawKey, SecretKey, WrongSignature},
-    limits::{ATTESTATION_BYTES_MAX, ENVELOPE_BYTES},
-    page::{
-        Head,
-        codec::{self, CodecRefusal},
-    },
-};
+use crate::limits::{ATTESTATION_BYTES_MAX, ENVELOPE_BYTES};
 
 /// The part that a node signs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

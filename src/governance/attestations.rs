@@ -8,6 +8,11 @@
 
 use std::cmp::Reverse;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_page::{Head, genesis::reaches};
 use imbl::{OrdMap, OrdSet};
 
 use super::{
@@ -15,20 +20,14 @@ use super::{
     attest::Attestation,
     seal::{Certificate, Seal, quorum},
 };
-use crate::{
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::{
-        ATTESTATION_AHEAD_MAX, ATTESTATION_LIFE, ATTESTATION_RENEWED_AFTER, BASIS_POINTS,
-        SEAL_AHEAD,
-    },
-    page::{Head, genesis::reaches},
+use crate::limits::{
+    ATTESTATION_AHEAD_MAX, ATTESTATION_LIFE, ATTESTATION_RENEWED_AFTER, BASIS_POINTS, SEAL_AHEAD,
 };
 
 mod count;
 mod picture;
 
-pub(crate) use count::Count;
+pub use count::Count;
 pub use picture::{Candidate, Freshness, Picture, Stale, Voice};
 
 /// The last attestations of a page's nodes, at most two of each, and the signers of the newest
@@ -124,7 +123,7 @@ impl Attestations {
 
     /// Adds two attestations that contradict each other as evidence, even when their node has
     /// attested again since. Returns whether they are new.
-    pub(crate) fn take_contradiction(
+    pub fn take_contradiction(
         &mut self,
         page: &Governance,
         one: &Attestation,
@@ -234,7 +233,7 @@ impl Attestations {
     }
 
     /// The time and height of a node's latest attestation or commit that is not dated after `now`.
-    pub(crate) fn last_signed(&self, node: &PublicKey, now: u64) -> Option<(u64, u64)> {
+    pub fn last_signed(&self, node: &PublicKey, now: u64) -> Option<(u64, u64)> {
         let words = self
             .latest_for_node(node)
             .map(SealClaim::from_attestation)
@@ -243,12 +242,12 @@ impl Attestations {
     }
 
     /// The nodes with an attestation or a commit that is dated `time` or later. A node may be listed twice.
-    pub(crate) fn nodes_signed_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
+    pub fn nodes_signed_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
         self.recent_signers(time, time)
     }
 
     /// The nodes that have shown since `time` that they are online (S3). A seal of that same second may be older.
-    pub(crate) fn nodes_online_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
+    pub fn nodes_online_since(&self, time: u64) -> impl Iterator<Item = &PublicKey> {
         self.recent_signers(time, time.saturating_add(1))
     }
 

@@ -4,9 +4,9 @@
 
 use std::cmp::Reverse;
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_page::record::RecordType;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
-
-use crate::{id::Id, key::RawKey, page::record::RecordType};
 
 /// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
 pub(super) const COAUTHOR_MARK: &str = " (proposed the same)";
@@ -19,7 +19,7 @@ pub(super) const IMPORT_MARK: &str = " (from a zone file)";
 pub(super) const ADDITION_MARK_PREFIX: &str = " (adds ";
 
 /// A ballot's reason without the marks of a co-author, of an import and of an addition.
-pub(crate) fn strip_reason_marks(reason: &str) -> &str {
+pub fn strip_reason_marks(reason: &str) -> &str {
     let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
     let reason = reason.strip_suffix(IMPORT_MARK).unwrap_or(reason);
     split_addition_mark(reason).map_or(reason, |(own, _)| own)

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    key::{RawKey, Signature},
+    util::sort::CompactSort as _,
+};
+use djdns_page::entry::Rdata;
+
 use super::{
     seal::{Certificate, Commit, Contents, quorum},
     speakers::Speaker,
     *,
-};
-use crate::{
-    key::{RawKey, Signature},
-    page::entry::Rdata,
-    util::sort::CompactSort as _,
 };
 
 /// The bytes of a record besides its lists (choice: the seal, and the commits of nine thousand nodes).
@@ -22,7 +23,7 @@ const ITEM_HEAD_BYTES: usize = 3;
 pub(super) type SeatPrecommit<'a> = (Speaker<'a>, Signature);
 
 /// Whether the record of a seal can list so many ids, and enclose so many presences with these bytes in all (P5).
-pub(crate) fn fits_record(ids: usize, presences: usize, presence_bytes: usize) -> bool {
+pub fn fits_record(ids: usize, presences: usize, presence_bytes: usize) -> bool {
     let lists = ids * LISTED_ID_BYTES + presences * ITEM_HEAD_BYTES + presence_bytes;
     lists + RECORD_RESERVE_BYTES <= SEAL_BYTES_MAX
 }

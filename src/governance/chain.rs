@@ -12,26 +12,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, key::PublicKey, limits::CHAIN_PROOF_BYTES_MAX};
+use djdns_page::{
+    Head, Page, Roll, RollRefusal, codec,
+    codec::CodecRefusal,
+    genesis::{Genesis, ParameterRefusal},
+    trie::Excerpt,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
     seal::{Certificate, CertificateRefusal, PresenceNode, Seal, SealRecord, Seats, quorum},
     statement::{Statement, StatementRefusal},
 };
-use crate::{
-    id::Id,
-    key::PublicKey,
-    limits::{CHAIN_PROOF_BYTES_MAX, LISTED_ID_BYTES},
-    page::{
-        Head, Page, Roll, RollRefusal,
-        codec::{self, CodecRefusal},
-        genesis::{Genesis, ParameterRefusal},
-        trie::Excerpt,
-    },
-};
+use crate::limits::LISTED_ID_BYTES;
 
-pub(crate) mod certificate_chain;
-pub(crate) mod compact;
+pub mod certificate_chain;
+pub mod compact;
 
 /// A trusted seal, or the genesis, and the state that it names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,7 +86,7 @@ pub enum ChainRefusal {
 
 /// A chain of certificates that was checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Chain {
+pub struct Chain {
     /// The newest seal.
     pub newest: TrustedSeal,
     /// Certificates that held: the newest seal's, and those on the way to it.
@@ -137,7 +134,7 @@ impl ChainProof {
     }
 
     /// About the length of [`ChainProof::encode`].
-    pub(crate) fn estimated_bytes(&self) -> usize {
+    pub fn estimated_bytes(&self) -> usize {
         let Certificate { commits, presences, .. } = &self.certificate;
         let seats: usize = commits.iter().map(|commit| commit.seats.len()).sum();
         let enclosed: usize = presences.iter().map(|presence| presence.0.len()).sum();
@@ -189,7 +186,7 @@ impl ChainProof {
         let signers = self.verify_signers(&deciding)?;
         let trusted = signers.iter().filter(|key| before.is_continuing_participant(&deciding, key));
         let signed = before.roll.sum_power(trusted);
-        let quorum = before.roll.quorum();
+        let quorum = roll_quorum(&before.roll);
         let total = before.roll.total;
         if signed < quorum {
             let height = known.head.height;
@@ -234,7 +231,7 @@ impl ChainProof {
         let seats = seats.enclose(&self.seal.page, &self.certificate.presences)?;
         let signers = self.certificate.signers(&self.seal, &seats)?;
         let signed = deciding.roll.sum_power(&signers);
-        let quorum = deciding.roll.quorum();
+        let quorum = roll_quorum(&deciding.roll);
         let total = deciding.roll.total;
         if signed < quorum {
             return Err(CertificateRefusal::NoQuorum { signed, quorum, total }.into());
@@ -249,7 +246,7 @@ impl ChainProof {
 ///
 /// # Errors
 /// [`ChainRefusal`]: the fault of a proof that the source gave.
-pub(crate) fn verify_chain(
+pub fn verify_chain(
     known: TrustedSeal,
     newest: u64,
     source: Source,
@@ -352,20 +349,11 @@ fn check_seal_order(height: u64, time: u64, below: &Head) -> Result<(), ChainRef
     Ok(())
 }
 
-impl Roll {
-    /// The power of these participants, as far as the proof shows them.
-    fn sum_power<'k>(&self, keys: impl IntoIterator<Item = &'k PublicKey>) -> u64 {
-        keys.into_iter()
-            .filter_map(|key| self.seats.get(key))
-            .map(|seat| u64::from(seat.power))
-            .sum()
-    }
-
-    /// The power that commits a seal.
-    fn quorum(&self) -> u64 {
-        quorum(self.parameters.track2_bp, self.total)
-    }
+/// The power that commits a seal.
+fn roll_quorum(roll: &Roll) -> u64 {
+    quorum(roll.parameters.track2_bp, roll.total)
 }
 
+pub mod testing;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

@@ -3,12 +3,13 @@
 //! The past and the evidence are written as they are. Tallies and indexes are not written: the open statements are admitted
 //! again. The writer tries that, and writes nothing if the result differs in any way.
 
+use djdns_page::codec::fields::{FieldReader, FieldWriter};
+
 use super::*;
-use crate::page::codec::fields::{FieldReader, FieldWriter};
 
 impl Governance {
     /// The open statements, in an order in which they are admitted.
-    pub(crate) fn open_statements(&self) -> Vec<Statement> {
+    pub fn open_statements(&self) -> Vec<Statement> {
         let operations = self.operations.values().map(|proposal| &proposal.statement);
         let ballots = self.counted_ballots();
         let all = self.presences.values().chain(operations).chain(self.batches.values());
@@ -16,7 +17,7 @@ impl Governance {
     }
 
     /// Writes everything but the sealed page. Returns `None` if it could not be read back exactly.
-    pub(crate) fn write_checkpoint(&self, to: &mut FieldWriter) -> Option<()> {
+    pub fn write_checkpoint(&self, to: &mut FieldWriter) -> Option<()> {
         let open = self.open_statements();
         if !self.has_same_derived_state(&Governance::with_open_statements(
             self.page.clone(),
@@ -35,7 +36,7 @@ impl Governance {
     }
 
     /// Reads what [`Governance::write_checkpoint`] wrote for this sealed page.
-    pub(crate) fn read_checkpoint(page: Page, from: &mut FieldReader) -> Option<Governance> {
+    pub fn read_checkpoint(page: Page, from: &mut FieldReader) -> Option<Governance> {
         let past = Past::read_checkpoint(from)?;
         let mut page = Governance::with_open_statements(page, &past, &read_statements(from)?);
         for ballot in read_statements(from)? {
@@ -116,10 +117,7 @@ impl Governance {
 }
 
 /// Writes a list of statements.
-pub(crate) fn write_statements(
-    to: &mut FieldWriter,
-    statements: &mut dyn Iterator<Item = &Statement>,
-) {
+pub fn write_statements(to: &mut FieldWriter, statements: &mut dyn Iterator<Item = &Statement>) {
     for statement in statements {
         to.write_bool(true);
         to.write_bytes(statement.bytes());
@@ -128,7 +126,7 @@ pub(crate) fn write_statements(
 }
 
 /// Reads a list of statements whose signatures were checked before they were written.
-pub(crate) fn read_statements(from: &mut FieldReader) -> Option<Vec<Statement>> {
+pub fn read_statements(from: &mut FieldReader) -> Option<Vec<Statement>> {
     let mut statements = Vec::new();
     while from.read_bool()? {
         statements.push(Statement::reopen(from.read_bytes()?).ok()?);

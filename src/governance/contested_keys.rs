@@ -16,7 +16,7 @@ fn proposed_key_replacement(proposal: &Proposal) -> Option<&Replacement> {
 
 impl Governance {
     /// Whether an operation replaces a key for which another open operation has another new key, withdrawn or not.
-    pub(crate) fn is_key_contested(&self, proposal: &Proposal) -> bool {
+    pub fn is_key_contested(&self, proposal: &Proposal) -> bool {
         // In a small club, the thief's own rejection would defeat the owner's proposal.
         let is_alive = |proposal: &&Proposal| {
             self.state(proposal) != State::Defeated || !proposal.is_rejected_by_others()
@@ -33,7 +33,7 @@ impl Governance {
     }
 
     /// Each contested key, with one of its replacements.
-    pub(crate) fn contested_keys(&self) -> Vec<(PublicKey, Id)> {
+    pub fn contested_keys(&self) -> Vec<(PublicKey, Id)> {
         let mut keys: Vec<(PublicKey, Id)> = Vec::new();
         for proposal in self.proposals_on(&Register::Roster) {
             if let Some(Ok(old)) =

@@ -2,6 +2,9 @@
 //!
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
+use djdns_base::util::plural::join_displayed;
+use djdns_page::record::RecordType;
+
 use super::{
     ballot::{
         ADDITION_MARK_PREFIX, Ballot, COAUTHOR_MARK, IMPORT_MARK, split_addition_mark,
@@ -10,30 +13,30 @@ use super::{
     petition::citation::RequestCitation,
     *,
 };
-use crate::{limits::REASON_BYTES_MAX, page::record::RecordType, util::plural::join_displayed};
+use crate::limits::REASON_BYTES_MAX;
 
 /// The reason of the ballot by which an author replaces her own operations or batches.
-pub(crate) const REPLACED_REASON: &str = "replaced by a later change";
+pub const REPLACED_REASON: &str = "replaced by a later change";
 
 /// The reason of a co-author's approval.
-pub(crate) fn coauthor_reason(own: &str) -> String {
+pub fn coauthor_reason(own: &str) -> String {
     append_mark(own, COAUTHOR_MARK)
 }
 
 /// The reason of the approval with which an author imports a zone file. Her next zone file replaces these changes.
-pub(crate) fn import_reason(own: &str) -> String {
+pub fn import_reason(own: &str) -> String {
     append_mark(own, IMPORT_MARK)
 }
 
 /// Whether a reason was made by [`import_reason`].
-pub(crate) fn is_import(reason: &str) -> bool {
+pub fn is_import(reason: &str) -> bool {
     reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason).ends_with(IMPORT_MARK)
 }
 
 /// The reason of the approval with which an author adds the first records of these types to a name.
 ///
 /// `set` and `add` make the same operation for such records, so only the mark tells a retry to keep the records of other members.
-pub(crate) fn addition_reason(own: &str, types: &[RecordType]) -> String {
+pub fn addition_reason(own: &str, types: &[RecordType]) -> String {
     if types.is_empty() {
         return own.to_owned();
     }
@@ -41,19 +44,19 @@ pub(crate) fn addition_reason(own: &str, types: &[RecordType]) -> String {
 }
 
 /// The types in a reason that was made by [`addition_reason`].
-pub(crate) fn added_types(reason: &str) -> Vec<RecordType> {
+pub fn added_types(reason: &str) -> Vec<RecordType> {
     let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
     split_addition_mark(reason).map_or_default(|(_, types)| types)
 }
 
 /// The marks of a co-author or of an addition, which a later approval of the same voter has to repeat.
-pub(crate) fn lasting_marks(reason: &str) -> Option<&str> {
+pub fn lasting_marks(reason: &str) -> Option<&str> {
     let is_lasting = reason.ends_with(COAUTHOR_MARK) || !added_types(reason).is_empty();
     is_lasting.then(|| &reason[strip_reason_marks(reason).len()..])
 }
 
 /// The mark is omitted if the reason would exceed its length limit.
-pub(crate) fn append_mark(own: &str, mark: &str) -> String {
+pub fn append_mark(own: &str, mark: &str) -> String {
     let fits = own.len() + mark.len() <= REASON_BYTES_MAX;
     if fits && RequestCitation::parse_ballot_reason(own).is_none() {
         format!("{own}{mark}")
@@ -64,7 +67,7 @@ pub(crate) fn append_mark(own: &str, mark: &str) -> String {
 
 /// A participant's newest vote on an operation.
 #[derive(Clone, Copy)]
-pub(crate) struct LastVote {
+pub struct LastVote {
     pub sequence: u64,
     pub choice: Choice,
     pub is_coauthor: bool,
@@ -73,7 +76,7 @@ pub(crate) struct LastVote {
 }
 
 impl LastVote {
-    pub(crate) fn new(ballot: &Ballot, choice: Choice) -> LastVote {
+    pub fn new(ballot: &Ballot, choice: Choice) -> LastVote {
         let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHOR_MARK);
         let cites_request = RequestCitation::parse_ballot_reason(&ballot.reason).is_some();
         LastVote { sequence: ballot.sequence, choice, is_coauthor, cites_request }
@@ -87,23 +90,23 @@ fn is_replacing_ballot(ballot: &Statement, choice: Option<Choice>) -> bool {
 
 impl Proposal {
     /// The ballot of its author, also if it is a withdrawal.
-    pub(crate) fn author_vote(&self) -> Option<&Cast> {
+    pub fn author_vote(&self) -> Option<&Cast> {
         self.cast.get(&self.statement.author())
     }
 
-    pub(crate) fn last_vote(&self, voter: &PublicKey) -> Option<LastVote> {
+    pub fn last_vote(&self, voter: &PublicKey) -> Option<LastVote> {
         let cast = self.cast.get(voter)?;
         Some(LastVote::new(cast.ballot.as_ballot()?, cast.choice))
     }
 
     /// The request that its author's approval cites, with her own reason (G13).
-    pub(crate) fn author_citation(&self) -> Option<(RequestCitation, &str)> {
+    pub fn author_citation(&self) -> Option<(RequestCitation, &str)> {
         let cast = self.author_vote().filter(|cast| cast.choice == Choice::Approve)?;
         RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)
     }
 
     /// The requests that its approvals cite (G13).
-    pub(crate) fn citations(&self) -> impl Iterator<Item = RequestCitation> {
+    pub fn citations(&self) -> impl Iterator<Item = RequestCitation> {
         let approvals = self.cast.values().filter(|cast| cast.choice == Choice::Approve);
         approvals.filter_map(|cast| {
             Some(RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)?.0)
@@ -111,12 +114,12 @@ impl Proposal {
     }
 
     /// Whether any participant rejects it.
-    pub(crate) fn is_rejected(&self) -> bool {
+    pub fn is_rejected(&self) -> bool {
         self.cast.values().any(|cast| cast.choice == Choice::Reject)
     }
 
     /// Whether any participant but its author rejects it.
-    pub(crate) fn is_rejected_by_others(&self) -> bool {
+    pub fn is_rejected_by_others(&self) -> bool {
         let author = self.statement.author();
         self.cast.iter().any(|(voter, cast)| *voter != author && cast.choice == Choice::Reject)
     }
@@ -126,12 +129,12 @@ impl Proposal {
     }
 
     /// Whether a participant is its author or a co-author.
-    pub(crate) fn is_proposed_by(&self, key: &PublicKey) -> bool {
+    pub fn is_proposed_by(&self, key: &PublicKey) -> bool {
         self.statement.author() == *key || self.has_coauthor(key)
     }
 
     /// Whether its author has withdrawn it for a later change, and no co-author is left. Other participants may still approve it.
-    pub(crate) fn is_replaced(&self) -> bool {
+    pub fn is_replaced(&self) -> bool {
         self.sets().is_some()
             && self
                 .author_vote()
@@ -142,25 +145,25 @@ impl Proposal {
 
 impl Governance {
     /// Whether an operation needs no more votes, and no slot, because its author no longer wants it.
-    pub(crate) fn is_abandoned(&self, proposal: &Proposal) -> bool {
+    pub fn is_abandoned(&self, proposal: &Proposal) -> bool {
         // A thief may have withdrawn the owner's replacement of her key.
         (proposal.is_taken_back() || proposal.is_replaced() && !self.has_enough_votes(proposal))
             && !self.is_key_contested(proposal)
     }
 
     /// Whether the author of an operation has withdrawn her vote, or rejects it. Other participants may still approve it.
-    pub(crate) fn is_withdrawn_by_author(&self, proposal: &Proposal) -> bool {
+    pub fn is_withdrawn_by_author(&self, proposal: &Proposal) -> bool {
         proposal.author_vote().is_some_and(|cast| cast.choice != Choice::Approve)
             && !self.is_key_contested(proposal)
     }
 
     /// Whether an operation is open, and not abandoned.
-    pub(crate) fn is_open_and_wanted(&self, id: &Id) -> bool {
+    pub fn is_open_and_wanted(&self, id: &Id) -> bool {
         self.operations.get(id).is_some_and(|proposal| !self.is_abandoned(proposal))
     }
 
     /// Whether its author has replaced a batch. The operations that she still wants are in a later batch.
-    pub(crate) fn is_batch_replaced(&self, batch: &Statement) -> bool {
+    pub fn is_batch_replaced(&self, batch: &Statement) -> bool {
         self.replacing_ballot(batch).is_some()
     }
 
@@ -173,7 +176,7 @@ impl Governance {
     /// The operations that its author has put in the place of a replaced batch, also by several corrections in a row.
     ///
     /// No statement names a replacement, and it may share no operation with the batch. So it is found by the names.
-    pub(crate) fn replacing_operations(&self, batch: &Statement) -> Vec<&Proposal> {
+    pub fn replacing_operations(&self, batch: &Statement) -> Vec<&Proposal> {
         let Some(replacing) = self.replacing_ballot(batch) else { return Vec::new() };
         let author = batch.author();
         let is_later = |vote: LastVote| vote.sequence > replacing.sequence && !vote.cites_request;
@@ -197,7 +200,7 @@ impl Governance {
     /// The rows of the ballot by which an author replaces operations. She approves the operations in `moved` again in a new batch.
     ///
     /// A batch with no other wanted operation is replaced as a whole.
-    pub(crate) fn replacement_ballot_rows(
+    pub fn replacement_ballot_rows(
         &self,
         author: &PublicKey,
         replaced: &[Id],
@@ -251,7 +254,7 @@ impl Governance {
     }
 
     /// Whether the next seal frees a slot of this author.
-    pub(crate) fn seal_frees_slots(&self, author: &PublicKey) -> bool {
+    pub fn seal_frees_slots(&self, author: &PublicKey) -> bool {
         let newest = self.page.head().time;
         self.slots.iter().any(|((key, ..), contenders)| {
             key == author

@@ -8,22 +8,23 @@
 
 use std::collections::BTreeSet;
 
-pub(crate) use super::envelope::is_covered;
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+
+pub use super::envelope::is_covered;
 use super::{envelope::NO_SIGNATURE, operation::Change, seal::Contents, statement::Statement};
-use crate::{id::Id, key::PublicKey, util::collect::CollectTree as _};
 
 /// An operation without its signature. Its id stays the same.
-pub(crate) fn without_signature(operation: &Statement) -> Vec<u8> {
+pub fn without_signature(operation: &Statement) -> Vec<u8> {
     let bytes = operation.bytes();
     [&bytes[..bytes.len() - NO_SIGNATURE.len()], &NO_SIGNATURE].concat()
 }
 
 /// The operations of one seal that its batches prove, each with its page and author.
-pub(crate) struct BatchCoverage(BTreeSet<(Id, Id, PublicKey)>);
+pub struct BatchCoverage(BTreeSet<(Id, Id, PublicKey)>);
 
 impl BatchCoverage {
     /// The cover by statements that the seal with these contents lists. Their signatures must have been checked.
-    pub(crate) fn new<'s>(
+    pub fn new<'s>(
         contents: &Contents,
         listed: impl IntoIterator<Item = &'s Statement>,
     ) -> BatchCoverage {
@@ -38,7 +39,7 @@ impl BatchCoverage {
     }
 
     /// Whether an operation needs no signature of its own. Those of Track 2 always do: windows show them alone (N5).
-    pub(crate) fn covers_operation(&self, statement: &Statement) -> bool {
+    pub fn covers_operation(&self, statement: &Statement) -> bool {
         let change = statement.as_operation().map(|operation| &operation.change);
         matches!(change, Some(Change::SetEntry(_)))
             && self.0.contains(&(statement.id(), statement.page(), statement.author()))

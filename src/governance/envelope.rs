@@ -2,20 +2,16 @@
 //!
 //! It keeps the body exactly as it was signed. Each kind of statement reads its own body.
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, SecretKey, Signature, WrongSignature},
-    page::{
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
 };
+use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
+use serde::{Deserialize, Serialize};
 
 /// An encoded statement: `[kind, page id, body, signature]`.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Envelope {
+pub struct Envelope {
     pub kind: u8,
     pub page: Id,
     pub body: Rdata,
@@ -23,7 +19,7 @@ pub(crate) struct Envelope {
 }
 
 /// Signs an encoded body for one page and puts it into its envelope.
-pub(crate) fn sign(kind: Kind, page: &Id, body: Vec<u8>, key: &SecretKey) -> Vec<u8> {
+pub fn sign(kind: Kind, page: &Id, body: Vec<u8>, key: &SecretKey) -> Vec<u8> {
     let signature = key.sign(kind, page, &body);
     let body = Rdata(body.into());
     codec::encode(&Envelope { kind: kind as u8, page: *page, body, signature })
@@ -33,7 +29,7 @@ pub(crate) fn sign(kind: Kind, page: &Id, body: Vec<u8>, key: &SecretKey) -> Vec
 pub(super) const NO_SIGNATURE: [u8; 64] = [0; 64];
 
 /// Whether these bytes claim to be a covered operation. The replay of its seal checks the claim.
-pub(crate) fn is_covered(bytes: &[u8]) -> bool {
+pub fn is_covered(bytes: &[u8]) -> bool {
     bytes.starts_with(&[0x94, Kind::Operation as u8]) && bytes.ends_with(&NO_SIGNATURE)
 }
 
@@ -42,14 +38,14 @@ impl Envelope {
     ///
     /// # Errors
     /// Any [`CodecRefusal`].
-    pub(crate) fn decode(bytes: &[u8], max: usize) -> Result<Envelope, CodecRefusal> {
+    pub fn decode(bytes: &[u8], max: usize) -> Result<Envelope, CodecRefusal> {
         codec::decode(bytes, max)
     }
 
     /// The id of the statement inside, read as this kind. The id of a presence covers its
     /// signature, because the sealed state contains it whole: one body can have several valid
     /// signatures, and copies with different ones would reach different states (P3).
-    pub(crate) fn id(&self, kind: Kind) -> Id {
+    pub fn id(&self, kind: Kind) -> Id {
         match kind {
             Kind::Presence => Id::of(kind, &[&self.body.0[..], &self.signature.0].concat()),
             _ => Id::of(kind, &self.body.0),
@@ -60,7 +56,7 @@ impl Envelope {
     ///
     /// # Errors
     /// [`WrongSignature`].
-    pub(crate) fn verify(&self, kind: Kind, author: &PublicKey) -> Result<(), WrongSignature> {
+    pub fn verify(&self, kind: Kind, author: &PublicKey) -> Result<(), WrongSignature> {
         author.verify(kind, &self.page, &self.body.0, &self.signature)
     }
 }

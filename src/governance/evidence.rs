@@ -22,12 +22,12 @@ pub(super) struct UncountedStatements {
 impl Governance {
     /// The statement that was refused when it came and has become evidence with the one admitted
     /// last: it must be stored as well. Returned only once.
-    pub(crate) fn take_joined(&mut self) -> Option<Statement> {
+    pub fn take_joined(&mut self) -> Option<Statement> {
         self.apart.joined.take()
     }
 
     /// Takes two operations of a participant as evidence, whether or not they count. Returns whether they contradict each other.
-    pub(crate) fn admit_contradicting_operations(
+    pub fn admit_contradicting_operations(
         &mut self,
         first: &Statement,
         second: &Statement,

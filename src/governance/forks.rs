@@ -12,19 +12,15 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::{codec, codec::CodecRefusal};
 use serde::{Deserialize, Serialize};
 
 use super::{
     Governance,
     seal::{SealRecord, quorum},
 };
-use crate::{
-    id::Id,
-    key::PublicKey,
-    limits::{DECISION_BYTES_MAX, FORKS_KEPT_MAX},
-    page::codec::{self, CodecRefusal},
-    time::Timestamp,
-};
+use crate::limits::{DECISION_BYTES_MAX, FORKS_KEPT_MAX};
 
 /// How long any rival of a seal stops its page (choice: the time in which most machines meet).
 const RECENT_SEAL_WINDOW: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -35,7 +31,7 @@ pub(super) fn is_recent(sealed: u64, now: Timestamp) -> bool {
 }
 
 /// Whether a rival seal stops a page: the held seal of its height is recent, or its signers can block seals anyway.
-pub(crate) fn rival_freezes_page(page: &Governance, rival: &SealRecord, now: Timestamp) -> bool {
+pub fn rival_freezes_page(page: &Governance, rival: &SealRecord, now: Timestamp) -> bool {
     if page.seal_at(rival.seal.height).is_some_and(|own| is_recent(own.time, now)) {
         return true;
     }
@@ -107,7 +103,7 @@ impl Forks {
     }
 
     /// Keeps a rival that does not stop the page. Returns whether it is new.
-    pub(crate) fn record_ignored_rival(&mut self, record: SealRecord, is_dismissed: bool) -> bool {
+    pub fn record_ignored_rival(&mut self, record: SealRecord, is_dismissed: bool) -> bool {
         let is_new = self.can_ignore_more() && self.record(&record.seal.id()).is_none();
         if is_new {
             self.ignored.push((record, is_dismissed));
@@ -115,24 +111,24 @@ impl Forks {
         is_new
     }
 
-    pub(crate) fn can_ignore_more(&self) -> bool {
+    pub fn can_ignore_more(&self) -> bool {
         self.ignored.len() < FORKS_KEPT_MAX
     }
 
     /// The rivals that do not stop the page, each with whether the user has dismissed it.
-    pub(crate) fn ignored_rivals(&self) -> &[(SealRecord, bool)] {
+    pub fn ignored_rivals(&self) -> &[(SealRecord, bool)] {
         &self.ignored
     }
 
     /// Notes that the user has confirmed the held history up to a height.
-    pub(crate) fn dismiss_up_to(&mut self, height: u64) {
+    pub fn dismiss_up_to(&mut self, height: u64) {
         for (record, is_dismissed) in &mut self.ignored {
             *is_dismissed |= record.seal.height <= height;
         }
     }
 
     /// [`Forks::records`] and the ignored rivals.
-    pub(crate) fn all_rivals(&self) -> impl Iterator<Item = &SealRecord> {
+    pub fn all_rivals(&self) -> impl Iterator<Item = &SealRecord> {
         self.records.iter().chain(self.ignored.iter().map(|(record, _)| record))
     }
 
@@ -171,7 +167,7 @@ impl Forks {
     }
 
     /// The undecided evidence with the lowest height.
-    pub(crate) fn lowest(&self) -> Option<&SealRecord> {
+    pub fn lowest(&self) -> Option<&SealRecord> {
         self.open().min_by_key(|record| record.seal.height)
     }
 
@@ -212,7 +208,7 @@ impl Forks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::governance::seal::{Certificate, Contents, Seal};
+    use crate::seal::{Certificate, Contents, Seal};
 
     /// A seal of a height; `n` tells seals of one height apart.
     fn seal(height: u64, n: u64) -> SealRecord {

@@ -11,10 +11,16 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) mod carried;
+pub mod carried;
 mod exchange;
 mod lacking;
 mod replacement;
+
+use djdns_base::{
+    key::{RawKey, SecretKey},
+    util::collect::CollectTree as _,
+};
+use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 
 use super::{
     lent_seats::SingleNodeRisk,
@@ -30,14 +36,6 @@ use super::{
     seal_date::OperationAgeSource,
     sealing::{Lookup, SealProposal, SealRefusal, Unready},
     *,
-};
-use crate::{
-    key::{RawKey, SecretKey},
-    page::{
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
-    util::collect::CollectTree as _,
 };
 
 /// The time of a step, by both clocks.
@@ -203,7 +201,7 @@ impl OpenHeight {
     }
 
     /// The height that a journal is about.
-    pub(crate) fn read_journal_height(journal: &[u8]) -> Option<u64> {
+    pub fn read_journal_height(journal: &[u8]) -> Option<u64> {
         codec::decode::<HeightJournal>(journal, usize::MAX).ok().map(|stored| stored.place.height)
     }
 
@@ -242,7 +240,7 @@ impl OpenHeight {
     }
 
     /// Whether this is about the seal above the newest one of the page.
-    pub(crate) fn is_above(&self, page: &Governance) -> bool {
+    pub fn is_above(&self, page: &Governance) -> bool {
         self.place == next_page_height(page)
     }
 
@@ -257,14 +255,14 @@ impl OpenHeight {
     }
 
     /// The state that the exchange with peers needs. `None` if no seal is being decided.
-    pub(crate) fn open_rounds(&self) -> Option<OpenRounds> {
+    pub fn open_rounds(&self) -> Option<OpenRounds> {
         // A silent node has to ask its peers before it can join a height that other nodes have opened.
         let is_open = self.is_open() || (self.is_barred_from_voting() && !self.votes.is_empty());
         if is_open { Some(self.peer_exchange_state()) } else { None }
     }
 
     /// The state that the exchange with peers needs, even if this node only passes messages on.
-    pub(crate) fn peer_exchange_state(&self) -> OpenRounds {
+    pub fn peer_exchange_state(&self) -> OpenRounds {
         // A node that may not vote has no timer, and waits only for messages.
         let wake_at =
             self.rounds.wake_at().filter(|_| !self.is_barred_from_voting()).unwrap_or(u64::MAX);
@@ -277,7 +275,7 @@ impl OpenHeight {
     }
 
     /// The power of the seats that vote through this node.
-    pub(crate) fn own_power(&self) -> u64 {
+    pub fn own_power(&self) -> u64 {
         self.electorate.power.get(&self.rounds.me()).copied().unwrap_or_default()
     }
 
@@ -286,27 +284,27 @@ impl OpenHeight {
     }
 
     /// Notes who is online, and the seal time in seconds since 1970 (UTC).
-    pub(crate) fn record_online_nodes(&mut self, online: &OnlineNodes, unix: u64) {
+    pub fn record_online_nodes(&mut self, online: &OnlineNodes, unix: u64) {
         self.rounds.record_online_nodes(online, unix, &self.electorate);
     }
 
     /// Whether the nodes that are online hold a quorum.
-    pub(crate) fn has_quorum_online(&self) -> bool {
+    pub fn has_quorum_online(&self) -> bool {
         self.rounds.has_quorum_online(&self.electorate)
     }
 
     /// Whether this node votes, and waits for days because it knows of no quorum online.
-    pub(crate) fn is_stalled(&self) -> bool {
+    pub fn is_stalled(&self) -> bool {
         self.has_seat() && !self.is_barred_from_voting() && self.rounds.is_stalled(&self.electorate)
     }
 
     /// The progress of the current round.
-    pub(crate) fn progress(&self) -> RoundProgress {
+    pub fn progress(&self) -> RoundProgress {
         self.rounds.progress(&self.electorate)
     }
 
     /// Notes that the page has changed: seats may vote through other nodes, and proposals may be judged differently.
-    pub(crate) fn page_changed(&mut self, page: &Governance) {
+    pub fn page_changed(&mut self, page: &Governance) {
         let before = std::mem::replace(&mut self.electorate, page.electorate());
         self.rounds.set_moved_seats(page.moved_seats());
         let me = self.rounds.me();
@@ -324,7 +322,7 @@ impl OpenHeight {
 
     /// Notes whether a peer has open statements that are not here yet. They may take back the votes for a change, so this
     /// node meanwhile proposes no new seal, and finds no seal fresh (S4).
-    pub(crate) fn set_syncing(&mut self, is_syncing: bool) {
+    pub fn set_syncing(&mut self, is_syncing: bool) {
         self.is_syncing = is_syncing;
         if !is_syncing && std::mem::take(&mut self.awaits_sync) {
             self.reset_judgements();
@@ -332,7 +330,7 @@ impl OpenHeight {
     }
 
     /// Whether this node would have proposed or prevoted, but for [`OpenHeight::set_syncing`].
-    pub(crate) fn awaits_sync(&self) -> bool {
+    pub fn awaits_sync(&self) -> bool {
         self.awaits_sync
     }
 
@@ -344,7 +342,7 @@ impl OpenHeight {
     }
 
     /// Keeps a statement if a proposed seal lists it and has not been replayed yet. Returns whether it is kept.
-    pub(crate) fn take_listed(&mut self, statement: &Statement) -> bool {
+    pub fn take_listed(&mut self, statement: &Statement) -> bool {
         let id = statement.id();
         let is_listed = self.candidates.values().any(|candidate| {
             candidate.proposal.is_none() && candidate.value.contents.lists_statement(&id)
@@ -369,7 +367,7 @@ impl OpenHeight {
 
     /// Whether this node's key has voted twice, and has the power to complete two seals of one height. A weaker node keeps voting,
     /// because the page may need it, and its seats already count as faulty (S2).
-    pub(crate) fn may_fork(&self) -> bool {
+    pub fn may_fork(&self) -> bool {
         let Electorate { quorum, total, .. } = self.electorate;
         self.is_doubled()
             && SingleNodeRisk::for_power(self.own_power(), quorum, total)
@@ -377,47 +375,47 @@ impl OpenHeight {
     }
 
     /// Other nodes that voted for two seals in one step, which no honest node does (S2).
-    pub(crate) fn contradicting(&self) -> impl Iterator<Item = PublicKey> {
+    pub fn contradicting(&self) -> impl Iterator<Item = PublicKey> {
         let others = self.contradicting.iter().filter(|node| **node != self.rounds.me());
         others.filter_map(|node| PublicKey::admit(*node).ok())
     }
 
     /// The nodes that voted in the newest step that any vote is for.
-    pub(crate) fn newest_voters(&self) -> BTreeSet<RawKey> {
+    pub fn newest_voters(&self) -> BTreeSet<RawKey> {
         let newest = self.votes.keys().next_back().map(|(round, step, ..)| (*round, *step));
         let votes = self.votes.keys().filter(|(round, step, ..)| Some((*round, *step)) == newest);
         votes.map(|(_, _, node, _)| *node).collect_tree()
     }
 
     /// Notes that the answer of one peer is enough, since the journal is not expected to be outdated (S5).
-    pub(crate) fn note_waited(&mut self) {
+    pub fn note_waited(&mut self) {
         self.has_waited = true;
     }
 
     /// Notes that the node was allowed to vote at an earlier height, since it started.
-    pub(crate) fn note_recalled(&mut self) {
+    pub fn note_recalled(&mut self) {
         self.has_recalled = true;
     }
 
     /// Notes that these nodes answered about this height before a restart.
-    pub(crate) fn record_responding_nodes(&mut self, nodes: impl Iterator<Item = RawKey>) {
+    pub fn record_responding_nodes(&mut self, nodes: impl Iterator<Item = RawKey>) {
         self.answered.extend(nodes);
     }
 
     /// Whether any peer has shown all votes that it has.
-    pub(crate) fn has_peer_responses(&self) -> bool {
+    pub fn has_peer_responses(&self) -> bool {
         !self.answered.is_empty()
     }
 
     /// The nodes with a seat that have shown all votes that they have.
-    pub(crate) fn responding_voters(&self) -> impl Iterator<Item = RawKey> {
+    pub fn responding_voters(&self) -> impl Iterator<Item = RawKey> {
         self.answered.iter().copied().filter(|node| self.electorate.power.contains_key(node))
     }
 
     /// Whether enough peers have shown which votes of this node's key they have: one peer after
     /// [`OpenHeight::note_waited`], otherwise nodes that hold a quorum together with this node. Until then, a node that
     /// was restored from a backup might contradict itself (S5).
-    pub(crate) fn may_vote(&self) -> bool {
+    pub fn may_vote(&self) -> bool {
         if self.has_recalled || (self.has_waited && !self.answered.is_empty()) {
             return true;
         }

@@ -5,19 +5,19 @@
 
 use std::ops::RangeInclusive;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+};
+use djdns_page::{
+    Head, Page,
+    codec::fields::{FieldReader, FieldWriter},
+};
 use imbl::{OrdMap, OrdSet, Vector};
 use serde::{Deserialize, Serialize};
 
 use super::tally::Tally;
-use crate::{
-    id::{Id, Kind},
-    key::PublicKey,
-    limits::{CLOSED_KEPT_MAX, OPERATION_LIFE, USED_SLOTS_KEPT_MAX},
-    page::{
-        Head, Page,
-        codec::fields::{FieldReader, FieldWriter},
-    },
-};
+use crate::limits::{CLOSED_KEPT_MAX, OPERATION_LIFE, USED_SLOTS_KEPT_MAX};
 
 /// How an operation ended (G10).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -359,7 +359,7 @@ impl EndedOperation {
 }
 
 /// Whether a statement based on a seal of `base_time` has expired at `seal_time` (G10).
-pub(crate) fn has_expired(base_time: u64, seal_time: u64) -> bool {
+pub fn has_expired(base_time: u64, seal_time: u64) -> bool {
     seal_time.saturating_sub(base_time) >= OPERATION_LIFE.as_secs()
 }
 

@@ -3,6 +3,12 @@
 //! Such a file stands in for a meeting of two nodes, and is trusted as little as a peer. Its writer, its time and its visits are
 //! not signed, so they never decide what is valid.
 
+use djdns_base::{
+    id::Id,
+    key::{KnownKeys, RawKey},
+    time::Timestamp,
+};
+use djdns_page::{bundle, bundle::BundleRefusal, codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -12,27 +18,17 @@ use super::{
     seal::SealRecord,
     statement::{Statement, StatementRefusal},
 };
-use crate::{
-    id::Id,
-    key::{KnownKeys, RawKey},
-    limits::INCREMENTAL_BUNDLE_BYTES_MAX,
-    page::{
-        bundle::{self, BundleRefusal},
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
-    time::Timestamp,
-};
+use crate::limits::INCREMENTAL_BUNDLE_BYTES_MAX;
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+#[doc(hidden)]
+pub mod fuzz;
 
 /// The kind of the only record in such a bundle.
 const RECORD_KIND: u8 = 0x31;
 
 /// The contents of an incremental bundle, with unchecked signatures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct IncrementalBundle {
+pub struct IncrementalBundle {
     /// The height that a reader has to have.
     pub since: u64,
     /// The node that wrote the file, and its machine's time.
@@ -50,7 +46,7 @@ pub(crate) struct IncrementalBundle {
 }
 
 /// The seals and statements of an incremental bundle whose signatures are right. Certificates are checked later, against the page.
-pub(crate) struct VerifiedIncrement {
+pub struct VerifiedIncrement {
     pub seals: Vec<(SealRecord, Vec<Statement>)>,
     pub open: Vec<Statement>,
     pub listed: Vec<Statement>,
@@ -58,7 +54,7 @@ pub(crate) struct VerifiedIncrement {
 
 /// Why a file is not a valid incremental bundle.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum IncrementRefusal {
+pub enum IncrementRefusal {
     /// The file is cut off or damaged.
     #[error(transparent)]
     Damaged(#[from] BundleRefusal),
@@ -78,12 +74,12 @@ pub(crate) enum IncrementRefusal {
 
 impl IncrementalBundle {
     /// Whether a file claims to be an incremental bundle.
-    pub(crate) fn matches_file_header(file: &[u8]) -> bool {
+    pub fn matches_file_header(file: &[u8]) -> bool {
         bundle::first_record_kind(file) == Some(RECORD_KIND)
     }
 
     /// Reads a file.
-    pub(crate) fn decode(file: &[u8]) -> Result<IncrementalBundle, IncrementRefusal> {
+    pub fn decode(file: &[u8]) -> Result<IncrementalBundle, IncrementRefusal> {
         let mut records = bundle::verify_and_iter_records(file)?;
         match (records.next(), records.next()) {
             (Some((RECORD_KIND, record)), None) => {
@@ -94,7 +90,7 @@ impl IncrementalBundle {
     }
 
     /// The file. `None` if it would be too large.
-    pub(crate) fn encode(&self) -> Option<Vec<u8>> {
+    pub fn encode(&self) -> Option<Vec<u8>> {
         let record = codec::encode(self);
         if record.len() > INCREMENTAL_BUNDLE_BYTES_MAX {
             return None;
@@ -102,17 +98,17 @@ impl IncrementalBundle {
         bundle::write([(RECORD_KIND, &record[..])]).ok()
     }
 
-    pub(crate) fn page(&self) -> Id {
+    pub fn page(&self) -> Id {
         self.messages.place.page
     }
 
     /// The height of the writer's newest seal.
-    pub(crate) fn height(&self) -> u64 {
+    pub fn height(&self) -> u64 {
         self.messages.place.height.saturating_sub(1)
     }
 
     /// Checks everything that needs no page.
-    pub(crate) fn verify(&self, known: &KnownKeys) -> Result<VerifiedIncrement, IncrementRefusal> {
+    pub fn verify(&self, known: &KnownKeys) -> Result<VerifiedIncrement, IncrementRefusal> {
         let RoundMessages { place, votes, proposals, objections, .. } = &self.messages;
 
         let mut seals: Vec<(SealRecord, Vec<Statement>)> = Vec::new();
@@ -168,6 +164,6 @@ impl IncrementalBundle {
 type StatementValidator<'a> = &'a dyn Fn(&[u8]) -> Result<Statement, StatementRefusal>;
 
 /// Whether a page remembers another seal at this height.
-pub(crate) fn has_other_seal(page: &Governance, height: u64, seal: Id) -> bool {
+pub fn has_other_seal(page: &Governance, height: u64, seal: Id) -> bool {
     page.known_seals().any(|head| head.height == height && head.seal != seal)
 }

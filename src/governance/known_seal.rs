@@ -5,6 +5,13 @@
 
 use std::{fmt, str::FromStr};
 
+use djdns_base::{id::Id, util::pasted};
+use djdns_page::{
+    Roll,
+    entry::RecordSet,
+    limits::PAGE_BEACONS_MAX,
+    record::{PageLink, RecordType},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -13,16 +20,7 @@ use super::{
     seal::Seal,
     statement::Statement,
 };
-use crate::{
-    id::Id,
-    limits::{BASIS_POINTS, PAGE_BEACONS_MAX},
-    page::{
-        Roll,
-        entry::RecordSet,
-        record::{PageLink, RecordType},
-    },
-    util::pasted,
-};
+use crate::limits::BASIS_POINTS;
 
 /// Marks a known seal in an invitation or a link.
 const PREFIX: &str = "SEAL:";
@@ -63,7 +61,7 @@ impl KnownSeal {
         format!("{PREFIX}{self}").to_ascii_uppercase()
     }
 
-    pub(crate) fn from_word(word: &str) -> Option<KnownSeal> {
+    pub fn from_word(word: &str) -> Option<KnownSeal> {
         word.strip_prefix(PREFIX)?.parse().ok()
     }
 
@@ -85,31 +83,31 @@ impl KnownSeal {
     }
 
     /// The first known seal among the texts of a link.
-    pub(crate) fn in_link(texts: &[String]) -> Option<KnownSeal> {
+    pub fn in_link(texts: &[String]) -> Option<KnownSeal> {
         texts.iter().find_map(|text| KnownSeal::from_word(text))
     }
 
     /// The known seal of the link among the records of a name.
-    pub(crate) fn from_entry(sets: &[RecordSet]) -> Option<KnownSeal> {
+    pub fn from_entry(sets: &[RecordSet]) -> Option<KnownSeal> {
         KnownSeal::in_link(&find_link(sets)?.beacons)
     }
 
     /// Makes this the known seal of a link. In a full link it replaces the last beacon.
-    pub(crate) fn write_to(self, link: &mut PageLink) {
+    pub fn write_to(self, link: &mut PageLink) {
         link.beacons.retain(|text| KnownSeal::from_word(text).is_none());
         link.beacons.truncate(PAGE_BEACONS_MAX - 1);
         link.beacons.push(self.word());
     }
 
     /// The position of this seal among the rungs of a ladder.
-    pub(crate) fn position_in(self, ladder: &[ChainProof]) -> Option<usize> {
+    pub fn position_in(self, ladder: &[ChainProof]) -> Option<usize> {
         ladder.iter().position(|proof| KnownSeal::of(&proof.seal) == self)
     }
 
     /// Whether this seal is a rung of the ladder, and each later rung is proved from the rung before it.
     ///
     /// To find the seal among the ancestors would not be enough, because any key can sign a seal on top of it.
-    pub(crate) fn proves(self, ladder: &[ChainProof]) -> bool {
+    pub fn proves(self, ladder: &[ChainProof]) -> bool {
         let Some(position) = self.position_in(ladder) else { return false };
         let start = TrustedSeal::seal(&ladder[position].seal);
 
@@ -118,16 +116,13 @@ impl KnownSeal {
 }
 
 /// The link among the records of a name.
-pub(crate) fn find_link(sets: &[RecordSet]) -> Option<PageLink> {
+pub fn find_link(sets: &[RecordSet]) -> Option<PageLink> {
     let set = sets.iter().find(|set| set.rtype == RecordType::PAGE)?;
     PageLink::from_rdata(&set.rdata.first()?.0)
 }
 
 /// The new known seal of a link, if nothing else differs between two versions of its entry.
-pub(crate) fn find_seal_only_change(
-    before: &[RecordSet],
-    after: &[RecordSet],
-) -> Option<KnownSeal> {
+pub fn find_seal_only_change(before: &[RecordSet], after: &[RecordSet]) -> Option<KnownSeal> {
     let mut link = find_link(before)?;
     let new = KnownSeal::from_entry(after)?;
     if KnownSeal::in_link(&link.beacons) == Some(new) {
@@ -143,7 +138,7 @@ pub(crate) fn find_seal_only_change(
 
 /// Whether the shares of the power that have been lost since an earlier seal are enough to sign a history from that seal. `roll`
 /// has its seats, at least the seats that have changed.
-pub(crate) fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
+pub fn has_former_quorum(roll: &Roll, page: &Governance) -> bool {
     let mut shares = KeptShares::new(roll, page.page().roster().total());
     let shown: u64 = roll.seats.values().map(|seat| u64::from(seat.power)).sum();
     shares.keep_unchanged(roll.total.saturating_sub(shown));
@@ -226,16 +221,15 @@ impl FromStr for KnownSeal {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        key::{PublicKey, SecretKey},
-        page::{
-            Page,
-            genesis::{Parameters, RawGenesis},
-            name::Name,
-            roster_rows,
-        },
+    use djdns_base::key::{PublicKey, SecretKey};
+    use djdns_page::{
+        Page,
+        genesis::{Parameters, RawGenesis},
+        name::Name,
+        roster_rows,
     };
+
+    use super::*;
 
     fn example(height: u64) -> KnownSeal {
         KnownSeal { height, id: Id::hash(&[b"seal"]) }
@@ -243,7 +237,7 @@ mod tests {
 
     #[test]
     fn the_word_survives_mail_and_chat() {
-        for text in pasted::tests::forms(&example(12).word()) {
+        for text in pasted::example_forms(&example(12).word()) {
             let line = format!("DJDNS:OURCLUB/AAAA {text} see you");
             assert_eq!(KnownSeal::find(&line), Ok(Some(example(12))), "{line}");
         }
@@ -266,7 +260,7 @@ mod tests {
                 page,
                 beacons: beacons.iter().map(|&beacon| beacon.to_owned()).collect(),
             };
-            let rdata = vec![crate::page::entry::Rdata(link.to_rdata().unwrap().into())];
+            let rdata = vec![djdns_page::entry::Rdata(link.to_rdata().unwrap().into())];
             [RecordSet { rtype: RecordType::PAGE, ttl, rdata }]
         };
         let [old, new] = [1, 2].map(|height| example(height).word());

@@ -21,10 +21,11 @@ mod trace;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::util::collect::CollectTree as _;
 use imbl::OrdMap;
 
 use super::{ballot::Choice, tally::Tally};
-use crate::{limits::*, util::collect::CollectTree as _};
+use crate::limits::*;
 
 /// The power that reaches a participant, in units, by hop; index 0 is hop 1.
 type IncomingPower = [u64; LENDING_HOPS_MAX];
@@ -209,7 +210,7 @@ impl Lending {
 
 /// The power of one caster's ballot, in units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct CasterPower {
+pub struct CasterPower {
     pub own: u64,
     /// Lent power that reached it.
     pub lent: u64,
@@ -262,7 +263,7 @@ impl Flow {
     }
 
     /// The power of the ballot of `who`; none while it neither approves nor rejects.
-    pub(crate) fn absorbed(&self, lending: &Lending, who: u32) -> Option<CasterPower> {
+    pub fn absorbed(&self, lending: &Lending, who: u32) -> Option<CasterPower> {
         let lent = || self.incoming_power(lending, who).iter().sum();
         self.casters.get(&who).map(|_| CasterPower { own: lending.own_power(who), lent: lent() })
     }

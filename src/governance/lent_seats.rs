@@ -5,9 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::seat_table::{NodeSeats, SeatRow};
+pub use super::seat_table::{NodeSeats, SeatRow};
 use super::{
     Governance, Proposal, State,
     ballot::Choice,
@@ -17,17 +22,12 @@ use super::{
     speakers::Speaker,
     statement::Statement,
 };
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
-};
 
 const LENT_SEAT_MARK: &str = "lent-seat:";
 
 impl Presence {
     /// The delegate to whom the seat is lent. `None` if the node is the participant's own choice, or if there is no node.
-    pub(crate) fn seat_lent_to(&self) -> Option<RawKey> {
+    pub fn seat_lent_to(&self) -> Option<RawKey> {
         let key = |text: &str| Some(RawKey(*Id::from_hex(text)?.as_bytes()));
         let mark = self.beacons.iter().find_map(|entry| entry.strip_prefix(LENT_SEAT_MARK))?;
         let (node, delegate) = mark.split_once(' ')?;
@@ -40,12 +40,12 @@ impl Presence {
     }
 
     /// Whether the seat names a node only as a loan.
-    pub(crate) fn is_seat_lent(&self) -> bool {
+    pub fn is_seat_lent(&self) -> bool {
         self.seat_lent_to().is_some()
     }
 
     /// Marks the present node as a loan to a delegate, or removes the mark.
-    pub(crate) fn set_seat_lent_to(&mut self, delegate: Option<RawKey>) {
+    pub fn set_seat_lent_to(&mut self, delegate: Option<RawKey>) {
         self.beacons.retain(|entry| !entry.starts_with(LENT_SEAT_MARK));
 
         if let Some((node, delegate)) = self.node.first().zip(delegate) {
@@ -59,12 +59,12 @@ impl Presence {
     }
 
     /// Whether the loan of the vote has reached its end, so that a lent seat is due to return.
-    pub(crate) fn has_loan_ended(&self, seal_time: u64) -> bool {
+    pub fn has_loan_ended(&self, seal_time: u64) -> bool {
         self.until != 0 && self.until <= seal_time
     }
 
     /// The sealing node, unless the seat is lent.
-    pub(crate) fn own_node(&self) -> Option<PublicKey> {
+    pub fn own_node(&self) -> Option<PublicKey> {
         self.node().filter(|_| !self.is_seat_lent())
     }
 }
@@ -82,7 +82,7 @@ pub enum SingleNodeRisk {
 
 impl SingleNodeRisk {
     /// The risk of a node with this power. `None` if the page is safe from it.
-    pub(crate) fn for_power(power: u64, quorum: u64, total: u64) -> Option<SingleNodeRisk> {
+    pub fn for_power(power: u64, quorum: u64, total: u64) -> Option<SingleNodeRisk> {
         if power >= quorum {
             Some(SingleNodeRisk::SealAlone)
         } else if power + total >= 2 * quorum {
@@ -97,29 +97,29 @@ impl SingleNodeRisk {
 
 impl Governance {
     /// The power that a seal needs.
-    pub(crate) fn seal_quorum(&self) -> u64 {
+    pub fn seal_quorum(&self) -> u64 {
         quorum(self.page.parameters().track2_bp, self.page.roster().total())
     }
 
     /// Whether a participant's newest presence lends her seat.
-    pub(crate) fn is_seat_lent(&self, participant: &PublicKey) -> bool {
+    pub fn is_seat_lent(&self, participant: &PublicKey) -> bool {
         let presence = self.presence(participant).and_then(Statement::as_presence);
         presence.is_some_and(Presence::is_seat_lent)
     }
 
     /// [`Governance::seats`] without the lent seats.
-    pub(crate) fn unlent_seats(&self) -> impl Iterator<Item = (PublicKey, PublicKey)> {
+    pub fn unlent_seats(&self) -> impl Iterator<Item = (PublicKey, PublicKey)> {
         self.seat_table().own_seats.iter().copied()
     }
 
     /// Whether a node is the sealing node or a further machine of a participant. A loan does not make it so.
-    pub(crate) fn is_members_machine(&self, node: &PublicKey) -> bool {
+    pub fn is_members_machine(&self, node: &PublicKey) -> bool {
         self.seating.participants_listing(node).next().is_some()
             || self.seating.names(node) && self.unlent_seats().any(|(_, own)| own == *node)
     }
 
     /// [`Governance::speakers`] with the lent seats last, so that the first seat of a node is its owner's.
-    pub(crate) fn speakers_owners_first(&self) -> impl Iterator<Item = Speaker<'_>> {
+    pub fn speakers_owners_first(&self) -> impl Iterator<Item = Speaker<'_>> {
         let speakers = |is_lent: bool| {
             let rows = self.seat_table().rows().iter();
             let rows = rows.filter(move |row| row.chosen.is_some_and(|(_, lent)| lent) == is_lent);
@@ -129,7 +129,7 @@ impl Governance {
     }
 
     /// The seats of each node. A seat that is moving counts for both nodes.
-    pub(crate) fn seats_by_node(&self) -> BTreeMap<PublicKey, NodeSeats> {
+    pub fn seats_by_node(&self) -> BTreeMap<PublicKey, NodeSeats> {
         self.seat_table().by_node.clone()
     }
 
@@ -152,7 +152,7 @@ impl Governance {
     }
 
     /// The open operations that would have enough votes if `members` lent by these rows.
-    pub(crate) fn proposals_passing_if_lent(
+    pub fn proposals_passing_if_lent(
         &self,
         members: &BTreeSet<PublicKey>,
         lends_to: &[(PublicKey, u16)],
@@ -184,7 +184,7 @@ impl Governance {
     /// The power that `voters` would cast together if `members` lent by these rows in place of their own, in units (G7).
     ///
     /// Without rows, the power that reaches the members abstains, as it does once they have left.
-    pub(crate) fn power_cast_if_lent(
+    pub fn power_cast_if_lent(
         &self,
         members: &BTreeSet<PublicKey>,
         lends_to: &[(PublicKey, u16)],
@@ -200,8 +200,9 @@ impl Governance {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> RawKey {
         SecretKey::from_seed(&[n; 32]).public().raw()

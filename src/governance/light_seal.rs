@@ -10,6 +10,18 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+use djdns_page::{
+    Head, Roll, Seat,
+    genesis::{Genesis, Parameters},
+    parameters_key, participant_key,
+    trie::Excerpt,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -20,19 +32,7 @@ use super::{
     seal::{Seal, quorum},
     statement::Statement,
 };
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::{ATTESTATION_LIFE, LIGHT_SEATS_MAX, SEALS_REPLAYED_MAX},
-    page::{
-        Head, Roll, Seat,
-        genesis::{Genesis, Parameters},
-        parameters_key, participant_key,
-        trie::Excerpt,
-    },
-    time::Timestamp,
-    util::collect::CollectTree as _,
-};
+use crate::limits::{ATTESTATION_LIFE, LIGHT_SEATS_MAX, SEALS_REPLAYED_MAX};
 
 /// A verified seal, or the genesis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,7 +125,7 @@ impl VerifiedSealHead {
 }
 
 /// The excerpt that shows the signers of a proof's seal, under the seal right below it.
-pub(crate) fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
+pub fn deciding_excerpt(proof: &ChainProof) -> &Excerpt {
     proof.below.first().map_or(&proof.known, |(_, excerpt)| excerpt)
 }
 
@@ -209,24 +209,24 @@ impl LightSealState {
         self.genesis.id
     }
 
-    pub(crate) fn known_genesis(&self) -> TrustedSeal {
+    pub fn known_genesis(&self) -> TrustedSeal {
         self.genesis.known_on_page(self.page())
     }
 
     /// Whether the newest seal is this seal, or was proved directly from it.
-    pub(crate) fn is_proved_from(&self, known: KnownSeal) -> bool {
+    pub fn is_proved_from(&self, known: KnownSeal) -> bool {
         [self.newest, self.foot]
             .iter()
             .any(|seal| (seal.height, seal.id) == (known.height, known.id))
     }
 
     /// The height from which the newest seal is proved.
-    pub(crate) fn proof_base_height(&self) -> u64 {
+    pub fn proof_base_height(&self) -> u64 {
         self.foot.height
     }
 
     /// Whether the proof of the newest seal spans this height.
-    pub(crate) fn proof_spans_height(&self, height: u64) -> bool {
+    pub fn proof_spans_height(&self, height: u64) -> bool {
         (self.foot.height..self.newest.height).contains(&height)
     }
 
@@ -242,7 +242,7 @@ impl LightSealState {
     }
 
     /// Whether the signers of the newest seal have a quorum among the seats of an earlier seal.
-    pub(crate) fn has_quorum_in(&self, roll: &Roll) -> bool {
+    pub fn has_quorum_in(&self, roll: &Roll) -> bool {
         KnownRoster::from_roll(roll).check_quorum(&self.signers, self.newest.height).is_ok()
     }
 
@@ -257,7 +257,7 @@ impl LightSealState {
     }
 
     /// The keys of the leaves that [`LightSealState::with_seats`] needs. Empty if there is nothing to fetch.
-    pub(crate) fn missing_seats(&self) -> Vec<Id> {
+    pub fn missing_seats(&self) -> Vec<Id> {
         // A seal with more signers than the limit gets no seats at all, and is checked by its signers under the seal below.
         let signers = &self.signers.seats;
         if self.newest.height == 0 || !self.fetched.is_empty() || signers.len() > LIGHT_SEATS_MAX {
@@ -269,18 +269,18 @@ impl LightSealState {
     }
 
     /// The participants that have signed seals or founded the page, the most recent signers first. Some may have left.
-    pub(crate) fn known_participants(&self) -> impl Iterator<Item = PublicKey> {
+    pub fn known_participants(&self) -> impl Iterator<Item = PublicKey> {
         let keys = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
         keys.map(|key| PublicKey::from_prevalidated(*key))
     }
 
     /// The nodes that have signed the seal.
-    pub(crate) fn signing_nodes(&self) -> impl Iterator<Item = PublicKey> {
+    pub fn signing_nodes(&self) -> impl Iterator<Item = PublicKey> {
         self.nodes.iter().filter_map(|key| PublicKey::admit(*key).ok())
     }
 
     /// The seal with the seats in these verified leaves of its own state. None if the state is malformed.
-    pub(crate) fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSealState> {
+    pub fn with_seats(&self, leaves: BTreeMap<Id, &[u8]>) -> Option<LightSealState> {
         let roster = KnownRoster::from_roll(&Roll::from_leaves(leaves).ok()?);
         let others = self.others.iter().copied().filter(|key| roster.seat(key).is_some()).collect();
         Some(LightSealState { fetched: vec![roster], others, ..self.clone() })
@@ -334,7 +334,7 @@ impl LightSealState {
     ///
     /// The signers of the known seal may have lost their power by that very seal. So they cannot vouch for the next seal, which
     /// has to be proved from the known seal itself.
-    pub(crate) fn verify_ladder_from_known_seal(
+    pub fn verify_ladder_from_known_seal(
         &self,
         known: Option<KnownSeal>,
         proofs: &[ChainProof],
@@ -404,7 +404,7 @@ impl LightSealState {
 
     /// Until when the seal is fresh by its commits and by these attestations of the nodes that signed it (T6).
     /// A page that was never sealed has no seal to attest, and stays fresh.
-    pub(crate) fn attested_until(&self, attestations: &[Attestation], now: Timestamp) -> Timestamp {
+    pub fn attested_until(&self, attestations: &[Attestation], now: Timestamp) -> Timestamp {
         if self.newest.height == 0 {
             return Timestamp::NEVER;
         }

@@ -5,12 +5,13 @@ use std::{
     sync::{Mutex, OnceLock},
 };
 
+use djdns_base::{key::RawKey, util::mutex::lock};
+
 use super::{
     operation::{Change, RosterChange},
     operation_tree::{OperationTree, chain_max},
     *,
 };
-use crate::{key::RawKey, util::mutex::lock};
 
 /// What follows from the open changes of the roster. Each part is computed at its first use after a change of the page.
 #[derive(Default)]
@@ -45,7 +46,7 @@ impl Ancestry {
 
 /// Another operation that keeps an operation from taking effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum BlockingOperation {
+pub enum BlockingOperation {
     /// It has its votes, replaces the same version, and takes precedence.
     Rival(Id),
     /// The operation builds on it, and it will not take effect.
@@ -56,7 +57,7 @@ pub(crate) enum BlockingOperation {
 
 impl Outcome {
     /// The height at which the operation ended.
-    pub(crate) fn height(self) -> u64 {
+    pub fn height(self) -> u64 {
         match self {
             Outcome::Sealed(height)
             | Outcome::Superseded { height, .. }
@@ -69,24 +70,21 @@ impl Outcome {
 
 impl Proposal {
     /// The change, if it is a change of the roster.
-    pub(crate) fn roster_change(&self) -> Option<&RosterChange> {
+    pub fn roster_change(&self) -> Option<&RosterChange> {
         match &self.operation().change {
             Change::SetRoster(set) => Some(&set.change),
             _ => None,
         }
     }
 
-    pub(crate) fn is_addition(&self) -> bool {
+    pub fn is_addition(&self) -> bool {
         matches!(self.roster_change(), Some(RosterChange::Add(_)))
     }
 }
 
 impl Governance {
     /// The operations on a register that have not ended.
-    pub(crate) fn proposals_on(
-        &self,
-        register: &Register,
-    ) -> impl Iterator<Item = &Proposal> + use<'_> {
+    pub fn proposals_on(&self, register: &Register) -> impl Iterator<Item = &Proposal> + use<'_> {
         let ids =
             self.registers.get(register).into_iter().flat_map(|standing| &standing.operations);
         ids.filter_map(|id| self.operations.get(id))
@@ -98,7 +96,7 @@ impl Governance {
     }
 
     /// The open operations that add a key, or put it in the place of another key.
-    pub(crate) fn admissions_of(&self, key: &RawKey) -> impl Iterator<Item = &Proposal> + use<'_> {
+    pub fn admissions_of(&self, key: &RawKey) -> impl Iterator<Item = &Proposal> + use<'_> {
         let admissions = self.lineage_cache.admissions.get_or_init(|| {
             let mut admissions: BTreeMap<RawKey, Vec<Id>> = BTreeMap::new();
             for proposal in self.proposals_on(&Register::Roster) {
@@ -116,7 +114,7 @@ impl Governance {
     }
 
     /// The removals that can still take effect, each with its member.
-    pub(crate) fn pending_removals(&self) -> impl Iterator<Item = (RawKey, &Proposal)> {
+    pub fn pending_removals(&self) -> impl Iterator<Item = (RawKey, &Proposal)> {
         self.proposals_on(&Register::Roster).filter_map(move |proposal| {
             let RosterChange::Remove(member) = proposal.roster_change()? else { return None };
 
@@ -169,7 +167,7 @@ impl Governance {
 
     /// The version on which a participant is added: the last change that has its votes or is an open addition, so that
     /// both can become final (G4).
-    pub(crate) fn version_for_newcomer(&self) -> Id {
+    pub fn version_for_newcomer(&self) -> Id {
         let path =
             self.expected_operations(&Register::Roster, self.roster_tree(), &Proposal::is_addition);
         path.last().map_or(self.page.roster_version(), |last| last.statement.id())
@@ -180,7 +178,7 @@ impl Governance {
     /// It follows the changes that have their votes. Unless it `is_independent`, a change of people also follows the open
     /// changes of people that its author approves, and an addition follows any open addition. It never follows a change
     /// that would make it impossible.
-    pub(crate) fn choose_roster_parent(
+    pub fn choose_roster_parent(
         &self,
         author: &PublicKey,
         change: &RosterChange,
@@ -226,7 +224,7 @@ impl Governance {
     }
 
     /// The other operation that keeps this operation from taking effect, whatever its own votes.
-    pub(crate) fn find_blocking_operation(&self, proposal: &Proposal) -> Option<BlockingOperation> {
+    pub fn find_blocking_operation(&self, proposal: &Proposal) -> Option<BlockingOperation> {
         let id = proposal.statement.id();
         let register = proposal.register();
 
@@ -290,7 +288,7 @@ impl Governance {
     }
 
     /// Whether votes on an operation are in vain, because it builds on an operation that will not take effect.
-    pub(crate) fn has_failed_parent(&self, proposal: &Proposal) -> bool {
+    pub fn has_failed_parent(&self, proposal: &Proposal) -> bool {
         self.operations.contains_key(&proposal.operation().change.parent())
             && matches!(
                 self.find_blocking_operation(proposal),

@@ -5,41 +5,38 @@
 
 use std::collections::BTreeMap;
 
-use super::{presence::Presence, speakers::OLD_NODE_LOST};
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    limits::PRESENCE_BEACONS_MAX,
     util::collect::CollectTree as _,
 };
 
+use super::{presence::Presence, speakers::OLD_NODE_LOST};
+use crate::limits::PRESENCE_BEACONS_MAX;
+
 /// The machines of one participant: a presence also needs entries for the name, the stamps and `old-node-lost`.
-pub(crate) const MACHINES_MAX: usize = PRESENCE_BEACONS_MAX - 3;
+pub const MACHINES_MAX: usize = PRESENCE_BEACONS_MAX - 3;
 /// The removals that a presence lists: as many as fit into one entry.
 const REMOVALS_MAX: usize = 8;
 /// The distance between two sequences of one machine (choice: sequences are milliseconds, and a vote takes about as long).
-pub(crate) const SEQUENCE_STEP: u64 = 64;
+pub const SEQUENCE_STEP: u64 = 64;
 
 const MACHINE_ENTRY_PREFIX: &str = "machine:";
 const STAMPS_ENTRY_PREFIX: &str = "changed:";
 
 /// A machine's position on a circle of 65536 points. It selects the machine's slots (P5) and sequences (G11).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MachineLane(u16);
+pub struct MachineLane(u16);
 
 impl MachineLane {
     /// The lane of a machine that is not listed.
-    pub(crate) fn for_unlisted_machine(
-        page: &Id,
-        participant: &RawKey,
-        node: &RawKey,
-    ) -> MachineLane {
+    pub fn for_unlisted_machine(page: &Id, participant: &RawKey, node: &RawKey) -> MachineLane {
         let hash = Id::hash(&[&node.0, &participant.0, page.as_bytes()]);
         MachineLane(u16::from_le_bytes([hash.as_bytes()[2], hash.as_bytes()[3]]))
     }
 
     /// The lane of a machine that signs on top of this presence.
-    pub(crate) fn for_machine(page: &Id, presence: &Presence, node: &RawKey) -> MachineLane {
+    pub fn for_machine(page: &Id, presence: &Presence, node: &RawKey) -> MachineLane {
         let listed = MachineList::from_presence(presence).get(node).map(|machine| machine.lane);
         listed
             .unwrap_or_else(|| MachineLane::for_unlisted_machine(page, &presence.participant, node))
@@ -51,7 +48,7 @@ impl MachineLane {
     }
 
     /// The machine's smallest sequence that is at least `least`.
-    pub(crate) fn next_sequence(self, least: u64) -> u64 {
+    pub fn next_sequence(self, least: u64) -> u64 {
         let ahead =
             (self.sequence_residue() + SEQUENCE_STEP - least % SEQUENCE_STEP) % SEQUENCE_STEP;
         least.saturating_add(ahead)
@@ -63,7 +60,7 @@ impl MachineLane {
 
     /// A lane in the middle quarter of the widest gap between the taken lanes. This lane selects the point there, so that
     /// machines which are added without knowing each other get different lanes.
-    pub(crate) fn pick_in_widest_gap(self, taken: &[MachineLane]) -> MachineLane {
+    pub fn pick_in_widest_gap(self, taken: &[MachineLane]) -> MachineLane {
         let gap_after = |lane: &MachineLane| {
             let distances = taken.iter().map(|next| next.0.wrapping_sub(lane.0));
             (distances.filter(|distance| *distance > 0).min().unwrap_or(u16::MAX), lane.0)
@@ -75,7 +72,7 @@ impl MachineLane {
 
 /// A machine that a presence lists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ListedMachine {
+pub struct ListedMachine {
     pub node: RawKey,
     pub lane: MachineLane,
     /// The stamps of its addition and of its name.
@@ -163,7 +160,7 @@ fn key_prefix(node: &RawKey) -> u64 {
 
 /// The machines and stamps of a presence.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct MachineList {
+pub struct MachineList {
     /// Oldest first.
     pub machines: Vec<ListedMachine>,
     stamps: PresenceChangeStamps,
@@ -171,7 +168,7 @@ pub(crate) struct MachineList {
 
 impl MachineList {
     /// Reads the entries of a presence. Without stamps, the presence itself has changed every part.
-    pub(crate) fn from_presence(presence: &Presence) -> MachineList {
+    pub fn from_presence(presence: &Presence) -> MachineList {
         let entries = || presence.beacons.iter().map(String::as_str);
         let all = presence.sequence;
         let unstamped = PresenceChangeStamps {
@@ -187,7 +184,7 @@ impl MachineList {
     }
 
     /// Replaces the entries of a presence with this list.
-    pub(crate) fn write_to_presence(mut self, presence: &mut Presence) {
+    pub fn write_to_presence(mut self, presence: &mut Presence) {
         let PresenceChangeStamps { removals, forgotten, .. } = &mut self.stamps;
         while removals.len() > REMOVALS_MAX
             && let Some((stamp, prefix)) = removals.iter().map(|(node, at)| (*at, *node)).min()
@@ -207,17 +204,17 @@ impl MachineList {
         presence.beacons.truncate(PRESENCE_BEACONS_MAX);
     }
 
-    pub(crate) fn get(&self, node: &RawKey) -> Option<&ListedMachine> {
+    pub fn get(&self, node: &RawKey) -> Option<&ListedMachine> {
         self.machines.iter().find(|machine| machine.node == *node)
     }
 
     /// Whether a node was removed, and not added again.
-    pub(crate) fn is_removed(&self, node: &RawKey) -> bool {
+    pub fn is_removed(&self, node: &RawKey) -> bool {
         self.stamps.removal_stamp(node).is_some() && self.get(node).is_none()
     }
 
     /// Adds a machine, with another lane or a numbered name if a listed machine has the same. Returns `false` if the list is full.
-    pub(crate) fn insert(&mut self, mut machine: ListedMachine) -> bool {
+    pub fn insert(&mut self, mut machine: ListedMachine) -> bool {
         if self.machines.len() >= MACHINES_MAX {
             return false;
         }
@@ -238,7 +235,7 @@ impl MachineList {
     }
 
     /// Removes a node, which need not be listed. No merge brings it back, unless it is added after `stamp`.
-    pub(crate) fn remove(&mut self, node: &RawKey, stamp: u64) {
+    pub fn remove(&mut self, node: &RawKey, stamp: u64) {
         self.machines.retain(|machine| machine.node != *node);
         self.stamps.add_removal(key_prefix(node), stamp);
     }
@@ -280,36 +277,36 @@ impl MachineList {
 }
 
 /// Whether two names of machines differ at most in case.
-pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
+pub fn is_same_name(one: &str, other: &str) -> bool {
     one.to_lowercase() == other.to_lowercase()
 }
 
 impl Presence {
     /// The listed machines other than the sealing node.
-    pub(crate) fn further_machines(&self) -> Vec<RawKey> {
+    pub fn further_machines(&self) -> Vec<RawKey> {
         let listed = self.beacons.iter().filter_map(|entry| ListedMachine::parse(entry));
         let nodes = listed.take(MACHINES_MAX).map(|machine| machine.node);
         nodes.filter(|node| !self.node.contains(node)).collect()
     }
 
     /// The sealing node, unless the seat is lent, and the further machines.
-    pub(crate) fn machines(&self) -> Vec<PublicKey> {
+    pub fn machines(&self) -> Vec<PublicKey> {
         let further = self.further_machines().into_iter().flat_map(PublicKey::admit);
         self.own_node().into_iter().chain(further).collect()
     }
 
     /// Whether the list of machines has this node.
-    pub(crate) fn lists_machine(&self, node: &PublicKey) -> bool {
+    pub fn lists_machine(&self, node: &PublicKey) -> bool {
         MachineList::from_presence(self).get(&node.raw()).is_some()
     }
 
     /// Whether the presence was signed by a version that lists machines.
-    pub(crate) fn has_stamps(&self) -> bool {
+    pub fn has_stamps(&self) -> bool {
         self.beacons.iter().any(|entry| entry.starts_with(STAMPS_ENTRY_PREFIX))
     }
 
     /// Stamps the parts in which this presence differs from the presence that it was made from.
-    pub(crate) fn stamp_changes(&mut self, before: &Presence) {
+    pub fn stamp_changes(&mut self, before: &Presence) {
         let mut list = MachineList::from_presence(self);
         let PresenceChangeStamps { sealing, name, lending, .. } = &mut list.stamps;
         for (stamp, is_same) in
@@ -323,7 +320,7 @@ impl Presence {
     }
 
     /// Whether two presences differ at most in their sequences and stamps.
-    pub(crate) fn has_same_settings(&self, other: &Presence) -> bool {
+    pub fn has_same_settings(&self, other: &Presence) -> bool {
         self.compare_settings(other) == [true; 3]
             && self.successor() == other.successor()
             && MachineList::from_presence(self).machines
@@ -345,7 +342,7 @@ impl Presence {
     }
 
     /// Takes the sealing node of another presence, with its stamp.
-    pub(crate) fn copy_sealing_node_from(&mut self, from: &Presence) {
+    pub fn copy_sealing_node_from(&mut self, from: &Presence) {
         self.node.clone_from(&from.node);
         self.set_addresses(&from.addresses());
         self.set_seat_lent_to(from.seat_lent_to());
@@ -359,7 +356,7 @@ impl Presence {
     /// This presence with the changes of an older presence that its signer did not know.
     ///
     /// In each part the later change wins, but a removal wins over everything that the removed machine did meanwhile.
-    pub(crate) fn merge_with_older(&self, older: &Presence) -> Presence {
+    pub fn merge_with_older(&self, older: &Presence) -> Presence {
         let old = MachineList::from_presence(older);
         let new = MachineList::from_presence(self);
         let mut union = old.union(&new);

@@ -23,7 +23,7 @@ impl Proposal {
 impl Governance {
     /// The participants that were added to the page, and have not chosen a node yet. A member who has withdrawn her node is no
     /// newcomer, but a loan of only the vote is no such choice.
-    pub(crate) fn newcomers_without_node(&self) -> impl Iterator<Item = &PublicKey> {
+    pub fn newcomers_without_node(&self) -> impl Iterator<Item = &PublicKey> {
         let is_newcomer = move |key: &&PublicKey| {
             let presence = self.presence(key).and_then(Statement::as_presence);
             self.joined_by(key).is_some()
@@ -50,7 +50,7 @@ impl Governance {
     }
 
     /// Whether an addition has its votes, and no change of the roster is sealed because that addition waits for nodes.
-    pub(crate) fn holds_back_addition(&self) -> bool {
+    pub fn holds_back_addition(&self) -> bool {
         let next = self.find_chain_for_replay(&Register::Roster);
         let next = next.first().and_then(|id| self.operations.get(id));
 
@@ -62,7 +62,7 @@ impl Governance {
     ///
     /// The participants from before the batch have to approve each of them with Track 2's power. So this vote decides nothing
     /// that they have not decided.
-    pub(crate) fn batch_to_approve(&self, newcomer: &PublicKey) -> Option<Id> {
+    pub fn batch_to_approve(&self, newcomer: &PublicKey) -> Option<Id> {
         let own = self.joined_by(newcomer)?;
 
         let is_due = |statement: &&Statement| {

@@ -3,9 +3,8 @@
 //! Adds up the seats of a page by the nodes that they name, and keeps the sums up to date with
 //! every presence.
 
+use djdns_base::key::{PublicKey, RawKey};
 use imbl::{OrdMap, OrdSet, ordmap::DiffItem};
-
-use crate::key::{PublicKey, RawKey};
 
 /// The nodes that may sign for a seat: one, or the one in its sealed presence and the one in a
 /// newer.
@@ -13,14 +12,14 @@ pub(crate) type Speakers = (PublicKey, Option<PublicKey>);
 
 /// Seats for which the same nodes may sign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Bench {
+pub struct Bench {
     pub seats: usize,
     pub power: u64,
 }
 
 /// The power of all seats that name a node, by node. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Seating {
+pub struct Seating {
     /// A seat that two nodes may sign for is listed under both, each time with the other one
     /// second.
     benches: OrdMap<Speakers, Bench>,
@@ -33,7 +32,7 @@ pub(crate) struct Seating {
 
 impl Seating {
     /// Adds up all seats of a page: for each its power, and the nodes that its presences name.
-    pub(crate) fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> Seating {
+    pub fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> Seating {
         let mut seating = Seating::default();
         seats.into_iter().for_each(|(power, nodes)| seating.add_seat(nodes, power));
         seating
@@ -48,22 +47,22 @@ impl Seating {
     }
 
     /// The power of all seats that name a node.
-    pub(crate) fn power(&self) -> u64 {
+    pub fn power(&self) -> u64 {
         self.power
     }
 
     /// Whether any seat names this node.
-    pub(crate) fn names(&self, node: &PublicKey) -> bool {
+    pub fn names(&self, node: &PublicKey) -> bool {
         self.of_node(node).next().is_some()
     }
 
     /// Whether a seat names this node, or a participant lists it as a further machine.
-    pub(crate) fn includes_node(&self, node: &PublicKey) -> bool {
+    pub fn includes_node(&self, node: &PublicKey) -> bool {
         self.names(node) || self.participants_listing(node).next().is_some()
     }
 
     /// The participants that list this node as a further machine.
-    pub(crate) fn participants_listing(
+    pub fn participants_listing(
         &self,
         node: &PublicKey,
     ) -> impl Iterator<Item = PublicKey> + use<'_> {
@@ -74,7 +73,7 @@ impl Seating {
     }
 
     /// The further machines of all participants, sorted. A machine comes once for each participant that lists it.
-    pub(crate) fn further_machines(&self) -> impl Iterator<Item = RawKey> {
+    pub fn further_machines(&self) -> impl Iterator<Item = RawKey> {
         self.by_machine.iter().map(|(machine, _)| *machine)
     }
 
@@ -94,7 +93,7 @@ impl Seating {
     }
 
     /// The seats that this node may sign for, together with the other node that may.
-    pub(crate) fn of_node(
+    pub fn of_node(
         &self,
         node: &PublicKey,
     ) -> impl Iterator<Item = (Option<PublicKey>, Bench)> + use<'_> {
@@ -105,7 +104,7 @@ impl Seating {
     }
 
     /// The differences to a later state: each pair of nodes once, with its seats before and after.
-    pub(crate) fn changes(&self, after: &Seating) -> Vec<(Speakers, Bench, Bench)> {
+    pub fn changes(&self, after: &Seating) -> Vec<(Speakers, Bench, Bench)> {
         let all = self.benches.diff(&after.benches).map(|item| match item {
             DiffItem::Add(speakers, bench) => (*speakers, Bench::default(), *bench),
             DiffItem::Update { old, new } => (*old.0, *old.1, *new.1),
@@ -157,8 +156,9 @@ fn seat_index_keys([sealed, newer]: [Option<PublicKey>; 2]) -> [Option<Speakers>
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn node(n: u8) -> Option<PublicKey> {
         Some(SecretKey::from_seed(&[n; 32]).public())

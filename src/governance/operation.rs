@@ -3,18 +3,12 @@
 //! Defines their form. [`super::Governance`] decides whether one is open, eligible or ratified.
 
 use data_encoding::BASE64URL_NOPAD;
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey, SecretKey, Signature, WrongSignature},
-    page::{
-        codec::{self, tagged},
-        entry::RecordSet,
-        genesis::Parameters,
-        name::Owner,
-    },
 };
+use djdns_page::{codec, codec::tagged, entry::RecordSet, genesis::Parameters, name::Owner};
+use serde::{Deserialize, Serialize};
 
 /// The threshold that a change needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -179,12 +173,12 @@ impl RosterChange {
 const ACCEPTANCE_CODE_PREFIX: &str = "accept:";
 
 /// Writes a new participant's agreement as a code.
-pub(crate) fn write_acceptance(acceptance: &Signature) -> String {
+pub fn write_acceptance(acceptance: &Signature) -> String {
     format!("{ACCEPTANCE_CODE_PREFIX}{}", BASE64URL_NOPAD.encode(&acceptance.0))
 }
 
 /// Reads such a code. An operation with it is checked for its key and page.
-pub(crate) fn read_acceptance(code: &str) -> Option<Signature> {
+pub fn read_acceptance(code: &str) -> Option<Signature> {
     let bytes =
         BASE64URL_NOPAD.decode(code.strip_prefix(ACCEPTANCE_CODE_PREFIX)?.as_bytes()).ok()?;
     bytes.try_into().ok().map(Signature)

@@ -2,29 +2,27 @@
 //!
 //! These are ordinary entries, which change by vote. They decide how a request is marked, and never whether a statement is valid.
 
+use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, Owner},
+    origin_version,
+    record::RecordType,
+    zonefile::TTL_DEFAULT,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{Governance, operation::Register};
-use crate::{
-    key::PublicKey,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, Owner},
-        origin_version,
-        record::RecordType,
-        zonefile::TTL_DEFAULT,
-    },
-    time::Timestamp,
-};
 
-pub(crate) mod direct;
-pub(crate) mod plan;
+pub mod direct;
+pub mod plan;
 mod registry;
-pub(crate) mod rule;
+pub mod rule;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use registry::{OpenChange, OwnerRegistry};
+pub(crate) use registry::OpenChange;
+pub use registry::OwnerRegistry;
 
 /// The label below which a page records its owners, in wire form.
 const OWNERS_LABEL: &[u8] = b"\x07_owners";
@@ -33,7 +31,7 @@ const STATE_PREFIX: &str = "state=";
 
 /// How the author of a request stands to the requested name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum AuthorRelation {
+pub enum AuthorRelation {
     // In ascending need of attention. A request for several names has the greatest standing of its parts.
     FromOwner,
     /// From the owner, who gives the name to this key.
@@ -56,7 +54,7 @@ pub(crate) enum AuthorRelation {
 
 /// The record of a name's owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct OwnerRecord {
+pub struct OwnerRecord {
     pub key: PublicKey,
     /// The date of the newest applied request, by its author's clock. Zero if there was none.
     pub date: Timestamp,
@@ -66,7 +64,7 @@ pub(crate) struct OwnerRecord {
 
 impl AuthorRelation {
     /// Whether the author owns the name. `None` if it has no owner.
-    pub(crate) fn is_from_owner(self) -> Option<bool> {
+    pub fn is_from_owner(self) -> Option<bool> {
         match self {
             AuthorRelation::FromOwner
             | AuthorRelation::HandsOver(_)
@@ -80,12 +78,12 @@ impl AuthorRelation {
 
 impl OwnerRecord {
     /// A record with nothing but the key.
-    pub(crate) fn from_key(key: PublicKey) -> OwnerRecord {
+    pub fn from_key(key: PublicKey) -> OwnerRecord {
         OwnerRecord { key, date: Timestamp(0), state: None }
     }
 
     /// Reads an entry with exactly one TXT record, whose first string is a key. Unknown strings are skipped.
-    pub(crate) fn from_record_sets(sets: &[RecordSet]) -> Option<OwnerRecord> {
+    pub fn from_record_sets(sets: &[RecordSet]) -> Option<OwnerRecord> {
         let set = sets.iter().find(|set| set.rtype == RecordType::TXT)?;
         let [Rdata(data)] = &set.rdata[..] else { return None };
         let mut rest: &[u8] = data;
@@ -107,7 +105,7 @@ impl OwnerRecord {
     }
 
     /// The entry that holds this record.
-    pub(crate) fn to_record_sets(&self) -> Vec<RecordSet> {
+    pub fn to_record_sets(&self) -> Vec<RecordSet> {
         let date = (self.date.0 > 0).then(|| format!("{DATE_PREFIX}{}", self.date.0));
         let state = self.state.map(|state| format!("{STATE_PREFIX}{state:032x}"));
         let mut data = Vec::new();
@@ -124,7 +122,7 @@ impl OwnerRecord {
 }
 
 /// The name that records the owner of `name`. `None` if `name` can never have an owner.
-pub(crate) fn owner_record_name(name: &Owner, page: &Name) -> Option<Owner> {
+pub fn owner_record_name(name: &Owner, page: &Name) -> Option<Owner> {
     if name.is_apex() || name.is_wildcard() || owned_name_for_record(name).is_some() {
         return None;
     }
@@ -134,21 +132,21 @@ pub(crate) fn owner_record_name(name: &Owner, page: &Name) -> Option<Owner> {
 }
 
 /// The name whose owner is recorded at `record`. `None` unless `record` is at or below `_owners`.
-pub(crate) fn owned_name_for_record(record: &Owner) -> Option<Owner> {
+pub fn owned_name_for_record(record: &Owner) -> Option<Owner> {
     let labels = record.wire().strip_suffix(OWNERS_LABEL)?;
     (record.labels().next_back() == Some(&OWNERS_LABEL[1..]))
         .then(|| Owner::from_wire(labels).ok())?
 }
 
 /// The key in the [`nearest_record`].
-pub(crate) fn nearest_owner_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
+pub fn nearest_owner_key(page: &Governance, name: &Owner) -> Option<PublicKey> {
     nearest_record(page, name).map(|record| record.key)
 }
 
 /// The nearest record at or above a name. For `NAME._owners` it is the record of `NAME`.
 ///
 /// It reads two entries for each label. Unlike [`OwnerRegistry`], it does not look for other people's names below.
-pub(crate) fn nearest_record(page: &Governance, name: &Owner) -> Option<OwnerRecord> {
+pub fn nearest_record(page: &Governance, name: &Owner) -> Option<OwnerRecord> {
     name_and_ancestors(&owned_name_for_record(name).unwrap_or_else(|| name.clone())).find_map(
         |name| {
             let record = page.ratified(&owner_record_name(&name, page.page().name())?).0;

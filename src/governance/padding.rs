@@ -5,6 +5,9 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::key::PublicKey;
+use djdns_page::entry::Rdata;
+
 use super::{
     Governance,
     chain::ChainProof,
@@ -12,7 +15,6 @@ use super::{
     snapshot::Snapshot,
     statement::Statement,
 };
-use crate::{key::PublicKey, page::entry::Rdata};
 
 impl Certificate {
     /// The certificate with only the presence that counts for each of these sorted signers. `None` if it has no others.
@@ -36,7 +38,7 @@ impl Certificate {
 
 impl Governance {
     /// The checked record of the seal above this page without its padding. `None` if it has none.
-    pub(crate) fn without_padding(&self, record: &SealRecord) -> Option<SealRecord> {
+    pub fn without_padding(&self, record: &SealRecord) -> Option<SealRecord> {
         if record.certificate.presences.is_empty() {
             return None;
         }
@@ -53,7 +55,7 @@ impl Governance {
 
 impl Snapshot {
     /// The checked snapshot without the padding in its proofs. `None` if they have none.
-    pub(crate) fn without_padding(&self) -> Option<Snapshot> {
+    pub fn without_padding(&self) -> Option<Snapshot> {
         let mut unpadded: Option<Snapshot> = None;
 
         for (position, ChainProof { certificate, .. }) in self.proofs.iter().enumerate() {

@@ -7,28 +7,28 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{KeyRefusal, PublicKey, RawKey, SecretKey, WrongSignature},
+};
+use djdns_page::{
+    Page, codec,
+    codec::CodecRefusal,
+    entry::{EntryRefusal, RecordSet, RecordSets},
+    name::Owner,
+};
 use serde::{Deserialize, Serialize};
 
 use super::envelope::{self, Envelope};
-use crate::{
-    id::{Id, Kind},
-    key::{KeyRefusal, PublicKey, RawKey, SecretKey, WrongSignature},
-    limits::*,
-    page::{
-        Page,
-        codec::{self, CodecRefusal},
-        entry::{EntryRefusal, RecordSet, RecordSets},
-        name::Owner,
-    },
-};
+use crate::limits::*;
 
-pub(crate) mod citation;
-pub(crate) mod edit;
-pub(crate) mod inbox;
+pub mod citation;
+pub mod edit;
+pub mod inbox;
 mod joining;
-pub(crate) mod request;
+pub mod request;
 
-pub(crate) use joining::{JoinPetition, is_namesake};
+pub use joining::{JoinPetition, is_namesake};
 
 /// A petition as its author signs it: the whole value of one entry, as a `SetEntry` would replace
 /// it.
@@ -246,7 +246,8 @@ impl Refusal {
     }
 
     /// Whether the author of this petition has signed the refusal, and so withdraws the petition.
-    pub(crate) fn withdraws(&self, petition: &Petition) -> bool {
+    #[doc(hidden)]
+    pub fn withdraws(&self, petition: &Petition) -> bool {
         self.petition() == petition.id()
             && self.page() == petition.page()
             && self.author() == petition.author()
@@ -265,13 +266,14 @@ impl Refusal {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::page::{
+    use djdns_page::{
         genesis::{Parameters, RawGenesis},
         name::Name,
         record::{PageLink, RecordType},
         roster_rows,
     };
+
+    use super::*;
 
     fn key(n: u8) -> SecretKey {
         SecretKey::from_seed(&[n; 32])
@@ -292,7 +294,7 @@ mod tests {
         let set = |(rtype, data): &(RecordType, &[u8])| RecordSet {
             rtype: *rtype,
             ttl: 60,
-            rdata: vec![crate::page::entry::Rdata((*data).into())],
+            rdata: vec![djdns_page::entry::Rdata((*data).into())],
         };
         PetitionBody {
             author: key(by).public().raw(),

@@ -2,16 +2,14 @@
 //!
 //! Defines the form of this statement. [`super::lending`] computes how lent power flows.
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::Id,
     key::{KeyRefusal, PublicKey, RawKey},
-    limits::{
-        BASIS_POINTS, LENDING_ROWS_MAX, PERSON_NAME_CHARS_MAX, PRESENCE_BEACON_BYTES_MAX,
-        PRESENCE_BEACONS_MAX,
-    },
+    limits::PRESENCE_BEACON_BYTES_MAX,
 };
+use serde::{Deserialize, Serialize};
+
+use crate::limits::{BASIS_POINTS, LENDING_ROWS_MAX, PERSON_NAME_CHARS_MAX, PRESENCE_BEACONS_MAX};
 
 /// A presence as its participant signs it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,12 +126,12 @@ impl Presence {
     }
 
     /// Whether the participant has chosen a name, or to have none.
-    pub(crate) fn has_chosen_name(&self) -> bool {
+    pub fn has_chosen_name(&self) -> bool {
         self.beacons.iter().any(|row| row.starts_with(NAME_ROW_PREFIX))
     }
 
     /// Sets that name, or none. An empty one notes that the participant wants none.
-    pub(crate) fn set_name(&mut self, name: Option<&str>) {
+    pub fn set_name(&mut self, name: Option<&str>) {
         self.beacons.retain(|row| !row.starts_with(NAME_ROW_PREFIX));
         self.beacons.extend(name.map(|name| format!("{NAME_ROW_PREFIX}{name}")));
     }
@@ -149,7 +147,7 @@ const NAME_ROW_PREFIX: &str = "name:";
 
 /// Whether a text can be a person's name. Controls, marks that change the direction of writing, and what looks like a key are
 /// left out.
-pub(crate) fn is_name(text: &str) -> bool {
+pub fn is_name(text: &str) -> bool {
     let is_plain = |c: char| c.is_alphanumeric() || " ._-'".contains(c);
     let is_key = text.starts_with("z6Mk") || text.starts_with("did:");
     let count = text.chars().count();
@@ -161,8 +159,9 @@ pub(crate) fn is_name(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> RawKey {
         SecretKey::from_seed(&[n; 32]).public().raw()

@@ -2,29 +2,28 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::collect::CollectTree as _;
+use djdns_page::{
+    EncodedEntry,
+    genesis::{Parameters, Roster},
+    record::RecordType,
+};
+
 use super::{
     operation::{Operation, RosterChange},
     tally::Tally,
     *,
 };
-use crate::{
-    page::{
-        EncodedEntry,
-        genesis::{Parameters, Roster},
-        record::RecordType,
-    },
-    util::collect::CollectTree as _,
-};
 
 /// The record sets of an entry as ratified.
-pub(crate) enum RatifiedSets {
+pub enum RatifiedSets {
     Sealed(EncodedEntry),
     Soft(RecordSets),
 }
 
 impl RatifiedSets {
     /// The record sets.
-    pub(crate) fn sets(&self) -> RecordSets {
+    pub fn sets(&self) -> RecordSets {
         match self {
             RatifiedSets::Sealed(entry) => entry.sets(),
             RatifiedSets::Soft(sets) => sets.clone(),
@@ -67,7 +66,7 @@ impl Governance {
     }
 
     /// Names with a ratified value that is not sealed yet.
-    pub(crate) fn soft_owners(&self) -> impl Iterator<Item = &Owner> {
+    pub fn soft_owners(&self) -> impl Iterator<Item = &Owner> {
         self.registers.iter().filter(|(_, standing)| !standing.chain.is_empty()).filter_map(
             |(register, _)| match register {
                 Register::Entry(owner) => Some(owner),
@@ -89,7 +88,7 @@ impl Governance {
     }
 
     /// All entries as ratified, in no meaningful order: owner, record types, and the record sets.
-    pub(crate) fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, RatifiedSets)> {
+    pub fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, RatifiedSets)> {
         let soft: BTreeSet<&Owner> = self.soft_owners().collect_tree();
         let changed: Vec<(Owner, Vec<RecordType>, RatifiedSets)> = soft
             .iter()
@@ -117,10 +116,7 @@ impl Governance {
 
     /// Other operations that a seal can apply only in place of this one: they propose the same
     /// change, and neither builds on the other (G9).
-    pub(crate) fn rivals<'a>(
-        &'a self,
-        proposal: &'a Proposal,
-    ) -> impl Iterator<Item = &'a Proposal> {
+    pub fn rivals<'a>(&'a self, proposal: &'a Proposal) -> impl Iterator<Item = &'a Proposal> {
         let register = proposal.register();
         let track = proposal.operation().change.track();
         let is_rival = move |other: &&Proposal| {
@@ -156,7 +152,7 @@ impl Governance {
     }
 
     /// How many operations are open.
-    pub(crate) fn operation_count(&self) -> usize {
+    pub fn operation_count(&self) -> usize {
         self.operations.len()
     }
 
@@ -166,7 +162,7 @@ impl Governance {
     }
 
     /// Operations and batches, open or ended, whose id starts with these hexadecimal digits.
-    pub(crate) fn with_prefix(&self, prefix: &str) -> Vec<Id> {
+    pub fn with_prefix(&self, prefix: &str) -> Vec<Id> {
         let Some(range) = Id::range_for_hex_prefix(prefix) else { return Vec::new() };
         let operations = self.operations.range(range.clone()).map(|(id, _)| id);
         let batches = self.batches.range(range.clone()).map(|(id, _)| id);
@@ -182,7 +178,7 @@ impl Governance {
     /// Whether an operation or a batch occupies this slot of `author`. An ended one still does when
     /// it is based on a seal older than the newest: nodes without a newer seal still have it open
     /// (T7). A withdrawn operation leaves its slot to an operation with a newer base.
-    pub(crate) fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
+    pub fn is_taken(&self, author: &PublicKey, kind: Kind, slot: u32, base: &Id) -> bool {
         let is_older = *base != self.page.seal();
         let is_reusable = |contenders| {
             self.past.time(base).is_some_and(|time| self.can_reuse_slot(contenders, time))
@@ -195,7 +191,7 @@ impl Governance {
     ///
     /// Each machine of the author starts at its own lane, so machines that are apart do not fill one slot twice (P5). A
     /// machine that is not listed starts at a hash of its key. A demonstration is on one node only.
-    pub(crate) fn free_slots_at(
+    pub fn free_slots_at(
         &self,
         node: &PublicKey,
         author: &PublicKey,
@@ -221,7 +217,7 @@ impl Governance {
     }
 
     /// The free slots of this kind, counted round from a place on.
-    pub(crate) fn free_slots_from(
+    pub fn free_slots_from(
         &self,
         author: &PublicKey,
         kind: Kind,
@@ -241,9 +237,8 @@ impl Governance {
         ordered.filter(move |slot| !self.is_taken(author, kind, *slot, base))
     }
 
-    /// The lowest free slots of `author` for operations, at most `count`.
-    #[cfg(test)]
-    pub(crate) fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
+    /// The lowest free slots of `author` for operations, at most `count`. Only tests need it.
+    pub fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
         self.free_slots_from(author, Kind::Operation, &self.page.seal(), 0).take(count).collect()
     }
 
@@ -254,16 +249,12 @@ impl Governance {
     }
 
     /// The power of a caster's ballot on an operation, lent power included (G7).
-    pub(crate) fn absorbed(
-        &self,
-        proposal: &Proposal,
-        voter: &PublicKey,
-    ) -> Option<lending::CasterPower> {
+    pub fn absorbed(&self, proposal: &Proposal, voter: &PublicKey) -> Option<lending::CasterPower> {
         proposal.flow.absorbed(&self.lending, self.roster_position(voter)?)
     }
 
     /// The tally that an operation would have if these participants approved it (G7).
-    pub(crate) fn tally_with_approvals(
+    pub fn tally_with_approvals(
         &self,
         proposal: &Proposal,
         voters: &mut dyn Iterator<Item = &PublicKey>,
@@ -276,7 +267,7 @@ impl Governance {
     }
 
     /// Whether a participant who lends power has not voted on an operation.
-    pub(crate) fn has_non_voting_lender(&self, proposal: &Proposal) -> bool {
+    pub fn has_non_voting_lender(&self, proposal: &Proposal) -> bool {
         let mut lenders = self.lending.lenders();
         lenders.any(|(position, _)| proposal.flow.absorbed(&self.lending, position).is_none())
     }
@@ -287,7 +278,7 @@ impl Governance {
     }
 
     /// The presence of a participant in the sealed state.
-    pub(crate) fn sealed_presence(&self, key: &PublicKey) -> Option<&Statement> {
+    pub fn sealed_presence(&self, key: &PublicKey) -> Option<&Statement> {
         self.sealed_presences.get(key)
     }
 
@@ -313,7 +304,7 @@ impl Governance {
     }
 
     /// The power for which each node may sign.
-    pub(crate) fn seating(&self) -> &Seating {
+    pub fn seating(&self) -> &Seating {
         &self.seating
     }
 
@@ -336,22 +327,22 @@ impl Governance {
     }
 
     /// The newest seal or one before it, as far back as that is remembered.
-    pub(crate) fn known_seal(&self, seal: &Id) -> Option<crate::page::Head> {
+    pub fn known_seal(&self, seal: &Id) -> Option<djdns_page::Head> {
         self.past.head(seal)
     }
 
     /// The seal at a height, if it is one of these seals.
-    pub(crate) fn seal_at(&self, height: u64) -> Option<crate::page::Head> {
+    pub fn seal_at(&self, height: u64) -> Option<djdns_page::Head> {
         self.past.heads().find(|head| head.height == height)
     }
 
     /// All of these seals.
-    pub(crate) fn known_seals(&self) -> impl Iterator<Item = crate::page::Head> {
+    pub fn known_seals(&self) -> impl Iterator<Item = djdns_page::Head> {
         self.past.heads()
     }
 
     /// Whether a key became a participant at this time or later, also if it has left since.
-    pub(crate) fn has_joined_since(&self, key: &PublicKey, time: u64) -> bool {
+    pub fn has_joined_since(&self, key: &PublicKey, time: u64) -> bool {
         // A seal's date can be up to one interval before its signing.
         let interval = u64::from(self.page().parameters().seal_interval);
         self.past.joined_at(key).is_some_and(|joined| joined.saturating_add(interval) > time)
@@ -361,7 +352,7 @@ impl Governance {
     ///
     /// # Errors
     /// Why the change is impossible.
-    pub(crate) fn roster_after(
+    pub fn roster_after(
         &self,
         change: &RosterChange,
     ) -> Result<(Roster, Parameters), RosterChangeRefusal> {
@@ -369,13 +360,13 @@ impl Governance {
     }
 
     /// Whether a participant's power is lent under the newest seal (G10).
-    pub(crate) fn is_away(&self, key: &PublicKey) -> bool {
+    pub fn is_away(&self, key: &PublicKey) -> bool {
         let presence = self.presence(key).and_then(Statement::as_presence);
         presence.is_some_and(|presence| presence.lends_at(self.page.head().time))
     }
 
     /// The sequence that the next presence of a participant must have.
-    pub(crate) fn next_presence(&self, key: &PublicKey) -> u64 {
+    pub fn next_presence(&self, key: &PublicKey) -> u64 {
         let presence = self.presence(key).and_then(Statement::as_presence);
         presence.map_or(1, |presence| presence.sequence.saturating_add(1))
     }
@@ -398,7 +389,7 @@ impl Governance {
     /// The open set (N3): the statements that two copies of a page under one seal both have, once
     /// they are in sync. A ballot that waits for an unknown operation is no part of it: it counts
     /// on nothing, and each copy keeps only so many. Some statements may appear twice.
-    pub(crate) fn open_set(&self) -> Vec<&Statement> {
+    pub fn open_set(&self) -> Vec<&Statement> {
         let operations = self.operations.values().map(|proposal| &proposal.statement);
         let rows = self.rows.iter().filter(|(target, _)| self.knows_vote_target(target));
         let ballots = rows.flat_map(|(_, rows)| rows.values());
@@ -410,7 +401,7 @@ impl Governance {
     }
 
     /// Two statements of this key that contradict each other, if such are known (G11).
-    pub(crate) fn contradiction_of(&self, key: &PublicKey) -> Option<&(Statement, Statement)> {
+    pub fn contradiction_of(&self, key: &PublicKey) -> Option<&(Statement, Statement)> {
         self.evidence.get(key)
     }
 
@@ -459,18 +450,18 @@ impl Proposal {
 
     /// The time of the seal that it is based on; it expires [`OPERATION_LIFE`] later, in seal time
     /// (G10).
-    pub(crate) fn base_time(&self) -> u64 {
+    pub fn base_time(&self) -> u64 {
         self.base_time
     }
 
     /// Whether its author withdrew their own vote, and no other participant approves.
-    pub(crate) fn is_taken_back(&self) -> bool {
+    pub fn is_taken_back(&self) -> bool {
         self.tally().approve == 0
             && self.author_vote().is_some_and(|cast| cast.choice == Choice::Withdraw)
     }
 
     /// A participant's approval or rejection.
-    pub(crate) fn vote_by(&self, voter: &PublicKey) -> Option<&Cast> {
+    pub fn vote_by(&self, voter: &PublicKey) -> Option<&Cast> {
         self.cast.get(voter).filter(|cast| cast.choice != Choice::Withdraw)
     }
 

@@ -2,11 +2,10 @@
 //!
 //! Pure arithmetic: no accepted sequence of changes can lock a page (T = 0) or break G1.
 
+use djdns_base::key::{KeyRefusal, PublicKey, RawKey};
+use djdns_page::genesis::{ParameterRefusal, Parameters, Roster, RosterEdit, RosterRefusal};
+
 use super::operation::RosterChange;
-use crate::{
-    key::{KeyRefusal, PublicKey, RawKey},
-    page::genesis::{ParameterRefusal, Parameters, Roster, RosterEdit, RosterRefusal},
-};
 
 /// Why a change of the roster is refused.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]

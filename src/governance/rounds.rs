@@ -16,16 +16,22 @@ use std::{
 };
 
 mod cited;
-pub(crate) mod messages;
+pub mod messages;
 pub(crate) mod moved;
 pub(crate) mod objections;
 pub(crate) mod permit;
-pub(crate) mod place;
-pub(crate) mod progress;
+pub mod place;
+pub mod progress;
 mod restricted;
 mod timers;
-pub(crate) mod waiting;
+pub mod waiting;
 pub(crate) mod witnesses;
+
+use djdns_base::{
+    id::Id,
+    key::RawKey,
+    time::{Tick, Timestamp},
+};
 
 use self::{
     moved::{CitedQuorum, MovedSeat},
@@ -33,12 +39,7 @@ use self::{
     waiting::{OnlineNodes, StepWait},
 };
 use super::seal::Step;
-use crate::{
-    id::Id,
-    key::RawKey,
-    limits::{ROUND_VOTES_MAX, ROUNDS_KEPT},
-    time::{Tick, Timestamp},
-};
+use crate::limits::{ROUND_VOTES_MAX, ROUNDS_KEPT};
 
 /// The nodes that speak for the seats of a page at one height (S2).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -74,7 +75,7 @@ pub struct RoundProposal {
 
 /// This node's judgement of a proposed seal (S4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Judgement {
+pub enum Judgement {
     /// It can never be applied.
     Invalid,
     /// It can be applied. This never changes.
@@ -85,7 +86,7 @@ pub(crate) enum Judgement {
 
 /// A message that this node sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Action {
+pub enum Action {
     Vote(Vote),
     Propose(RoundProposal),
     /// The seal has a quorum of precommits in this round.
@@ -108,7 +109,7 @@ enum RoundPhase {
 
 /// The state that a node must keep for as long as the height is open, besides its own votes (S5).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Memory {
+pub struct Memory {
     pub round: u32,
     /// The seal that the node last precommitted, and its round.
     pub locked: Option<(u32, Id)>,
@@ -121,7 +122,7 @@ type StepVotes = BTreeMap<RawKey, Vec<Option<Id>>>;
 
 /// The state of a node in the consensus on one height.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Rounds {
+pub struct Rounds {
     me: RawKey,
     round: u32,
     phase: RoundPhase,
@@ -188,7 +189,7 @@ impl Electorate {
 
 impl Rounds {
     /// A node that has sent nothing at this height.
-    pub(crate) fn new(me: RawKey) -> Rounds {
+    pub fn new(me: RawKey) -> Rounds {
         Rounds {
             me,
             round: 0,
@@ -215,43 +216,43 @@ impl Rounds {
     }
 
     /// Continues after a restart. The caller then has to [recall](Rounds::recall) the node's own votes.
-    pub(crate) fn restore(me: RawKey, memory: Memory) -> Rounds {
+    pub fn restore(me: RawKey, memory: Memory) -> Rounds {
         let Memory { round, locked, valid } = memory;
         Rounds { round, locked, valid, ..Rounds::new(me) }
     }
 
     /// The state to store before anything is sent.
-    pub(crate) fn memory(&self) -> Memory {
+    pub fn memory(&self) -> Memory {
         Memory { round: self.round, locked: self.locked, valid: self.valid }
     }
 
     /// The node itself.
-    pub(crate) fn me(&self) -> RawKey {
+    pub fn me(&self) -> RawKey {
         self.me
     }
 
     /// The round that the node is in.
-    pub(crate) fn round(&self) -> u32 {
+    pub fn round(&self) -> u32 {
         self.round
     }
 
     /// Whether the node takes part, because something is to be sealed.
-    pub(crate) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         !matches!(self.phase, RoundPhase::Idle | RoundPhase::Decided)
     }
 
     /// When [`Rounds::step`] is due without any message.
-    pub(crate) fn wake_at(&self) -> Option<u64> {
+    pub fn wake_at(&self) -> Option<u64> {
         self.deadline.map(|at| at.0)
     }
 
     /// The seal that this node must be able to show to others, while it is locked on it or may propose it again.
-    pub(crate) fn kept(&self) -> impl Iterator<Item = Id> {
+    pub fn kept(&self) -> impl Iterator<Item = Id> {
         [self.locked, self.valid].into_iter().flatten().map(|(_, seal)| seal)
     }
 
     /// Whether messages of this round are still needed.
-    pub(crate) fn keeps(&self, round: u32) -> bool {
+    pub fn keeps(&self, round: u32) -> bool {
         let proposed = self.proposed.get(&self.round).and_then(|proposed| proposed.valid_round);
         round.saturating_add(ROUNDS_KEPT) >= self.round
             || [self.locked, self.valid].iter().flatten().any(|(kept, _)| *kept == round)
@@ -259,7 +260,7 @@ impl Rounds {
     }
 
     /// Starts the first round: something is to be sealed, by this node's own state and clock.
-    pub(crate) fn start(&mut self, now: u64) {
+    pub fn start(&mut self, now: u64) {
         if self.phase == RoundPhase::Idle {
             self.enter_round(self.round, Tick(now));
         }
@@ -268,7 +269,7 @@ impl Rounds {
     /// Records a vote of another node, whose signature was checked. Returns whether it is new and needed.
     ///
     /// Of the rounds above its own, this node keeps only each other node's newest round. That is enough to follow them.
-    pub(crate) fn vote(&mut self, node: RawKey, vote: Vote) -> bool {
+    pub fn vote(&mut self, node: RawKey, vote: Vote) -> bool {
         if node == self.me || !self.keeps(vote.round) {
             return false;
         }
@@ -313,7 +314,7 @@ impl Rounds {
     }
 
     /// Records the proposal of another node. Returns whether it is new and needed.
-    pub(crate) fn proposal(
+    pub fn proposal(
         &mut self,
         node: RawKey,
         proposed: RoundProposal,
@@ -343,7 +344,7 @@ impl Rounds {
     }
 
     /// Records what this node found about a seal. A better judgement replaces an earlier one.
-    pub(crate) fn judge(&mut self, seal: Id, judgement: Judgement) {
+    pub fn judge(&mut self, seal: Id, judgement: Judgement) {
         let known = self.judged.entry(seal).or_insert(judgement);
         *known = judgement.max(*known);
     }
@@ -356,7 +357,7 @@ impl Rounds {
     }
 
     /// Restores an earlier vote of this node, from its storage or from a peer that remembers more (S5).
-    pub(crate) fn recall(&mut self, vote: Vote) {
+    pub fn recall(&mut self, vote: Vote) {
         self.voted = self.voted.max(Some((vote.round, vote.step)));
         self.insert_vote(self.me, vote);
 
@@ -378,7 +379,7 @@ impl Rounds {
     }
 
     /// Stops taking part until there is something to seal again, unless a seal may already be decided elsewhere.
-    pub(crate) fn rest(&mut self) {
+    pub fn rest(&mut self) {
         if self.is_open() && self.locked.is_none() && self.valid.is_none() {
             self.become_idle();
         }
@@ -391,7 +392,7 @@ impl Rounds {
     }
 
     /// Whether it is this node's turn to make and [propose](Rounds::propose) a seal.
-    pub(crate) fn is_to_propose(&self, electorate: &Electorate) -> bool {
+    pub fn is_to_propose(&self, electorate: &Electorate) -> bool {
         self.phase == RoundPhase::Propose
             && self.valid.is_none()
             && !self.proposed.contains_key(&self.round)
@@ -400,7 +401,7 @@ impl Rounds {
     }
 
     /// Proposes a seal that this node has just made.
-    pub(crate) fn propose(&mut self, seal: Id) -> RoundProposal {
+    pub fn propose(&mut self, seal: Id) -> RoundProposal {
         let proposed = RoundProposal { round: self.round, valid_round: None, seal };
         self.judge(seal, Judgement::Fresh);
         self.proposed.insert(self.round, proposed);
@@ -408,7 +409,7 @@ impl Rounds {
     }
 
     /// The seals that this node has to judge, or judge again, before it can continue.
-    pub(crate) fn wanted(&self, electorate: &Electorate) -> Vec<Id> {
+    pub fn wanted(&self, electorate: &Electorate) -> Vec<Id> {
         let mut wanted = Vec::new();
 
         if matches!(self.phase, RoundPhase::Idle | RoundPhase::Propose)
@@ -432,7 +433,7 @@ impl Rounds {
     }
 
     /// Applies every rule that holds, and returns this node's actions in order.
-    pub(crate) fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
+    pub fn step(&mut self, now: u64, electorate: &Electorate) -> Vec<Action> {
         let now = Tick(now);
         let mut actions = Vec::new();
         while self.phase != RoundPhase::Decided

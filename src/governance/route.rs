@@ -4,20 +4,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
-use super::{Governance, Proposal, agenda, rounds::progress::AwaitedEvent};
-use crate::{
+use djdns_base::{
     key::{PublicKey, RawKey},
-    limits::{FILE_VISIT_SIGNING_WINDOW, FILE_VISITS_MAX, ROUTE_STOPS_MAX},
-    page::codec,
     time::Timestamp,
     util::sort::CompactSort as _,
 };
+use djdns_page::codec;
+use serde::{Deserialize, Serialize};
+
+use super::{Governance, Proposal, agenda, rounds::progress::AwaitedEvent};
+use crate::limits::{FILE_VISIT_SIGNING_WINDOW, FILE_VISITS_MAX, ROUTE_STOPS_MAX};
 
 /// The last time that a node had a file, and its height then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct BundleVisit {
+pub struct BundleVisit {
     pub node: RawKey,
     pub height: u64,
     pub time: Timestamp,
@@ -25,7 +25,7 @@ pub(crate) struct BundleVisit {
 
 /// What a node knows about the travels of a page's files.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct BundleVisitLog {
+pub struct BundleVisitLog {
     /// One for each node, the newest first.
     rows: Vec<BundleVisit>,
     /// None or one: this node's height after it last read a current file of another node, and the time.
@@ -69,7 +69,7 @@ pub struct BundleRoute {
 
 impl BundleRoute {
     /// Adds the stops of another route as further substitutes.
-    pub(crate) fn append(&mut self, other: BundleRoute) {
+    pub fn append(&mut self, other: BundleRoute) {
         for stop in other.stops {
             if self.stops.iter().all(|known| known.member != stop.member) {
                 self.stops.push(stop);
@@ -81,20 +81,20 @@ impl BundleRoute {
 
 impl BundleVisitLog {
     /// Reads the stored form. A damaged form counts as empty.
-    pub(crate) fn decode(stored: &[u8]) -> BundleVisitLog {
+    pub fn decode(stored: &[u8]) -> BundleVisitLog {
         codec::decode(stored, stored.len()).unwrap_or_default()
     }
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
-    pub(crate) fn rows(&self) -> &[BundleVisit] {
+    pub fn rows(&self) -> &[BundleVisit] {
         &self.rows
     }
 
     /// Adds the visits that a file lists, and then the present visit of this node.
-    pub(crate) fn merge_and_record_visit(
+    pub fn merge_and_record_visit(
         &mut self,
         listed: &[BundleVisit],
         page: &Governance,
@@ -127,12 +127,12 @@ impl BundleVisitLog {
     }
 
     /// Notes that this node has read a file with another node's view of the open height.
-    pub(crate) fn record_file_read(&mut self, page: &Governance, now: Timestamp) {
+    pub fn record_file_read(&mut self, page: &Governance, now: Timestamp) {
         self.read = vec![(page.page().height(), now)];
     }
 
     /// Whether the visit of that file still lasts. A member votes between reading a file and writing the next file.
-    pub(crate) fn is_visit_ongoing(&self, page: &Governance, now: Timestamp) -> bool {
+    pub fn is_visit_ongoing(&self, page: &Governance, now: Timestamp) -> bool {
         self.read.first().is_some_and(|(height, time)| {
             *height == page.page().height() && now.abs_diff(*time) < FILE_VISIT_SIGNING_WINDOW
         })
@@ -140,7 +140,7 @@ impl BundleVisitLog {
 
     /// Plans the next visit. Every machine is taken to have the height `since`. `seal` is what the next seal waits for, if there is
     /// anything to seal.
-    pub(crate) fn plan_route(
+    pub fn plan_route(
         &self,
         page: &Governance,
         me: &PublicKey,

@@ -8,23 +8,20 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_base::{
+    id,
+    id::{Id, Kind},
+    key::{KeyRefusal, PublicKey, RawKey, SecretKey, Signature},
+    util::collect::CollectTree as _,
+};
+use djdns_page::{Head, Page, codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{
     presence::Presence,
     statement::{Statement, StatementRefusal},
 };
-use crate::{
-    id::{self, Id, Kind},
-    key::{KeyRefusal, PublicKey, RawKey, SecretKey, Signature},
-    limits::{BASIS_POINTS, SEAL_BYTES_MAX},
-    page::{
-        Head, Page,
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
-    util::collect::CollectTree as _,
-};
+use crate::limits::{BASIS_POINTS, SEAL_BYTES_MAX};
 
 /// A seal; its id is the hash of these fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -129,7 +126,7 @@ pub enum CertificateRefusal {
 }
 
 /// The least power that commits a seal: `ceil(track2_bp * T / 10000)` (S3).
-pub(crate) fn quorum(track2_bp: u16, total: u64) -> u64 {
+pub fn quorum(track2_bp: u16, total: u64) -> u64 {
     // T < 2^31 and bp <= 10000 leave the product far below 2^64.
     (u64::from(track2_bp) * total).div_ceil(u64::from(BASIS_POINTS))
 }
@@ -328,7 +325,7 @@ impl Certificate {
     /// The certificate with the seats that commits leave out. `page` is the page as sealed below; `sealed` gives its
     /// sealed presences. Such a commit is for each participant whose enclosed presence names the node, or whose sealed
     /// one does if none is enclosed.
-    pub(crate) fn with_seats(
+    pub fn with_seats(
         &self,
         page: &Page,
         sealed: &dyn Fn(&PublicKey) -> Option<Statement>,
@@ -374,7 +371,7 @@ impl Certificate {
     /// The certificate without the seats that [`Certificate::with_seats`] finds again, if it lists more than
     /// `listed_max`.
     #[must_use]
-    pub(crate) fn shortened(
+    pub fn shortened(
         self,
         listed_max: usize,
         page: &Page,
@@ -528,8 +525,9 @@ impl Presence {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::genesis::reaches;
+
     use super::*;
-    use crate::page::genesis::reaches;
 
     /// S3 accepts: exactly the quorum, at every total up to a thousand and every allowed threshold
     /// of interest.

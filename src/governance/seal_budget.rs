@@ -116,7 +116,7 @@ impl Governance {
     }
 
     /// The operations that have passed, and that no seal has space for.
-    pub(crate) fn oversized_operations(&self) -> impl Iterator<Item = &Proposal> {
+    pub fn oversized_operations(&self) -> impl Iterator<Item = &Proposal> {
         let passed = self.operations.values().filter(|proposal| self.has_enough_votes(proposal));
         passed.filter(|proposal| self.is_too_large_to_seal(proposal))
     }

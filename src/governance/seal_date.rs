@@ -10,7 +10,7 @@ use super::{seal::Contents, *};
 
 /// Whose view of an operation's age decides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OperationAgeSource {
+pub enum OperationAgeSource {
     /// This node's own view, by which it proposes seals.
     Arrival,
     /// The view that all nodes share, by which this node judges their seals. A node that got an operation late must not block
@@ -46,11 +46,7 @@ impl Governance {
 
     /// Notes when the newest seal has arrived, and the open operations as far as their base is older than a day at `clock`.
     /// `stored_at` is asked once for each operation.
-    pub(crate) fn record_arrival_times(
-        &mut self,
-        clock: u64,
-        stored_at: &dyn Fn(&Id) -> Option<u64>,
-    ) {
+    pub fn record_arrival_times(&mut self, clock: u64, stored_at: &dyn Fn(&Id) -> Option<u64>) {
         let first_seen = self.newest_seal_arrival().min(clock);
         self.seal_arrival = Some(SealArrival { seal: self.page.seal(), clock: first_seen });
 
@@ -99,7 +95,7 @@ impl Governance {
     }
 
     /// The time by the clock from which a seal ends this operation (G10, S6).
-    pub(crate) fn expiry(&self, proposal: &Proposal) -> u64 {
+    pub fn expiry(&self, proposal: &Proposal) -> u64 {
         let base = proposal.base_time;
         let life = OPERATION_LIFE.as_secs();
         let id = proposal.statement.id();
@@ -112,12 +108,7 @@ impl Governance {
 
     /// Whether a seal with this date would expire an operation that is recent at `clock`. A seal that only expires
     /// operations has to wait until that operation is decided or old.
-    pub(crate) fn would_expire_recent(
-        &self,
-        date: u64,
-        clock: u64,
-        by: OperationAgeSource,
-    ) -> bool {
+    pub fn would_expire_recent(&self, date: u64, clock: u64, by: OperationAgeSource) -> bool {
         self.proposals_expiring_at(date)
             .any(|proposal| self.is_recently_proposed(proposal, clock, by))
     }

@@ -9,6 +9,9 @@ use std::{
     collections::{BTreeSet, HashMap},
 };
 
+use djdns_base::{time::date, util::collect::CollectTree as _};
+use djdns_page::Changes;
+
 use super::{
     covered::BatchCoverage,
     operation::{Change, Register},
@@ -16,7 +19,6 @@ use super::{
     seal_date::OperationAgeSource,
     *,
 };
-use crate::{page::Changes, time::date, util::collect::CollectTree as _};
 
 /// A seal that could be made, and the page under it.
 #[derive(Clone)]
@@ -87,12 +89,12 @@ pub enum SealRefusal {
 }
 
 /// Whether a seal's time is so far ahead of `clock` that its page may be renewed (S6).
-pub(crate) fn is_far_ahead(time: u64, clock: u64) -> bool {
+pub fn is_far_ahead(time: u64, clock: u64) -> bool {
     time.saturating_sub(clock) > SEAL_CLOCK_GAP_MAX.as_secs()
 }
 
 /// Finds a statement by its id.
-pub(crate) type Lookup<'a> = &'a dyn Fn(&Id) -> Option<Statement>;
+pub type Lookup<'a> = &'a dyn Fn(&Id) -> Option<Statement>;
 
 impl Governance {
     /// The next seal, as this node would make it at `clock`.
@@ -168,7 +170,7 @@ impl Governance {
 
     /// Whether a seal made at `clock` would end an absence, or an operation by its age, that it
     /// does not apply.
-    pub(crate) fn would_end(&self, proposal: &SealProposal, clock: u64) -> bool {
+    pub fn would_end(&self, proposal: &SealProposal, clock: u64) -> bool {
         let is_applied = |id: &Id| proposal.contents.operations.contains(id);
         let is_spared = |expiring: &(u64, Id)| {
             !history::has_expired(expiring.0, proposal.seal.time)
@@ -183,7 +185,7 @@ impl Governance {
     ///
     /// # Errors
     /// [`Unready::ClockBehind`].
-    pub(crate) fn check_clock(&self, clock: u64) -> Result<(), Unready> {
+    pub fn check_clock(&self, clock: u64) -> Result<(), Unready> {
         let newest = self.page.head().time;
         if clock.saturating_add(SEAL_AHEAD.as_secs()) < newest {
             return Err(Unready::ClockBehind { clock, newest });
@@ -229,14 +231,14 @@ impl Governance {
     }
 
     /// Whether a seal made at `clock` would do more than expire operations.
-    pub(crate) fn has_changes_to_seal(&self, clock: u64) -> bool {
+    pub fn has_changes_to_seal(&self, clock: u64) -> bool {
         self.ends.get_min().is_some_and(|(until, _)| *until <= clock)
             || !self.presences.is_empty()
             || self.registers.keys().any(|register| !self.find_sealable_chain(register).is_empty())
     }
 
     /// Since when a change has been ready for a seal, by the dates of its signers. `None` if nothing is ready.
-    pub(crate) fn unsealed_since(&self) -> Option<u64> {
+    pub fn unsealed_since(&self) -> Option<u64> {
         let presences = self.presences.values().filter_map(Statement::as_presence);
         let mut sequences: Vec<u64> = presences.map(|presence| presence.sequence).collect();
 
@@ -367,7 +369,7 @@ impl Governance {
     }
 
     /// [`Certificate::check`] for the seal above this page.
-    pub(crate) fn check_certificate(&self, record: &SealRecord) -> Result<(), CertificateRefusal> {
+    pub fn check_certificate(&self, record: &SealRecord) -> Result<(), CertificateRefusal> {
         let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
         // The presences are in the order of the roster, so none has to be searched for.
         let mut presences = self.sealed_presences.iter().peekable();
@@ -393,7 +395,7 @@ impl Governance {
     ///
     /// # Errors
     /// [`SealRefusal`] when it does not fit the page.
-    pub(crate) fn reopen_seal(
+    pub fn reopen_seal(
         &self,
         record: &SealRecord,
         find: Lookup,
@@ -604,7 +606,7 @@ impl Contents {
 
 impl SealProposal {
     /// The proposal's record, once it is committed.
-    pub(crate) fn certified(&self, certificate: Certificate) -> SealRecord {
+    pub fn certified(&self, certificate: Certificate) -> SealRecord {
         SealRecord { seal: self.seal.clone(), contents: self.contents.clone(), certificate }
     }
 }

@@ -8,14 +8,15 @@ use std::{
     sync::OnceLock,
 };
 
-use super::{Governance, presence::Presence, statement::Statement};
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::genesis::Roster,
     time::Timestamp,
     util::sort::CompactSort as _,
 };
+use djdns_page::genesis::Roster;
+
+use super::{Governance, presence::Presence, statement::Statement};
 
 /// What has been derived from the present seats of a page. Clones of the page share it.
 #[derive(Default)]
@@ -26,7 +27,7 @@ pub(super) struct SeatCache {
 }
 
 #[derive(Default)]
-pub(crate) struct SeatTable {
+pub struct SeatTable {
     /// In the order of the roster.
     rows: Vec<SeatRow>,
     /// The seats that each node may sign for. A seat that is moving counts for both nodes.
@@ -44,7 +45,7 @@ pub(crate) struct SeatTable {
 }
 
 /// One participant's seat.
-pub(crate) struct SeatRow {
+pub struct SeatRow {
     pub member: PublicKey,
     pub power: u32,
     /// The node that speaks for the seat, and whether that node has it as a loan.
@@ -61,7 +62,7 @@ pub(crate) struct SeatRow {
 
 /// The seats that one node may sign for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct NodeSeats {
+pub struct NodeSeats {
     pub seats: usize,
     pub power: u64,
     /// The lent seats among them.
@@ -73,7 +74,7 @@ pub(crate) struct NodeSeats {
 
 /// A page that participants endorse. It may be missing, and may be any page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct EndorsedPage {
+pub struct EndorsedPage {
     pub page: Id,
     /// Sorted by key.
     pub endorsers: Vec<PublicKey>,
@@ -82,12 +83,12 @@ pub(crate) struct EndorsedPage {
 }
 
 impl Governance {
-    pub(crate) fn seat_table(&self) -> &SeatTable {
+    pub fn seat_table(&self) -> &SeatTable {
         self.seat_cache.table.get_or_init(|| SeatTable::new(self))
     }
 
     /// The power of the seats in `roster` that each node speaks for. `roster` differs little from the sealed roster.
-    pub(crate) fn voting_power_by_node(&self, roster: &Roster) -> BTreeMap<PublicKey, u64> {
+    pub fn voting_power_by_node(&self, roster: &Roster) -> BTreeMap<PublicKey, u64> {
         let sealed = self.page.roster();
         let mut speaking = self.seat_table().speaking.clone();
         if std::ptr::eq(sealed, roster) {
@@ -104,7 +105,7 @@ impl Governance {
     }
 
     /// The participants whose newest presence has this machine as their own.
-    pub(crate) fn members_with_machine(&self, machine: &PublicKey) -> Vec<PublicKey> {
+    pub fn members_with_machine(&self, machine: &PublicKey) -> Vec<PublicKey> {
         let owners = &self.seat_table().owners;
         let first = owners.partition_point(|(node, _)| node < machine);
         let sealing = owners[first..].iter().take_while(|(node, _)| node == machine);
@@ -188,11 +189,11 @@ impl SeatTable {
     }
 
     /// In the order of the roster.
-    pub(crate) fn rows(&self) -> &[SeatRow] {
+    pub fn rows(&self) -> &[SeatRow] {
         &self.rows
     }
 
-    pub(crate) fn row(&self, member: &PublicKey) -> Option<&SeatRow> {
+    pub fn row(&self, member: &PublicKey) -> Option<&SeatRow> {
         let position = self.rows.binary_search_by(|row| row.member.cmp(member)).ok()?;
         Some(&self.rows[position])
     }

@@ -14,6 +14,15 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::util::collect::CollectTree as _;
+use djdns_page::{
+    Head, StateRefusal, codec,
+    codec::CodecRefusal,
+    entry::Rdata,
+    excerpt_parts,
+    genesis::{Genesis, GenesisRefusal},
+    trie::Trie,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -25,17 +34,6 @@ use super::{
     operation::{Change, RosterChange},
     seal::{Contents, Seal},
     *,
-};
-use crate::{
-    page::{
-        Head, StateRefusal,
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-        excerpt_parts,
-        genesis::{Genesis, GenesisRefusal},
-        trie::Trie,
-    },
-    util::collect::CollectTree as _,
 };
 
 /// The newest seals of a page, and the changes of participants and parameters in them.
@@ -113,7 +111,7 @@ pub enum JumpRefusal {
 
 /// How far a snapshot is trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Trust {
+pub enum Trust {
     /// Everything is checked.
     Nothing,
     /// It was checked before, and checksums prove it unchanged: only state roots and the window's
@@ -123,17 +121,17 @@ pub(crate) enum Trust {
 
 impl Window {
     /// Bytes beyond which a window is long enough, however young its oldest seal is.
-    pub(crate) const SUFFICIENT_BYTES: usize = WINDOW_BYTES_MAX - SEAL_BYTES_MAX;
+    pub const SUFFICIENT_BYTES: usize = WINDOW_BYTES_MAX - SEAL_BYTES_MAX;
 
     /// About the bytes of its seals.
-    pub(crate) fn estimated_bytes(&self) -> usize {
+    pub fn estimated_bytes(&self) -> usize {
         self.seals.iter().map(|(_, contents)| estimate_seal_bytes(contents)).sum()
     }
 
     /// Collects the window of a page. `seal` finds a seal and the statements that it lists, `statement` a sealed operation.
     ///
     /// The window ends once it has more than `enough` bytes, or where something is not found. It is refused if that is too early.
-    pub(crate) fn gather(
+    pub fn gather(
         page: &Page,
         enough: usize,
         seal: &dyn Fn(&Id) -> Option<(Seal, Contents)>,
@@ -411,7 +409,7 @@ impl Governance {
     ///
     /// # Errors
     /// Any [`JumpRefusal`].
-    pub(crate) fn founded_by(snapshot: &Snapshot, trust: Trust) -> Result<Governance, JumpRefusal> {
+    pub fn founded_by(snapshot: &Snapshot, trust: Trust) -> Result<Governance, JumpRefusal> {
         let genesis = Genesis::decode(&snapshot.genesis)?;
         let known = match trust {
             Trust::Nothing => verify_from_genesis(&genesis, &snapshot.proofs).map_err(Box::new)?,
@@ -430,10 +428,7 @@ impl Governance {
     ///
     /// # Errors
     /// Any [`JumpRefusal`].
-    pub(crate) fn jumped(
-        &self,
-        snapshot: &Snapshot,
-    ) -> Result<(Governance, Vec<Owner>), JumpRefusal> {
+    pub fn jumped(&self, snapshot: &Snapshot) -> Result<(Governance, Vec<Owner>), JumpRefusal> {
         self.jumped_by(snapshot, Trust::Nothing)
     }
 
@@ -441,7 +436,7 @@ impl Governance {
     ///
     /// # Errors
     /// Any [`JumpRefusal`].
-    pub(crate) fn jumped_by(
+    pub fn jumped_by(
         &self,
         snapshot: &Snapshot,
         trust: Trust,
@@ -473,7 +468,7 @@ impl Governance {
     ///
     /// # Errors
     /// [`JumpRefusal::Fork`].
-    pub(crate) fn check_history(&self, window: &Window) -> Result<(), JumpRefusal> {
+    pub fn check_history(&self, window: &Window) -> Result<(), JumpRefusal> {
         let Head { height, seal: held, .. } = self.page.head();
         let found = match window.at(height + 1) {
             Some(above) => Some(above.previous),

@@ -2,13 +2,14 @@
 //!
 //! Proposal, votes and certificate are the same as with many hosts.
 
+use djdns_base::key::SecretKey;
+
 use super::{
     seal::{Certificate, SealRecord, Step, quorum},
     sealing::{SealProposal, Unready},
     speakers::Speaker,
     *,
 };
-use crate::key::SecretKey;
 
 /// Why this node does not seal a page alone (S8).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -23,7 +24,7 @@ pub enum NotAlone {
 
 impl Governance {
     /// The participants whose newest presence names this node: it may sign for their seats (S2).
-    pub(crate) fn seats_of(&self, node: &PublicKey) -> Vec<PublicKey> {
+    pub fn seats_of(&self, node: &PublicKey) -> Vec<PublicKey> {
         let names = |presence: &Statement| presence.as_presence()?.node();
         let newest = self.presences.values();
         let sealed = self
@@ -55,7 +56,7 @@ impl Governance {
     }
 
     /// [`Governance::seal_alone`] before `seal_interval` has passed (U2).
-    pub(crate) fn seal_alone_early(
+    pub fn seal_alone_early(
         &self,
         node: &SecretKey,
         clock: u64,

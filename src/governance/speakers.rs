@@ -5,21 +5,22 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
+use djdns_base::key::RawKey;
+
 use super::{
     presence::Presence,
     rounds::{Electorate, moved::MovedSeat},
     seal::{SealRecord, quorum},
     *,
 };
-use crate::key::RawKey;
 
 /// A text among the beacons of a presence: the node that spoke for the seat is lost, and the new one votes at once.
 ///
 /// If the old node still runs, both may vote at one height.
-pub(crate) const OLD_NODE_LOST: &str = "old-node-lost";
+pub const OLD_NODE_LOST: &str = "old-node-lost";
 
 /// The node that speaks for a seat.
-pub(crate) struct Speaker<'a> {
+pub struct Speaker<'a> {
     pub participant: PublicKey,
     pub node: PublicKey,
     /// The presence that names it, if that is not sealed yet: certificates enclose it.
@@ -28,14 +29,14 @@ pub(crate) struct Speaker<'a> {
 
 impl Presence {
     /// Whether its node votes although another one is sealed.
-    pub(crate) fn replaces_lost_node(&self) -> bool {
+    pub fn replaces_lost_node(&self) -> bool {
         self.node().is_some() && self.beacons.iter().any(|beacon| beacon == OLD_NODE_LOST)
     }
 }
 
 impl Governance {
     /// The node that speaks for the seat of a participant, if any does.
-    pub(crate) fn speaker(&self, participant: &PublicKey) -> Option<Speaker<'_>> {
+    pub fn speaker(&self, participant: &PublicKey) -> Option<Speaker<'_>> {
         let of = |statement: &'_ Statement| statement.as_presence().and_then(Presence::node);
         let newer = self.presences.get(participant);
         let sealed = self.sealed_presences.get(participant).and_then(of);
@@ -49,7 +50,7 @@ impl Governance {
     }
 
     /// The nodes that speak for all seats.
-    pub(crate) fn speakers(&self) -> impl Iterator<Item = Speaker<'_>> {
+    pub fn speakers(&self) -> impl Iterator<Item = Speaker<'_>> {
         self.page.roster().iter().filter_map(|(participant, _)| self.speaker(participant))
     }
 
@@ -83,7 +84,7 @@ impl Governance {
     }
 
     /// Whether a node votes for a seat in place of a lost node.
-    pub(crate) fn takes_over_seat(&self, node: &PublicKey) -> bool {
+    pub fn takes_over_seat(&self, node: &PublicKey) -> bool {
         self.presences.iter().any(|(participant, statement)| {
             let names_node =
                 statement.as_presence().is_some_and(|presence| presence.node == [node.raw()]);
@@ -92,7 +93,7 @@ impl Governance {
     }
 
     /// The sealed node of a participant, if she has said that it is lost.
-    pub(crate) fn node_declared_lost(&self, participant: &PublicKey) -> Option<PublicKey> {
+    pub fn node_declared_lost(&self, participant: &PublicKey) -> Option<PublicKey> {
         let speaker = self.speaker(participant)?;
         self.sealed_node(participant).filter(|sealed| *sealed != speaker.node)
     }
@@ -102,7 +103,7 @@ impl Governance {
     }
 
     /// The record of the seal above this page, with all seats in its certificate.
-    pub(crate) fn with_seats<'r>(&self, record: &'r SealRecord) -> Cow<'r, SealRecord> {
+    pub fn with_seats<'r>(&self, record: &'r SealRecord) -> Cow<'r, SealRecord> {
         let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
         match record.certificate.with_seats(self.page(), &sealed) {
             Cow::Borrowed(_) => Cow::Borrowed(record),

@@ -5,19 +5,20 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{KeyRefusal, KnownKeys, PublicKey, RawKey, SecretKey, SignerRefusal, WrongSignature},
+    util::memo::PassedCheckCache,
+};
+use djdns_page::{codec, codec::CodecRefusal};
+
 use super::{
     ballot::{Ballot, Batch},
     envelope::{self, Envelope},
     operation::{Change, Operation},
     presence::{Presence, PresenceRefusal},
 };
-use crate::{
-    id::{Id, Kind},
-    key::{KeyRefusal, KnownKeys, PublicKey, RawKey, SecretKey, SignerRefusal, WrongSignature},
-    limits::*,
-    page::codec::{self, CodecRefusal},
-    util::memo::PassedCheckCache,
-};
+use crate::limits::*;
 
 /// Why bytes are not a statement.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -128,7 +129,7 @@ impl Statement {
     }
 
     /// [`Statement::sign`] without verifying the new signature, which takes twice as long as making it.
-    pub(crate) fn sign_without_verifying(
+    pub fn sign_without_verifying(
         page: &Id,
         body: Body,
         key: &SecretKey,
@@ -154,7 +155,7 @@ impl Statement {
     ///
     /// # Errors
     /// The first [`StatementRefusal`] found.
-    pub(crate) fn admit_by(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
+    pub fn admit_by(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
         // A presence comes again in certificates, proofs and states. Its id covers its signature, but not its page.
         static SIGNED_PRESENCES: PassedCheckCache = PassedCheckCache::new();
 
@@ -190,10 +191,7 @@ impl Statement {
 
     /// [`Statement::admit_by`] for statements that come with a seal. Operations may be covered, which the seal's
     /// replay checks.
-    pub(crate) fn admit_listed(
-        known: &KnownKeys,
-        bytes: &[u8],
-    ) -> Result<Statement, StatementRefusal> {
+    pub fn admit_listed(known: &KnownKeys, bytes: &[u8]) -> Result<Statement, StatementRefusal> {
         match envelope::is_covered(bytes) {
             true => Statement::reopen(bytes),
             false => Statement::admit_by(known, bytes),
@@ -256,7 +254,7 @@ impl Statement {
     }
 
     /// Whether it is an operation that relies on the signature of a batch.
-    pub(crate) fn is_covered(&self) -> bool {
+    pub fn is_covered(&self) -> bool {
         envelope::is_covered(self.bytes())
     }
 
@@ -268,7 +266,7 @@ impl Statement {
     }
 
     /// The operation, if it is one.
-    pub(crate) fn as_operation(&self) -> Option<&Operation> {
+    pub fn as_operation(&self) -> Option<&Operation> {
         match &self.0.body {
             Body::Operation(operation) => Some(operation),
             _ => None,
@@ -284,7 +282,7 @@ impl Statement {
     }
 
     /// The presence, if it is one.
-    pub(crate) fn as_presence(&self) -> Option<&Presence> {
+    pub fn as_presence(&self) -> Option<&Presence> {
         match &self.0.body {
             Body::Presence(presence) => Some(presence),
             _ => None,

@@ -11,12 +11,14 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-pub(crate) use super::seat_table::EndorsedPage;
-use super::{Governance, presence::Presence};
-use crate::{id::Id, key::PublicKey, limits::PRESENCE_BEACONS_MAX};
+use djdns_base::{id::Id, key::PublicKey};
 
-pub(crate) mod comparison;
-pub(crate) mod readers;
+pub use super::seat_table::EndorsedPage;
+use super::{Governance, presence::Presence};
+use crate::limits::PRESENCE_BEACONS_MAX;
+
+pub mod comparison;
+pub mod readers;
 
 const ENTRY_PREFIX: &str = "successor:";
 /// Stands for the id after an endorsement was withdrawn, so that no merge restores it.
@@ -51,12 +53,12 @@ impl Endorsement {
 
 impl Presence {
     /// The page that the participant endorses as the successor.
-    pub(crate) fn successor(&self) -> Option<Id> {
+    pub fn successor(&self) -> Option<Id> {
         self.endorsement()?.successor
     }
 
     /// Endorses a page, or withdraws the endorsement. Does nothing if all entries of the presence are taken.
-    pub(crate) fn set_successor(&mut self, successor: Option<Id>) {
+    pub fn set_successor(&mut self, successor: Option<Id>) {
         if self.successor() != successor {
             self.write_endorsement(Endorsement { successor, stamp: self.sequence });
         }
@@ -92,7 +94,7 @@ impl Presence {
 
 impl Governance {
     /// The endorsed successors of this page, the most power first.
-    pub(crate) fn endorsed_successors(&self) -> Vec<EndorsedPage> {
+    pub fn endorsed_successors(&self) -> Vec<EndorsedPage> {
         self.seat_cache.successors.get_or_init(|| self.count_endorsements()).clone()
     }
 
@@ -121,12 +123,12 @@ impl Governance {
     }
 
     /// The page that a participant endorses.
-    pub(crate) fn successor_endorsed_by(&self, participant: &PublicKey) -> Option<Id> {
+    pub fn successor_endorsed_by(&self, participant: &PublicKey) -> Option<Id> {
         self.presence(participant)?.as_presence()?.successor()
     }
 
     /// The successor that is endorsed by every participant whose seat names this node.
-    pub(crate) fn endorsed_by_seats_of(&self, node: &PublicKey) -> Option<Id> {
+    pub fn endorsed_by_seats_of(&self, node: &PublicKey) -> Option<Id> {
         let seats = self.seats().filter(|(_, named)| named == node);
         let mut endorsed = seats.map(|(participant, _)| self.successor_endorsed_by(&participant));
 

@@ -3,11 +3,10 @@
 //! Power is counted in units of a millionth, so that lending can split it fairly. Callers decide
 //! which ballots count; this module only adds up.
 
+use djdns_page::genesis::{Parameters, Roster, reaches};
+
 use super::operation::Track;
-use crate::{
-    limits::POWER_UNITS,
-    page::genesis::{Parameters, Roster, reaches},
-};
+use crate::limits::POWER_UNITS;
 
 /// The sums for one operation, in units of a millionth of power.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +26,7 @@ impl Tally {
     }
 
     /// The power that neither approves nor rejects.
-    pub(crate) fn abstain(&self) -> u128 {
+    pub fn abstain(&self) -> u128 {
         self.total - self.approve - self.reject
     }
 
@@ -44,7 +43,7 @@ impl Tally {
     }
 
     /// Whether the ballots so far make it impossible for the operation to count (G8).
-    pub(crate) fn is_defeated(&self, track: Track, parameters: &Parameters) -> bool {
+    pub fn is_defeated(&self, track: Track, parameters: &Parameters) -> bool {
         let not_rejecting = self.total - self.reject;
         self.reject * 2 >= self.total
             || !reaches(not_rejecting, threshold_bp(track, parameters), self.total)
@@ -53,7 +52,7 @@ impl Tally {
 
 /// How many distinct keys must approve: `min_voters`, but never more than there are participants
 /// (G1).
-pub(crate) fn voters_needed(parameters: &Parameters, participants: usize) -> usize {
+pub fn voters_needed(parameters: &Parameters, participants: usize) -> usize {
     (parameters.min_voters as usize).min(participants)
 }
 
@@ -118,8 +117,8 @@ mod tests {
 
     #[test]
     fn without_ballots_all_power_abstains() {
-        let key = |n: u8| crate::key::SecretKey::from_seed(&[n; 32]).public();
-        let rows = crate::page::roster_rows([(key(1), 2), (key(2), 3)]);
+        let key = |n: u8| djdns_base::key::SecretKey::from_seed(&[n; 32]).public();
+        let rows = djdns_page::roster_rows([(key(1), 2), (key(2), 3)]);
         let empty = Tally::empty(&Roster::admit(&rows).unwrap());
         assert_eq!((empty, empty.abstain()), (tally(0, 0, 5), 5 * POWER_UNITS));
     }

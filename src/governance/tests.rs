@@ -1,5 +1,15 @@
 //! Tests of governance: examples with a few participants, and properties of random histories.
 
+use djdns_base::{
+    id::Kind,
+    key::{RawKey, SecretKey},
+};
+use djdns_page::{
+    genesis::{Parameters, RawGenesis},
+    name::Name,
+    record::{PageLink, RecordType},
+    roster_rows,
+};
 use proptest::prelude::*;
 
 use super::{
@@ -9,16 +19,6 @@ use super::{
     speakers::OLD_NODE_LOST,
     statement::Body,
     *,
-};
-use crate::{
-    id::Kind,
-    key::{RawKey, SecretKey},
-    page::{
-        genesis::{Parameters, RawGenesis},
-        name::Name,
-        record::{PageLink, RecordType},
-        roster_rows,
-    },
 };
 
 fn key(n: u8) -> SecretKey {
@@ -161,7 +161,10 @@ fn only_the_highest_sequence_of_a_participant_counts() {
     let mut bytes = ballot(&page, 2, 1, &[(id, Approve)]).bytes().to_vec();
     *bytes.last_mut().unwrap() ^= 1;
     let forged = Statement::admit(&bytes);
-    assert_eq!(forged, Err(statement::StatementRefusal::Signature(crate::key::WrongSignature)));
+    assert_eq!(
+        forged,
+        Err(statement::StatementRefusal::Signature(djdns_base::key::WrongSignature))
+    );
 }
 
 /// G11 accepts: two ballots that contradict each other are kept as evidence.

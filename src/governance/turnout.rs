@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+
 use super::{
     Governance, ballot::Choice, history::Outcome, operation::Track, statement::Statement,
     tally::Tally,
 };
-use crate::{id::Id, key::PublicKey, time::Timestamp};
 
 /// The ended operations that are searched (choice: several of the longest batches, in a few milliseconds).
 const SEARCHED_MAX: usize = 16_384;
@@ -18,7 +19,7 @@ const READ_MAX: usize = 8;
 
 /// Who has not voted since a change of members was proposed that then expired.
 #[derive(Debug)]
-pub(crate) struct Turnout {
+pub struct Turnout {
     /// The last tally of that change.
     pub expired: Tally,
     /// The time of the seal that it was based on.
@@ -41,7 +42,7 @@ struct ExpiredChange {
 impl Governance {
     /// `None` unless silent members carry two thirds of the votes that the page can do without, or lock it. `base_time` reads when the
     /// seal was made that an ended operation is based on, and returns `None` unless the operation changes the members.
-    pub(crate) fn turnout(&self, base_time: &dyn Fn(&Id) -> Option<Timestamp>) -> Option<Turnout> {
+    pub fn turnout(&self, base_time: &dyn Fn(&Id) -> Option<Timestamp>) -> Option<Turnout> {
         let change = self.last_expired_change(base_time)?;
 
         let mut voters = BTreeSet::new();
@@ -110,19 +111,18 @@ impl Governance {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_page::{
+        Page,
+        genesis::{Parameters, RawGenesis},
+        name::Name,
+        roster_rows,
+    };
+
     use super::*;
     use crate::{
-        governance::{
-            ballot::Ballot, history::EndedOperation, presence::Presence, statement::Body,
-        },
-        key::SecretKey,
-        limits::POWER_UNITS,
-        page::{
-            Page,
-            genesis::{Parameters, RawGenesis},
-            name::Name,
-            roster_rows,
-        },
+        ballot::Ballot, history::EndedOperation, limits::POWER_UNITS, presence::Presence,
+        statement::Body,
     };
 
     const PROPOSED: u64 = 1_000_000;

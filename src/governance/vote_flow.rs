@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
+
 use super::{
     Governance, Proposal,
     ballot::Choice,
@@ -10,16 +12,11 @@ use super::{
     statement::Statement,
     tally::{Tally, voters_needed},
 };
-use crate::{
-    key::PublicKey,
-    limits::{BASIS_POINTS, POWER_UNITS},
-    time::Timestamp,
-    util::sort::CompactSort as _,
-};
+use crate::limits::{BASIS_POINTS, POWER_UNITS};
 
 /// The way of one lender's vote. Shares are basis points of that vote.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct VotePath {
+pub struct VotePath {
     /// The participants who keep a share, the largest share first.
     pub ends: Vec<(PublicKey, u16)>,
     /// The lender, and the delegates who pass a share on.
@@ -34,18 +31,18 @@ impl Governance {
     }
 
     /// The presence by which a participant lends her vote now.
-    pub(crate) fn lending_presence(&self, key: &PublicKey) -> Option<&Presence> {
+    pub fn lending_presence(&self, key: &PublicKey) -> Option<&Presence> {
         let presence = self.presence(key)?.as_presence()?;
         presence.lends_at(self.page.head().time).then_some(presence)
     }
 
     /// The participants who lend their votes.
-    pub(crate) fn lenders(&self) -> impl Iterator<Item = PublicKey> {
+    pub fn lenders(&self) -> impl Iterator<Item = PublicKey> {
         self.lending.lenders().map(|(position, _)| self.key_at_position(position))
     }
 
     /// The participants who lend a part of their votes directly to a delegate.
-    pub(crate) fn lenders_to(&self, delegate: &PublicKey) -> impl Iterator<Item = PublicKey> {
+    pub fn lenders_to(&self, delegate: &PublicKey) -> impl Iterator<Item = PublicKey> {
         let position = self.roster_position(delegate);
         let lenders = self.lending.lenders();
         let own = lenders.filter(move |(_, rows)| {
@@ -55,13 +52,13 @@ impl Governance {
     }
 
     /// When a participant last signed a ballot, by her own clock.
-    pub(crate) fn last_voted(&self, key: &PublicKey) -> Timestamp {
+    pub fn last_voted(&self, key: &PublicKey) -> Timestamp {
         let ballot = self.newest_ballot.get(key).and_then(Statement::as_ballot);
         Timestamp(ballot.map_or(0, |ballot| ballot.sequence / 1000))
     }
 
     /// The share of a lender's vote that she lends directly to participants who pass a test, in basis points.
-    pub(crate) fn directly_lent_share(
+    pub fn directly_lent_share(
         &self,
         lender: &PublicKey,
         counts: &dyn Fn(&PublicKey) -> bool,
@@ -75,7 +72,7 @@ impl Governance {
     }
 
     /// Follows a lender's vote to the participants who have cast a ballot or do not lend. Empty if the vote is not lent.
-    pub(crate) fn trace_lent_vote(
+    pub fn trace_lent_vote(
         &self,
         lender: &PublicKey,
         has_cast: &dyn Fn(&PublicKey) -> bool,
@@ -103,7 +100,7 @@ impl Governance {
 
     /// Whether a participant is asked to vote. A lender is asked only if her vote reaches no voter, or if too few
     /// participants are left to cast the ballots that a proposal needs (G8).
-    pub(crate) fn should_ask_to_vote(&self, key: &PublicKey) -> bool {
+    pub fn should_ask_to_vote(&self, key: &PublicKey) -> bool {
         if !self.is_away(key) {
             return true;
         }
@@ -115,11 +112,7 @@ impl Governance {
     }
 
     /// At most `most` circles of loans: the circles that one lender's vote runs into, or else any.
-    pub(crate) fn find_loan_cycles(
-        &self,
-        of: Option<&PublicKey>,
-        most: usize,
-    ) -> Vec<Vec<PublicKey>> {
+    pub fn find_loan_cycles(&self, of: Option<&PublicKey>, most: usize) -> Vec<Vec<PublicKey>> {
         let circles = match of {
             Some(lender) => {
                 self.lending.find_cycles(self.roster_position(lender).into_iter(), most)
@@ -133,7 +126,7 @@ impl Governance {
     }
 
     /// The power of a participant's ballot if it is the only ballot.
-    pub(crate) fn power_as_sole_voter(&self, key: &PublicKey) -> Option<CasterPower> {
+    pub fn power_as_sole_voter(&self, key: &PublicKey) -> Option<CasterPower> {
         let position = self.roster_position(key)?;
         let mut flow = Flow::new(&self.lending);
 
@@ -142,13 +135,13 @@ impl Governance {
     }
 
     /// A participant's own power and the power that is lent to her, in units, while no ballot is cast.
-    pub(crate) fn own_plus_borrowed_power(&self, key: &PublicKey) -> u128 {
+    pub fn own_plus_borrowed_power(&self, key: &PublicKey) -> u128 {
         self.roster_position(key)
             .map_or(0, |position| self.lending.own_plus_borrowed_power(position))
     }
 
     /// At most `most` of these participants, ordered by the power that they carry. Of equals, a lender comes last.
-    pub(crate) fn strongest_participants(
+    pub fn strongest_participants(
         &self,
         keys: impl Iterator<Item = PublicKey>,
         most: usize,
@@ -169,14 +162,14 @@ impl Governance {
     }
 
     /// The participants without a ballot on a proposal whom lent power reaches, the strongest first.
-    pub(crate) fn waiting_delegates(&self, proposal: &Proposal) -> Vec<PublicKey> {
+    pub fn waiting_delegates(&self, proposal: &Proposal) -> Vec<PublicKey> {
         let mut delegates = proposal.flow.waiting_delegates(&self.lending);
         delegates.order_by_key(|(_, power)| Reverse(power.own + power.lent));
         delegates.into_iter().map(|(position, _)| self.key_at_position(position)).collect()
     }
 
     /// The tally of a proposal after each further approval of these participants.
-    pub(crate) fn tallies_after_each_approval(
+    pub fn tallies_after_each_approval(
         &self,
         proposal: &Proposal,
         voters: &[PublicKey],
@@ -189,10 +182,7 @@ impl Governance {
     }
 
     /// The tally of these ballots, and the power of the strongest ballot in units.
-    pub(crate) fn tally_choices(
-        &self,
-        choice_of: &dyn Fn(&PublicKey) -> Option<Choice>,
-    ) -> (Tally, u64) {
+    pub fn tally_choices(&self, choice_of: &dyn Fn(&PublicKey) -> Option<Choice>) -> (Tally, u64) {
         let seats = (0u32..).zip(self.page.roster().iter());
         let casts: Vec<(u32, Choice)> =
             seats.filter_map(|(position, (key, _))| Some((position, choice_of(key)?))).collect();

@@ -12,6 +12,8 @@ use std::{
     },
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_os::{runtime, runtime::Spawner};
 use futures_util::future::BoxFuture;
 use tokio::{
     net::{TcpListener, TcpStream},
@@ -20,14 +22,10 @@ use tokio::{
 };
 
 use super::{Admits, RunningServer};
-use crate::{
-    limits::HTTP_RETRY,
-    runtime::{self, Spawner},
-    util::mutex::lock,
-};
+use crate::limits::HTTP_RETRY;
 
 /// An accepted connection.
-pub(crate) struct AcceptedConnection {
+pub struct AcceptedConnection {
     pub stream: TcpStream,
     pub peer: SocketAddr,
     pub local: SocketAddr,
@@ -35,7 +33,7 @@ pub(crate) struct AcceptedConnection {
 }
 
 /// A server that accepts clients.
-pub(crate) struct HttpAcceptor {
+pub struct HttpAcceptor {
     /// Its name in the log.
     pub name: &'static str,
     pub admits: Admits,
@@ -49,7 +47,7 @@ impl HttpAcceptor {
     ///
     /// # Errors
     /// If the socket cannot be registered with the runtime.
-    pub(crate) fn start(
+    pub fn start(
         self,
         runtime: &Spawner,
         listener: std::net::TcpListener,
@@ -83,7 +81,7 @@ impl HttpAcceptor {
 }
 
 /// The open connections of a server.
-pub(crate) struct ConnectionTracker {
+pub struct ConnectionTracker {
     permits: Arc<Semaphore>,
     /// Counts new connections and their uses, which puts them in order.
     clock: AtomicU64,
@@ -91,13 +89,13 @@ pub(crate) struct ConnectionTracker {
 }
 
 impl ConnectionTracker {
-    pub(crate) fn new(max: usize) -> Arc<ConnectionTracker> {
+    pub fn new(max: usize) -> Arc<ConnectionTracker> {
         let permits = Arc::new(Semaphore::new(max));
         Arc::new(ConnectionTracker { permits, clock: AtomicU64::new(0), open: Mutex::default() })
     }
 
     /// Waits until there is capacity for another connection.
-    pub(crate) async fn acquire_slot(self: &Arc<Self>) -> HttpConnectionSlot {
+    pub async fn acquire_slot(self: &Arc<Self>) -> HttpConnectionSlot {
         let permit = loop {
             if self.permits.available_permits() == 0 {
                 self.evict_one();
@@ -127,7 +125,7 @@ impl ConnectionTracker {
 }
 
 /// Counts a connection towards the limit, until this is dropped.
-pub(crate) struct HttpConnectionSlot {
+pub struct HttpConnectionSlot {
     pub activity: Arc<ConnectionActivity>,
     number: u64,
     all: Arc<ConnectionTracker>,
@@ -136,7 +134,7 @@ pub(crate) struct HttpConnectionSlot {
 
 impl HttpConnectionSlot {
     /// Makes this connection the last to be closed at the limit.
-    pub(crate) fn mark_used(&self) {
+    pub fn mark_used(&self) {
         self.activity.last_used.store(self.all.clock.fetch_add(1, Relaxed), Relaxed);
     }
 }
@@ -156,7 +154,7 @@ const STATE_FLUSHING: u8 = 2;
 
 /// The activity of one connection.
 #[derive(Default)]
-pub(crate) struct ConnectionActivity {
+pub struct ConnectionActivity {
     state: AtomicU8,
     last_used: AtomicU64,
     evict: Notify,
@@ -164,29 +162,26 @@ pub(crate) struct ConnectionActivity {
 
 impl ConnectionActivity {
     /// Protects the connection from being closed at the limit.
-    pub(crate) fn begin_request(&self) {
+    pub fn begin_request(&self) {
         self.state.store(STATE_BUSY, Relaxed);
     }
 
     /// Notes that the whole response is in the write buffer.
-    pub(crate) fn end_response(&self) {
+    pub fn end_response(&self) {
         self.state.store(STATE_FLUSHING, Relaxed);
     }
 
     /// Notes that the write buffer is empty. After the end of a response the connection is then idle.
-    pub(crate) fn on_flushed(&self) {
+    pub fn on_flushed(&self) {
         let _ = self.state.compare_exchange(STATE_FLUSHING, STATE_IDLE, Relaxed, Relaxed);
     }
 
-    pub(crate) fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.state.load(Relaxed) == STATE_IDLE
     }
 
     /// Runs the connection until it ends, or has to make way for a new client.
-    pub(crate) async fn run_until_evicted(
-        self: Arc<Self>,
-        mut conversation: BoxFuture<'static, ()>,
-    ) {
+    pub async fn run_until_evicted(self: Arc<Self>, mut conversation: BoxFuture<'static, ()>) {
         loop {
             tokio::select! {
                 biased;

@@ -2,18 +2,17 @@
 
 use std::{future::pending, net::SocketAddr, time::Duration};
 
-use tokio::time::sleep;
-
-use crate::{
-    os::tcp_owner::{connected_user, is_orphan},
+use djdns_os::{
     runtime::spawn_blocking,
+    tcp_owner::{connected_user, is_orphan},
 };
+use tokio::time::sleep;
 
 /// Returns one or two intervals after the program that has connected from `peer` to `local` has closed its socket. Never
 /// returns if the peer is another machine, or if the system does not show its socket.
 ///
 /// The connection does not tell: its end waits behind the data that has not been read.
-pub(crate) async fn wait_for_client_close(peer: SocketAddr, local: SocketAddr, interval: Duration) {
+pub async fn wait_for_client_close(peer: SocketAddr, local: SocketAddr, interval: Duration) {
     let is_open = move || connected_user(peer, local).is_some();
     let is_shown = spawn_blocking(move || is_open() || is_orphan(peer, local)).await;
     if !is_shown.unwrap_or(false) {

@@ -10,7 +10,7 @@ pub(crate) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8"
 
 /// All series of one metric.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Family {
+pub struct Family {
     /// `[a-zA-Z_][a-zA-Z0-9_]*`, with its unit, and with `_total` for counters.
     name: &'static str,
     help: &'static str,
@@ -29,7 +29,7 @@ enum MetricValue {
 
 /// The distribution of a measured value.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Histogram {
+pub struct Histogram {
     /// Ascending upper bounds, each with the number of values between the previous bound and this one.
     pub buckets: Vec<(f64, u64)>,
     /// Number of values above the last bound.
@@ -40,36 +40,36 @@ pub(crate) struct Histogram {
 
 impl Family {
     /// Creates a metric that only grows while the process runs.
-    pub(crate) fn counter(name: &'static str, help: &'static str) -> Family {
+    pub fn counter(name: &'static str, help: &'static str) -> Family {
         Family { name, help, kind: "counter", series: Vec::new() }
     }
 
     /// Creates a metric that can also decrease.
-    pub(crate) fn gauge(name: &'static str, help: &'static str) -> Family {
+    pub fn gauge(name: &'static str, help: &'static str) -> Family {
         Family { name, help, kind: "gauge", series: Vec::new() }
     }
 
     /// Creates a metric for a distribution.
-    pub(crate) fn histogram(name: &'static str, help: &'static str) -> Family {
+    pub fn histogram(name: &'static str, help: &'static str) -> Family {
         Family { name, help, kind: "histogram", series: Vec::new() }
     }
 
     /// Adds a series without labels.
     #[must_use]
-    pub(crate) fn is(self, value: f64) -> Family {
+    pub fn is(self, value: f64) -> Family {
         self.with(Vec::new(), value)
     }
 
     /// Adds a series.
     #[must_use]
-    pub(crate) fn with(mut self, labels: Labels, value: f64) -> Family {
+    pub fn with(mut self, labels: Labels, value: f64) -> Family {
         self.series.push((labels, MetricValue::Number(value)));
         self
     }
 
     /// Adds one series per value of a label.
     #[must_use]
-    pub(crate) fn by(
+    pub fn by(
         mut self,
         label: &'static str,
         values: impl IntoIterator<Item = (String, f64)>,
@@ -80,7 +80,7 @@ impl Family {
     }
 
     /// Removes a label. Of series that differ only in that label the first stays, because Prometheus refuses duplicates.
-    pub(crate) fn remove_label(&mut self, label: &str) {
+    pub fn remove_label(&mut self, label: &str) {
         let mut seen = BTreeSet::new();
         self.series.retain_mut(|(labels, _)| {
             labels.retain(|(name, _)| *name != label);
@@ -90,7 +90,7 @@ impl Family {
 
     /// Adds a histogram.
     #[must_use]
-    pub(crate) fn spread(mut self, labels: Labels, histogram: Histogram) -> Family {
+    pub fn spread(mut self, labels: Labels, histogram: Histogram) -> Family {
         self.series.push((labels, MetricValue::Histogram(histogram)));
         self
     }

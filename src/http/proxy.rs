@@ -7,24 +7,24 @@ use hyper::{HeaderMap, Request, header::HeaderName};
 
 /// The host names of reverse proxies, in lower case. Clones share them, so that a reload reaches running servers.
 #[derive(Clone, Default)]
-pub(crate) struct ProxyNames(Arc<ArcSwap<Vec<String>>>);
+pub struct ProxyNames(Arc<ArcSwap<Vec<String>>>);
 
 /// The extension of a request that names a reverse proxy.
 #[derive(Clone, Copy)]
-pub(crate) struct ReverseProxyMarker {
+pub struct ReverseProxyMarker {
     /// Whether the client reached the proxy by HTTPS.
     pub is_https: bool,
 }
 
 impl ProxyNames {
     /// Replaces the names. Returns whether they changed.
-    pub(crate) fn set(&self, names: Vec<String>) -> bool {
+    pub fn set(&self, names: Vec<String>) -> bool {
         let names = Arc::new(names);
         self.0.swap(names.clone()) != names
     }
 
     /// Adds [`ReverseProxyMarker`] to a request for one of these names.
-    pub(crate) fn mark_if_proxied<B>(&self, request: &mut Request<B>) {
+    pub fn mark_if_proxied<B>(&self, request: &mut Request<B>) {
         let Some(host) = request_host(request) else { return };
         let host = host.strip_suffix('.').unwrap_or(host);
         if self.0.load().iter().any(|name| name.eq_ignore_ascii_case(host)) {
@@ -37,7 +37,7 @@ impl ProxyNames {
 }
 
 /// The host that a request names, without its port.
-pub(crate) fn request_host<B>(request: &Request<B>) -> Option<&str> {
+pub fn request_host<B>(request: &Request<B>) -> Option<&str> {
     let named = match request.uri().host() {
         Some(host) => Some(host),
         None => request.headers().get(hyper::header::HOST).and_then(|host| host.to_str().ok()),
@@ -49,7 +49,7 @@ pub(crate) fn request_host<B>(request: &Request<B>) -> Option<&str> {
 }
 
 /// Whether a request has a header that reverse proxies add. Caddy, Traefik and Apache add such a header by default.
-pub(crate) fn is_proxied(headers: &HeaderMap) -> bool {
+pub fn is_proxied(headers: &HeaderMap) -> bool {
     const PROXY_HEADERS: [&str; 5] =
         ["forwarded", "x-real-ip", "cf-connecting-ip", "true-client-ip", "via"];
     let mut names = headers.keys().map(HeaderName::as_str);
@@ -57,7 +57,7 @@ pub(crate) fn is_proxied(headers: &HeaderMap) -> bool {
 }
 
 /// The visitor that a reverse proxy names. The proxy writes the last entry of the header.
-pub(crate) fn forwarded_for(headers: &HeaderMap) -> Option<IpAddr> {
+pub fn forwarded_for(headers: &HeaderMap) -> Option<IpAddr> {
     let last = headers.get_all("x-forwarded-for").into_iter().next_back()?;
     last.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
 }

@@ -1,16 +1,15 @@
 //! Conditional requests and ranges (RFC 9110 sections 13 and 14), for music and for the files of sites.
 
 use data_encoding::HEXLOWER;
+use djdns_base::id::Id;
 use hyper::{
     HeaderMap,
     header::{self, HeaderName, HeaderValue},
 };
 
-use crate::id::Id;
-
 /// The response that the conditions and the range of a request select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RangeOutcome {
+pub enum RangeOutcome {
     /// 200.
     Whole,
     /// 206, from the first byte to before the second.
@@ -25,7 +24,7 @@ pub(crate) enum RangeOutcome {
 
 impl RangeOutcome {
     /// The `Content-Range` header of the response, if it has one.
-    pub(crate) fn content_range(self, size: u64) -> Option<(HeaderName, HeaderValue)> {
+    pub fn content_range(self, size: u64) -> Option<(HeaderName, HeaderValue)> {
         let text = match self {
             RangeOutcome::Part(from, end) => format!("bytes {from}-{}/{size}", end - 1),
             RangeOutcome::Outside => format!("bytes */{size}"),
@@ -36,17 +35,17 @@ impl RangeOutcome {
 }
 
 /// The strong entity tag of the bytes with a hash: the hash in quotes.
-pub(crate) struct EntityTag([u8; 66]);
+pub struct EntityTag([u8; 66]);
 
 impl EntityTag {
-    pub(crate) fn from_hash(hash: &Id) -> EntityTag {
+    pub fn from_hash(hash: &Id) -> EntityTag {
         let mut tag = [b'"'; 66];
         HEXLOWER.encode_mut(hash.as_bytes(), &mut tag[1..65]);
         EntityTag(tag)
     }
 
     /// The `ETag` header.
-    pub(crate) fn to_header(&self) -> Option<(HeaderName, HeaderValue)> {
+    pub fn to_header(&self) -> Option<(HeaderName, HeaderValue)> {
         Some((header::ETAG, HeaderValue::from_bytes(&self.0).ok()?))
     }
 
@@ -69,7 +68,7 @@ impl EntityTag {
 }
 
 /// Evaluates a GET or HEAD request in the order of section 13.2.2. Files have no dates, so conditions on dates are ignored.
-pub(crate) fn evaluate_conditions_and_range(
+pub fn evaluate_conditions_and_range(
     headers: &HeaderMap,
     is_head: bool,
     tag: &EntityTag,

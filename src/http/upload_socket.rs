@@ -14,7 +14,7 @@ use tokio::{
     net::TcpStream,
 };
 
-pub(crate) struct ResetOnDropSocket {
+pub struct ResetOnDropSocket {
     stream: TcpStream,
     is_blocked: bool,
 }

@@ -18,6 +18,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_os::{runtime, runtime::AbortOnDropTask};
 use http_body_util::combinators::UnsyncBoxBody;
 use hyper::{
     Request, Response,
@@ -28,7 +29,6 @@ use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use self::{chunks::ChunkedBodyRepairer, early_response::EarlyResponseStream};
-use crate::runtime::{self, AbortOnDropTask};
 
 /// Header lines of a response (choice: an application that deletes a browser's 180 cookies for several paths).
 const HEADERS_MAX: usize = 2048;
@@ -38,14 +38,14 @@ const HEAD_BYTES_MAX: usize = 256 * 1024;
 type UpstreamRequestBody = UnsyncBoxBody<Bytes, Box<dyn Error + Send + Sync>>;
 
 /// The connection. Dropping it ends the connection, also while a write is blocked, so it has to outlive a response's body.
-pub(crate) struct BackendConnection {
+pub struct BackendConnection {
     sender: SendRequest<UpstreamRequestBody>,
     expects_head: Arc<AtomicBool>,
     _task: AbortOnDropTask<hyper::Result<()>>,
 }
 
 impl BackendConnection {
-    pub(crate) async fn new(
+    pub async fn new(
         stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
     ) -> hyper::Result<BackendConnection> {
         let expects_head = Arc::new(AtomicBool::new(true));
@@ -73,7 +73,7 @@ impl BackendConnection {
     }
 
     /// Sends a request, and waits for the head of its response.
-    pub(crate) async fn send(
+    pub async fn send(
         &mut self,
         request: Request<UpstreamRequestBody>,
     ) -> hyper::Result<Response<Incoming>> {

@@ -1,6 +1,8 @@
 //! Limits of backups: what a restore reads into memory.
 
-use super::{KIB, PEOPLE_MAX};
+use djdns_base::limits::KIB;
+
+use super::PEOPLE_MAX;
 
 /// Bytes that are read, checked and written at a time (choice: larger ones save no time).
 pub(crate) const BACKUP_CHUNK_BYTES: usize = 256 * KIB;

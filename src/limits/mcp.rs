@@ -1,6 +1,6 @@
 //! Limits of `djdns mcp`.
 
-use super::MIB;
+use djdns_base::limits::MIB;
 
 /// Bytes of one message from an assistant (choice: more than a model writes).
 pub(crate) const MCP_LINE_BYTES_MAX: usize = 4 * MIB;

@@ -7,14 +7,6 @@
 //! that grows beyond the limit still resolves, but takes no further changes. Forgetting another page frees memory at the next start. If
 //! only the history is too long, the user can forget the page and join it again, because it then arrives as a snapshot.
 
-use super::MIB;
-
-/// Bytes of memory for all pages of a node together; none on 64 bits.
-///
-/// A 32-bit process has 2 to 3 GiB of addresses, and aborts when they run out. Verifying, exporting or importing a page
-/// holds a second copy of it, and caches, buffers and stacks take up to 512 MiB (choice: all of that fits in 2 GiB).
-pub(crate) const PAGES_MEMORY_MAX: Option<u64> =
-    if usize::BITS < 64 { Some(768 * MIB as u64) } else { None };
 /// A page is small if it needs at most this part of that memory (choice: 12 MiB, some 30,000 names).
 pub(crate) const PAGES_MEMORY_SMALL_DIVISOR: u64 = 64;
 /// This part of that memory is reserved for small pages that a user chose (choice: they still take votes when large
@@ -39,12 +31,3 @@ pub(crate) const MEMORY_PER_STATE_BYTE: u64 = 3;
 pub(crate) const MEMORY_PER_LOG_BYTE: u64 = 2;
 /// Bytes for each participant, in addition to its leaf: its key, its power and its rows in reports.
 pub(crate) const MEMORY_PER_PARTICIPANT: u64 = 1200;
-
-/// Bytes of a damaged log that can be repaired. A repair holds the log three times, and replays it.
-pub(crate) const REPAIRABLE_LOG_BYTES_MAX: u64 = match PAGES_MEMORY_MAX {
-    Some(max) => max / 6,
-    None => u64::MAX,
-};
-
-/// The words by which every layer recognises a refusal for these limits.
-pub(crate) const TOO_LARGE_MESSAGE: &str = "too large for a 32-bit machine";

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use super::{ASKED_BYTES_MAX, ASKED_PAGES_MAX, KIB, MIB, WANTS_MAX};
+use djdns_base::limits::{KIB, MIB};
+use djdns_sync::limits::WANTS_MAX;
+
+use super::{ASKED_BYTES_MAX, ASKED_PAGES_MAX};
 
 /// Name keys of one node (choice: a home has a few names; each costs a page and its seals).
 pub(crate) const NAME_KEYS_MAX: usize = 256;

@@ -8,9 +8,3 @@ pub(crate) const PORTAL_DURATION_DEFAULT: Duration = Duration::from_secs(5 * 60)
 pub(crate) const PORTAL_DURATION_MAX: Duration = Duration::from_secs(30 * 60);
 /// How often portal mode checks its deadline and the default routes (choice: joining another network takes longer).
 pub(crate) const PORTAL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Domains with forged addresses, and no valid address between them, from which an upstream is blamed (choice: one or two
-/// domains may have broken signatures).
-pub(crate) const FORGED_DOMAINS_MIN: usize = 3;
-/// How long a forged answer counts against its upstream (choice: broken domains that are visited hours apart do not add up).
-pub(crate) const FORGERY_LIFETIME: Duration = Duration::from_secs(10 * 60);

@@ -8,7 +8,7 @@
 //!   proposal shows the share of all votes that still has to agree.
 //! - An inbox with more than [`SHORT_LIST_ROWS`] proposals shows the most approved first, and each author in turn.
 
-use super::KIB;
+use djdns_base::limits::KIB;
 
 /// Ids in one request for descriptions (choice: more than a part of a history or a list of proposals has).
 pub(crate) const REVIEWS_MAX: usize = 20_000;
@@ -50,7 +50,5 @@ pub(crate) const UNDONE_NAMES_MAX: usize = 1000;
 pub(crate) const UNDONE_GENESIS_NAMES_MAX: usize = 20_000;
 /// Bytes at the end of a log that are searched for the requesters of undone changes (choice: about a thousand decisions).
 pub(crate) const UNDONE_REQUEST_BYTES: u64 = 2048 * KIB as u64;
-/// Members above which a page lists only the members who carry the most power (choice: beyond a club, eight names are a sample).
-pub(crate) const LARGE_PAGE_MEMBERS: usize = 200;
 /// The members, or proposals, in such a list (choice: one screen).
 pub(crate) const SHORT_LIST_ROWS: usize = 20;

@@ -14,8 +14,3 @@ pub(crate) const DELEGATE_SILENT_AFTER: Duration = Duration::from_hours(7 * 24);
 pub(crate) const ABSENCE_LONG_AFTER: Duration = Duration::from_hours(30 * 24);
 /// Absent members whom a warning lists (choice: a list that a reader can check).
 pub(crate) const ABSENT_REMOVED_MAX: usize = 50;
-/// People whom a client admits or removes in one batch (G4, choice: as many as can ask to join, and 33 hours of seals).
-pub(crate) const ROSTER_BATCH_MAX: usize = 2000;
-/// Open changes of the roster that are followed as one chain (G4, choice: five batches, which take a week). No rule of
-/// validity depends on it, because a seal applies only the first change.
-pub(crate) const ROSTER_CHAIN_MAX: usize = 5 * ROSTER_BATCH_MAX;

@@ -5,15 +5,13 @@ mod records;
 
 use std::sync::{Arc, Mutex};
 
+use djdns_base::{id::Id, key::SecretKey, util::mutex::lock};
 use serde_json::{Map, Value, json};
 
 use crate::{
     client::{Client, ClientError, Options, Result, Ui},
     hooks::Features,
-    id::Id,
-    key::SecretKey,
     text::plain_text::is_bidi_control,
-    util::mutex::lock,
 };
 
 /// The tools, and what the user allows them.

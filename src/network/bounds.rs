@@ -1,20 +1,20 @@
 //! Configurable limits of a [`Network`](super::Network) on peers (N6).
 //!
-//! They limit times and counts, which tests need to lower. The limits on frames are constants in [`crate::limits`].
+//! They limit times and counts, which tests need to lower. The limits on frames are constants in `djdns::limits`.
 
 use std::time::Duration;
 
-use crate::{
-    limits::{
-        NETWORK_ANSWERS_BYTES, NETWORK_ASK_BURST, NETWORK_ASK_RATE, NETWORK_HALF_OPEN_EASY,
-        NETWORK_HALF_OPEN_MAX, NETWORK_HANDSHAKE_TIME, NETWORK_IDLE, NETWORK_INBOUND_MAX,
-        NETWORK_OUTBOUND_MAX, NETWORK_PER_ADDRESS_MAX, NETWORK_REQUEST_BURST, NETWORK_REQUEST_RATE,
-        NETWORK_REQUEST_TIME, NETWORK_TURN_TIME, NETWORK_UNREAD_TIME,
-    },
-    util::rate_limiter::Rate,
+use djdns_base::util::rate_limiter::Rate;
+use djdns_sync::limits::{NETWORK_HANDSHAKE_TIME, NETWORK_OUTBOUND_MAX};
+
+use crate::limits::{
+    NETWORK_ANSWERS_BYTES, NETWORK_ASK_BURST, NETWORK_ASK_RATE, NETWORK_HALF_OPEN_EASY,
+    NETWORK_HALF_OPEN_MAX, NETWORK_IDLE, NETWORK_INBOUND_MAX, NETWORK_PER_ADDRESS_MAX,
+    NETWORK_REQUEST_BURST, NETWORK_REQUEST_RATE, NETWORK_REQUEST_TIME, NETWORK_TURN_TIME,
+    NETWORK_UNREAD_TIME,
 };
 
-/// Limits on connections, handshakes, requests and answers. The defaults are in [`crate::limits`].
+/// Limits on connections, handshakes, requests and answers. The defaults are in `djdns::limits`.
 #[derive(Clone, Debug)]
 pub struct Bounds {
     /// Concurrent inbound connections.

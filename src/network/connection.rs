@@ -14,6 +14,11 @@ use std::{
 
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
+use djdns_base::{
+    time::Tick,
+    util::{mutex::lock, rate_limiter::RateLimiter},
+};
+use djdns_os::{runtime, runtime::spawn_blocking};
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},
@@ -34,21 +39,16 @@ use super::{
     transfer,
     wire::{AnswerHead, Fault, Head, Intake, NoticeHead, RequestHead, Status},
 };
-use crate::{
-    limits::{
-        NETWORK_ANSWER_BYTES_MAX, NETWORK_ANSWER_BYTES_USUAL, NETWORK_ANSWERS_BYTES_PER_PEER,
-        NETWORK_BUFFER_BYTES, NETWORK_CROSSING, NETWORK_HEARD_EVERY, NETWORK_NOT_UNDERSTOOD_MAX,
-        NETWORK_NOTICE_BYTES_MAX, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_QUEUED_MAX,
-        NETWORK_NOTICES_TAKEN_BYTES, NETWORK_REQUEST_BYTES_MAX, NETWORK_REQUESTS_OVERDRAWN_MAX,
-        NETWORK_STREAM_WINDOW_BYTES, NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN_TIMEOUT,
-    },
-    runtime::{self, spawn_blocking},
-    time::Tick,
-    util::{mutex::lock, rate_limiter::RateLimiter},
+use crate::limits::{
+    NETWORK_ANSWER_BYTES_MAX, NETWORK_ANSWER_BYTES_USUAL, NETWORK_ANSWERS_BYTES_PER_PEER,
+    NETWORK_BUFFER_BYTES, NETWORK_CROSSING, NETWORK_HEARD_EVERY, NETWORK_NOT_UNDERSTOOD_MAX,
+    NETWORK_NOTICE_BYTES_MAX, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_QUEUED_MAX,
+    NETWORK_NOTICES_TAKEN_BYTES, NETWORK_REQUEST_BYTES_MAX, NETWORK_REQUESTS_OVERDRAWN_MAX,
+    NETWORK_STREAM_WINDOW_BYTES, NETWORK_WORKED_ON_PER_PEER_MAX, RELAY_DRAIN_TIMEOUT,
 };
 
 /// A connection that both sides have accepted.
-pub(crate) struct PeerConnection {
+pub struct PeerConnection {
     pub peer: Peer,
     pub connection: Connection,
     /// When it was accepted, in milliseconds of the network's clock.

@@ -10,21 +10,21 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-use lru::LruCache;
-
-use super::bounds::Bounds;
-use crate::{
-    beacon::scope::{RateLimitSubnet, rate_limit_subnet},
-    limits::{
-        NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE,
-        NETWORK_ADDRESSES_COUNTED_MAX, NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE,
-        NETWORK_PER_ADDRESS_MAX, NETWORK_RESERVED_CONNECTIONS, NETWORK_RESERVED_HALF_OPEN,
-    },
+use djdns_base::{
     time::Tick,
     util::{
         mutex::lock,
         rate_limiter::{Rate, RateLimiter},
     },
+};
+use djdns_beacon::scope::{RateLimitSubnet, rate_limit_subnet};
+use lru::LruCache;
+
+use super::bounds::Bounds;
+use crate::limits::{
+    NETWORK_ADDRESS_HANDSHAKE_BURST, NETWORK_ADDRESS_HANDSHAKE_RATE, NETWORK_ADDRESSES_COUNTED_MAX,
+    NETWORK_HANDSHAKE_BURST, NETWORK_HANDSHAKE_RATE, NETWORK_PER_ADDRESS_MAX,
+    NETWORK_RESERVED_CONNECTIONS, NETWORK_RESERVED_HALF_OPEN,
 };
 
 /// The verdict on an inbound handshake.

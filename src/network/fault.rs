@@ -2,10 +2,11 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use djdns_base::key::PublicKey;
 use quinn::{Connection, ConnectionError, TransportErrorCode, VarInt};
 
 use super::{sockets::ListenError, tls, wire};
-use crate::{key::PublicKey, limits::NETWORK_REASON_BYTES_MAX};
+use crate::limits::NETWORK_REASON_BYTES_MAX;
 
 /// Why a connection ended that a newer one with the same node replaced.
 pub(crate) const REPLACED: &str = "another connection with the same node replaced it";
@@ -47,7 +48,7 @@ pub enum Misbehaviour {
 
 impl Misbehaviour {
     /// Whether it is a timeout, which lost packets cause as well. That is no fault of the peer (N6).
-    pub(crate) fn is_timeout(&self) -> bool {
+    pub fn is_timeout(&self) -> bool {
         matches!(self, Misbehaviour::Silence | Misbehaviour::NoOpening | Misbehaviour::Unread)
     }
 }
@@ -135,7 +136,7 @@ pub enum AskError {
 
 /// The error code in a CONNECTION_CLOSE frame (RFC 9000 section 19.19).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CloseCode {
+pub enum CloseCode {
     /// The node shuts down.
     Farewell = 0,
     /// The two nodes have another connection.
@@ -153,7 +154,7 @@ pub(crate) enum CloseCode {
 /// The error code of a stream whose request was cancelled.
 pub(super) const CANCELLED_STREAM_CODE: VarInt = VarInt::from_u32(6);
 
-pub(crate) fn close_with_code(connection: &Connection, code: CloseCode, why: &str) {
+pub fn close_with_code(connection: &Connection, code: CloseCode, why: &str) {
     let mut len = why.len().min(NETWORK_REASON_BYTES_MAX);
     while !why.is_char_boundary(len) {
         len -= 1;
@@ -162,7 +163,7 @@ pub(crate) fn close_with_code(connection: &Connection, code: CloseCode, why: &st
 }
 
 /// Whether the peer closed the connection with this code.
-pub(crate) fn is_closed_with_code(error: &ConnectionError, code: CloseCode) -> bool {
+pub fn is_closed_with_code(error: &ConnectionError, code: CloseCode) -> bool {
     let ConnectionError::ApplicationClosed(close) = error else { return false };
     close.error_code == VarInt::from_u32(code as u32)
 }
@@ -181,7 +182,7 @@ pub(super) fn find_protocol_violation(error: &ConnectionError) -> Option<Misbeha
 }
 
 /// Describes why a connection ended.
-pub(crate) fn describe_close_reason(error: &ConnectionError) -> String {
+pub fn describe_close_reason(error: &ConnectionError) -> String {
     match error {
         ConnectionError::ApplicationClosed(close) if close.reason.is_empty() => {
             "the peer closed it".to_owned()
@@ -204,7 +205,7 @@ fn sanitize_peer_text(bytes: &[u8]) -> String {
 }
 
 /// Converts an error of quinn for a connection to this address.
-pub(crate) fn to_connect_error(
+pub fn to_connect_error(
     address: SocketAddr,
     error: &ConnectionError,
     time: Duration,

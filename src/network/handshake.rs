@@ -6,6 +6,9 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
+use djdns_base::key::PublicKey;
+use djdns_os::runtime;
+use djdns_sync::introduction::ConnectionPath;
 use quinn::{Connection, ConnectionError, Endpoint, Incoming, RecvStream, SendStream};
 use tokio::{
     task::JoinSet,
@@ -20,17 +23,10 @@ use super::{
         CloseCode, CloseReason, ConnectError, Misbehaviour, close_with_code, is_closed_with_code,
         to_connect_error,
     },
-    hooks::NetworkHooks,
     news::ConnectionEvent,
     sockets, tls, unmap_ipv4_address, wire,
 };
-use crate::{
-    hooks::Features,
-    key::PublicKey,
-    limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS},
-    runtime,
-    sync::introduction::ConnectionPath,
-};
+use crate::limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_NEXT_ADDRESS};
 
 /// Accepts inbound connections on a socket until it is closed. `only`: the socket is for this one address.
 pub(super) async fn accept_connections(
@@ -102,7 +98,10 @@ pub(super) async fn handle_inbound_connection(
     relayed: Option<RelayOrigin>,
 ) {
     let begun = shared.clock.now();
-    let of_feature = Features::protocol_for(&shared, &incoming, relayed.is_some());
+    let of_feature = shared
+        .features
+        .iter()
+        .find_map(|feature| feature.protocol_for(&shared, &incoming, relayed.is_some()));
     let accepted = match &of_feature {
         Some(protocol) => incoming.accept_with(protocol.config.clone()),
         None => incoming.accept(),

@@ -1,17 +1,18 @@
 //! What the network needs from features.
 
-use super::{FeatureProtocol, tls::CryptoError};
+use djdns_base::{key::SecretKey, util::extensions::Extensions};
 
-use crate::{hooks::Extensions, key::SecretKey};
+use super::{FeatureProtocol, NetworkState, tls::CryptoError};
 
-/// Implemented by [`crate::hooks::Features`].
-pub(crate) trait NetworkHooks {
-    /// Creates the state that features keep in the network of the node with this key.
-    fn create_network_state(key: &SecretKey) -> Result<Extensions, CryptoError>;
+/// A feature whose connections share the sockets of peers.
+pub trait NetworkFeature: Sync {
+    /// Adds the feature's state to the network of the node with this key.
+    fn create_state(&self, key: &SecretKey, state: &Extensions) -> Result<(), CryptoError>;
 
-    /// The protocol of a handshake, if it is a feature's.
+    /// The protocol of a handshake, if it is this feature's.
     fn protocol_for(
-        network: &super::NetworkState,
+        &self,
+        network: &NetworkState,
         incoming: &quinn::Incoming,
         is_relayed: bool,
     ) -> Option<FeatureProtocol>;

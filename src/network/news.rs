@@ -1,5 +1,6 @@
 //! The events that connections queue for their handler.
 
+use djdns_base::key::PublicKey;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{
@@ -7,7 +8,6 @@ use super::{
     connection_limits::ConnectionPermit,
     fault::{CloseReason, Misbehaviour},
 };
-use crate::key::PublicKey;
 
 /// An event for the [`super::ConnectionHandler`].
 ///

@@ -9,13 +9,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::udp;
 use tokio::time::timeout;
 
 use super::Network;
-use crate::{
-    limits::{HOP_TIMEOUT, PRIVATE_HOPS_MAX, PROBE_TIMEOUT, PROBE_TRIES},
-    os::udp,
-};
+use crate::limits::{HOP_TIMEOUT, PRIVATE_HOPS_MAX, PROBE_TIMEOUT, PROBE_TRIES};
 
 /// Servers ignore shorter packets of an unknown version (RFC 9000 section 5.2.2).
 const PROBE_BYTES: usize = 1200;
@@ -25,7 +23,7 @@ const PROBE_HEADER: [u8; 5] = [0xc0, 0x1a, 0x2a, 0x3a, 0x4a];
 impl Network {
     /// Whether a QUIC server answers at an address although it has sent nothing to the source. The probe leaves from a
     /// new port, and asks for version negotiation, for which the server keeps no state.
-    pub(crate) async fn probe_reachability(&self, address: SocketAddr, nonce: [u8; 8]) -> bool {
+    pub async fn probe_reachability(&self, address: SocketAddr, nonce: [u8; 8]) -> bool {
         let Ok(socket) =
             self.new_connected_socket(address).and_then(tokio::net::UdpSocket::from_std)
         else {
@@ -49,7 +47,7 @@ impl Network {
     }
 
     /// Opens this node's routers for packets from an address. `ttl` is that of [`Network::hops_to_internet`].
-    pub(crate) fn punch_hole(&self, address: SocketAddrV4, ttl: u8) {
+    pub fn punch_hole(&self, address: SocketAddrV4, ttl: u8) {
         let sent =
             self.0.socket_for(address.into()).map(|own| own.shared.send_with_ttl(address, ttl));
         if let Some(Err(error)) = sent {
@@ -58,14 +56,14 @@ impl Network {
     }
 
     /// Lets a call from an IPv6 address pass this network's firewall, by sending one octet.
-    pub(crate) fn keep_firewall_open(&self, address: SocketAddr) {
+    pub fn keep_firewall_open(&self, address: SocketAddr) {
         if let Some(own) = self.0.socket_for(address).filter(|_| address.is_ipv6()) {
             own.shared.confirm_refusal(address);
         }
     }
 
     /// Sends a KRPC query from the socket for peers, and returns the response.
-    pub(crate) async fn query_dht_node(
+    pub async fn query_dht_node(
         &self,
         node: SocketAddrV4,
         query: &[u8],
@@ -75,16 +73,12 @@ impl Network {
     }
 
     /// The address of this machine from which packets to an address leave. `None` if there is no route.
-    pub(crate) fn source_address_for(&self, address: SocketAddr) -> Option<IpAddr> {
+    pub fn source_address_for(&self, address: SocketAddr) -> Option<IpAddr> {
         Some(self.new_connected_socket(address).ok()?.local_addr().ok()?.ip())
     }
 
     /// The lowest TTL with which a packet passes all routers that have private addresses. Blocks for a moment.
-    pub(crate) fn hops_to_internet(
-        &self,
-        towards: SocketAddrV4,
-        is_public: fn(Ipv4Addr) -> bool,
-    ) -> u8 {
+    pub fn hops_to_internet(&self, towards: SocketAddrV4, is_public: fn(Ipv4Addr) -> bool) -> u8 {
         let mut last_private = 1;
         for ttl in 2..=PRIVATE_HOPS_MAX {
             match self.find_router_at_hop(towards, ttl) {

@@ -5,14 +5,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_base::time::Tick;
+use djdns_beacon::scope::is_global;
+use djdns_os::refused_sends::{SendRefusal, is_on_link};
+use djdns_sync::{introduction::ConnectionPath, limits::NETWORK_HANDSHAKE_TIME};
+
 use super::Network;
-use crate::{
-    beacon::scope::is_global,
-    limits::{NETWORK_HANDSHAKE_TIME, REFUSED_ADDRESS_RETENTION, REFUSED_ADDRESSES_MAX},
-    os::refused_sends::{SendRefusal, is_on_link},
-    sync::introduction::ConnectionPath,
-    time::Tick,
-};
+use crate::limits::{REFUSED_ADDRESS_RETENTION, REFUSED_ADDRESSES_MAX};
 
 /// The recent refusals of one socket.
 #[derive(Debug, Default)]
@@ -74,10 +73,7 @@ impl Network {
     ///
     /// Many firewalls block only IPv6, or only the private addresses of other networks. So a refusal does not count while
     /// other sends reach the same side: the internet, or a peer on the link.
-    pub(crate) fn find_send_refusal(
-        &self,
-        is_meant: impl Fn(SocketAddr) -> bool,
-    ) -> Option<SendRefusal> {
+    pub fn find_send_refusal(&self, is_meant: impl Fn(SocketAddr) -> bool) -> Option<SendRefusal> {
         self.0.sockets.iter().find_map(|socket| {
             let suspects = socket.shared.refused_destinations();
             let is_suspect = |ip: IpAddr| suspects.iter().any(|suspect| suspect.address.ip() == ip);

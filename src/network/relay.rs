@@ -10,20 +10,20 @@
 
 use std::sync::Arc;
 
-use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
-
-pub(crate) use self::quota::{RelayLimits, RelayStats};
-use self::{connect::DialLocks, switch::RelaySwitch};
-use super::{Bounds, Network, NetworkError, build_transport_config, quic, reset};
-use crate::{
+use djdns_base::{
     key::{PublicKey, SecretKey},
-    limits::{RELAY_IDLE_TIMEOUT, RELAY_KEEP_ALIVE_INTERVAL},
     time::MonotonicClock,
 };
+use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
+
+pub use self::quota::{RelayLimits, RelayStats};
+use self::{connect::DialLocks, switch::RelaySwitch};
+use super::{Bounds, Network, NetworkError, build_transport_config, quic, reset};
+use crate::limits::{RELAY_IDLE_TIMEOUT, RELAY_KEEP_ALIVE_INTERVAL};
 
 mod connect;
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+#[doc(hidden)]
+pub mod fuzz;
 mod health;
 mod quota;
 mod routes;
@@ -72,28 +72,28 @@ fn relayed_transport_config(bounds: &Bounds, is_caller: bool) -> Arc<TransportCo
 
 impl Network {
     /// The node that relays the connection with a peer. `None` for a direct connection, or without one.
-    pub(crate) fn relay_of(&self, key: &PublicKey) -> Option<PublicKey> {
+    pub fn relay_of(&self, key: &PublicKey) -> Option<PublicKey> {
         let live = self.0.table.get(key).filter(|live| live.peer.is_relayed())?;
         Some(self.0.relaying.switch.path_for_address(live.connection.remote_address())?.relay)
     }
 
     /// Sets how much this node forwards for its peers. `None`, as at the start: nothing.
-    pub(crate) fn set_relay_limits(&self, limits: Option<RelayLimits>) {
+    pub fn set_relay_limits(&self, limits: Option<RelayLimits>) {
         self.0.relaying.switch.set_limits(limits);
     }
 
     /// Sets which nodes get the generous limits, and are preferred as relays.
-    pub(crate) fn set_own_node_predicate(&self, own: OwnNodePredicate) {
+    pub fn set_own_node_predicate(&self, own: OwnNodePredicate) {
         self.0.relaying.switch.set_own_node_predicate(own);
     }
 
     /// Whether a node belongs to the pages of this node.
-    pub(crate) fn is_own_node(&self, key: &PublicKey) -> bool {
+    pub fn is_own_node(&self, key: &PublicKey) -> bool {
         self.0.relaying.switch.is_own_node(key)
     }
 
     /// The traffic that this node has forwarded.
-    pub(crate) fn relay_stats(&self) -> RelayStats {
+    pub fn relay_stats(&self) -> RelayStats {
         self.0.relaying.switch.stats()
     }
 }

@@ -5,6 +5,7 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
+use djdns_base::key::SecretKey;
 use hmac::{Hmac, KeyInit, Mac};
 use quinn::{
     EndpointConfig,
@@ -13,8 +14,6 @@ use quinn::{
 use quinn_proto::HashedConnectionIdGenerator;
 use sha2::Sha256;
 use zeroize::Zeroizing;
-
-use crate::key::SecretKey;
 
 struct ResetKey(Hmac<Sha256>);
 

@@ -9,6 +9,12 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    limits::PORT_SEARCH_PROBE_TIMEOUT,
+    util::mutex::lock,
+};
+use djdns_os::{runtime, udp};
 use quinn::{Endpoint, VarInt};
 use tokio::time::timeout;
 
@@ -18,13 +24,6 @@ use super::{
     handshake, quic,
     shared_socket::{SEARCH_PROBE, SEARCH_RESPONSE, SharedSocket},
     sockets,
-};
-use crate::{
-    key::{PublicKey, SecretKey},
-    limits::PORT_SEARCH_PROBE_TIMEOUT,
-    os::udp,
-    runtime,
-    util::mutex::lock,
 };
 
 /// The sockets that port searches have found.
@@ -40,7 +39,7 @@ struct PortSearchSocketState {
 }
 
 /// Responds to the probes from one IP address, until it is dropped.
-pub(crate) struct ProbeResponder(Arc<SharedSocket>, SocketAddrV4);
+pub struct ProbeResponder(Arc<SharedSocket>, SocketAddrV4);
 
 impl Drop for ProbeResponder {
     fn drop(&mut self) {
@@ -75,14 +74,14 @@ impl PortSearchSocketState {
 
 impl Network {
     /// Responds to probes from the IP address of a node, whatever their port.
-    pub(crate) fn respond_to_probes(&self, from: SocketAddrV4) -> Option<ProbeResponder> {
+    pub fn respond_to_probes(&self, from: SocketAddrV4) -> Option<ProbeResponder> {
         let socket = self.0.socket_for(from.into())?.shared.clone();
         socket.expect_prober(*from.ip());
         Some(ProbeResponder(socket, from))
     }
 
     /// Sends one probe from a new socket, and returns that socket if the node responds.
-    pub(crate) async fn probe_from_new_socket(&self, to: SocketAddrV4) -> Option<UdpSocket> {
+    pub async fn probe_from_new_socket(&self, to: SocketAddrV4) -> Option<UdpSocket> {
         // macOS does not let a connected socket name a destination, as QUIC does later.
         let socket =
             self.new_socket_for(to.into()).and_then(tokio::net::UdpSocket::from_std).ok()?;
@@ -95,7 +94,7 @@ impl Network {
     }
 
     /// Connects to a node from the socket whose probe it has answered. `own` is this node's key.
-    pub(crate) async fn connect_from_socket(
+    pub async fn connect_from_socket(
         &self,
         socket: UdpSocket,
         own: &SecretKey,

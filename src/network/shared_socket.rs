@@ -13,6 +13,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{time::MonotonicClock, util::mutex::lock};
+use djdns_os::{
+    quic_socket,
+    quic_socket::QuicSocket,
+    refused_sends::{SendRefusal, may_be_refusal},
+    udp,
+};
 use quinn::{
     AsyncUdpSocket, UdpPoller,
     udp::{RecvMeta, Transmit},
@@ -25,15 +32,6 @@ use tokio::{
 use super::{
     refused::{RefusedDestination, RefusedSends},
     unmap_ipv4_address,
-};
-use crate::{
-    os::{
-        quic_socket::{self, QuicSocket},
-        refused_sends::{SendRefusal, may_be_refusal},
-        udp,
-    },
-    time::MonotonicClock,
-    util::mutex::lock,
 };
 
 /// The probe of a port search, and its response. No QUIC packet is that short.

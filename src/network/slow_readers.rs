@@ -12,16 +12,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::time::Tick;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::sleep,
 };
 
 use super::{NetworkState, fault::CloseCode};
-use crate::{
-    limits::{NETWORK_ANSWER_BYTES_USUAL, NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED},
-    time::Tick,
-};
+use crate::limits::{NETWORK_ANSWER_BYTES_USUAL, NETWORK_UNREAD_LOOK, NETWORK_UNREAD_PRESSED};
 
 /// Measures whether a peer reads its answers.
 #[derive(Default)]

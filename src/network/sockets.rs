@@ -5,9 +5,10 @@ use std::{
     net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
 };
 
+use djdns_os::sockets;
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::{limits::NETWORK_UDP_BUFFER_BYTES, os::sockets};
+use crate::limits::NETWORK_UDP_BUFFER_BYTES;
 
 /// Why an address cannot be bound.
 #[derive(Debug, thiserror::Error)]

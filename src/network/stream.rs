@@ -2,9 +2,9 @@
 //!
 //! Such a connection is the same QUIC, whose TLS proves the keys. It runs on an endpoint of its own, whose socket is the
 //! [`StreamSocket`]. The addresses of that socket stay in this module. Everywhere else the peer has the IP address of the
-//! stream's other end, and the port [`STREAM_PORT`](crate::sync::introduction::STREAM_PORT).
+//! stream's other end, and the port [`STREAM_PORT`](djdns_sync::introduction::STREAM_PORT).
 
-pub(crate) mod dial;
+pub mod dial;
 mod socket;
 
 use std::{
@@ -14,6 +14,9 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::key::{PublicKey, SecretKey};
+use djdns_os::runtime;
+use djdns_sync::limits::*;
 use futures_util::{
     SinkExt as _, StreamExt as _,
     stream::{SplitSink, SplitStream},
@@ -37,12 +40,7 @@ use super::{
     Bounds, Network, NetworkError, NetworkState, Peer, build_transport_config,
     connection::PeerConnection, connection_limits::HandshakeVerdict, handshake, quic, reset, tls,
 };
-use crate::{
-    key::{PublicKey, SecretKey},
-    limits::*,
-    network::fault::CloseCode,
-    runtime,
-};
+use crate::{fault::CloseCode, limits::*};
 
 trait StreamIo: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> StreamIo for T {}
@@ -89,10 +87,7 @@ impl WebSocketTransport {
 
 impl Network {
     /// Connects to the node at a web address. Returns the existing connection, if its way is no worse.
-    pub(crate) async fn connect_over_websocket(
-        &self,
-        dial: &WebSocketDialer,
-    ) -> Result<Peer, String> {
+    pub async fn connect_over_websocket(&self, dial: &WebSocketDialer) -> Result<Peer, String> {
         let shared = &self.0;
         let (websocket, ip) = dial.open().await?;
         let stream = shared.streams.socket.add_outbound(ip);
@@ -123,7 +118,7 @@ impl Network {
     }
 
     /// Responds to a request for a stream. `visitor` is the address for which the limits count.
-    pub(crate) fn accept_websocket(
+    pub fn accept_websocket(
         &self,
         request: Request<Incoming>,
         visitor: IpAddr,
@@ -167,10 +162,7 @@ impl Network {
     }
 
     /// The endpoint and address for another connection in the stream of a peer (W4).
-    pub(crate) fn websocket_endpoint_for(
-        &self,
-        key: &PublicKey,
-    ) -> Option<(&Endpoint, SocketAddr)> {
+    pub fn websocket_endpoint_for(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
         Some((&self.0.streams.endpoint, self.0.table.get(key)?.connection.remote_address()))
     }
 }

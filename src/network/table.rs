@@ -9,6 +9,9 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+use djdns_base::{key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_os::runtime;
+use djdns_sync::introduction::ConnectionPath;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 
 use super::{
@@ -17,11 +20,8 @@ use super::{
     fault::{CloseCode, CloseReason, REPLACED, REPLACED_BY_DIRECT_REASON},
     news::ConnectionEvent,
 };
-use crate::{
-    key::PublicKey, runtime, sync::introduction::ConnectionPath, time::Tick, util::mutex::lock,
-};
 
-pub(crate) struct ConnectionTable {
+pub struct ConnectionTable {
     me: PublicKey,
     rows: Mutex<ConnectionTableState>,
     news: mpsc::UnboundedSender<ConnectionEvent>,
@@ -60,7 +60,7 @@ impl ConnectionTable {
         (ConnectionTable { me, rows, news, changed: watch::Sender::new(()) }, receiver)
     }
 
-    pub(crate) fn get(&self, key: &PublicKey) -> Option<Arc<PeerConnection>> {
+    pub fn get(&self, key: &PublicKey) -> Option<Arc<PeerConnection>> {
         self.lock_state().live.get(key).cloned()
     }
 
@@ -238,8 +238,9 @@ pub(super) async fn dispatch_events(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     /// Two keys, the smaller first.
     fn keys() -> (PublicKey, PublicKey) {

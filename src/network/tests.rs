@@ -4,200 +4,12 @@ mod hostile;
 mod relayed;
 mod reserved;
 mod search;
-mod services;
 
-use std::{
-    net::SocketAddr,
-    sync::{Arc, Condvar, Mutex, OnceLock},
-    time::Duration,
-};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-use tokio::{
-    sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
-    time::timeout,
-};
+use tokio::time::timeout;
 
-use super::*;
-
-/// Timeout for events that must happen (choice: long enough for a busy machine).
-const SURELY: Duration = Duration::from_secs(20);
-
-#[expect(clippy::disallowed_methods, reason = "the clock of these tests")]
-fn ticks() -> u64 {
-    static BEGUN: OnceLock<std::time::Instant> = OnceLock::new();
-    BEGUN.get_or_init(std::time::Instant::now).elapsed().as_millis() as u64
-}
-
-/// A call of the [`ConnectionHandler`].
-#[derive(Clone, Debug, PartialEq)]
-enum Event {
-    Joined(Peer),
-    Left(PublicKey, String),
-    Notice(PublicKey, Vec<u8>),
-    Misbehaved(PublicKey, Misbehaviour),
-}
-
-/// Records events, and answers requests: `e` with the bytes that follow, `n` and a `u32` with that many bytes, `w`
-/// once the gate is open. Others are not understood.
-struct Witness {
-    events: UnboundedSender<Event>,
-    gate: Arc<(Mutex<bool>, Condvar)>,
-    unwanted: Option<PublicKey>,
-    preferred: Option<PublicKey>,
-}
-
-impl ConnectionHandler for Witness {
-    fn admits(&self, key: &PublicKey, _from: SocketAddr) -> bool {
-        self.unwanted != Some(*key)
-    }
-
-    fn prefers(&self, key: Option<&PublicKey>, _address: SocketAddr) -> bool {
-        key.is_some() && key == self.preferred.as_ref()
-    }
-
-    fn joined(&self, peer: &Peer) {
-        self.note(Event::Joined(peer.clone()));
-    }
-
-    fn left(&self, key: &PublicKey, why: &str) {
-        self.note(Event::Left(*key, why.to_owned()));
-    }
-
-    fn told(&self, key: &PublicKey, notice: Vec<u8>) {
-        self.note(Event::Notice(*key, notice));
-    }
-
-    fn asked(&self, _peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>> {
-        let (what, rest) = request.split_first()?;
-        match what {
-            b'e' => Some(rest.to_vec()),
-            b'n' => Some(vec![7; u32::from_be_bytes(rest.try_into().ok()?) as usize]),
-            b'w' => {
-                let (open, opened) = &*self.gate;
-                let open = open.lock().unwrap();
-                drop(opened.wait_while(open, |open| !*open).unwrap());
-                Some(Vec::new())
-            }
-            _ => None,
-        }
-    }
-
-    fn misbehaved(&self, key: &PublicKey, what: Misbehaviour) {
-        self.note(Event::Misbehaved(*key, what));
-    }
-}
-
-impl Witness {
-    fn note(&self, event: Event) {
-        // The receiver is gone at the end of a test.
-        let _ = self.events.send(event);
-    }
-}
-
-struct Node {
-    network: Network,
-    key: PublicKey,
-    events: UnboundedReceiver<Event>,
-    gate: Arc<(Mutex<bool>, Condvar)>,
-}
-
-/// Settings of a test node.
-#[derive(Default)]
-struct How {
-    bounds: Bounds,
-    unwanted: Option<PublicKey>,
-    preferred: Option<PublicKey>,
-    listen: Option<&'static str>,
-}
-
-fn secret(n: u8) -> SecretKey {
-    SecretKey::from_seed(&[n; 32])
-}
-
-fn node(n: u8) -> Node {
-    node_with(n, How::default())
-}
-
-fn node_with(n: u8, how: How) -> Node {
-    let (sender, events) = unbounded_channel();
-    let gate = Arc::new((Mutex::new(false), Condvar::new()));
-    let witness = Witness {
-        events: sender,
-        gate: gate.clone(),
-        unwanted: how.unwanted,
-        preferred: how.preferred,
-    };
-    let listen = how.listen.unwrap_or("127.0.0.1:0").parse().unwrap();
-    let mut options = Options {
-        key: secret(n),
-        listen: vec![listen],
-        sockets: Vec::new(),
-        ticks,
-        bounds: Default::default(),
-    };
-    options.bounds = how.bounds;
-    let network = Network::open(options, Arc::new(witness)).unwrap();
-    Node { network, key: secret(n).public(), events, gate }
-}
-
-impl Node {
-    fn address(&self) -> SocketAddr {
-        self.network.addresses()[0]
-    }
-
-    async fn connect(&self, to: &Node) -> Peer {
-        self.network.connect(&[to.address()], Some(to.key)).await.unwrap()
-    }
-
-    async fn event(&mut self) -> Event {
-        timeout(SURELY, self.events.recv()).await.expect("something happens").unwrap()
-    }
-
-    /// Waits for the next event that matches, and skips all others.
-    async fn until<T>(&mut self, mut looked_for: impl FnMut(Event) -> Option<T>) -> T {
-        loop {
-            if let Some(found) = looked_for(self.event().await) {
-                return found;
-            }
-        }
-    }
-
-    async fn joined(&mut self) -> Peer {
-        self.until(|event| if let Event::Joined(peer) = event { Some(peer) } else { None }).await
-    }
-
-    async fn left(&mut self) -> String {
-        self.until(|event| if let Event::Left(_, why) = event { Some(why) } else { None }).await
-    }
-
-    async fn misbehaved(&mut self) -> Misbehaviour {
-        let misbehaved = |event| match event {
-            Event::Misbehaved(_, what) => Some(what),
-            _ => None,
-        };
-        self.until(misbehaved).await
-    }
-
-    async fn ask(&self, to: &PublicKey, request: &[u8], most: usize) -> Result<Vec<u8>, AskError> {
-        self.network.ask(to, request.to_vec(), most, SURELY).await
-    }
-
-    fn open_gate(&self) {
-        *self.gate.0.lock().unwrap() = true;
-        self.gate.1.notify_all();
-    }
-}
-
-impl Drop for Node {
-    fn drop(&mut self) {
-        // Blocked threads would keep the runtime from shutting down.
-        self.open_gate();
-    }
-}
-
-fn number(bytes: u32) -> Vec<u8> {
-    [&b"n"[..], &bytes.to_be_bytes()].concat()
-}
+use super::{testing::*, *};
 
 /// N1 accepts: a node that presents its key, over IPv4 and over IPv6.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -257,13 +69,13 @@ async fn answers_are_limited_to_the_requested_length() {
         let expect = if fits { Ok(bytes as usize) } else { Err(AskError::Oversize(most)) };
         assert_eq!(answer.map(|answer| answer.len()), expect);
     }
-    let typical = crate::limits::NETWORK_ANSWER_BYTES_USUAL;
+    let typical = limits::NETWORK_ANSWER_BYTES_USUAL;
     for bytes in [typical, typical + 1] {
         let answer = alice.ask(&bob.key, &number(bytes as u32), usize::MAX).await;
         assert_eq!(answer.map(|answer| answer.len()), Ok(bytes));
     }
     assert_eq!(alice.ask(&bob.key, b"?", 10).await, Err(AskError::NotUnderstood));
-    let request = vec![b'e'; crate::limits::NETWORK_REQUEST_BYTES_MAX];
+    let request = vec![b'e'; limits::NETWORK_REQUEST_BYTES_MAX];
     assert_eq!(alice.ask(&bob.key, &request, usize::MAX).await.map(|a| a.len()), Ok(65_535));
     let longer = [&request[..], b"e"].concat();
     for none in [&longer[..], b""] {
@@ -403,7 +215,7 @@ async fn cancelled_and_slow_requests_do_not_block_others() {
     let patience = Duration::from_millis(100);
     let waiting = alice.network.ask(&bob.key, b"w".to_vec(), 0, patience).await;
     assert_eq!(waiting, Err(AskError::TimedOut(patience)));
-    let rest = crate::limits::NETWORK_WORKED_ON_PER_PEER_MAX - 1;
+    let rest = limits::NETWORK_WORKED_ON_PER_PEER_MAX - 1;
     let asks: Vec<_> = (0..rest)
         .map(|_| {
             let network = alice.network.clone();

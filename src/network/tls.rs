@@ -6,6 +6,10 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    key::{KeyRefusal, PublicKey, RawKey, SecretKey},
+    util::crypto_provider::crypto_provider,
+};
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError,
@@ -26,18 +30,13 @@ use rustls::{
     version::TLS13,
 };
 
-use crate::{
-    key::{KeyRefusal, PublicKey, RawKey, SecretKey},
-    util::crypto_provider::crypto_provider,
-};
-
 /// The protocol's name in the handshake (RFC 7301, N1).
 pub(crate) const ALPN: &[u8] = b"djdns/2";
 /// The same protocol without masks, as nodes of 0.9 speak it (N21).
 pub(crate) const ALPN_WITHOUT_MASKS: &[u8] = b"djdns/1";
 
 /// A host name for APIs that require one. It is not sent.
-pub(crate) const SERVER_NAME: &str = "djdns";
+pub const SERVER_NAME: &str = "djdns";
 
 /// The PKCS#8 header of a 32-byte Ed25519 seed (RFC 8410 section 7).
 const PKCS8_HEADER: [u8; 16] =
@@ -47,7 +46,7 @@ const SPKI_HEADER: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0
 
 /// Why a certificate does not identify a node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum IdentityRefusal {
+pub enum IdentityRefusal {
     #[error("the peer sent {0} TLS certificates instead of one")]
     Certificates(usize),
     #[error("the peer's TLS certificate cannot be parsed")]
@@ -59,7 +58,7 @@ pub(crate) enum IdentityRefusal {
 }
 
 /// The TLS configurations for connecting and listening.
-pub(crate) struct PeerTlsConfigs {
+pub struct PeerTlsConfigs {
     pub client: Arc<QuicClientConfig>,
     pub server: Arc<QuicServerConfig>,
 }
@@ -81,7 +80,7 @@ impl PeerTlsConfigs {
     }
 
     /// The first of the protocols that the other side has too is used.
-    pub(crate) fn with_protocols(
+    pub fn with_protocols(
         key: &SecretKey,
         protocols: &[&[u8]],
     ) -> Result<PeerTlsConfigs, CryptoError> {
@@ -142,7 +141,7 @@ fn extract_spki(
 }
 
 /// The node key that the peer of a connection has proved to own.
-pub(crate) fn authenticated_peer_key(
+pub fn authenticated_peer_key(
     connection: &quinn::Connection,
 ) -> Result<PublicKey, IdentityRefusal> {
     let identity_of_peer = connection.peer_identity();
@@ -245,7 +244,7 @@ pub(super) mod tests {
     use super::*;
 
     /// The verifier for peers, for tests that connect without a node.
-    pub(in crate::network) fn verifier() -> Arc<dyn ServerCertVerifier> {
+    pub(crate) fn verifier() -> Arc<dyn ServerCertVerifier> {
         Arc::new(NodeKeyVerifier(Arc::new(crypto_provider())))
     }
 

@@ -2,12 +2,12 @@
 
 use std::{pin::Pin, time::Duration};
 
+use djdns_base::time::Tick;
+use djdns_sync::transfer_timeout::TransferTimeout;
 use quinn::Connection;
 use tokio::time::timeout;
 
-use crate::{
-    limits::TRANSFER_MEASURE_INTERVAL, sync::transfer_timeout::TransferTimeout, time::Tick,
-};
+use crate::limits::TRANSFER_MEASURE_INTERVAL;
 
 /// Waits for a transfer of at most `bytes_max`. `None`: it has timed out.
 pub(super) async fn run_with_min_rate<F: Future>(

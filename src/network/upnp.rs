@@ -9,29 +9,27 @@ use std::{
     time::Duration,
 };
 
+use djdns_beacon::scope::{is_carrier_grade_nat, is_global};
+use djdns_os::runtime;
 use tokio::{
     sync::{oneshot, watch},
     task::JoinHandle,
     time::timeout,
 };
 
-use crate::{
-    beacon::scope::{is_carrier_grade_nat, is_global},
-    limits::{MAPPING_FAREWELL, MAPPING_RENEWED_AFTER, MAPPING_RETRY, MAPPING_STEP_TIME},
-    runtime,
-};
+use crate::limits::{MAPPING_FAREWELL, MAPPING_RENEWED_AFTER, MAPPING_RETRY, MAPPING_STEP_TIME};
 
 mod announcements;
 mod igd;
 mod keeper;
-pub(crate) mod pcp;
+pub mod pcp;
 mod pinhole;
 
-pub(crate) use pcp::SERVER_PORT;
+pub use pcp::SERVER_PORT;
 
 /// The settings of the search for a router.
 #[derive(Clone, Debug)]
-pub(crate) struct Routers {
+pub struct Routers {
     /// The destination of the SSDP search: the multicast group, except in tests.
     pub search_at: SocketAddr,
     /// Addresses that the router may have besides the one from which it answers.
@@ -61,7 +59,7 @@ const SSDP_GROUP: Ipv4Addr = Ipv4Addr::new(239, 255, 255, 250);
 const SSDP_PORT: u16 = 1900;
 
 /// The settings that stay the same while a [`Mapping`] runs.
-pub(crate) struct MappingSettings {
+pub struct MappingSettings {
     pub routers: Routers,
     /// The external port of an earlier run. It is requested first.
     pub port: Option<u16>,
@@ -74,7 +72,7 @@ pub(crate) struct MappingSettings {
 
 /// The addresses to map in the machine's current network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MappingTargets {
+pub struct MappingTargets {
     pub v4: Option<MappingTarget>,
     /// A public address that needs a pinhole in the router's firewall.
     pub v6: Option<MappingTarget>,
@@ -82,7 +80,7 @@ pub(crate) struct MappingTargets {
 
 /// A socket of this machine, and its router.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MappingTarget {
+pub struct MappingTarget {
     /// The address may be unspecified if there is no `router`.
     pub inside: SocketAddr,
     /// The default gateway, with [`SERVER_PORT`]. Without it only UPnP is tried.
@@ -97,7 +95,7 @@ impl MappingTarget {
 
 /// The state of the mapping.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum State {
+pub enum State {
     /// The first attempt in this network is under way, or the router has stopped responding.
     Asking,
     /// The external address of this node, as reported by the router.
@@ -108,7 +106,7 @@ pub(crate) enum State {
 
 /// Why there is no mapping.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NoMapping {
+pub enum NoMapping {
     #[error("no router responds to UPnP, NAT-PMP or PCP")]
     NoRouter,
     /// The address is unspecified if the router names none.
@@ -156,7 +154,7 @@ fn describe_non_public_address(ip: &IpAddr) -> String {
 }
 
 /// Keeps a port mapping alive until it is given back or dropped.
-pub(crate) struct Mapping {
+pub struct Mapping {
     state: watch::Receiver<State>,
     pinhole: watch::Receiver<State>,
     targets: watch::Sender<MappingTargets>,
@@ -166,7 +164,7 @@ pub(crate) struct Mapping {
 
 impl Mapping {
     /// Maps the targets by any protocol, in a task of the current tokio runtime.
-    pub(crate) fn start(settings: MappingSettings, targets: MappingTargets) -> Mapping {
+    pub fn start(settings: MappingSettings, targets: MappingTargets) -> Mapping {
         let [(v4, state), (v6, pinhole)] = [(); 2].map(|()| watch::channel(State::Asking));
         let (targets, current) = watch::channel(targets);
         let (enough, stop) = oneshot::channel();
@@ -175,30 +173,30 @@ impl Mapping {
     }
 
     /// Asks the router again immediately, for these targets.
-    pub(crate) fn set_targets(&self, targets: MappingTargets) {
+    pub fn set_targets(&self, targets: MappingTargets) {
         self.targets.send_replace(targets);
     }
 
     /// The address for which the router's IPv6 firewall is open.
-    pub(crate) fn pinhole_address(&self) -> Option<SocketAddr> {
+    pub fn pinhole_address(&self) -> Option<SocketAddr> {
         match *self.pinhole.borrow() {
             State::At(address) => Some(address),
             State::Asking | State::None(_) => None,
         }
     }
 
-    pub(crate) fn state(&self) -> State {
+    pub fn state(&self) -> State {
         self.state.borrow().clone()
     }
 
     /// A receiver that is notified of changes of the state.
-    pub(crate) fn watch(&self) -> watch::Receiver<State> {
+    pub fn watch(&self) -> watch::Receiver<State> {
         self.state.clone()
     }
 
     /// Waits for the next change of the state.
     #[cfg(test)]
-    pub(crate) async fn changed(&mut self) -> State {
+    pub async fn changed(&mut self) -> State {
         if self.state.changed().await.is_err() {
             // The task has ended, so there will be no change.
             std::future::pending::<()>().await;
@@ -207,7 +205,7 @@ impl Mapping {
     }
 
     /// Deletes the mapping on the router, waiting for it up to [`MAPPING_FAREWELL`].
-    pub(crate) async fn give_back(mut self) {
+    pub async fn give_back(mut self) {
         drop(self.enough.take());
         // If this takes longer, the mapping expires by its lease.
         let _ = timeout(MAPPING_FAREWELL, &mut self.task).await;
@@ -225,5 +223,6 @@ fn check_external_address(ip: IpAddr) -> Result<(), NoMapping> {
     if is_global(ip) { Ok(()) } else { Err(NoMapping::NotOutside(ip)) }
 }
 
+pub mod testing;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;

@@ -9,10 +9,9 @@
 //! notices   0x01  ( length:u32  bytes )…
 //! ```
 
-use crate::{
-    limits::{NETWORK_BUFFER_BYTES, NETWORK_NOTICE_BYTES_MAX, NETWORK_REQUEST_BYTES_MAX},
-    sync::ResponseProgress,
-};
+use djdns_sync::ResponseProgress;
+
+use crate::limits::{NETWORK_BUFFER_BYTES, NETWORK_NOTICE_BYTES_MAX, NETWORK_REQUEST_BYTES_MAX};
 
 /// The byte that opens the stream of notices. With it a node accepts the connection.
 pub(super) const NOTICE_STREAM_MARKER: u8 = 1;

@@ -2,6 +2,12 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{
+    Governance, chain::certificate_chain::CertificateChain, known_seal::KnownSeal, seal::SealRecord,
+};
+use djdns_page::{Page, PageRefusal, genesis::Genesis, name::Name};
+
 use super::{
     Node, Progress, anchors, known_seals,
     log::replay::{self, Cause, Check, Note, PageLog, ReopenedPage, Step, entry_progress_reporter},
@@ -9,18 +15,10 @@ use super::{
     publish::{built, with_page},
     sentence,
 };
-use crate::{
-    api::{
-        error::page::PageError,
-        failure::Failure,
-        trust::{TrustFault, TrustProblem},
-    },
-    governance::{
-        Governance, chain::certificate_chain::CertificateChain, known_seal::KnownSeal,
-        seal::SealRecord,
-    },
-    id::{Id, Kind},
-    page::{Page, PageRefusal, genesis::Genesis, name::Name},
+use crate::api::{
+    error::page::PageError,
+    failure::Failure,
+    trust::{TrustFault, TrustProblem},
 };
 
 impl Node {

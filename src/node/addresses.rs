@@ -12,6 +12,17 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_base::{
+    id::Id,
+    time::Timestamp,
+    util::{collect::CollectTree as _, mutex::lock, octets},
+};
+use djdns_beacon::scope::is_global;
+use djdns_governance::Governance;
+use djdns_page::{entry::RecordSets, name::Owner, record::RecordType};
+use djdns_store::files;
+use djdns_sync::NetworkGroup;
+
 use super::{
     Node,
     entry_index::{EntryFilter, EntryIndex},
@@ -19,15 +30,7 @@ use super::{
 };
 use crate::{
     api::names::Scope,
-    beacon::scope::is_global,
-    governance::Governance,
-    id::Id,
     limits::{LOST_ADDRESS_RETENTION, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
-    page::{entry::RecordSets, name::Owner, record::RecordType},
-    store::files,
-    sync::NetworkGroup,
-    time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock, octets},
 };
 
 /// The types of address records, in the order of [`MachineAddresses::for_scope`].

@@ -11,10 +11,10 @@ use std::{
     },
 };
 
+use djdns_base::util::mutex::lock;
 use tokio::sync::Notify;
 
 use super::state::NodeState;
-use crate::util::mutex::lock;
 
 /// Whether anything may have become due since [`Node::seal_due`](super::Node::seal_due) ran.
 #[derive(Default)]

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::{id::Id, page::name::Name};
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 
 /// The trusted page of each name.
 pub(crate) type Anchors = BTreeMap<Name, Id>;

@@ -5,14 +5,14 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
-use super::{Node, sentence};
-use crate::{
-    api::failure::Failure,
+use djdns_base::{
     id::Id,
-    limits::WISHES_MAX,
-    store::files,
     util::{collect::CollectTree as _, mutex::lock},
 };
+use djdns_store::files;
+
+use super::{Node, sentence};
+use crate::{api::failure::Failure, limits::WISHES_MAX};
 
 /// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]

@@ -5,24 +5,23 @@
 
 use std::{cell::OnceCell, collections::HashMap, sync::Arc};
 
+use djdns_base::id::Id;
+use djdns_governance::{
+    Governance,
+    limits::SEAL_BYTES_MAX,
+    seal::{Certificate, Seal, SealRecord},
+    sealing::{SealProposal, SealRefusal},
+    statement::Statement,
+};
+use djdns_page::{Page, name::Owner};
+use djdns_store::{Record, limits::LOG_FOUNDING_FRAME_BYTES};
+
 use super::{
     NodeState, flow,
     log::{append::PendingAppend, replay::Note},
     sentence,
 };
-use crate::{
-    governance::{
-        Governance,
-        seal::{Certificate, Seal, SealRecord},
-        sealing::{SealProposal, SealRefusal},
-        statement::Statement,
-    },
-    id::Id,
-    limits::{LOG_FOUNDING_FRAME_BYTES, SEAL_BYTES_MAX},
-    node::Node,
-    page::{Page, name::Owner},
-    store::Record,
-};
+use crate::node::Node;
 
 /// The facts that are known about a seal before it is appended.
 pub(super) enum SealOrigin<'a> {

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use crate::util::mutex::lock;
+use djdns_base::util::mutex::lock;
 
 #[derive(Default)]
 pub(crate) struct ChangeCounter {

@@ -5,8 +5,10 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
+use djdns_store::content::ContentStore;
+
 use super::Node;
-use crate::{api::failure::Failure, limits::CONTENT_STORE_BYTES, store::content::ContentStore};
+use crate::{api::failure::Failure, limits::CONTENT_STORE_BYTES};
 
 /// The store, which is opened at its first use: most commands never need it.
 #[derive(Default)]

@@ -5,18 +5,16 @@
 use std::{path::Path, time::UNIX_EPOCH};
 
 use data_encoding::HEXLOWER;
+use djdns_base::key::PublicKey;
+use djdns_os::file_system;
+use djdns_store::{backup::survey::stage_repair, files};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::{Node, sentence};
-use crate::{
-    api::{
-        copied_home::{CopiedHomeAnswer, CopiedHomeStage},
-        failure::Failure,
-    },
-    key::PublicKey,
-    os::file_system,
-    store::{backup::survey::stage_repair, files},
+use crate::api::{
+    copied_home::{CopiedHomeAnswer, CopiedHomeStage},
+    failure::Failure,
 };
 
 /// The number of a file and the time of its creation in seconds, or 0 where the system has none. A copy has others. A new owner

@@ -7,12 +7,12 @@ pub(crate) mod migration;
 use std::{fmt, net::SocketAddrV4, sync::Mutex};
 
 use data_encoding::HEXLOWER;
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_beacon::ticket::InvitationTicket;
+use djdns_store::files;
 
 use super::{Node, sentence};
-use crate::{
-    api::failure::Failure, beacon::ticket::InvitationTicket, id::Id, key::PublicKey, store::files,
-    util::mutex::lock,
-};
+use crate::api::failure::Failure;
 
 /// Whether the user has done something that concerns other machines, which permits entering the public DHT.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -141,7 +141,7 @@ mod tests {
         assert_eq!((earlier.permission, earlier.nodes.len()), (PublicDhtPermission::None, 1));
         let address = "192.0.2.9:31415".parse().ok();
         let is_reachable = Some(false);
-        let inviter = crate::key::SecretKey::from_seed(&[1; 32]).public();
+        let inviter = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
         let invitations =
             vec![AcceptedInvitation { page: Id::ZERO, inviter, ticket: InvitationTicket([7; 18]) }];
         let memory = DhtMemory {

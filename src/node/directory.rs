@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque, btree_map::Entry};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Tick,
+};
+use djdns_governance::{Governance, statement::Statement};
+use djdns_page::name::Name;
 use imbl::OrdSet;
 
 use super::Node;
-use crate::{
-    governance::{Governance, statement::Statement},
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::NODES_SOUGHT_FOR,
-    page::name::Name,
-    time::Tick,
-};
+use crate::limits::NODES_SOUGHT_FOR;
 
 /// The pages by name, the new pages, and the names of participants.
 #[derive(Default)]

@@ -17,16 +17,17 @@ use std::{
     time::Duration,
 };
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    limits::{BEHIND_NEWCOMERS_MAX, SEAL_AHEAD, SEAL_HEARING},
-    os::platform::Platform,
-    page::Head,
     time::Timestamp,
 };
+use djdns_governance::limits::SEAL_AHEAD;
+use djdns_os::platform::Platform;
+use djdns_page::Head;
+use serde::{Deserialize, Serialize};
+
+use crate::limits::{BEHIND_NEWCOMERS_MAX, SEAL_HEARING};
 
 /// When the file of the node key last changed, in seconds and nanoseconds. Only on Windows can a copy keep that time.
 type KeyFileChangeTime = (u64, u64);

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    governance::Governance,
-    page::{Page, entry::RecordSets, name::Owner, record::RecordType, trie::Trie},
-};
+use djdns_governance::Governance;
+use djdns_page::{Page, entry::RecordSets, name::Owner, record::RecordType, trie::Trie};
 
 /// The entries to find. An [`EntryIndex`] is always used with the same filter.
 pub(super) struct EntryFilter<'a> {

@@ -5,10 +5,9 @@
 
 use std::sync::Arc;
 
-use crate::{
-    clock, random,
-    store::disk::{Disk, RealDisk},
-};
+use djdns_store::disk::{Disk, RealDisk};
+
+use crate::{clock, random};
 
 /// Clock, randomness and disk of a node. Clones share them.
 #[derive(Clone)]
@@ -53,11 +52,10 @@ mod tests {
         sync::atomic::{AtomicU64, Ordering},
     };
 
+    use djdns_store::fake::{FakeDisk, Survival};
+
     use super::*;
-    use crate::{
-        node::Node,
-        store::fake::{FakeDisk, Survival},
-    };
+    use crate::node::Node;
 
     fn open(disk: &FakeDisk, clock: &Arc<AtomicU64>) -> Arc<Node> {
         let clock = clock.clone();
@@ -78,7 +76,7 @@ mod tests {
         let clock = Arc::new(AtomicU64::new(5_500));
         let node = open(&disk, &clock);
         assert_eq!((node.now(), node.pages().len()), (5, 4));
-        assert_eq!(node.key(), crate::key::SecretKey::from_seed(&[7; 32]).public());
+        assert_eq!(node.key(), djdns_base::key::SecretKey::from_seed(&[7; 32]).public());
         clock.store(9_000, Ordering::Relaxed);
         assert_eq!((node.now(), node.milliseconds()), (9, 9_000));
         drop(node);

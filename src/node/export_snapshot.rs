@@ -2,6 +2,15 @@
 //!
 //! Such a bundle has no seal records, so it has none of the short forms that version 0.1 cannot read (S1).
 
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{
+    Governance,
+    chain::certificate_chain::CertificateChain,
+    snapshot::{Snapshot, Trust, Window},
+};
+use djdns_page::trie::Trie;
+use djdns_store::Record;
+
 use super::{
     install_snapshot::empty_genesis_state,
     log::{
@@ -9,18 +18,7 @@ use super::{
         snapshot::{build_landing, encode_leaf_records, landing_record, passage_records},
     },
 };
-use crate::{
-    api::failure::Failure,
-    governance::{
-        Governance,
-        chain::certificate_chain::CertificateChain,
-        snapshot::{Snapshot, Trust, Window},
-    },
-    id::{Id, Kind},
-    node::Node,
-    page::trie::Trie,
-    store::Record,
-};
+use crate::{api::failure::Failure, node::Node};
 
 /// The records of a bundle, made as they are taken.
 pub(crate) type RecordIterator = Box<dyn Iterator<Item = Record> + Send + Sync>;

@@ -5,15 +5,11 @@
 //! `djdns logs` does not keep these lines. A line `next seal` has the round and its step, the power that has signed, the awaited nodes,
 //! and why this node waits. Nodes have the same short keys as in `djdns peers`.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{seal::SealRecord, statement::Statement};
 use tracing::{Span, debug, debug_span};
 
-use crate::{
-    governance::{seal::SealRecord, statement::Statement},
-    id::Id,
-    key::PublicKey,
-};
-
-pub(crate) const LOG_TARGET: &str = crate::sync::FLOW_TARGET;
+pub(crate) const LOG_TARGET: &str = djdns_sync::FLOW_TARGET;
 
 /// Ids that are logged for one change (choice: a large import must not flood the log).
 const IDS_MAX: usize = 16;

@@ -5,7 +5,7 @@
 //! ```text
 //! <page id> every 3600 bytes 500000000 rate -
 //! ```
-//! [`crate::sync`] applies them.
+//! [`djdns_sync`] applies them.
 
 use std::{
     collections::BTreeMap,
@@ -13,18 +13,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, util::mutex::lock};
+use djdns_page::name::Name;
+use djdns_store::{Store, StoreError, files};
+use djdns_sync::{Pace, Wish};
+
 use super::{Node, sentence};
 use crate::{
     api::{
         error::page::PageError, failure::Failure, page::WishChange, problem::StorageProblem,
         report::FollowReport,
     },
-    id::Id,
     limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
-    page::name::Name,
-    store::{Store, StoreError, files},
-    sync::{Pace, Wish},
-    util::mutex::lock,
 };
 
 /// How a page is followed without settings of its own.

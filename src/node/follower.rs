@@ -16,6 +16,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::Tick,
+    util::{mutex::lock, octets},
+};
+use djdns_page::{change::RecordUpdate, entry::RecordSets, name::Name, record::RecordType};
 use tokio::sync::Notify;
 
 use super::{
@@ -28,9 +33,6 @@ use crate::{
     api::{names::Scope, problem::NameProblem},
     hooks::Features,
     limits::{FOLLOW_REMOVAL_DELAY, FOLLOW_RETRY_DELAY, FOLLOW_TTL_SECONDS},
-    page::{change::RecordUpdate, entry::RecordSets, name::Name, record::RecordType},
-    time::Tick,
-    util::{mutex::lock, octets},
 };
 
 /// The state of following.

@@ -5,18 +5,16 @@
 
 use std::sync::Arc;
 
-use super::{Node, NodeState, sealing::Sealer};
-use crate::{
-    dns::view::PageProvenance,
-    governance::{
-        Governance,
-        attestations::{Attestations, Picture},
-        forks::Decision,
-    },
-    id::Id,
-    limits::FRESHNESS_LOOK_INTERVAL,
-    time::Timestamp,
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_dns::view::PageProvenance;
+use djdns_governance::{
+    Governance,
+    attestations::{Attestations, Picture},
+    forks::Decision,
 };
+
+use super::{Node, NodeState, sealing::Sealer};
+use crate::limits::FRESHNESS_LOOK_INTERVAL;
 
 impl Node {
     /// The attestations of a page's hosts.
@@ -154,24 +152,23 @@ pub(crate) mod tests {
         sync::atomic::{AtomicU64, Ordering},
     };
 
-    use super::*;
-    use crate::{
-        governance::{
-            attest::Attestation,
-            presence::Presence,
-            statement::{Body, Statement},
-        },
-        key::{PublicKey, SecretKey},
-        node::{env::Environment, log::replay::PageLog},
-        page::{
-            Page,
-            genesis::{Parameters, RawGenesis},
-            name::Name,
-            roster_rows,
-        },
-        store::fake::FakeDisk,
-        sync::{Replica, Verdict},
+    use djdns_base::key::{PublicKey, SecretKey};
+    use djdns_governance::{
+        attest::Attestation,
+        presence::Presence,
+        statement::{Body, Statement},
     };
+    use djdns_page::{
+        Page,
+        genesis::{Parameters, RawGenesis},
+        name::Name,
+        roster_rows,
+    };
+    use djdns_store::fake::FakeDisk;
+    use djdns_sync::{Replica, Verdict};
+
+    use super::*;
+    use crate::node::{env::Environment, log::replay::PageLog};
 
     pub(crate) const BEGIN: u64 = 1_795_132_800;
     const HOUR: u64 = 3600;

@@ -8,14 +8,15 @@ mod shorten;
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_base::id::Id;
+use djdns_governance::snapshot::Window;
+use djdns_store::files;
+
 use super::{Node, NodeState, follow_policy, retention::choice::PageChooser, sentence};
 use crate::{
     api::{error::page::PageError, failure::Failure},
     clock,
-    governance::snapshot::Window,
-    id::Id,
     limits::{HISTORY_CUT_DELAY, HISTORY_GROWTH_BYTES_MIN, WISHES_MAX},
-    store::files,
 };
 
 /// How often a log's growth is checked while it waits to be shortened.

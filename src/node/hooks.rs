@@ -1,20 +1,23 @@
 //! What a node needs from features.
 
+use djdns_base::{id::Id, util::extensions::Extensions};
+use djdns_content::budget::StoredItem;
+use djdns_governance::Governance;
+use djdns_page::change::RecordUpdate;
+use djdns_store::{Store, files::FileSpec, migrate::MigrationStep};
+
 use super::Node;
 use crate::{
     api::{grants::StoredAccess, space::ReplicationWarning},
     config::{Config, SettingRow},
-    content::budget::StoredItem,
-    governance::Governance,
-    hooks::Extensions,
-    id::Id,
     node::state::NodeState,
-    page::change::RecordUpdate,
-    store::{Store, files::FileSpec},
 };
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait NodeHooks {
+    /// The migrations of the core and of all features.
+    const MIGRATION_STEPS: &[MigrationStep];
+
     /// Reads the state that has to exist before the first page is loaded.
     fn open_state(store: &Store) -> Extensions;
 

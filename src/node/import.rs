@@ -9,6 +9,23 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{
+    id::{Id, Kind},
+    time::date,
+};
+use djdns_governance::{
+    Governance,
+    chain::certificate_chain::CertificateChain,
+    covered::is_covered,
+    forks::Forks,
+    limits::SEAL_AHEAD,
+    seal::{Seal, SealRecord},
+    snapshot::{Snapshot, Window},
+    statement::Statement,
+};
+use djdns_page::{genesis::Genesis, name::Name, trie::Trie};
+use djdns_store::{Cursor, Record};
+
 use super::{
     Node, NodeState, Progress, ReopenError, check_no_demonstration,
     history::backfill::Backfill,
@@ -20,23 +37,7 @@ use super::{
     recovery::forks::{fork_message, store_fork_evidence},
     sentence,
 };
-use crate::{
-    api::{error::page::PageError, failure::Failure, page::ImportOutcome},
-    governance::{
-        Governance,
-        chain::certificate_chain::CertificateChain,
-        covered::is_covered,
-        forks::Forks,
-        seal::{Seal, SealRecord},
-        snapshot::{Snapshot, Window},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    limits::SEAL_AHEAD,
-    page::{genesis::Genesis, name::Name, trie::Trie},
-    store::{Cursor, Record},
-    time::date,
-};
+use crate::api::{error::page::PageError, failure::Failure, page::ImportOutcome};
 
 /// The contents of a bundle that was replayed without a fault.
 struct VerifiedBundle {

@@ -6,6 +6,28 @@
 
 use std::{collections::HashMap, mem::take, sync::Arc};
 
+use djdns_base::{
+    id::{Id, Kind},
+    time::date,
+};
+use djdns_governance::{
+    Governance,
+    chain::{ChainProof, ChainRefusal, certificate_chain::CertificateChain},
+    forks::{Decision, Forks},
+    limits::{PASSAGE_BYTES_MAX, SEAL_AHEAD},
+    seal::{Contents, Seal, SealRecord},
+    snapshot::{JumpRefusal, Snapshot, Trust, Window},
+    statement::Statement,
+};
+use djdns_page::{
+    Page, RawPage,
+    bundle::SnapshotLanding,
+    genesis::{Genesis, GenesisRefusal},
+    trie::{FetchedLeaves, Trie},
+};
+use djdns_store::{Record, StoreError};
+use djdns_sync::{FetchedParts, StashedParts};
+
 use super::{
     Node, NodeState, known_seals,
     log::{
@@ -17,28 +39,7 @@ use super::{
     recovery::forks::fork_message,
     sentence,
 };
-use crate::{
-    api::failure::Failure,
-    governance::{
-        Governance,
-        chain::{ChainProof, ChainRefusal, certificate_chain::CertificateChain},
-        forks::{Decision, Forks},
-        seal::{Contents, Seal, SealRecord},
-        snapshot::{JumpRefusal, Snapshot, Trust, Window},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    limits::{PASSAGE_BYTES_MAX, SEAL_AHEAD},
-    page::{
-        Page, RawPage,
-        bundle::SnapshotLanding,
-        genesis::{Genesis, GenesisRefusal},
-        trie::{FetchedLeaves, Trie},
-    },
-    store::{Record, StoreError},
-    sync::{FetchedParts, StashedParts},
-    time::date,
-};
+use crate::api::failure::Failure;
 
 /// Why a snapshot is not installed.
 #[derive(Debug, thiserror::Error)]

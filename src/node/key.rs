@@ -9,16 +9,16 @@ use std::{
 };
 
 use anyhow::{Context, bail};
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::text_file,
+};
+use djdns_os::permissions;
+use djdns_store::disk::{Access, Disk, RealDisk};
 use zeroize::Zeroizing;
 
 use super::env::Environment;
-use crate::{
-    api::error::seal::SealError,
-    key::{PublicKey, SecretKey},
-    os::permissions,
-    store::disk::{Access, Disk, RealDisk},
-    util::text_file,
-};
+use crate::api::error::seal::SealError;
 
 pub(super) const KEY_FILE_NAME: &str = "node.key";
 

@@ -11,6 +11,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
+    seal::SealRecord,
+};
+use djdns_page::{Roll, name::Name, record::PageLink};
+use djdns_store::{Cursor, files};
+
 use super::{
     Node, NodeState,
     history::holes::last_snapshot_seal,
@@ -25,15 +33,7 @@ use crate::{
         failure::Failure,
         trust::{TrustFault, TrustProblem},
     },
-    governance::{
-        known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
-        seal::SealRecord,
-    },
-    id::Id,
     limits::WISHES_MAX,
-    page::{Roll, name::Name, record::PageLink},
-    store::{Cursor, files},
-    time::Timestamp,
 };
 
 pub(crate) mod recall;

@@ -1,15 +1,12 @@
 //! Keeps the last attestation of each node of a page on disk, and exchanges them with peers (S8).
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{attest::Attestation, limits::LAST_SEEN_UPTIME_MIN};
+use djdns_store::page_files::PageFile;
+use djdns_sync::last_heard::{LastSeenRequest, LastSeenTable, read_response};
+
 use super::{Node, NodeState, sentence};
-use crate::{
-    governance::attest::Attestation,
-    id::Id,
-    key::PublicKey,
-    limits::{LAST_SEEN_CONNECTED_TIME_MIN, LAST_SEEN_UPTIME_MIN},
-    store::page_files::PageFile,
-    sync::last_heard::{LastSeenRequest, LastSeenTable, read_response},
-    time::Timestamp,
-};
+use crate::limits::LAST_SEEN_CONNECTED_TIME_MIN;
 
 impl Node {
     /// When the nodes of a page were last online. None if the page is not here.

@@ -4,15 +4,13 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_governance::{Governance, statement::Statement};
+use djdns_page::{codec, entry::Rdata};
+use djdns_store::page_files::PageFile;
+
 use super::{Node, NodeState, log::rewrite::decode_seal_record, sentence};
-use crate::{
-    governance::{Governance, statement::Statement},
-    id::Id,
-    limits::{LATE_OPERATIONS_BYTES_MAX, MISSING_PARENTS_MAX},
-    page::{codec, entry::Rdata},
-    store::page_files::PageFile,
-    util::collect::CollectTree as _,
-};
+use crate::limits::{LATE_OPERATIONS_BYTES_MAX, MISSING_PARENTS_MAX};
 
 impl Node {
     /// Ends the refused statements that are operations and can never count. Checks their signatures.

@@ -8,6 +8,31 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_beacon::{Beacon, beacons_of, beacons_of_link};
+use djdns_dns::{PageMeta, PageView, Trouble, View};
+use djdns_governance::{
+    Governance,
+    chain::{ChainProof, compact::CompactProof},
+    known_seal::KnownSealAgreement,
+};
+use djdns_page::{
+    entry::RecordSets,
+    entry_key,
+    name::{Name, Owner},
+    participant_key,
+    trie::{Trie, partial::KeyPrefix},
+};
+use djdns_store::{StoreError, files};
+use djdns_sync::{
+    light_copy::{APEX_WILDCARD, CopyPolicy, LightCopy, LightSeats, LightStore},
+    limits::ASKED_PAGE_BYTES_MAX,
+};
 use tokio::sync::Notify;
 
 use super::{
@@ -23,30 +48,9 @@ use crate::{
         failure::Failure,
         problem::StorageProblem,
     },
-    beacon::{Beacon, beacons_of, beacons_of_link},
-    dns::{PageMeta, PageView, Trouble, View},
-    governance::{
-        Governance,
-        chain::{ChainProof, compact::CompactProof},
-        known_seal::KnownSealAgreement,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
     limits::{
-        ASKED_PAGE_BYTES_MAX, LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX,
-        LIGHT_SEATS_MEMORY_MAX, WISHES_MAX,
+        LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, LIGHT_SEATS_MEMORY_MAX, WISHES_MAX,
     },
-    page::{
-        entry::RecordSets,
-        entry_key,
-        name::{Name, Owner},
-        participant_key,
-        trie::{Trie, partial::KeyPrefix},
-    },
-    store::{StoreError, files},
-    sync::light_copy::{APEX_WILDCARD, CopyPolicy, LightCopy, LightSeats, LightStore},
-    time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 pub(crate) mod state;

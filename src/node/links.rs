@@ -2,19 +2,18 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+use djdns_dns::MissingPage;
+use djdns_governance::Governance;
+use djdns_page::{name::Name, record::RecordType};
+
 use super::{
     Node, NodeState,
     entry_index::{EntryFilter, EntryIndex},
     name_path::next_link_towards,
     pages_towards,
 };
-use crate::{
-    dns::MissingPage,
-    governance::Governance,
-    id::Id,
-    limits::SUBPAGE_LINKS_MAX,
-    page::{name::Name, record::RecordType},
-};
+use crate::limits::SUBPAGE_LINKS_MAX;
 
 impl Node {
     /// The real page that links to a page under this name.

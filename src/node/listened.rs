@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::limits::LAST_SEEN_UPTIME_MIN;
+use djdns_page::codec;
+use djdns_store::page_files::PageFile;
+
 use super::{Node, NodeState, sentence};
-use crate::{
-    id::Id, limits::LAST_SEEN_UPTIME_MIN, page::codec, store::page_files::PageFile, time::Timestamp,
-};
 
 const WEEK: usize = 7;
 /// The time after which listening counts as another day (choice: a laptop is on at a different hour each day).

@@ -5,14 +5,16 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use crate::{
-    governance::{Governance, attestations::Attestations, height::OpenHeight},
+use djdns_base::{
     key::{PublicKey, RawKey},
-    limits::ATTESTATION_RENEWED_AFTER,
-    node::Node,
-    page::Head,
     time::Timestamp,
 };
+use djdns_governance::{
+    Governance, attestations::Attestations, height::OpenHeight, limits::ATTESTATION_RENEWED_AFTER,
+};
+use djdns_page::Head;
+
+use crate::node::Node;
 
 /// How long a due seal may take before nodes count as missing (choice: several rounds of votes).
 const SEAL_OVERDUE_AFTER: Duration = Duration::from_secs(60);
@@ -78,13 +80,12 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::attest::Attestation;
+    use djdns_sync::Replica;
+
     use super::*;
-    use crate::{
-        governance::attest::Attestation,
-        key::SecretKey,
-        node::freshness::tests::{BEGIN, at, home, host},
-        sync::Replica,
-    };
+    use crate::node::freshness::tests::{BEGIN, at, home, host};
 
     #[test]
     fn a_node_keeps_up_until_a_seal_is_overdue() {

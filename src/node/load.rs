@@ -12,19 +12,19 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_dns::PageView;
+use djdns_governance::{Governance, attestations::Attestations};
+use djdns_store::StoreError;
 
 use super::{
     Node, NodeNotice, Progress,
     publish::{built, shows},
 };
-use crate::{
-    dns::PageView,
-    governance::{Governance, attestations::Attestations},
-    id::Id,
-    limits::IMAGE_NAMES_MIN,
-    store::StoreError,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use crate::limits::IMAGE_NAMES_MIN;
 
 /// Pages whose logs are not read yet. Callers can wait for them.
 #[derive(Default)]

@@ -6,6 +6,10 @@
 
 use std::fmt;
 
+use djdns_base::id::{Id, Kind};
+use djdns_page::{Page, bundle, bundle::StateLeaf, trie::FetchedLeaves};
+use djdns_store::{Record, limits::*};
+
 use super::{
     Node, NodeState,
     log::{
@@ -20,10 +24,7 @@ use crate::{
         failure::Failure,
         problem::{MemoryLimit, Problem, ProblemKind},
     },
-    id::{Id, Kind},
     limits::*,
-    page::{Page, bundle, bundle::StateLeaf, trie::FetchedLeaves},
-    store::Record,
 };
 
 /// The longest row of a participant in a genesis.

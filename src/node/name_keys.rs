@@ -7,6 +7,27 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    limits::*,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_governance::{
+    Governance,
+    presence::Presence,
+    speakers::OLD_NODE_LOST,
+    statement::{Body, Statement, StatementRefusal},
+};
+use djdns_page::{
+    codec,
+    entry::{Entry, Rdata, RecordSets},
+    genesis::{Genesis, Parameters, RawGenesis},
+    limits::*,
+    name::{Name, Owner},
+    roster_rows,
+};
+use djdns_store::files;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -18,24 +39,7 @@ use crate::{
         names::Scope,
         problem::NameProblem,
     },
-    governance::{
-        Governance,
-        presence::Presence,
-        speakers::OLD_NODE_LOST,
-        statement::{Body, Statement, StatementRefusal},
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
     limits::*,
-    page::{
-        codec,
-        entry::{Entry, Rdata, RecordSets},
-        genesis::{Genesis, Parameters, RawGenesis},
-        name::{Name, Owner},
-        roster_rows,
-    },
-    store::files,
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The only participant of one page. The secret never leaves this type, so it cannot sign for another page (P4).

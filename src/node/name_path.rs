@@ -1,14 +1,13 @@
 //! Follows anchors and links to find the pages that lead to a name (T2).
 
-use super::NodeState;
-use crate::{
-    api::report::replacement::NameSource,
-    id::Id,
-    page::{
-        name::{Name, Owner},
-        record::PageLink,
-    },
+use djdns_base::id::Id;
+use djdns_page::{
+    name::{Name, Owner},
+    record::PageLink,
 };
+
+use super::NodeState;
+use crate::api::report::replacement::NameSource;
 
 /// The whole pages and light copies that lead to a name: from the deepest anchor at or above it down through the
 /// links (T2).

@@ -1,15 +1,13 @@
 //! Finds the page that a name comes from, and that a new anchor for the name would replace (T2).
 
+use djdns_base::id::Id;
+use djdns_page::name::{Name, Owner};
+
 use super::{
     Node,
     name_path::{pages_towards, responsible_page},
 };
-use crate::{
-    api::report::replacement::NameSource,
-    demo,
-    id::Id,
-    page::name::{Name, Owner},
-};
+use crate::{api::report::replacement::NameSource, demo};
 
 impl Node {
     /// The page that a name comes from, and how. The page may be missing or damaged.

@@ -2,6 +2,14 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
+};
+use djdns_governance::{Governance, attestations::Attestations, forks::Forks};
+use djdns_page::{FoundingEntries, bundle, genesis::Genesis, name::Name};
+use djdns_store::{Cursor, Mark, Record, StoreError};
+
 use super::{
     Node, Progress,
     log::{
@@ -15,12 +23,7 @@ use super::{
 };
 use crate::{
     demo,
-    governance::{Governance, attestations::Attestations, forks::Forks},
-    id::Id,
     limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
-    page::{FoundingEntries, bundle, genesis::Genesis, name::Name},
-    store::{Cursor, Mark, Record, StoreError},
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// Why a page cannot be read from its log.

@@ -4,13 +4,10 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_governance::{Governance, node_power::Seating};
+
 use super::{Node, NodeState};
-use crate::{
-    governance::{Governance, node_power::Seating},
-    id::Id,
-    key::PublicKey,
-    util::mutex::lock,
-};
 
 /// Whether a node is an own node.
 type IsOwnNodeFn = Arc<dyn Fn(&PublicKey) -> bool + Send + Sync>;

@@ -1,9 +1,7 @@
 //! The state of a page while its snapshot is being fetched (N5).
 
-use crate::{
-    page::trie::{FetchedLeaves, Trie},
-    sync::FetchedParts,
-};
+use djdns_page::trie::{FetchedLeaves, Trie};
+use djdns_sync::FetchedParts;
 
 /// The parts of a state that were fetched so far.
 #[derive(Default)]

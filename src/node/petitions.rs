@@ -17,13 +17,12 @@ pub(crate) mod zone_sender;
 
 use std::fmt::Display;
 
+use djdns_base::id::Id;
+use djdns_governance::petition::Petition;
+use djdns_store::PetitionBox;
+
 use super::{Node, sentence};
-use crate::{
-    api::{failure::Failure, problem::StorageProblem},
-    governance::petition::Petition,
-    id::Id,
-    store::PetitionBox,
-};
+use crate::api::{failure::Failure, problem::StorageProblem};
 
 /// Reads the rows of a page's inbox or outbox. Files that hold none of its petitions become notices.
 fn read_rows<Row, Refusal: Display>(

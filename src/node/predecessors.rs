@@ -4,13 +4,14 @@
 
 use std::sync::Mutex;
 
+use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
+use djdns_governance::Governance;
+use djdns_page::codec;
+use djdns_store::files;
 use serde::{Deserialize, Serialize};
 
 use super::{Node, NodeState, name_path::responsible_page, role::is_renewal_of, sentence};
-use crate::{
-    api::failure::Failure, governance::Governance, id::Id, page::codec, store::files,
-    time::Timestamp, util::mutex::lock,
-};
+use crate::api::failure::Failure;
 
 /// The most rows. The oldest row gives way (choice: a page is renewed every few years at most).
 const ROWS_MAX: usize = 256;

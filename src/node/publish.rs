@@ -2,6 +2,16 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_dns::{
+    Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains,
+};
+use djdns_governance::Governance;
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+};
+
 use super::Node;
 use crate::{
     api::{
@@ -9,15 +19,7 @@ use crate::{
         tree::UnservedRootNames,
     },
     config::Config,
-    dns::{Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains},
-    governance::Governance,
-    id::Id,
     node::root_names,
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-    },
-    util::collect::CollectTree as _,
 };
 
 impl Node {

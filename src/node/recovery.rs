@@ -10,12 +10,11 @@ pub(crate) mod resolve_fork;
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_base::id::Id;
+use djdns_governance::{forks::Forks, statement::Statement};
+
 use self::damage::DamagedPage;
 use super::log::repair::RepairState;
-use crate::{
-    governance::{forks::Forks, statement::Statement},
-    id::Id,
-};
 
 /// What is wrong with one page, and what it has to regain. The default is a sound page.
 #[derive(Default)]

@@ -5,6 +5,31 @@
 
 use std::{collections::HashSet, net::SocketAddr, sync::Arc};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    time::Timestamp,
+};
+use djdns_beacon::{Beacon, beacons_of};
+use djdns_governance::{
+    Governance, Refusal,
+    attest::{Attestation, AttestationRefusal},
+    attestations::Attestations,
+    height::{News, OpenRounds},
+    known_seal::KnownSeal,
+    rounds::messages::RoundMessages,
+    seal::SealRecord,
+    sealing::SealRefusal,
+    snapshot::{Snapshot, Window},
+    statement::{Statement, StatementRefusal},
+};
+use djdns_page::{genesis::Genesis, name::Name, trie::Trie};
+use djdns_store::Record;
+use djdns_sync::{
+    FetchedParts, FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
+    light_copy::LightStore, message::PetitionAnswer, open_set as ids_of, open_set_with,
+};
+
 use super::{
     Node, NodeState,
     append_seal::{AppendError, SealOrigin},
@@ -24,31 +49,7 @@ use super::{
     sentence,
     verify::check_forks,
 };
-use crate::{
-    beacon::{Beacon, beacons_of},
-    governance::{
-        Governance, Refusal,
-        attest::{Attestation, AttestationRefusal},
-        attestations::Attestations,
-        height::{News, OpenRounds},
-        known_seal::KnownSeal,
-        rounds::messages::RoundMessages,
-        seal::SealRecord,
-        sealing::SealRefusal,
-        snapshot::{Snapshot, Window},
-        statement::{Statement, StatementRefusal},
-    },
-    hooks::Features,
-    id::{Id, Kind},
-    key::PublicKey,
-    page::{genesis::Genesis, name::Name, trie::Trie},
-    store::Record,
-    sync::{
-        FetchedParts, FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
-        light_copy::LightStore, message::PetitionAnswer, open_set as ids_of, open_set_with,
-    },
-    time::Timestamp,
-};
+use crate::hooks::Features;
 
 /// Where a method calls its own name, it calls the inherent method of [`Node`].
 impl Replica for Node {

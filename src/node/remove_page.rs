@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+use djdns_store::StoreError;
+
 use super::{
     NodeState,
     alarm::StateGuard,
@@ -11,10 +15,7 @@ use super::{
 use crate::{
     api::{draft::PageSelector, error::page::PageError, failure::Failure},
     hooks::Features,
-    id::Id,
     node::Node,
-    page::name::Name,
-    store::StoreError,
 };
 
 impl Node {

@@ -4,19 +4,19 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_governance::Governance;
+use djdns_page::{Page, codec};
+use djdns_store::files;
+use djdns_sync::parent_report::ParentReport;
 use serde::{Deserialize, Serialize};
 
 use super::{Node, name_path::next_link_towards, select::parent_page};
-use crate::{
-    api::links::ParentPage,
-    governance::Governance,
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::{Page, codec},
-    store::files,
-    sync::parent_report::ParentReport,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use crate::api::links::ParentPage;
 
 /// The report for each page, once the file is read. The node's state may be locked before.
 #[derive(Default)]

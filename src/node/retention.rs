@@ -10,6 +10,15 @@ use std::{
     sync::MutexGuard,
 };
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
+};
+use djdns_content::budget::RetentionPriority;
+use djdns_governance::Governance;
+use djdns_page::{genesis::Genesis, name::Name};
+use djdns_store::{PetitionBox, StoreError, page_files::PageFile};
+
 use super::{
     Node, NodeState,
     follow_policy::USUAL,
@@ -19,13 +28,7 @@ use super::{
 };
 use crate::{
     api::{failure::Failure, report::StorageReason},
-    content::budget::RetentionPriority,
-    governance::Governance,
-    id::Id,
     limits::*,
-    page::{genesis::Genesis, name::Name},
-    store::{PetitionBox, StoreError, page_files::PageFile},
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 pub(crate) mod choice;

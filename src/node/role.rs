@@ -1,7 +1,11 @@
 //! The role of a stored page on this machine: in use, replaced, or only a candidate (G16).
 
+use djdns_base::id::Id;
+use djdns_governance::Governance;
+use djdns_page::Page;
+
 use super::pages_towards;
-use crate::{governance::Governance, id::Id, node::Node, page::Page};
+use crate::node::Node;
 
 /// What a stored page is to this machine. Every list and every advice goes by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,15 +109,14 @@ pub(super) fn is_renewal_of(old: &Page, next: &Page, now: u64) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        key::SecretKey,
-        page::{
-            genesis::{Parameters, RawGenesis},
-            name::Name,
-            roster_rows,
-        },
+    use djdns_base::key::SecretKey;
+    use djdns_page::{
+        genesis::{Parameters, RawGenesis},
+        name::Name,
+        roster_rows,
     };
+
+    use super::*;
 
     #[test]
     fn only_participants_of_a_page_renew_it() {

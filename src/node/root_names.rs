@@ -2,20 +2,14 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+use djdns_dns::view::ReverseConsent;
+use djdns_page::{codec, name::Name, reverse_name, reverse_name::AddressPrefix};
+use djdns_store::files::REVERSE_NAMES;
 use if_addrs::IfAddr;
 
 use super::{Failure, Node, sentence};
-use crate::{
-    api::tree::UnservedRootNames,
-    dns::view::ReverseConsent,
-    id::Id,
-    page::{
-        codec,
-        name::Name,
-        reverse_name::{self, AddressPrefix},
-    },
-    store::files::REVERSE_NAMES,
-};
+use crate::api::tree::UnservedRootNames;
 
 /// The root page that the user has last answered for, and whether she agreed.
 fn stored_reverse_name_consent(node: &Node) -> Option<(Id, bool)> {

@@ -10,14 +10,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_governance::limits::SEAL_CLOCK_GAP_MAX;
+use djdns_page::{codec, codec::CodecRefusal};
+use djdns_sync::limits::CLOCK_STEP;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    id::Id,
-    limits::{CLOCK_STEP, SEAL_CLOCK_GAP_MAX, SEAL_CLOCK_SAVE_INTERVAL},
-    page::codec::{self, CodecRefusal},
-    util::collect::CollectTree as _,
-};
+use crate::limits::SEAL_CLOCK_SAVE_INTERVAL;
 
 const GAP_SECONDS_MAX: i64 = SEAL_CLOCK_GAP_MAX.as_secs() as i64;
 const CLOCK_STEP_SECONDS: i64 = CLOCK_STEP.as_secs() as i64;

@@ -8,14 +8,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::{Tick, Timestamp},
+    util::mutex::lock,
+};
+use djdns_governance::Governance;
+use djdns_store::{Store, files};
+
 use super::{Node, NodeState, env::Environment, seal_clock::SealClock, sentence};
 use crate::{
     api::{failure::Failure, problem::StorageProblem},
-    governance::Governance,
     limits::SEAL_CLOCK_LEAP,
-    store::{Store, files},
-    time::{Tick, Timestamp},
-    util::mutex::lock,
 };
 
 /// The state of a node's clocks.

@@ -23,6 +23,13 @@ mod watch;
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Tick, Timestamp},
+};
+use djdns_governance::{height::OpenHeight, rounds::waiting::OnlineNodes, statement::Statement};
+
 pub(super) use self::reports::wait_problem;
 pub(crate) use self::sealer::Sealer;
 use self::{
@@ -34,12 +41,6 @@ use self::{
     watch::OverdueSealTimer,
 };
 use super::flow;
-use crate::{
-    governance::{height::OpenHeight, rounds::waiting::OnlineNodes, statement::Statement},
-    id::Id,
-    key::PublicKey,
-    time::{Tick, Timestamp},
-};
 
 /// A node's part in the next seal of one page.
 #[derive(Default)]

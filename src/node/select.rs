@@ -2,6 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_dns::View;
+use djdns_governance::Governance;
+use djdns_page::{
+    Page,
+    name::{Name, Owner, to_ascii},
+};
+
 use super::{
     Node, NodeState,
     name_path::{next_link_towards, pages_towards, responsible_page},
@@ -14,14 +22,6 @@ use crate::{
         report::replacement::NameSource,
     },
     demo,
-    dns::View,
-    governance::Governance,
-    id::Id,
-    page::{
-        Page,
-        name::{Name, Owner, to_ascii},
-    },
-    util::collect::CollectTree as _,
 };
 
 impl Node {

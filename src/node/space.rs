@@ -2,14 +2,18 @@
 
 use std::sync::MutexGuard;
 
+use djdns_base::util::mutex::lock;
+use djdns_content::{
+    budget,
+    budget::{ItemKind, NoSpace, RESERVE_MAX, RetentionPriority, StoredItem},
+};
+use djdns_os::file_system;
+use djdns_store::content::ContentStore;
+
 use super::{Node, hooks::NodeHooks};
 use crate::{
     api::space::{DiskUse, SpaceReport},
-    content::budget::{self, ItemKind, NoSpace, RESERVE_MAX, RetentionPriority, StoredItem},
     hooks::Features,
-    os::file_system,
-    store::content::ContentStore,
-    util::mutex::lock,
 };
 
 impl Node {

@@ -2,29 +2,26 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_dns::PageView;
+use djdns_governance::{
+    Governance,
+    attestations::{Attestations, Count},
+    chain::certificate_chain::CertificateChain,
+    height::OpenHeight,
+    known_seal::KnownSeal,
+    snapshot::Window,
+    statement::Statement,
+};
+use djdns_page::{Page, name::Name, trie::Trie};
+use djdns_sync::last_heard::LastSeenTable;
+
 use super::{
     NodeNotice, anchors::Anchors, directory::PageDirectory, doubts::DataLossDoubts,
     light::state::LightCopyTable, partial_state::PartialState, recovery::PageRecoveryState,
     sealing::SealingState,
 };
-use crate::{
-    api::trust::{FalseSeal, HistoryGap, HistoryGapCause},
-    dns::PageView,
-    governance::{
-        Governance,
-        attestations::{Attestations, Count},
-        chain::certificate_chain::CertificateChain,
-        height::OpenHeight,
-        known_seal::KnownSeal,
-        snapshot::Window,
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
-    page::{Page, name::Name, trie::Trie},
-    sync::last_heard::LastSeenTable,
-    time::Timestamp,
-};
+use crate::api::trust::{FalseSeal, HistoryGap, HistoryGapCause};
 
 #[derive(Default)]
 pub(crate) struct NodeState {

@@ -1,14 +1,13 @@
 //! Checks a node's small files, and reports the files that are lost or not stored yet.
 
+use djdns_store::{files, files::FileSpec};
+
 use super::{Node, sentence};
-use crate::{
-    api::{
-        error::daemon::DaemonError,
-        failure::Failure,
-        files::OldMachineSetup,
-        problem::{Problem, ProblemKind, Remedy, StorageProblem},
-    },
-    store::{files, files::FileSpec},
+use crate::api::{
+    error::daemon::DaemonError,
+    failure::Failure,
+    files::OldMachineSetup,
+    problem::{Problem, ProblemKind, Remedy, StorageProblem},
 };
 
 impl Node {

@@ -1,5 +1,14 @@
 //! Admits statements of this machine's participants: all of a request, or none.
 
+use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
+use djdns_governance::{
+    Fault, Governance, Refusal, State as Standing,
+    limits::SOFT_CHAIN_MAX,
+    operation::{Change, RosterChange, SetRoster},
+    statement::{Body, Statement},
+};
+use djdns_store::Record;
+
 use super::{
     Node, NodeState, flow,
     log::{
@@ -10,21 +19,9 @@ use super::{
     sealing::Sealer,
     sentence,
 };
-use crate::{
-    api::{
-        error::submit::SubmitError,
-        failure::{Failure, FailureKind},
-    },
-    governance::{
-        Fault, Governance, Refusal, State as Standing,
-        operation::{Change, RosterChange, SetRoster},
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::SOFT_CHAIN_MAX,
-    store::Record,
-    text::people::DisplayNames,
+use crate::api::{
+    error::submit::SubmitError,
+    failure::{Failure, FailureKind},
 };
 
 pub(crate) type SubmitResult = Result<(), SubmitError>;

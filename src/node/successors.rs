@@ -12,22 +12,23 @@ use std::{
     sync::Mutex,
 };
 
-use super::{Node, NodeState, pages_towards, retention::choice::PageChooser};
-use crate::{
-    api::failure::Failure,
-    governance::{
-        Governance,
-        operation::Register,
-        successors::{
-            comparison,
-            comparison::{RecordDifference, TruncatedList},
-        },
-    },
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    page::Page,
     util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
+use djdns_governance::{
+    Governance,
+    operation::Register,
+    successors::{
+        comparison,
+        comparison::{RecordDifference, TruncatedList},
+    },
+};
+use djdns_page::Page;
+
+use super::{Node, NodeState, pages_towards, retention::choice::PageChooser};
+use crate::api::failure::Failure;
 
 mod decisions;
 mod interim_anchors;

@@ -2,11 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use djdns_base::util::mutex::lock;
+
 use super::Node;
-use crate::{
-    api::problem::{Problem, ProblemKind},
-    util::mutex::lock,
-};
+use crate::api::problem::{Problem, ProblemKind};
 
 #[derive(Default)]
 struct TaskFailures(Mutex<BTreeMap<&'static str, Problem>>);

@@ -1,14 +1,13 @@
 //! Decides which page secondaries get under a name. Anyone can found a page of any name, and queries can bring it here.
 
+use djdns_base::id::Id;
+use djdns_governance::Governance;
+use djdns_page::{Page, name::Name};
+
 use super::{
     Node, name_path::responsible_page, retention::choice::PageChooser, role::is_renewal_of,
 };
-use crate::{
-    api::report::replacement::NameSource,
-    governance::Governance,
-    id::Id,
-    page::{Page, name::Name},
-};
+use crate::api::report::replacement::NameSource;
 
 /// The page that the user means by a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

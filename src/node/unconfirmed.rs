@@ -9,6 +9,11 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::util::{collect::CollectTree as _, mutex::lock};
+use djdns_store::{
+    Store,
+    files::{FileSpec, UNCONFIRMED},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -19,11 +24,6 @@ use super::{
 use crate::{
     api::{failure::Failure, grants::StoredAccess},
     hooks::Features,
-    store::{
-        Store,
-        files::{FileSpec, UNCONFIRMED},
-    },
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// What is still closed.

@@ -3,6 +3,18 @@
 //! A hole at the start of the history only means that the node got the page later, and is no fault. A hole that follows stored seals
 //! fails a full check of a chosen page, unless a peer fills it. The JSON of `page verify` lists both kinds under `skipped`.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    Governance,
+    chain::{ChainProof, ChainRefusal, TrustedSeal, verify_chain},
+    covered::is_covered,
+    seal::SealRecord,
+    sealing::SealRefusal,
+    snapshot::Snapshot,
+};
+use djdns_page::Page;
+use djdns_store::Cursor;
+
 use super::{
     Node, Progress, ReopenError,
     log::{
@@ -13,18 +25,7 @@ use super::{
 };
 use crate::{
     api::{failure::Failure, report::VerifyReport},
-    governance::{
-        Governance,
-        chain::{ChainProof, ChainRefusal, TrustedSeal, verify_chain},
-        covered::is_covered,
-        seal::SealRecord,
-        sealing::SealRefusal,
-        snapshot::Snapshot,
-    },
-    key::PublicKey,
     limits::{CHAIN_WINDOW_SEALS, VERIFY_TRIES},
-    page::Page,
-    store::Cursor,
 };
 
 fn damaged_log_error(page: &Governance, error: &ReopenError) -> Failure {

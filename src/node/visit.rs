@@ -8,6 +8,22 @@ mod seals;
 
 use std::collections::HashSet;
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    Governance,
+    height::OpenHeight,
+    increment::{IncrementalBundle, VerifiedIncrement, has_other_seal},
+    rounds::{messages::RoundMessages, progress::AwaitedEvent},
+    route::BundleVisitLog,
+    seal::SealRecord,
+    sealing::Unready,
+    statement::Statement,
+};
+use djdns_os::platform::Platform;
+use djdns_page::entry::Rdata;
+use djdns_store::page_files::PageFile;
+use djdns_sync::Verdict;
+
 use super::{
     Node, NodeState,
     append_seal::{AppendError, SealOrigin},
@@ -21,31 +37,11 @@ use super::{
     sentence,
     submit::check_not_forked,
 };
-use crate::{
-    api::{
-        error::increment::IncrementError,
-        failure::Failure,
-        increment::{
-            IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal,
-        },
-        problem::Problem,
-    },
-    governance::{
-        Governance,
-        height::OpenHeight,
-        increment::{IncrementalBundle, VerifiedIncrement, has_other_seal},
-        rounds::{messages::RoundMessages, progress::AwaitedEvent},
-        route::BundleVisitLog,
-        seal::SealRecord,
-        sealing::Unready,
-        statement::Statement,
-    },
-    id::Id,
-    os::platform::Platform,
-    page::entry::Rdata,
-    store::page_files::PageFile,
-    sync::Verdict,
-    time::Timestamp,
+use crate::api::{
+    error::increment::IncrementError,
+    failure::Failure,
+    increment::{IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal},
+    problem::Problem,
 };
 
 /// How often the messages of a file are offered to the rounds (choice: a node keeps only messages near its own round, and

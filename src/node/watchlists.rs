@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Mutex};
 
-use super::NodeState;
-use crate::{
+use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, mutex::lock},
 };
+
+use super::NodeState;
 
 /// The pages for the next pass of one task. Lock nothing else while this is locked.
 ///

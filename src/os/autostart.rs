@@ -22,14 +22,14 @@ mod launch_agent;
 mod linux;
 mod run_key;
 
-pub(crate) use launch_agent::{LAUNCH_AGENT, is_launch_agent, launch_agent_log};
+pub use launch_agent::{LAUNCH_AGENT, is_launch_agent, launch_agent_log};
 #[cfg(unix)]
 pub(super) use linux::desktop_command;
-pub(crate) use linux::unit_command;
+pub use linux::unit_command;
 
 /// A program that can start at each login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum AutostartProgram {
+pub enum AutostartProgram {
     /// `djdns serve`.
     Daemon,
     /// `djdns watch`.
@@ -47,7 +47,7 @@ impl AutostartProgram {
 }
 
 /// A program that starts at each login.
-pub(crate) struct AutostartEntry {
+pub struct AutostartEntry {
     /// The file that starts the program. On Windows, the registry key.
     pub file: PathBuf,
     /// The command that ends the automatic start, if deleting the file is not enough.
@@ -59,7 +59,7 @@ pub(crate) struct AutostartEntry {
 
 /// Whether a service manager has started the program now.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum StartOutcome {
+pub enum StartOutcome {
     Begun,
     /// The start is left to the caller.
     Left,
@@ -71,7 +71,7 @@ pub(crate) enum StartOutcome {
 
 /// The kind of login that an entry needs.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum RequiredLogin {
+pub enum RequiredLogin {
     /// A login of this user. `su` and `sudo` are no login for systemd.
     Login { user: String },
     /// A login to a desktop.
@@ -82,7 +82,7 @@ pub(crate) enum RequiredLogin {
 ///
 /// # Errors
 /// If another command is set up for this program, or the entry cannot be written.
-pub(crate) fn enable(
+pub fn enable(
     program: AutostartProgram,
     command: &[String],
     now: bool,
@@ -100,7 +100,7 @@ pub(crate) fn enable(
 }
 
 /// The entries that start a program with this argument. Entries with other arguments belong to another node.
-pub(crate) fn entries(program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
+pub fn entries(program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
     let found = match Platform::CURRENT {
         Platform::Linux => config_home().map(|dir| linux::entries(&dir, program, argument)),
         Platform::MacOs => home().map(|dir| launch_agent::entries(&dir, program, argument)),
@@ -113,7 +113,7 @@ pub(crate) fn entries(program: AutostartProgram, argument: &str) -> Vec<PathBuf>
 ///
 /// # Errors
 /// If an entry cannot be written.
-pub(crate) fn replace_program(argument: &str, old: &str, new: &str) -> io::Result<Vec<PathBuf>> {
+pub fn replace_program(argument: &str, old: &str, new: &str) -> io::Result<Vec<PathBuf>> {
     let of_old = entries(AutostartProgram::Daemon, old);
     let mut changed = entries(AutostartProgram::Daemon, argument);
     changed.retain(|entry| {
@@ -130,7 +130,7 @@ pub(crate) fn replace_program(argument: &str, old: &str, new: &str) -> io::Resul
 ///
 /// # Errors
 /// If an entry cannot be removed.
-pub(crate) fn disable(program: AutostartProgram, argument: &str) -> io::Result<Vec<PathBuf>> {
+pub fn disable(program: AutostartProgram, argument: &str) -> io::Result<Vec<PathBuf>> {
     let entries = entries(program, argument);
     for entry in &entries {
         match Platform::CURRENT {
@@ -159,7 +159,7 @@ fn file_contains(file: &Path, part: &str) -> bool {
 }
 
 /// A command whose process depends on neither this terminal nor this working directory.
-pub(crate) fn detached(words: &[String]) -> io::Result<Command> {
+pub fn detached(words: &[String]) -> io::Result<Command> {
     let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
 
     let mut command = super::process::command_without_terminal(program);
@@ -168,7 +168,7 @@ pub(crate) fn detached(words: &[String]) -> io::Result<Command> {
 }
 
 /// Starts a command that outlives this process and its terminal.
-pub(crate) fn start_detached(command: &[String]) -> io::Result<()> {
+pub fn start_detached(command: &[String]) -> io::Result<()> {
     let mut daemon = detached(command)?;
     daemon.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     let mut child = daemon.spawn()?;

@@ -39,7 +39,7 @@ const SAFARI_ALTERNATIVES: [(&str, &str); 4] = [
 
 /// Whether a browser finds the names below `localhost`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LocalhostSupport {
+pub enum LocalhostSupport {
     Yes,
     /// It is Safari, before macOS 26.
     No,
@@ -47,7 +47,7 @@ pub(crate) enum LocalhostSupport {
 }
 
 /// Whether the user's default browser finds these names.
-pub(crate) fn default_finds_localhost() -> LocalhostSupport {
+pub fn default_finds_localhost() -> LocalhostSupport {
     let id = match Platform::CURRENT {
         // Edge has replaced Internet Explorer, which did not.
         Platform::Windows => return LocalhostSupport::Yes,
@@ -62,7 +62,7 @@ pub(crate) fn default_finds_localhost() -> LocalhostSupport {
 }
 
 /// Whether this machine has a Safari that does not find these names.
-pub(crate) fn has_old_safari() -> bool {
+pub fn has_old_safari() -> bool {
     static IS_OLD: LazyLock<bool> = LazyLock::new(|| {
         let version = || fs::read_to_string("/System/Library/CoreServices/SystemVersion.plist");
         Platform::CURRENT == Platform::MacOs && is_before_macos_26(&version().unwrap_or_default())
@@ -71,7 +71,7 @@ pub(crate) fn has_old_safari() -> bool {
 }
 
 /// Opens an address on macOS in the first installed browser that finds these names. Returns the browser's name.
-pub(crate) fn open_in_alternative_browser(address: &str) -> Option<&'static str> {
+pub fn open_in_alternative_browser(address: &str) -> Option<&'static str> {
     let opens = |id| {
         output_within(Command::new("/usr/bin/open").args(["-b", id, address]), TIMEOUT).is_ok()
     };

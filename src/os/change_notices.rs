@@ -6,6 +6,6 @@ mod linux;
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::ChangeNotices;
+pub use self::linux::ChangeNotices;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::ChangeNotices;
+pub use self::portable::ChangeNotices;

@@ -11,15 +11,16 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+mod gap;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::*;
+pub use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-pub(crate) use portable::*;
+pub use portable::*;
 
 /// Why other systems start no program.
 pub(crate) const UNSUPPORTED_REASON: &str =
@@ -42,7 +43,7 @@ pub enum ConfinementGap {
 }
 
 /// The permissions of a program.
-pub(crate) struct ConfinementRules {
+pub struct ConfinementRules {
     pub files: FileAccess,
     pub has_network: bool,
     /// The TCP ports of djdns to which it may connect.
@@ -54,7 +55,7 @@ pub(crate) struct ConfinementRules {
 }
 
 /// The paths of a task.
-pub(crate) struct TaskPaths<'a> {
+pub struct TaskPaths<'a> {
     /// The task's folder. It is writable even below a hidden path.
     pub folder: &'a Path,
     /// The program. It is readable even below a hidden path.
@@ -67,7 +68,7 @@ pub(crate) struct TaskPaths<'a> {
 
 /// How a program has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExitReason {
+pub enum ExitReason {
     Status(i32),
     /// It wrote past the greatest length of a file.
     FileTooLong,
@@ -77,7 +78,7 @@ pub(crate) enum ExitReason {
 
 /// The resources that the processes use at one moment.
 #[derive(Debug, Default)]
-pub(crate) struct ResourceUsage {
+pub struct ResourceUsage {
     pub processes: usize,
     pub threads: usize,
     /// Bytes of memory and swap, without the cache of files. A page that several processes share counts once.

@@ -18,32 +18,22 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 /// Whether the user with this [`user_number`] acts for the daemon: its own user, and root or an administrator.
-pub(crate) fn is_operator(user: u32) -> bool {
+pub fn is_operator(user: u32) -> bool {
     user == 0 || user == user_number(users::real_id())
 }
 
 /// Whether the program that has connected from `peer` to `local` runs on this machine, for a user who may use the socket at this path.
-pub(crate) fn is_open_to_tcp_client(path: &Path, peer: SocketAddr, local: SocketAddr) -> bool {
+pub fn is_open_to_tcp_client(path: &Path, peer: SocketAddr, local: SocketAddr) -> bool {
     tcp_owner::connected_user(peer, local).is_some_and(|user| is_open_to(path, user))
 }
 
 fn directory_of(path: &Path) -> &Path {
     path.parent().unwrap_or(path)
-}
-
-/// The client's and the daemon's end of a new connection.
-#[cfg(test)]
-pub(crate) fn pair() -> (Stream, Stream) {
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("control.sock");
-    let listener = bind(&path).unwrap();
-    let client = connect(&path, std::time::Duration::from_secs(60)).unwrap().unwrap();
-    (client, accept(&listener).unwrap())
 }
 
 #[cfg(test)]
@@ -56,6 +46,15 @@ mod tests {
     };
 
     use super::*;
+
+    /// The client's and the daemon's end of a new connection.
+    fn pair() -> (Stream, Stream) {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("control.sock");
+        let listener = bind(&path).unwrap();
+        let client = connect(&path, Duration::from_secs(60)).unwrap().unwrap();
+        (client, accept(&listener).unwrap())
+    }
 
     fn is_reached(dir: &Path) -> bool {
         connect(&dir.join("control.sock"), Duration::from_secs(60)).unwrap().is_some()

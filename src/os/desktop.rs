@@ -24,7 +24,7 @@ const TOAST_SCRIPT: &str = "$ErrorActionPreference = 'Stop'; \
     $manager::CreateToastNotifier($id).Show([Windows.UI.Notifications.ToastNotification]::new($xml))";
 
 /// The desktop's variables for a process that systemd has started before the desktop. Empty for any other process.
-pub(crate) fn session_variables() -> Vec<(String, String)> {
+pub fn session_variables() -> Vec<(String, String)> {
     const NAMES: [&str; 4] = ["DISPLAY", "WAYLAND_DISPLAY", "XAUTHORITY", "XDG_CURRENT_DESKTOP"];
     let has = |name: &str| std::env::var_os(name).is_some();
     if !has("INVOCATION_ID") || NAMES.into_iter().any(has) {
@@ -42,7 +42,7 @@ pub(crate) fn session_variables() -> Vec<(String, String)> {
 }
 
 /// Whether the user has a desktop, also if it started after this process.
-pub(crate) fn exists() -> bool {
+pub fn exists() -> bool {
     const DISPLAYS: [&str; 2] = ["DISPLAY", "WAYLAND_DISPLAY"];
 
     Platform::CURRENT != Platform::Linux
@@ -51,7 +51,7 @@ pub(crate) fn exists() -> bool {
 }
 
 /// Commands that show a notice. The caller runs the first command that is installed.
-pub(crate) fn notice_commands(platform: Platform, title: &str, text: &str) -> Vec<Command> {
+pub fn notice_commands(platform: Platform, title: &str, text: &str) -> Vec<Command> {
     match platform {
         Platform::Linux => linux_commands(title, text),
         Platform::MacOs => {
@@ -71,10 +71,10 @@ pub(crate) fn notice_commands(platform: Platform, title: &str, text: &str) -> Ve
 }
 
 /// The action that a click on the notice itself invokes. [`clickable_notice`] prints it.
-pub(crate) const DEFAULT_CLICK_ACTION: &str = "default";
+pub const DEFAULT_CLICK_ACTION: &str = "default";
 
 /// A command for Linux that shows a notice, and ends when the notice is clicked or closed.
-pub(crate) fn clickable_notice(title: &str, text: &str) -> Command {
+pub fn clickable_notice(title: &str, text: &str) -> Command {
     let (title, text) = escape_markup(title, text);
 
     let mut notify_send = detached("notify-send");
@@ -89,7 +89,7 @@ pub(crate) fn clickable_notice(title: &str, text: &str) -> Command {
 }
 
 /// Whether a notification server is running that reports clicks. On macOS and Windows only installed applications get them.
-pub(crate) fn can_report_clicks() -> bool {
+pub fn can_report_clicks() -> bool {
     Platform::CURRENT == Platform::Linux
         && output_within(&mut notification_dbus_command("GetCapabilities"), SERVICE_TIMEOUT)
             .is_ok_and(|capabilities| capabilities.contains("'actions'"))

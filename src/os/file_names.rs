@@ -8,10 +8,10 @@ use std::{
 use super::platform::Platform;
 
 /// Characters that Windows, FAT, exFAT and NTFS do not allow in names.
-pub(crate) const RESERVED_CHARACTERS: [char; 8] = [':', '?', '*', '"', '<', '>', '|', '\\'];
+pub const RESERVED_CHARACTERS: [char; 8] = [':', '?', '*', '"', '<', '>', '|', '\\'];
 
 /// Why a system does not allow this name for a file, or would take it for something else.
-pub(crate) fn refusal(platform: Platform, name: &str) -> Option<String> {
+pub fn refusal(platform: Platform, name: &str) -> Option<String> {
     if platform != Platform::Windows {
         return None;
     }
@@ -27,7 +27,7 @@ pub(crate) fn refusal(platform: Platform, name: &str) -> Option<String> {
 }
 
 /// The device that Windows opens for this name, in every directory and with every extension.
-pub(crate) fn device(name: &str) -> Option<&str> {
+pub fn device(name: &str) -> Option<&str> {
     let stem = name.split('.').next()?.trim_end_matches(' ');
     let lowercase = stem.to_ascii_lowercase();
     let port = lowercase.strip_prefix("com").or_else(|| lowercase.strip_prefix("lpt"));
@@ -39,7 +39,7 @@ pub(crate) fn device(name: &str) -> Option<&str> {
 
 /// The absolute path without links, as people write it. On Windows `canonicalize` puts `\\?\` in front, which many programs
 /// do not accept.
-pub(crate) fn real_path(path: &Path) -> io::Result<PathBuf> {
+pub fn real_path(path: &Path) -> io::Result<PathBuf> {
     let real = path.canonicalize()?;
     Ok(real.to_str().and_then(strip_verbatim_prefix).map_or(real, PathBuf::from))
 }

@@ -24,17 +24,18 @@ use std::{
     time::Duration,
 };
 
+pub(crate) use self::family::has_other_names;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 use self::linux as system;
 #[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
 use self::portable as system;
 #[cfg(unix)]
 use self::unix as family;
-pub(crate) use self::{
+pub use self::{
     family::{
-        FileVersion, changed_at, create_link, file_number, free_bytes, has_other_names,
-        is_same_file, modified_at, open_to_sync, open_without_blocking, path_from_bytes, stamp,
-        sync_dir, try_lock, try_lock_dir, unlock_before_closing, write_all_at,
+        FileVersion, changed_at, create_link, file_number, free_bytes, is_same_file, modified_at,
+        open_to_sync, open_without_blocking, path_from_bytes, stamp, sync_dir, try_lock,
+        try_lock_dir, unlock_before_closing, write_all_at,
     },
     system::{allocate, sync_all, sync_data, sync_tree},
 };
@@ -44,10 +45,10 @@ use super::permissions::create_private;
 use crate::limits::{BUSY_FILE_PAUSE_MAX, BUSY_FILE_TIMEOUT};
 
 /// The file in which Linux lists the mounts that this process sees (proc_pid_mountinfo(5)).
-pub(crate) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
+pub const MOUNT_TABLE: &str = "/proc/self/mountinfo";
 
 /// Opens a file for reading, unless it is a symbolic link. Root reads the files of another account in this way.
-pub(crate) fn open_unless_link(path: &Path) -> io::Result<File> {
+pub fn open_unless_link(path: &Path) -> io::Result<File> {
     let mut options = File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::custom_flags(
@@ -58,7 +59,7 @@ pub(crate) fn open_unless_link(path: &Path) -> io::Result<File> {
 }
 
 /// Gives a file the SELinux label of the file that it is to replace. Most machines have no labels.
-pub(crate) fn copy_selinux_label(from: &Path, to: &Path) {
+pub fn copy_selinux_label(from: &Path, to: &Path) {
     #[cfg(target_os = "linux")]
     {
         use rustix::fs::{XattrFlags, getxattr, lsetxattr};
@@ -100,10 +101,7 @@ pub(crate) fn copy_access_list(from: &Path, to: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// `ResourceBusy` if the file stays in use, which happens only on Windows, or the operation's error.
-pub(crate) fn retry_while_busy<T>(
-    path: &Path,
-    operation: impl FnMut() -> io::Result<T>,
-) -> io::Result<T> {
+pub fn retry_while_busy<T>(path: &Path, operation: impl FnMut() -> io::Result<T>) -> io::Result<T> {
     retry(operation, |error| family::is_busy(error, path), thread::park_timeout)
 }
 
@@ -131,17 +129,17 @@ fn retry<T>(
 }
 
 /// Renames a file over another file, or a directory to a free name, atomically.
-pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     retry_while_busy(to, || fs::rename(from, to))
 }
 
 /// Removes a file.
-pub(crate) fn remove_file(path: &Path) -> io::Result<()> {
+pub fn remove_file(path: &Path) -> io::Result<()> {
     retry_while_busy(path, || fs::remove_file(path))
 }
 
 /// Removes a file, a link, or a directory with its content.
-pub(crate) fn remove(path: &Path) -> io::Result<()> {
+pub fn remove(path: &Path) -> io::Result<()> {
     retry_while_busy(path, || match fs::symlink_metadata(path)?.is_dir() {
         true => fs::remove_dir_all(path),
         false => fs::remove_file(path),
@@ -149,7 +147,7 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 }
 
 /// Whether a file manager creates files of this name in the folders that it shows or copies.
-pub(crate) fn is_file_manager_file(name: &str) -> bool {
+pub fn is_file_manager_file(name: &str) -> bool {
     name.starts_with("._")
         || [".DS_Store", "desktop.ini", "Thumbs.db"]
             .iter()
@@ -160,7 +158,7 @@ pub(crate) fn is_file_manager_file(name: &str) -> bool {
 ///
 /// # Errors
 /// `AlreadyExists`, or the system's error.
-pub(crate) fn rename_new(from: &Path, to: &Path) -> io::Result<()> {
+pub fn rename_new(from: &Path, to: &Path) -> io::Result<()> {
     // File systems report a missing feature with many different errors.
     let or = |result: io::Result<()>, next: &dyn Fn() -> io::Result<()>| match result {
         Err(error) if error.kind() != ErrorKind::AlreadyExists => next(),
@@ -184,7 +182,7 @@ fn reserve_and_rename(from: &Path, to: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// The system's error.
-pub(crate) fn sync(file: &File) -> io::Result<()> {
+pub fn sync(file: &File) -> io::Result<()> {
     sync_all(file).or_else(|error| match error.kind() {
         ErrorKind::InvalidInput | ErrorKind::Unsupported => Ok(()),
         _ => Err(error),
@@ -192,7 +190,7 @@ pub(crate) fn sync(file: &File) -> io::Result<()> {
 }
 
 /// [`sync`] for an output that may be a pipe, a terminal or another device, which needs none.
-pub(crate) fn sync_if_stored(file: &File) -> io::Result<()> {
+pub fn sync_if_stored(file: &File) -> io::Result<()> {
     let Ok(found) = file.metadata() else { return Ok(()) };
     #[cfg(unix)]
     if std::os::unix::fs::FileTypeExt::is_block_device(&found.file_type()) {
@@ -202,7 +200,7 @@ pub(crate) fn sync_if_stored(file: &File) -> io::Result<()> {
 }
 
 /// Lets the disk begin to store what was written, so that a later sync waits less. Only Linux can do that.
-pub(crate) fn begin_sync(file: &File) {
+pub fn begin_sync(file: &File) {
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
     linux::begin_sync(file);
     #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
@@ -212,7 +210,7 @@ pub(crate) fn begin_sync(file: &File) {
 /// Reads from `offset` until `buffer` is full or the file ends. Returns the number of bytes.
 ///
 /// Threads may share the file. On Windows this moves its cursor, so do not mix it with `Read` or `Write`.
-pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+pub fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
     let mut filled = 0;
     while filled < buffer.len() {
         match family::read_some_at(file, &mut buffer[filled..], offset + filled as u64) {
@@ -226,7 +224,7 @@ pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result
 }
 
 /// Fills `buffer` from `offset`, like [`read_at`]. It is an error if the file ends before that.
-pub(crate) fn read_exact_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+pub fn read_exact_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
     match read_at(file, buffer, offset)? == buffer.len() {
         true => Ok(()),
         false => Err(ErrorKind::UnexpectedEof.into()),

@@ -21,14 +21,14 @@ const LIMITS: [&str; 8] = ["LA4", "LA6", "RA4", "RA6", "LPort", "RPort", "IF", "
 
 /// A rule that blocks all UDP of a program in one direction.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct BlockRule {
+pub struct BlockRule {
     pub name: String,
     pub is_outbound: bool,
     profiles: i32,
 }
 
 /// A rule that blocks this program on a network to which the machine is connected.
-pub(crate) fn block_rule() -> Option<BlockRule> {
+pub fn block_rule() -> Option<BlockRule> {
     find(&rules(), is_this_program, active_profiles)
 }
 

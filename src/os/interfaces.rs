@@ -22,12 +22,12 @@ use tokio::{runtime::Handle, sync::watch};
 use self::linux as system;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 use self::portable as system;
-pub(crate) use system::{ipv6_states, is_local};
+pub use system::{ipv6_states, is_local};
 
 use super::platform::Platform;
 
 /// Where Linux has a directory with the attributes of each interface (sysfs(5)).
-pub(crate) const INTERFACES_DIR: &str = "/sys/class/net";
+pub const INTERFACES_DIR: &str = "/sys/class/net";
 
 /// Notifications about links, addresses and routes. Clones share one subscription, and each clone gets every notification.
 #[derive(Clone, Debug)]
@@ -51,7 +51,7 @@ impl NetworkChanges {
     }
 
     /// Waits until something may have changed. No notification is lost if this is cancelled.
-    pub(crate) async fn next(&mut self) {
+    pub async fn next(&mut self) {
         // The sender only ends with its runtime.
         if self.0.changed().await.is_err() {
             std::future::pending::<()>().await;
@@ -61,7 +61,7 @@ impl NetworkChanges {
 
 /// The route to the internet in one address family.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct DefaultRoute {
+pub struct DefaultRoute {
     /// The index of the interface.
     pub interface: u32,
     /// A tunnel has none.
@@ -72,7 +72,7 @@ pub(crate) struct DefaultRoute {
 
 /// The state of an IPv6 address (RFC 4862).
 #[derive(Clone, Copy, Default)]
-pub(crate) struct AddressState {
+pub struct AddressState {
     /// Duplicate address detection is under way, or has failed.
     pub is_tentative: bool,
     pub is_deprecated: bool,
@@ -81,7 +81,7 @@ pub(crate) struct AddressState {
 }
 
 /// The routes that packets to the internet take, for IPv4 and IPv6. No packet is sent.
-pub(crate) fn default_routes() -> [Option<DefaultRoute>; 2] {
+pub fn default_routes() -> [Option<DefaultRoute>; 2] {
     // Addresses for documentation (RFC 5737, RFC 3849) have no route of their own.
     let v4 = Ipv4Addr::new(203, 0, 113, 254);
     let v6 = Ipv6Addr::new(0x2001, 0xdb8, 0xffff, 0, 0, 0, 0, 1);
@@ -89,7 +89,7 @@ pub(crate) fn default_routes() -> [Option<DefaultRoute>; 2] {
 }
 
 /// The index of the interface with this name. `read` returns the text of a system file.
-pub(crate) fn index_of(name: &str, read: impl FnOnce(&Path) -> Option<String>) -> Option<u32> {
+pub fn index_of(name: &str, read: impl FnOnce(&Path) -> Option<String>) -> Option<u32> {
     if Platform::CURRENT != Platform::Linux {
         return if_addrs::get_if_addrs()
             .ok()?

@@ -8,15 +8,15 @@ use std::{
 /// Without this key, launchd throttles the job's processor time and disk access, which delays DNS responses.
 pub(crate) const INTERACTIVE: &str = "  <key>ProcessType</key>\n  <string>Interactive</string>\n";
 
-pub(crate) const LAUNCHCTL: &str = "/bin/launchctl";
+pub const LAUNCHCTL: &str = "/bin/launchctl";
 
 /// The file of a job that launchd loads when the machine starts.
-pub(crate) fn daemon_file(label: &str) -> String {
+pub fn daemon_file(label: &str) -> String {
     format!("/Library/LaunchDaemons/{label}.plist")
 }
 
 /// The property list for [`daemon_file`]. Without a user the job runs as root.
-pub(crate) fn daemon_plist(label: &str, command: &[String], user: Option<&str>) -> String {
+pub fn daemon_plist(label: &str, command: &[String], user: Option<&str>) -> String {
     let keys = |name| {
         format!("  <key>UserName</key>\n  <string>{}</string>\n{INTERACTIVE}", escape_xml(name))
     };
@@ -24,7 +24,7 @@ pub(crate) fn daemon_plist(label: &str, command: &[String], user: Option<&str>) 
 }
 
 /// Whether a job of the system has a process. `None` if the job is not loaded. Every user may ask.
-pub(crate) fn is_running(label: &str) -> Option<bool> {
+pub fn is_running(label: &str) -> Option<bool> {
     let mut print = Command::new(LAUNCHCTL);
     print.args(["print", &format!("system/{label}")]).stdin(Stdio::null());
     let output = print.output().ok().filter(|output| output.status.success())?;
@@ -32,7 +32,7 @@ pub(crate) fn is_running(label: &str) -> Option<bool> {
 }
 
 /// Whether the output of `launchctl print` shows a process.
-pub(crate) fn has_process(state: &str) -> bool {
+pub fn has_process(state: &str) -> bool {
     state.lines().any(|line| line.trim_start().starts_with("pid = "))
 }
 
@@ -73,7 +73,7 @@ pub(super) fn escape_xml(text: &str) -> String {
 ///
 /// # Errors
 /// Its error output, if it fails.
-pub(crate) fn launchctl(arguments: &[&str]) -> io::Result<()> {
+pub fn launchctl(arguments: &[&str]) -> io::Result<()> {
     let output = Command::new(LAUNCHCTL).args(arguments).stdin(Stdio::null()).output()?;
     match output.status.success() {
         true => Ok(()),

@@ -12,7 +12,7 @@ use std::env;
 
 /// What has started a process.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum ProcessLauncher {
+pub enum ProcessLauncher {
     /// It is the main process of a systemd unit.
     Unit(SystemdUnit),
     /// It is the first process of a container.
@@ -24,7 +24,7 @@ pub(crate) enum ProcessLauncher {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct SystemdUnit {
+pub struct SystemdUnit {
     pub name: String,
     /// Whether this user's own manager runs the unit, and not the system's manager.
     pub is_of_user: bool,
@@ -32,14 +32,14 @@ pub(crate) struct SystemdUnit {
 
 /// The arguments, directory and environment with which a process was started.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Invocation {
+pub struct Invocation {
     /// Without the program's name.
     pub arguments: Vec<String>,
     pub directory: PathBuf,
     pub environment: Vec<(OsString, OsString)>,
 }
 
-pub(crate) fn find(process: u32) -> ProcessLauncher {
+pub fn find(process: u32) -> ProcessLauncher {
     if Platform::CURRENT != Platform::Linux {
         return ProcessLauncher::Unknown;
     }
@@ -68,17 +68,17 @@ pub(crate) fn find(process: u32) -> ProcessLauncher {
 }
 
 /// How a process of this user was started, in whichever way.
-pub(crate) fn invocation_of(process: u32, user: u32) -> Option<Invocation> {
+pub fn invocation_of(process: u32, user: u32) -> Option<Invocation> {
     read_invocation(process, &user.to_string()).ok()
 }
 
 /// Whether a process has this argument. Only Linux can tell.
-pub(crate) fn has_argument(process: u32, argument: &str) -> bool {
+pub fn has_argument(process: u32, argument: &str) -> bool {
     read_words(process, "cmdline").is_ok_and(|words| words.iter().any(|word| word == argument))
 }
 
 /// The path by which a process was started.
-pub(crate) fn program(process: u32) -> Option<String> {
+pub fn program(process: u32) -> Option<String> {
     let words = read_words(process, "cmdline").ok()?;
     words.into_iter().next()
 }
@@ -129,7 +129,7 @@ fn read_words(process: u32, file: &str) -> io::Result<Vec<String>> {
 
 impl Invocation {
     /// The value of an option that is given as `NAME VALUE` or `NAME=VALUE`.
-    pub(crate) fn option(&self, name: &str) -> Option<&str> {
+    pub fn option(&self, name: &str) -> Option<&str> {
         let mut words = self.arguments.iter();
         while let Some(word) = words.next() {
             if word == name {
@@ -142,7 +142,7 @@ impl Invocation {
         None
     }
 
-    pub(crate) fn env_variable(&self, name: &str) -> Option<OsString> {
+    pub fn env_variable(&self, name: &str) -> Option<OsString> {
         let (_, value) = self.environment.iter().find(|(known, _)| known == name)?;
         Some(value.clone())
     }
@@ -172,7 +172,7 @@ impl SystemdUnit {
     }
 
     /// The command with which this user restarts the unit.
-    pub(crate) fn restart_command(&self) -> Vec<String> {
+    pub fn restart_command(&self) -> Vec<String> {
         let mut words = Vec::new();
         if !self.is_of_user && !privileges::is_root() {
             words.push("sudo".to_owned());

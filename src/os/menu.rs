@@ -14,16 +14,16 @@ mod windows;
 use self::unix as system;
 #[cfg(windows)]
 use self::windows as system;
-pub(crate) use system::remove;
+pub use system::remove;
 
 /// Adds or replaces the entry, and returns its file. `icon` is an SVG image, which Windows cannot show.
-pub(crate) fn add(program: &Path, icon: &str) -> io::Result<PathBuf> {
+pub fn add(program: &Path, icon: &str) -> io::Result<PathBuf> {
     let file = system::file(program)?;
     system::write(&file, program, icon)?;
     Ok(file)
 }
 
 /// The file of the entry, if it starts this program. Another entry belongs to another installation.
-pub(crate) fn entry(program: &Path) -> Option<PathBuf> {
+pub fn entry(program: &Path) -> Option<PathBuf> {
     system::file(program).ok().filter(|file| system::starts(file, program))
 }

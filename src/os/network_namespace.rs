@@ -8,7 +8,7 @@ use std::{io, panic, thread};
 ///
 /// # Errors
 /// Without `CAP_SYS_ADMIN`, and on other systems.
-pub(crate) fn run_in_new<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
+pub fn run_in_new<T: Send>(work: impl FnOnce() -> T + Send) -> io::Result<T> {
     let ended = thread::scope(|scope| scope.spawn(|| enter_new().map(|()| work())).join());
     ended.unwrap_or_else(|payload| panic::resume_unwind(payload))
 }

@@ -8,13 +8,13 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 /// A local rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NrptRule {
+pub struct NrptRule {
     /// The name of its registry key.
     pub key: String,
     /// `.example` is the names below `example`, and `a.example` is one name.

@@ -4,7 +4,7 @@
 //! (1024 on Linux, 256 on macOS) exists for programs that use select(2). This one does not.
 
 /// How many files this process may open. `None` if there is no limit.
-pub(crate) fn limit() -> Option<u64> {
+pub fn limit() -> Option<u64> {
     #[cfg(unix)]
     return rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     #[cfg(windows)]
@@ -13,7 +13,7 @@ pub(crate) fn limit() -> Option<u64> {
 
 /// Raises the soft limit to the hard limit, up to [`crate::limits::OPEN_FILES_MAX`]. If the system refuses, the limit stays.
 #[cfg(unix)]
-pub(crate) fn allow_enough() {
+pub fn allow_enough() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
     use crate::limits::OPEN_FILES_MAX;
@@ -33,4 +33,4 @@ pub(crate) fn allow_enough() {
 
 /// There is no limit to raise.
 #[cfg(windows)]
-pub(crate) fn allow_enough() {}
+pub fn allow_enough() {}

@@ -9,15 +9,17 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use crate::os::{
-    file_names::{self, RESERVED_CHARACTERS},
-    permissions::{self, has_modes, is_read_denied, is_write_denied},
+use crate::{
+    file_names,
+    file_names::RESERVED_CHARACTERS,
+    permissions,
+    permissions::{has_modes, is_read_denied, is_write_denied},
     platform::Platform,
     users,
 };
 
 /// The error with its cause as the text, if the cause can be found. Its kind stays.
-pub(crate) fn explained(path: &Path, error: io::Error) -> io::Error {
+pub fn explained(path: &Path, error: io::Error) -> io::Error {
     match cause(path, &error) {
         Some(cause) => io::Error::new(error.kind(), cause),
         None => error,
@@ -25,7 +27,7 @@ pub(crate) fn explained(path: &Path, error: io::Error) -> io::Error {
 }
 
 /// The cause of the system's error about a path. `None` if there is nothing to add to the error.
-pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
+pub fn cause(path: &Path, error: &io::Error) -> Option<String> {
     error.raw_os_error()?;
     find_blocking_component(path).or_else(|| {
         let existing = path.ancestors().map(current_dir_if_empty).find(|above| above.exists())?;
@@ -60,7 +62,7 @@ pub(crate) fn cause(path: &Path, error: &io::Error) -> Option<String> {
 }
 
 /// The first part of a path that exists and cannot be passed, or whose name is impossible.
-pub(crate) fn find_blocking_component(path: &Path) -> Option<String> {
+pub fn find_blocking_component(path: &Path) -> Option<String> {
     let mut here = PathBuf::new();
     for part in path.components() {
         let above = current_dir_if_empty(&here).to_owned();

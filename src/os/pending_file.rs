@@ -36,10 +36,10 @@ const LINKS_MAX: usize = 40;
 const STDOUT_PATHS: [&str; 3] = ["/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 
 /// Creates a file that must not exist, and decides who may read it. An example is [`permissions::create_private`].
-pub(crate) type CreateFileFn = fn(&Path) -> io::Result<File>;
+pub type CreateFileFn = fn(&Path) -> io::Result<File>;
 
 /// A file that is being written. Dropping it leaves the folder as it was.
-pub(crate) struct PendingFile {
+pub struct PendingFile {
     file: File,
     partial: PathBuf,
     path: PathBuf,
@@ -47,13 +47,13 @@ pub(crate) struct PendingFile {
 }
 
 /// The [`CreateFileFn`] for a file with the user's default permissions.
-pub(crate) fn create_with_default_mode(path: &Path) -> io::Result<File> {
+pub fn create_with_default_mode(path: &Path) -> io::Result<File> {
     File::create_new(path)
 }
 
 impl PendingFile {
     /// Begins a file that inherits nothing from an earlier file at `path`.
-    pub(crate) fn begin(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
+    pub fn begin(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
 
         let stem = shorten_file_name(path);
@@ -80,7 +80,7 @@ impl PendingFile {
     }
 
     /// Writes a whole file with this mode, whatever the umask is. Only its name is still missing, so a full disk shows here.
-    pub(crate) fn stage_public(path: &Path, bytes: &[u8], mode: u32) -> io::Result<PendingFile> {
+    pub fn stage_public(path: &Path, bytes: &[u8], mode: u32) -> io::Result<PendingFile> {
         let mut pending = PendingFile::begin(path, permissions::create_public)?;
         pending.write_all(bytes)?;
         permissions::set_mode(&pending.file, mode)?;
@@ -91,7 +91,7 @@ impl PendingFile {
     /// Begins the next version of the file at `path`, with its permissions and, if this user may give files away, its owner.
     ///
     /// Symbolic links are followed, so that the link itself stays. `create` applies only if there is no such file.
-    pub(crate) fn begin_replacement(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
+    pub fn begin_replacement(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
         let path = follow_symlinks(path)?;
         let Some(present) = existing_file_metadata(&path)? else {
             return PendingFile::begin(&path, create);
@@ -127,22 +127,22 @@ impl PendingFile {
     }
 
     /// Whether another command was writing the same path when this file was begun.
-    pub(crate) fn has_other_writer(&self) -> bool {
+    pub fn has_other_writer(&self) -> bool {
         self.has_other_writer
     }
 
     /// Whether only its owner can read the file.
-    pub(crate) fn is_private(&self) -> bool {
+    pub fn is_private(&self) -> bool {
         permissions::is_private(&self.partial)
     }
 
     /// Where the file is until it is finished.
-    pub(crate) fn partial_path(&self) -> &Path {
+    pub fn partial_path(&self) -> &Path {
         &self.partial
     }
 
     /// Chooses another path in the same folder.
-    pub(crate) fn set_target_path(&mut self, path: &Path) {
+    pub fn set_target_path(&mut self, path: &Path) {
         path.clone_into(&mut self.path);
     }
 
@@ -150,7 +150,7 @@ impl PendingFile {
     ///
     /// # Errors
     /// `AlreadyExists`, or the system's error.
-    pub(crate) fn finish_new(&self) -> io::Result<()> {
+    pub fn finish_new(&self) -> io::Result<()> {
         file_system::sync(&self.file)?;
         file_system::rename_new(&self.partial, &self.path)?;
 
@@ -163,7 +163,7 @@ impl PendingFile {
     }
 
     /// Gives the file its name, in place of an earlier file. Use this only for a file that the user has named, or that djdns wrote.
-    pub(crate) fn finish_replacing(&self) -> io::Result<()> {
+    pub fn finish_replacing(&self) -> io::Result<()> {
         file_system::sync(&self.file)?;
         file_system::rename(&self.partial, &self.path)?;
         self.sync_folder()
@@ -200,11 +200,7 @@ impl Drop for PendingFile {
 ///
 /// # Errors
 /// `AlreadyExists` if another file has the name, or the system's error.
-pub(crate) fn write_generated(
-    path: &Path,
-    bytes: &[u8],
-    is_own: &dyn Fn(&str) -> bool,
-) -> io::Result<()> {
+pub fn write_generated(path: &Path, bytes: &[u8], is_own: &dyn Fn(&str) -> bool) -> io::Result<()> {
     /// Larger files are not read (choice: far more than any manual page or icon).
     const BYTES_MAX: u64 = 1 << 20;
 
@@ -228,7 +224,7 @@ pub(crate) fn write_generated(
 /// Changes the text of a file, and nothing else about it. `create` applies only if there is no such file.
 ///
 /// The text is replaced in one step where a new file can take the place of the old file. Otherwise it is written in place.
-pub(crate) fn replace_text(path: &Path, text: &str, create: CreateFileFn) -> io::Result<()> {
+pub fn replace_text(path: &Path, text: &str, create: CreateFileFn) -> io::Result<()> {
     let Some(present) = existing_file_metadata(path)? else {
         let mut pending = PendingFile::begin(&follow_symlinks(path)?, create)?;
         pending.write_all(text.as_bytes())?;
@@ -332,12 +328,12 @@ fn is_partial_file_of(partial: &str, name: &str) -> bool {
 }
 
 /// The folder of a file. It is `.` for a bare name.
-pub(crate) fn parent_folder(path: &Path) -> &Path {
+pub fn parent_folder(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// The path that symbolic links lead to, which need not exist.
-pub(crate) fn follow_symlinks(path: &Path) -> io::Result<PathBuf> {
+pub fn follow_symlinks(path: &Path) -> io::Result<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
         match fs::read_link(&path) {
@@ -349,7 +345,7 @@ pub(crate) fn follow_symlinks(path: &Path) -> io::Result<PathBuf> {
 }
 
 /// Whether a path, or a symbolic link on its way, names standard output. A file behind such a path must not be replaced.
-pub(crate) fn leads_to_stdout(path: &Path) -> bool {
+pub fn leads_to_stdout(path: &Path) -> bool {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
         if STDOUT_PATHS.iter().any(|name| path.as_path() == Path::new(name)) {

@@ -13,14 +13,14 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 use super::platform::Platform;
 
 /// A note about the [`exposed_mode`] of a file, for a message. Windows has no modes.
-pub(crate) fn mode_note(mode: u32) -> String {
+pub fn mode_note(mode: u32) -> String {
     match Platform::CURRENT {
         Platform::Linux | Platform::MacOs => format!(" (mode {mode:04o})"),
         Platform::Windows => String::new(),

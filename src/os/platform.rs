@@ -5,7 +5,7 @@
 use std::{fmt, io};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Platform {
+pub enum Platform {
     Linux,
     MacOs,
     Windows,
@@ -13,7 +13,7 @@ pub(crate) enum Platform {
 
 impl Platform {
     /// The feature `portable` does not change it.
-    pub(crate) const CURRENT: Platform = if cfg!(windows) {
+    pub const CURRENT: Platform = if cfg!(windows) {
         Platform::Windows
     } else if cfg!(target_os = "macos") {
         Platform::MacOs
@@ -22,7 +22,7 @@ impl Platform {
     };
 
     /// The folder of the services of `djdns system enable`, which only administrators can write. Linux has none.
-    pub(crate) fn service_home(self) -> io::Result<Option<String>> {
+    pub fn service_home(self) -> io::Result<Option<String>> {
         Ok(match self {
             Platform::Linux => None,
             Platform::MacOs => Some("/Library/djdns-service".to_owned()),

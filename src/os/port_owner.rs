@@ -6,7 +6,7 @@ pub(super) mod linux;
 use std::fmt;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::of;
+pub use self::linux::of;
 use super::platform::Platform;
 
 /// The process that uses an address.
@@ -33,7 +33,7 @@ pub fn of(transport: &str, address: std::net::SocketAddr) -> Option<Holder> {
 }
 
 /// A command with which the user finds the program on a port. `transport` is `udp` or `tcp`.
-pub(crate) fn command(platform: Platform, transport: &str, port: u16) -> String {
+pub fn command(platform: Platform, transport: &str, port: u16) -> String {
     match platform {
         Platform::Linux => format!("sudo ss -lnp{} 'sport = :{port}'", &transport[..1]),
         Platform::MacOs => format!("sudo lsof -nP -i {transport}:{port}"),

@@ -6,31 +6,30 @@ mod linux;
 mod windows;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::give_up;
+pub use linux::give_up;
 #[cfg(windows)]
-pub(crate) use windows::give_up;
+pub use windows::give_up;
 
 #[cfg(windows)]
-pub(crate) use super::windows::is_elevated as is_root;
+pub use super::windows::is_elevated as is_root;
 
 /// Whether [`give_up`] takes from root the access to the files of other users.
-pub(crate) const CAN_RESTRICT_ROOT: bool =
-    cfg!(all(target_os = "linux", not(feature = "portable")));
+pub const CAN_RESTRICT_ROOT: bool = cfg!(all(target_os = "linux", not(feature = "portable")));
 
 /// Whether the process runs as root.
 #[cfg(unix)]
-pub(crate) fn is_root() -> bool {
+pub fn is_root() -> bool {
     super::users::effective_id() == super::users::ROOT
 }
 
 /// The installed program that asks for a password at the terminal, and then runs its arguments as root.
-pub(crate) fn find_elevation_program() -> Option<&'static str> {
+pub fn find_elevation_program() -> Option<&'static str> {
     let tools = ["sudo", "doas", "run0", "pkexec"];
     tools.into_iter().find(|tool| cfg!(unix) && super::process::is_in_path(tool))
 }
 
 /// POSIX has no privileges apart from the user: an ordinary user has none to drop, and root keeps them all.
 #[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
-pub(crate) fn give_up() -> std::io::Result<()> {
+pub fn give_up() -> std::io::Result<()> {
     Ok(())
 }

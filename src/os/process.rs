@@ -15,12 +15,12 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 /// A command that runs this program again, on Linux even if an update has replaced its file. Ctrl-C does not reach its process.
-pub(crate) fn command_for_this_program() -> Command {
+pub fn command_for_this_program() -> Command {
     match cfg!(all(target_os = "linux", not(feature = "portable"))) {
         true => detached("/proc/self/exe"),
         // Without a path the command fails when it is started.
@@ -31,7 +31,7 @@ pub(crate) fn command_for_this_program() -> Command {
 /// A command whose process does not belong to this terminal.
 ///
 /// A daemon that was started with a terminal takes the first SIGHUP after the terminal's end as a request to stop.
-pub(crate) fn command_without_terminal(program: impl AsRef<OsStr>) -> Command {
+pub fn command_without_terminal(program: impl AsRef<OsStr>) -> Command {
     #[cfg(unix)]
     return in_new_session(program);
     #[cfg(windows)]
@@ -39,7 +39,7 @@ pub(crate) fn command_without_terminal(program: impl AsRef<OsStr>) -> Command {
 }
 
 /// Continues this process as another command. Returns only if that fails, as it always does on Windows.
-pub(crate) fn replace_with(command: &mut Command) -> io::Error {
+pub fn replace_with(command: &mut Command) -> io::Error {
     #[cfg(unix)]
     return std::os::unix::process::CommandExt::exec(command);
     #[cfg(windows)]
@@ -47,7 +47,7 @@ pub(crate) fn replace_with(command: &mut Command) -> io::Error {
 }
 
 /// Ends another process.
-pub(crate) fn terminate(process: u32) -> io::Result<()> {
+pub fn terminate(process: u32) -> io::Result<()> {
     #[cfg(unix)]
     {
         use rustix::process::{Pid, Signal, kill_process};
@@ -65,7 +65,7 @@ pub(crate) fn terminate(process: u32) -> io::Result<()> {
 }
 
 /// Whether a shell on Unix finds a program by this name.
-pub(crate) fn is_in_path(name: &str) -> bool {
+pub fn is_in_path(name: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|dir| dir.join(name).is_file())
 }
@@ -74,7 +74,7 @@ pub(crate) fn is_in_path(name: &str) -> bool {
 ///
 /// # Errors
 /// Its error output, if it fails. If its output has not ended after `timeout`, it is killed.
-pub(crate) fn output_within(command: &mut Command, timeout: Duration) -> io::Result<String> {
+pub fn output_within(command: &mut Command, timeout: Duration) -> io::Result<String> {
     fn read(pipe: Option<impl Read + Send + 'static>) -> mpsc::Receiver<String> {
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || {

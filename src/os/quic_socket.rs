@@ -23,7 +23,7 @@ use tokio::{
 };
 
 /// Registers a socket with the current tokio runtime.
-pub(crate) fn wrap(socket: std::net::UdpSocket) -> io::Result<Arc<QuicSocket>> {
+pub fn wrap(socket: std::net::UdpSocket) -> io::Result<Arc<QuicSocket>> {
     let options = UdpSocketState::new((&socket).into()).inspect_err(|error| {
         tracing::debug!(%error, "the system refuses a socket option; QUIC uses plain datagrams");
     });
@@ -40,7 +40,7 @@ fn register(
 
 /// A socket for quinn. Unlike quinn's own type, it can also send other datagrams without a second descriptor.
 #[derive(Debug)]
-pub(crate) struct QuicSocket {
+pub struct QuicSocket {
     socket: UdpSocket,
     /// `None`: plain datagrams.
     options: Option<UdpSocketState>,
@@ -48,12 +48,12 @@ pub(crate) struct QuicSocket {
 
 impl QuicSocket {
     /// The socket, for datagrams that are not QUIC.
-    pub(crate) fn raw(&self) -> SockRef<'_> {
+    pub fn raw(&self) -> SockRef<'_> {
         SockRef::from(&self.socket)
     }
 
     /// Sends a datagram. Unlike `try_send`, this returns every error of the system.
-    pub(crate) fn send(&self, transmit: &Transmit) -> io::Result<()> {
+    pub fn send(&self, transmit: &Transmit) -> io::Result<()> {
         let Some(options) = &self.options else {
             return self.socket.try_send_to(transmit.contents, transmit.destination).map(drop);
         };

@@ -8,9 +8,9 @@ mod linux;
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::ReadWatch;
+pub use self::linux::ReadWatch;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::ReadWatch;
+pub use self::portable::ReadWatch;
 
 #[cfg(test)]
 mod tests {

@@ -11,7 +11,7 @@ use super::platform::Platform;
 
 /// A datagram that the system did not let this program send.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SendRefusal {
+pub struct SendRefusal {
     pub to: IpAddr,
     /// Whether the address is on a network to which this machine is attached.
     pub is_on_link: bool,
@@ -21,7 +21,7 @@ pub(crate) struct SendRefusal {
 
 impl SendRefusal {
     /// The refusal that the error of a send shows, if any.
-    pub(crate) fn from_error(error: &io::Error, to: IpAddr) -> Option<SendRefusal> {
+    pub fn from_error(error: &io::Error, to: IpAddr) -> Option<SendRefusal> {
         let is_on_link = may_be_refusal(error).then(|| is_on_link(to))?;
         let refusal = || SendRefusal { to, is_on_link, cause: error.to_string() };
         is_refusal(Platform::CURRENT, error.kind(), is_on_link).then(refusal)
@@ -29,7 +29,7 @@ impl SendRefusal {
 }
 
 /// Whether the error is a refusal for some destination. Unlike [`SendRefusal::from_error`], this makes no system call.
-pub(crate) fn may_be_refusal(error: &io::Error) -> bool {
+pub fn may_be_refusal(error: &io::Error) -> bool {
     is_refusal(Platform::CURRENT, error.kind(), true)
 }
 
@@ -41,7 +41,7 @@ fn is_refusal(platform: Platform, error: ErrorKind, is_on_link: bool) -> bool {
 }
 
 /// Whether an address is in the subnet of an active interface.
-pub(crate) fn is_on_link(ip: IpAddr) -> bool {
+pub fn is_on_link(ip: IpAddr) -> bool {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     interfaces.iter().any(|interface| interface.is_oper_up() && is_in_subnet(ip, &interface.addr))
 }

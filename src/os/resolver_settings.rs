@@ -11,13 +11,13 @@ struct Adapter {
 }
 
 /// The path of the hosts file of Windows.
-pub(crate) fn windows_hosts_file() -> PathBuf {
+pub fn windows_hosts_file() -> PathBuf {
     let windows = std::env::var_os("SystemRoot").unwrap_or_else(|| r"C:\Windows".into());
     PathBuf::from(windows).join(r"System32\drivers\etc\hosts")
 }
 
 /// The DNS servers of the network adapters, in the format of resolv.conf(5). Empty on other systems.
-pub(crate) fn adapter_servers() -> String {
+pub fn adapter_servers() -> String {
     resolv_conf(adapters())
 }
 

@@ -6,14 +6,14 @@ use rustls::pki_types::CertificateDer;
 type CertificatesAndErrors = (Vec<CertificateDer<'static>>, Vec<String>);
 
 #[cfg(any(windows, all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) fn load() -> CertificatesAndErrors {
+pub fn load() -> CertificatesAndErrors {
     let found = rustls_native_certs::load_native_certs();
     (found.certs, found.errors.iter().map(ToString::to_string).collect())
 }
 
 /// The keychain of macOS needs Apple's frameworks, so this reads the bundle that macOS has for LibreSSL.
 #[cfg(not(any(windows, all(target_os = "linux", not(feature = "portable")))))]
-pub(crate) fn load() -> CertificatesAndErrors {
+pub fn load() -> CertificatesAndErrors {
     use std::{env, fs, path::PathBuf};
 
     use rustls::pki_types::pem::PemObject;

@@ -9,6 +9,6 @@ mod linux;
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::{TimerSlack, claim_processor, lower_priority};
+pub use self::linux::{TimerSlack, claim_processor, lower_priority};
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::{TimerSlack, claim_processor, lower_priority};
+pub use self::portable::{TimerSlack, claim_processor, lower_priority};

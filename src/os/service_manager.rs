@@ -6,6 +6,6 @@ mod linux;
 mod portable;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::*;
+pub use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-pub(crate) use portable::*;
+pub use portable::*;

@@ -10,18 +10,18 @@ mod windows;
 #[cfg(windows)]
 pub(super) use self::windows::user_of;
 #[cfg(windows)]
-pub(crate) use self::windows::{list, signed_in};
+pub use self::windows::{list, signed_in};
 
 /// The name of the list in the services' directory, which only administrators can write.
-pub(crate) const FILE: &str = "sessions";
+pub const FILE: &str = "sessions";
 
 #[cfg(unix)]
-pub(crate) fn signed_in() -> Vec<(u32, super::users::UserId)> {
+pub fn signed_in() -> Vec<(u32, super::users::UserId)> {
     Vec::new()
 }
 
 #[cfg(unix)]
-pub(crate) fn list() -> std::io::Result<String> {
+pub fn list() -> std::io::Result<String> {
     Ok(String::new())
 }
 

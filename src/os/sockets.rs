@@ -21,22 +21,22 @@ use self::portable as extras;
 use self::unix as system;
 #[cfg(windows)]
 use self::windows as system;
-pub(crate) use extras::{
+pub use extras::{
     CAN_SHARE_PORT, acknowledge_now, allow_absent_address, enlarge_buffers, limit_unsent,
     send_file, share_port,
 };
-pub(crate) use system::connect;
+pub use system::connect;
 
 /// An unbound TCP socket that will listen on this address. Connections in TIME_WAIT do not block its port after a restart,
 /// and `[::]` accepts IPv4 too.
-pub(crate) fn for_listening(address: SocketAddr) -> io::Result<Socket> {
+pub fn for_listening(address: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
     system::prepare_listener(&socket, address)?;
     Ok(socket)
 }
 
 /// Lets other programs bind the same UDP port. Each of them receives every broadcast and multicast.
-pub(crate) fn share_broadcasts(socket: &Socket) -> io::Result<()> {
+pub fn share_broadcasts(socket: &Socket) -> io::Result<()> {
     #[cfg(target_os = "macos")]
     socket.set_reuse_port(true)?;
     socket.set_reuse_address(true)
@@ -44,13 +44,13 @@ pub(crate) fn share_broadcasts(socket: &Socket) -> io::Result<()> {
 
 /// Whether the error means that this machine does not have the address, or does not support its family. A kernel without
 /// IPv6 cannot even create such a socket.
-pub(crate) fn is_address_missing(error: &io::Error) -> bool {
+pub fn is_address_missing(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::AddrNotAvailable
         || error.raw_os_error() == Some(system::NO_SUCH_FAMILY)
 }
 
 /// Whether the error means that the system has run out of file descriptors, memory or ports.
-pub(crate) fn is_shortage(error: &io::Error) -> bool {
+pub fn is_shortage(error: &io::Error) -> bool {
     error.raw_os_error().is_some_and(|code| system::SHORTAGES.contains(&code))
 }
 

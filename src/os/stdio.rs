@@ -8,17 +8,17 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 /// Standard input as an unbuffered file.
-pub(crate) fn input_file() -> io::Result<File> {
+pub fn input_file() -> io::Result<File> {
     duplicate(&io::stdin())
 }
 
 /// Whether a write has failed because the reader of a pipe has gone.
-pub(crate) fn is_reader_gone(error: &io::Error) -> bool {
+pub fn is_reader_gone(error: &io::Error) -> bool {
     /// Windows reports it for a pipe that its creator has disconnected.
     const ERROR_PIPE_NOT_CONNECTED: i32 = 233;
     error.kind() == io::ErrorKind::BrokenPipe
@@ -26,6 +26,6 @@ pub(crate) fn is_reader_gone(error: &io::Error) -> bool {
 }
 
 /// Standard output as an unbuffered file.
-pub(crate) fn output_file() -> io::Result<File> {
+pub fn output_file() -> io::Result<File> {
     duplicate(&io::stdout())
 }

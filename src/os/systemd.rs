@@ -5,24 +5,24 @@ use std::{fs, path::Path};
 use super::{autostart::unit_command, platform::Platform};
 
 /// The directory of the administrator's units.
-pub(crate) const UNIT_DIR: &str = "/etc/systemd/system";
+pub const UNIT_DIR: &str = "/etc/systemd/system";
 
 /// The unit that runs a user's own daemon from the boot on.
-pub(crate) const USER_SERVICE: &str = "djdns-user.service";
+pub const USER_SERVICE: &str = "djdns-user.service";
 
 /// The unit of the Debian package, which can also be installed by hand.
-pub(crate) const SYSTEM_SERVICE: &str = "djdns.service";
+pub const SYSTEM_SERVICE: &str = "djdns.service";
 
 /// The socket by which root reaches the system's manager. Unlike /run/systemd/system, no package or chroot creates it.
 const MANAGER_SOCKET: &str = "/run/systemd/private";
 
 /// Whether systemd manages this machine.
-pub(crate) fn is_running() -> bool {
+pub fn is_running() -> bool {
     Platform::CURRENT == Platform::Linux && Path::new(MANAGER_SOCKET).exists()
 }
 
 /// Whether a system unit runs. systemd keeps a link for each such unit.
-pub(crate) fn is_active(unit: &str) -> bool {
+pub fn is_active(unit: &str) -> bool {
     Path::new(&format!("/run/systemd/units/invocation:{unit}")).is_symlink()
 }
 
@@ -36,7 +36,7 @@ const UNIT_DIRS: [&str; 5] = [
 ];
 
 /// Whether a unit is installed and not masked. A masked unit is an empty file, or a link to `/dev/null`.
-pub(crate) fn is_installed(root: &Path, unit: &str) -> bool {
+pub fn is_installed(root: &Path, unit: &str) -> bool {
     let mut files = UNIT_DIRS.iter().map(|dir| root.join(dir).join(unit));
     let file = files.find_map(|file| file.metadata().ok());
 
@@ -44,7 +44,7 @@ pub(crate) fn is_installed(root: &Path, unit: &str) -> bool {
 }
 
 /// Whether [`USER_SERVICE`] is installed for this data directory.
-pub(crate) fn has_user_service(root: &Path, data_dir: &Path) -> bool {
+pub fn has_user_service(root: &Path, data_dir: &Path) -> bool {
     let unit = fs::read_to_string(root.join(UNIT_DIRS[0]).join(USER_SERVICE));
     let option = unit_command(&["--data-dir".to_owned(), data_dir.display().to_string()]);
 
@@ -52,7 +52,7 @@ pub(crate) fn has_user_service(root: &Path, data_dir: &Path) -> bool {
 }
 
 /// Whether a process in this network namespace has a Unix socket at this path.
-pub(crate) fn has_listener(socket: &Path) -> bool {
+pub fn has_listener(socket: &Path) -> bool {
     let table = fs::read("/proc/net/unix").unwrap_or_default();
     let ending = format!(" {}", socket.display());
 

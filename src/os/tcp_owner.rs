@@ -8,17 +8,17 @@ mod portable;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::{ListenerId, connected_user, has_socket, is_orphan, listener};
+pub use self::linux::{ListenerId, connected_user, has_socket, is_orphan, listener};
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::{ListenerId, connected_user, has_socket, is_orphan, listener};
+pub use self::portable::{ListenerId, connected_user, has_socket, is_orphan, listener};
 
 /// The addresses of a port on this machine alone, IPv4 first.
-pub(crate) fn loopback(port: u16) -> [SocketAddr; 2] {
+pub fn loopback(port: u16) -> [SocketAddr; 2] {
     [(Ipv4Addr::LOCALHOST, port).into(), (Ipv6Addr::LOCALHOST, port).into()]
 }
 
 /// The sockets that accept connections to these addresses.
-pub(crate) fn loopback_listeners(port: u16) -> impl Iterator<Item = ListenerId> {
+pub fn loopback_listeners(port: u16) -> impl Iterator<Item = ListenerId> {
     loopback(port).into_iter().filter_map(|address| listener(address).ok()?)
 }
 
@@ -31,7 +31,7 @@ mod tests {
     use std::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::os::users;
+    use crate::users;
 
     /// W4 refuses: a socket that was closed, which the kernel attributes to root, and an address that only listens.
     #[test]

@@ -8,19 +8,19 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 /// The size of a terminal, in characters. A dimension is 0 if the terminal does not report it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Size {
+pub struct Size {
     pub columns: usize,
     pub rows: usize,
 }
 
 /// An output stream that may be a terminal.
-pub(crate) trait TerminalOutput: IsTerminal {
+pub trait TerminalOutput: IsTerminal {
     /// The size, if the stream is a terminal.
     fn size(&self) -> Option<Size>;
 

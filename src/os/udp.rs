@@ -20,24 +20,25 @@ use std::{
 };
 
 use socket2::{SockRef, Socket};
+pub(crate) use system::LocalAddress;
+pub use system::{bind_random_port, is_too_long};
+pub(super) use system::{try_receive, try_send};
 use tokio::io::Interest;
 
 #[cfg(target_os = "linux")]
-pub(crate) use self::linux::router_at;
+pub use self::linux::router_at;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use self::linux::send_with_ttl;
+pub use self::linux::send_with_ttl;
 #[cfg(target_os = "macos")]
-pub(crate) use self::macos::router_at;
+pub use self::macos::router_at;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub(crate) use self::portable::send_with_ttl;
+pub use self::portable::send_with_ttl;
 #[cfg(unix)]
 use self::unix as system;
 #[cfg(windows)]
 use self::windows as system;
 #[cfg(windows)]
-pub(crate) use self::windows::router_at;
-pub(crate) use system::{LocalAddress, bind_random_port, is_too_long};
-pub(super) use system::{try_receive, try_send};
+pub use self::windows::router_at;
 
 /// The ICMP type of a packet whose TTL ran out (RFC 792).
 #[cfg(unix)]
@@ -48,7 +49,7 @@ type ReceivedDatagramInfo = (usize, SocketAddr, Option<LocalAddress>);
 
 /// Makes a socket on `0.0.0.0` or `[::]` report the destination of each datagram, so that the response can leave from that
 /// address. Other sockets have only one address, and macOS would unbind them from it when they name a source.
-pub(crate) fn report_local_addresses(socket: &UdpSocket) -> io::Result<()> {
+pub fn report_local_addresses(socket: &UdpSocket) -> io::Result<()> {
     if socket.local_addr()?.ip().is_unspecified() {
         system::request_packet_info(socket)?;
     }
@@ -56,12 +57,12 @@ pub(crate) fn report_local_addresses(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram on a non-blocking socket, if one is waiting.
-pub(crate) fn receive(socket: &UdpSocket, buffer: &mut [u8]) -> Option<ReceivedDatagramInfo> {
+pub fn receive(socket: &UdpSocket, buffer: &mut [u8]) -> Option<ReceivedDatagramInfo> {
     try_receive(&SockRef::from(socket), buffer).ok()
 }
 
 /// Waits for a datagram. It skips the errors of Windows that concern one datagram only.
-pub(crate) async fn next_datagram(
+pub async fn next_datagram(
     socket: &tokio::net::UdpSocket,
     buffer: &mut [u8],
 ) -> io::Result<(usize, SocketAddr)> {
@@ -77,10 +78,7 @@ pub(crate) async fn next_datagram(
 /// Waits for a datagram on a connected socket. Fails if the other side's port is closed.
 ///
 /// Wine reports a closed port only as readiness, which never ends. tokio's `recv` would retry forever, without yielding.
-pub(crate) async fn next_response(
-    socket: &tokio::net::UdpSocket,
-    buffer: &mut [u8],
-) -> io::Result<usize> {
+pub async fn next_response(socket: &tokio::net::UdpSocket, buffer: &mut [u8]) -> io::Result<usize> {
     loop {
         let ready = socket.ready(Interest::READABLE | Interest::ERROR).await?;
         match socket.try_recv(buffer) {
@@ -97,17 +95,12 @@ pub(crate) async fn next_response(
 }
 
 /// Sends a datagram, from this address if there is one. A datagram that cannot be sent counts as lost.
-pub(crate) fn send(
-    socket: &UdpSocket,
-    datagram: &[u8],
-    to: SocketAddr,
-    from: Option<&LocalAddress>,
-) {
+pub fn send(socket: &UdpSocket, datagram: &[u8], to: SocketAddr, from: Option<&LocalAddress>) {
     let _ = try_send(&SockRef::from(socket), datagram, to, from);
 }
 
 /// Sends a datagram to an IPv4 address, also on a socket for both families.
-pub(crate) fn send_to_v4(socket: &Socket, datagram: &[u8], to: SocketAddrV4) -> io::Result<()> {
+pub fn send_to_v4(socket: &Socket, datagram: &[u8], to: SocketAddrV4) -> io::Result<()> {
     let to = if socket.local_addr()?.is_ipv6() {
         SocketAddr::from((to.ip().to_ipv6_mapped(), to.port()))
     } else {
@@ -117,7 +110,7 @@ pub(crate) fn send_to_v4(socket: &Socket, datagram: &[u8], to: SocketAddrV4) -> 
 }
 
 /// Sets the "don't fragment" bit on the IPv4 datagrams of a socket, where that saves time: on Linux.
-pub(crate) fn skip_fragment_ids(socket: &UdpSocket) {
+pub fn skip_fragment_ids(socket: &UdpSocket) {
     // The datagrams are the same without it.
     #[cfg(target_os = "linux")]
     let _ = linux::forbid_fragments(socket);

@@ -9,12 +9,12 @@ mod portable;
 use self::linux as system;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 use self::portable as system;
-pub(crate) use system::{Batch, Datagram, ReturnPath};
+pub use system::{Batch, Datagram, ReturnPath};
 
 use crate::limits::UDP_ANSWER_BYTES_MAX;
 
 /// Buffer for one answer.
-pub(crate) type Room = [u8; UDP_ANSWER_BYTES_MAX as usize];
+pub type Room = [u8; UDP_ANSWER_BYTES_MAX as usize];
 
 impl Default for Batch {
     fn default() -> Batch {

@@ -10,11 +10,15 @@ mod windows;
 use std::{path::PathBuf, process::Command};
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::{all, groups};
+pub use linux::all;
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+pub(crate) use linux::groups;
 #[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
-pub(crate) use portable::all;
+pub use portable::all;
 #[cfg(windows)]
-pub(crate) use windows::{all, effective_id, effective_id as real_id, name};
+pub(crate) use windows::name;
+#[cfg(windows)]
+pub use {windows::all, windows::effective_id, windows::effective_id as real_id};
 
 /// The id of a user: a number on Unix, a security identifier on Windows. It is `Copy`, `Ord`, `Hash` and `Display`.
 #[cfg(unix)]
@@ -30,30 +34,30 @@ pub(crate) const ROOT: UserId = UserId::SYSTEM;
 
 /// The id of the user whose permissions this process has.
 #[cfg(unix)]
-pub(crate) fn effective_id() -> UserId {
+pub fn effective_id() -> UserId {
     rustix::process::geteuid().as_raw()
 }
 
 /// The id of the user who started this process.
 #[cfg(unix)]
-pub(crate) fn real_id() -> UserId {
+pub fn real_id() -> UserId {
     rustix::process::getuid().as_raw()
 }
 
 /// An account on this machine.
-pub(crate) struct User {
+pub struct User {
     pub name: String,
     pub id: UserId,
     pub home: PathBuf,
 }
 
 /// The first user that meets a condition.
-pub(crate) fn find(is_wanted: impl Fn(&User) -> bool) -> Option<User> {
+pub fn find(is_wanted: impl Fn(&User) -> bool) -> Option<User> {
     all().into_iter().find(is_wanted)
 }
 
 /// A command that root runs as another user, without root's variables.
-pub(crate) fn command_as(program: &str, user: u32, group: u32) -> Command {
+pub fn command_as(program: &str, user: u32, group: u32) -> Command {
     let mut command = Command::new(program);
     command.env_clear().envs(std::env::var_os("PATH").map(|path| ("PATH", path))).current_dir("/");
 

@@ -20,19 +20,19 @@ use self::macos as system;
 use self::windows as system;
 
 /// Whether two directories are on one file system now.
-pub(crate) fn is_same(left: &Path, right: &Path) -> bool {
+pub fn is_same(left: &Path, right: &Path) -> bool {
     device(left).is_some_and(|left| device(right) == Some(left))
 }
 
 /// A word that a local file system keeps after a boot, and that no other file system has.
 ///
 /// FUSE and network file systems have none: they can look the same while their content is absent.
-pub(crate) fn identity(dir: &Path) -> Option<String> {
+pub fn identity(dir: &Path) -> Option<String> {
     system::identity(dir)
 }
 
 /// The path of a directory as no bind mount changes it. On Linux it begins at the root of the directory's file system.
-pub(crate) fn inner_path(dir: &Path) -> PathBuf {
+pub fn inner_path(dir: &Path) -> PathBuf {
     #[cfg(target_os = "linux")]
     if let Some(path) = linux::inner_path(dir) {
         return path;

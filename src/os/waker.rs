@@ -6,9 +6,9 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use self::unix::{Waiter, Waker, pair};
+pub use self::unix::{Waiter, Waker, pair};
 #[cfg(windows)]
-pub(crate) use self::windows::{Waiter, Waker, pair};
+pub use self::windows::{Waiter, Waker, pair};
 
 #[cfg(test)]
 mod tests {

@@ -20,10 +20,8 @@ use windows_sys::Win32::{
     System::Environment::ExpandEnvironmentStringsW,
 };
 
-pub(crate) use self::{
-    security::SecurityDescriptor,
-    sid::{Sid, is_elevated},
-};
+pub use self::sid::is_elevated;
+pub(crate) use self::{security::SecurityDescriptor, sid::Sid};
 
 /// Encodes text as UTF-16 with a final NUL. Fails if the text contains a NUL, at which Windows would cut it short.
 pub(crate) fn wide(text: impl AsRef<OsStr>) -> io::Result<Vec<u16>> {

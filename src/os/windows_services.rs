@@ -8,13 +8,13 @@ mod unix;
 mod windows;
 
 #[cfg(unix)]
-pub(crate) use unix::*;
+pub use unix::*;
 #[cfg(windows)]
-pub(crate) use windows::*;
+pub use windows::*;
 
 /// A service's access to a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ServicePathAccess {
+pub enum ServicePathAccess {
     /// Use the path and everything below it.
     Full,
     /// Read the files directly in a directory.

@@ -9,10 +9,10 @@ use super::{name::Name, record::RecordType};
 use crate::limits::NEGATIVE_TTL;
 
 /// Seconds for which the generated records may be cached (choice: an hour, as they never change).
-pub(crate) const MADE_TTL: u32 = 3600;
+pub const MADE_TTL: u32 = 3600;
 
 /// The name of the server in SOA and NS, in wire form (RFC 6761 section 6.3).
-pub(crate) const SERVER: &[u8] = b"\x09localhost\x00";
+pub const SERVER: &[u8] = b"\x09localhost\x00";
 /// The mailbox of a page, which accepts no mail (RFC 2606 section 2), in wire form.
 const SOA_MAILBOX: &[u8] = b"\x06nobody\x07invalid\x00";
 /// SOA REFRESH, RETRY and EXPIRE, seconds (choice: within RIPE-203's ranges for small zones).
@@ -38,7 +38,7 @@ pub fn soa_rdata(serial: u32) -> [u8; SOA_BYTES] {
 }
 
 /// The data of a page's one NS.
-pub(crate) fn ns_rdata() -> Vec<u8> {
+pub fn ns_rdata() -> Vec<u8> {
     SERVER.to_vec()
 }
 
@@ -48,7 +48,7 @@ pub struct Nameservers(Vec<Name>, SoaFields);
 
 /// The fields of a public domain's SOA that the operator may set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SoaFields {
+pub struct SoaFields {
     /// `None`: `hostmaster` below the zone (RFC 2142 section 7).
     pub mailbox: Option<Name>,
     /// REFRESH, RETRY, EXPIRE and MINIMUM, in seconds.
@@ -70,12 +70,12 @@ impl Nameservers {
 
     /// Sets the mailbox and the timers, which count only for public servers.
     #[must_use]
-    pub(crate) fn with_soa(self, fields: SoaFields) -> Nameservers {
+    pub fn with_soa(self, fields: SoaFields) -> Nameservers {
         Nameservers(self.0, fields)
     }
 
     /// Whether they are public.
-    pub(crate) fn are_public(&self) -> bool {
+    pub fn are_public(&self) -> bool {
         !self.0.is_empty()
     }
 
@@ -90,7 +90,7 @@ impl Nameservers {
     }
 
     /// The data of each NS.
-    pub(crate) fn ns_rdata(&self) -> Vec<Vec<u8>> {
+    pub fn ns_rdata(&self) -> Vec<Vec<u8>> {
         match self.are_public() {
             true => self.0.iter().map(|server| server.wire().to_vec()).collect(),
             false => vec![ns_rdata()],
@@ -100,7 +100,7 @@ impl Nameservers {
 
 /// The addresses of [`SERVER`]. In the root page they are records of its own: there the server's
 /// name lies within the zone, and other software asks for its addresses.
-pub(crate) fn server_addresses() -> [(RecordType, Vec<u8>); 2] {
+pub fn server_addresses() -> [(RecordType, Vec<u8>); 2] {
     [
         (RecordType::A, Ipv4Addr::LOCALHOST.octets().to_vec()),
         (RecordType::AAAA, Ipv6Addr::LOCALHOST.octets().to_vec()),
@@ -110,7 +110,7 @@ pub(crate) fn server_addresses() -> [(RecordType, Vec<u8>); 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::rdata;
+    use crate::rdata;
 
     #[test]
     fn a_public_zone_has_its_own_servers() {

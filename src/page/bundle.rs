@@ -7,6 +7,7 @@
 //! "djdns bundle 1\n"  ( kind: u8  length: u32 big-endian  bytes )*  0xff  SHA-256: 32 bytes
 //! ```
 
+use djdns_base::id::{Id, sha256::Hasher};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -16,13 +17,10 @@ use super::{
         encoded::{StrictCursor, write_list_len, write_octets},
     },
 };
-use crate::{
-    id::{Id, sha256::Hasher},
-    limits::BUNDLE_RECORD_BYTES_MAX,
-};
+use crate::limits::BUNDLE_RECORD_BYTES_MAX;
 
 /// The kind of a record that is a P1-encoded list of encoded entries. All other kinds are those of
-/// [`crate::id::Kind`].
+/// [`djdns_base::id::Kind`].
 pub const ENTRIES: u8 = 0;
 /// The kind of a record with leaves of a page's state, as a P1-encoded list of keys and values
 /// (N5). Of several with one key the last one counts.
@@ -35,7 +33,7 @@ pub const PASSAGE: u8 = 0x21;
 pub const JUMP: u8 = 0x22;
 /// The kind of a log record with a part of a page's state as a peer sent it ([`super::trie_codec`]). Bundles have
 /// [`LEAVES`] instead.
-pub(crate) const PART: u8 = 0x23;
+pub const PART: u8 = 0x23;
 
 /// The first bytes of every bundle.
 const MAGIC: &[u8] = b"djdns bundle 1\n";
@@ -59,14 +57,14 @@ pub enum BundleRefusal {
 }
 
 /// Writes a bundle piece by piece.
-pub(crate) struct Writer(Hasher);
+pub struct Writer(Hasher);
 
 /// One record: its kind and its bytes.
-pub(crate) type Record<'b> = (u8, &'b [u8]);
+pub type Record<'b> = (u8, &'b [u8]);
 
 impl Writer {
     /// Begins a bundle, appending to `out`.
-    pub(crate) fn begin(out: &mut Vec<u8>) -> Writer {
+    pub fn begin(out: &mut Vec<u8>) -> Writer {
         out.extend_from_slice(MAGIC);
         let mut hasher = Hasher::default();
         hasher.update(MAGIC);
@@ -77,7 +75,7 @@ impl Writer {
     ///
     /// # Errors
     /// [`BundleRefusal::RecordTooLarge`]; nothing is appended then.
-    pub(crate) fn record(
+    pub fn record(
         &mut self,
         kind: u8,
         bytes: &[u8],
@@ -96,7 +94,7 @@ impl Writer {
     }
 
     /// Ends the bundle.
-    pub(crate) fn end(mut self, out: &mut Vec<u8>) {
+    pub fn end(mut self, out: &mut Vec<u8>) {
         self.0.update(&[END_MARKER]);
         out.push(END_MARKER);
         out.extend_from_slice(self.0.finish().as_bytes());
@@ -123,7 +121,7 @@ pub fn is_bundle(bytes: &[u8]) -> bool {
 }
 
 /// The kind of a bundle's first record, without any check of the rest.
-pub(crate) fn first_record_kind(bytes: &[u8]) -> Option<u8> {
+pub fn first_record_kind(bytes: &[u8]) -> Option<u8> {
     bytes.strip_prefix(MAGIC)?.first().copied()
 }
 
@@ -139,7 +137,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Record<'_>>, BundleRefusal> {
 ///
 /// # Errors
 /// Any [`BundleRefusal`].
-pub(crate) fn verify_and_iter_records(
+pub fn verify_and_iter_records(
     bytes: &[u8],
 ) -> Result<impl Iterator<Item = Record<'_>>, BundleRefusal> {
     if !is_bundle(bytes) {
@@ -161,7 +159,7 @@ pub(crate) fn verify_and_iter_records(
 }
 
 /// Splits the first bundle from a file of several bundles, without checking its hash.
-pub(crate) fn split_first_bundle(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+pub fn split_first_bundle(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let mut at = is_bundle(bytes).then_some(MAGIC.len())?;
     while next_record(bytes, &mut at).ok()?.is_some() {}
     bytes.split_at_checked(at + 1 + HASH_BYTES)
@@ -188,7 +186,7 @@ fn next_record<'b>(bytes: &'b [u8], at: &mut usize) -> Result<Option<Record<'b>>
 ///
 /// # Errors
 /// [`CodecRefusal`].
-pub(crate) fn read_entries(bytes: &[u8]) -> Result<Vec<Rdata>, CodecRefusal> {
+pub fn read_entries(bytes: &[u8]) -> Result<Vec<Rdata>, CodecRefusal> {
     codec::decode(bytes, BUNDLE_RECORD_BYTES_MAX)
 }
 
@@ -196,7 +194,7 @@ pub(crate) fn read_entries(bytes: &[u8]) -> Result<Vec<Rdata>, CodecRefusal> {
 ///
 /// # Errors
 /// [`CodecRefusal`]; some entries may have been taken then.
-pub(crate) fn visit_entries(bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> Result<(), CodecRefusal> {
+pub fn visit_entries(bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> Result<(), CodecRefusal> {
     for_each_entry(bytes, take)
 }
 
@@ -204,7 +202,7 @@ pub(crate) fn visit_entries(bytes: &[u8], take: &mut dyn FnMut(&[u8])) -> Result
 ///
 /// # Errors
 /// [`CodecRefusal`].
-pub(crate) fn borrow_entries(bytes: &[u8]) -> Result<Vec<&[u8]>, CodecRefusal> {
+pub fn borrow_entries(bytes: &[u8]) -> Result<Vec<&[u8]>, CodecRefusal> {
     let mut entries = Vec::new();
     for_each_entry(bytes, |entry| entries.push(entry))?;
     Ok(entries)
@@ -221,12 +219,12 @@ fn for_each_entry<'b>(bytes: &'b [u8], mut take: impl FnMut(&'b [u8])) -> Result
 }
 
 /// Whether records of this kind are part of a snapshot.
-pub(crate) fn is_of_jump(kind: u8) -> bool {
+pub fn is_of_jump(kind: u8) -> bool {
     [LEAVES, PASSAGE, JUMP].contains(&kind)
 }
 
 /// A key of a page's state and its value.
-pub(crate) type StateLeaf = (Id, Rdata);
+pub type StateLeaf = (Id, Rdata);
 
 /// Completes a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -255,7 +253,7 @@ pub fn write_leaves(leaves: &[StateLeaf]) -> Vec<u8> {
 }
 
 /// [`write_leaves`] of borrowed leaves.
-pub(crate) fn write_rows(rows: &[(&Id, &[u8])]) -> Vec<u8> {
+pub fn write_rows(rows: &[(&Id, &[u8])]) -> Vec<u8> {
     let bytes: usize = rows.iter().map(|(key, value)| 8 + key.as_bytes().len() + value.len()).sum();
     let mut out = Vec::with_capacity(8 + bytes);
     write_list_len(rows.len(), &mut out);

@@ -14,7 +14,7 @@ pub enum ChangeKind {
 
 /// One change of a name's records (RFC 2136 section 2.5).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum RecordUpdate {
+pub enum RecordUpdate {
     Add { name: Name, rtype: RecordType, ttl: u32, rdata: Vec<u8> },
     DeleteSet(Name, RecordType),
     DeleteName(Name),
@@ -23,7 +23,7 @@ pub(crate) enum RecordUpdate {
 
 impl RecordUpdate {
     /// The name that it changes.
-    pub(crate) fn name(&self) -> &Name {
+    pub fn name(&self) -> &Name {
         match self {
             RecordUpdate::Add { name, .. }
             | RecordUpdate::DeleteSet(name, _)
@@ -33,7 +33,7 @@ impl RecordUpdate {
     }
 
     /// The type that it changes. None if it deletes all types.
-    pub(crate) fn rtype(&self) -> Option<RecordType> {
+    pub fn rtype(&self) -> Option<RecordType> {
         match self {
             RecordUpdate::Add { rtype, .. }
             | RecordUpdate::DeleteSet(_, rtype)

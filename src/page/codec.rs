@@ -4,8 +4,8 @@
 //! scan of the raw bytes first refuses every second encoding and names it, and only then serde
 //! reads. The decoded value must encode to the same bytes again.
 
-pub(crate) mod fields;
-pub(crate) mod reader;
+pub mod fields;
+pub mod reader;
 
 use std::io;
 
@@ -87,6 +87,7 @@ impl io::Write for ComparingWriter<'_> {
 }
 
 /// Declares an enum that is encoded as `[tag, body]`, with explicit `u8` tags (P1).
+#[macro_export]
 macro_rules! tagged {
     ($(#[$meta:meta])* $visibility:vis enum $name:ident { $($(#[$doc:meta])* $tag:literal => $variant:ident($body:ty),)+ }) => {
         $(#[$meta])*
@@ -123,7 +124,7 @@ macro_rules! tagged {
         }
     };
 }
-pub(crate) use tagged;
+pub use tagged;
 
 /// Checks one value, and refuses every marker or width with a shorter encoding.
 fn check_canonical_encoding(bytes: &[u8]) -> Result<(), CodecRefusal> {

@@ -3,14 +3,14 @@
 use std::fmt;
 
 use data_encoding::BASE64;
+use djdns_base::id::Id;
 use zeroize::Zeroizing;
 
 use super::{name::Name, record::RecordType};
-use crate::id::Id;
 
 /// A shared secret, and what its holder may change.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Credential {
+pub struct Credential {
     /// The TSIG key name and the HTTP user name.
     pub id: Name,
     /// The TSIG secret. The HTTP password is its base64 form.
@@ -29,12 +29,12 @@ pub(crate) struct Credential {
 
 impl Credential {
     /// The secret as clients take it.
-    pub(crate) fn password(&self) -> Zeroizing<String> {
+    pub fn password(&self) -> Zeroizing<String> {
         Zeroizing::new(BASE64.encode(&self.secret))
     }
 
     /// Whether records of this type may be changed.
-    pub(crate) fn allows_type(&self, rtype: RecordType) -> bool {
+    pub fn allows_type(&self, rtype: RecordType) -> bool {
         self.types.is_empty() || self.types.contains(&rtype)
     }
 }

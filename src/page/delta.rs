@@ -1,14 +1,14 @@
 //! The difference between two versions of an entry, which can be applied to a third version.
 
-pub(crate) mod revision;
+pub mod revision;
 
+use djdns_base::util::sort::CompactSort as _;
 use serde::{Deserialize, Serialize};
 
 use super::{
     entry::{Rdata, RecordSet},
     record::RecordType,
 };
-use crate::util::sort::CompactSort as _;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct EntryDelta {
@@ -17,7 +17,7 @@ pub struct EntryDelta {
 }
 
 /// The records of one type.
-pub(crate) fn find_record_set(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
+pub fn find_record_set(sets: &[RecordSet], rtype: RecordType) -> Option<&RecordSet> {
     sets.iter().find(|set| set.rtype == rtype)
 }
 
@@ -38,7 +38,7 @@ impl EntryDelta {
     }
 
     /// Whether it changes the addresses of the name, or makes the name an alias.
-    pub(crate) fn changes_addresses(&self) -> bool {
+    pub fn changes_addresses(&self) -> bool {
         let types = [RecordType::A, RecordType::AAAA, RecordType::CNAME];
         types.into_iter().any(|rtype| self.changes_type(rtype))
     }
@@ -69,7 +69,7 @@ impl EntryDelta {
     /// Whether nothing of this change is left to do: each changed type is as wanted in `present`, or after a later change of the
     /// same author, or such a change has retried it, or replaced or deleted its records. The first record of a type may be an addition, so it
     /// replaces nothing.
-    pub(crate) fn is_settled(&self, present: &[RecordSet], later: &[EntryDelta]) -> bool {
+    pub fn is_settled(&self, present: &[RecordSet], later: &[EntryDelta]) -> bool {
         let settles = |later: &EntryDelta, rtype| {
             later.after.is_empty() && !later.before.is_empty()
                 || find_record_set(&later.before, rtype).is_some()
@@ -117,7 +117,7 @@ impl EntryDelta {
     /// Makes the change again. A replaced set is replaced again, and an addition or a deletion keeps the records of other changes.
     ///
     /// `added` has the types whose first records were an addition.
-    pub(crate) fn merge(&self, present: &mut Vec<RecordSet>, added: &[RecordType]) {
+    pub fn merge(&self, present: &mut Vec<RecordSet>, added: &[RecordType]) {
         for rtype in self.types() {
             let merged = self.record_set_after_merge(rtype, present, added);
             present.retain(|set| set.rtype != rtype);

@@ -3,6 +3,7 @@
 //! An entry's validity never depends on another entry. Names below a PAGE link or a delegation are
 //! occluded, not invalid; the DNS server tells them apart when it answers.
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -11,14 +12,12 @@ use super::{
     rdata::{self, RdataRefusal, SiteRecord},
     record::{PageLink, RecordType},
 };
-use crate::{
-    id::Id,
-    limits::{ENTRY_BYTES_MAX, PAGE_LINK_TTL, TTL_SECONDS_MAX},
-};
+use crate::limits::{ENTRY_BYTES_MAX, PAGE_LINK_TTL, TTL_SECONDS_MAX};
 
 pub(crate) mod encoded;
 
-pub(crate) use encoded::{EntryRef, Records, Visit};
+pub(crate) use encoded::Visit;
+pub use encoded::{EntryRef, Records};
 
 /// Why an owner name cannot hold these record sets (P8, G3).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -179,12 +178,12 @@ impl RecordSets {
     }
 
     /// The site at this name, if it has one.
-    pub(crate) fn site_record(&self) -> Option<SiteRecord> {
+    pub fn site_record(&self) -> Option<SiteRecord> {
         rdata_for_type(&self.0, RecordType::SITE).find_map(SiteRecord::from_rdata)
     }
 
     /// The page link at this name, if it has one.
-    pub(crate) fn page_link(&self) -> Option<PageLink> {
+    pub fn page_link(&self) -> Option<PageLink> {
         PageLink::from_rdata(&self.get(RecordType::PAGE)?.rdata.first()?.0)
     }
 
@@ -246,7 +245,7 @@ impl Entry {
 
     /// The owner's wire form in encoded bytes, without reading the rest: an array of three whose
     /// first element is `bin 8` (an owner has at most 254 octets). Every admitted entry has one.
-    pub(crate) fn owner_wire(bytes: &[u8]) -> Option<&[u8]> {
+    pub fn owner_wire(bytes: &[u8]) -> Option<&[u8]> {
         match bytes {
             [0x93, 0xc4, len, rest @ ..] => rest.get(..usize::from(*len)),
             _ => None,
@@ -256,7 +255,7 @@ impl Entry {
     /// Whether an encoded entry has no record sets, without reading them: after the owner and the
     /// version, `bin 8` of 32 octets, comes an empty array. `None` when the bytes do not begin like
     /// an entry.
-    pub(crate) fn is_deleted(bytes: &[u8]) -> Option<bool> {
+    pub fn is_deleted(bytes: &[u8]) -> Option<bool> {
         let rest = bytes.get(3 + Entry::owner_wire(bytes)?.len()..)?;
         match rest {
             [0xc4, 32, rest @ ..] => Some(*rest.get(32)? == 0x90),
@@ -265,7 +264,7 @@ impl Entry {
     }
 
     /// Whether an encoded entry is unchanged since the page was founded, without reading the rest.
-    pub(crate) fn is_unchanged_since_genesis(bytes: &[u8]) -> bool {
+    pub fn is_unchanged_since_genesis(bytes: &[u8]) -> bool {
         let version = Entry::owner_wire(bytes).and_then(|owner| bytes.get(5 + owner.len()..));
         version.and_then(|rest| rest.get(..32)) == Some(Id::ZERO.as_bytes())
     }
@@ -274,7 +273,7 @@ impl Entry {
     ///
     /// # Panics
     /// When they were not checked.
-    pub(crate) fn decode_validated(bytes: &[u8]) -> Entry {
+    pub fn decode_validated(bytes: &[u8]) -> Entry {
         let (owner, entry) = read_validated(bytes);
         Entry { owner, version: entry.version(), sets: RecordSets(copy_sets(&entry)) }
     }
@@ -394,7 +393,7 @@ fn encoded_size_bound(sets: &RecordSets, owner: &Owner) -> usize {
 }
 
 /// The data of the records of one type.
-pub(crate) fn rdata_for_type(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item = &[u8]> {
+pub fn rdata_for_type(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<Item = &[u8]> {
     let sets = sets.iter().filter(move |set| set.rtype == rtype);
     sets.flat_map(|set| set.rdata.iter().map(|data| &*data.0))
 }
@@ -478,7 +477,7 @@ mod tests {
         // Of 255 octets, `ff.ct.` takes 7 and the three long labels 192; a length octet is left.
         let check = |last: usize, expect| {
             let text = owner(last);
-            let wire = crate::page::name::parse_labels(&text).unwrap();
+            let wire = crate::name::parse_labels(&text).unwrap();
             let owner = Owner::from_wire(&wire).unwrap();
             let sets = vec![RecordSet {
                 rtype: RecordType::A,

@@ -10,6 +10,7 @@
 //! The kinds are: hidden, branch, leaf, a seat's leaf without its key, the node of the base excerpt in the same place, and a
 //! subtree that is left for a later part. Masks and lengths are encoded as in [`super::trie_codec`].
 
+use djdns_base::{id::Id, key::PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -17,7 +18,6 @@ use super::{
     trie::{DEPTH_MAX, Excerpt, ExcerptNode, Path, ProofRefusal, branch_digest, nibbles_in_mask},
     trie_codec::{PartsRefusal, PieceRefusal, read_id, read_length, take_bytes, write_length},
 };
-use crate::{id::Id, key::PublicKey};
 
 const TAG_HIDDEN: u8 = 0;
 const TAG_BRANCH: u8 = 1;
@@ -33,7 +33,7 @@ const STORED_MEMORY_MAX: usize = 2047 * 1024 * 1024;
 
 /// A subtree that the receiver lacks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct MissingSubtree {
+pub struct MissingSubtree {
     pub path: Path,
     pub digest: Id,
     /// Whether only the digests of its children are wanted, because the receiver may have most of the children.
@@ -41,7 +41,7 @@ pub(crate) struct MissingSubtree {
 }
 
 /// Encodes a part of about `bytes_max` at most. `None` if the excerpt lacks that subtree.
-pub(crate) fn write_part(
+pub fn write_part(
     excerpt: &Excerpt,
     wanted: &MissingSubtree,
     base: Option<&Excerpt>,
@@ -57,7 +57,7 @@ pub(crate) fn write_part(
 }
 
 /// Encodes whole excerpts, each with the previous excerpt as its base.
-pub(crate) fn encode_excerpts(excerpts: &[Excerpt]) -> Vec<u8> {
+pub fn encode_excerpts(excerpts: &[Excerpt]) -> Vec<u8> {
     let mut writer = ExcerptEncoder { out: Vec::new(), bytes_max: usize::MAX, is_outline: false };
     let mut base = None;
     for excerpt in excerpts {
@@ -68,7 +68,7 @@ pub(crate) fn encode_excerpts(excerpts: &[Excerpt]) -> Vec<u8> {
 }
 
 /// Reads what [`encode_excerpts`] wrote. This proves nothing yet.
-pub(crate) fn decode_excerpts(bytes: &[u8]) -> Option<Vec<Excerpt>> {
+pub fn decode_excerpts(bytes: &[u8]) -> Option<Vec<Excerpt>> {
     let mut reader =
         ExcerptDecoder { rest: bytes, sources: &[], memory: 0, memory_max: STORED_MEMORY_MAX };
     let mut excerpts: Vec<Excerpt> = Vec::new();
@@ -296,15 +296,15 @@ impl ExcerptDecoder<'_> {
 }
 
 /// An excerpt that is being fetched. Subtrees that any of the `sources` has in the same place are not requested.
-pub(crate) struct ExcerptFetch(PartialSubtree);
+pub struct ExcerptFetch(PartialSubtree);
 
 impl ExcerptFetch {
-    pub(crate) fn new(digest: Id, sources: &[Excerpt]) -> ExcerptFetch {
+    pub fn new(digest: Id, sources: &[Excerpt]) -> ExcerptFetch {
         ExcerptFetch(PartialSubtree::find_in_sources(&Path::ROOT, digest, sources))
     }
 
     /// The first missing subtrees. A subtree is wanted as an outline if one of `similar` has a branch there.
-    pub(crate) fn missing_subtrees(&self, most: usize, similar: &[Excerpt]) -> Vec<MissingSubtree> {
+    pub fn missing_subtrees(&self, most: usize, similar: &[Excerpt]) -> Vec<MissingSubtree> {
         let mut missing = Vec::new();
         self.0.collect_missing(&Path::ROOT, most, &mut missing);
 
@@ -317,7 +317,7 @@ impl ExcerptFetch {
     }
 
     /// Verifies a part and adds it. Returns the memory of its new nodes.
-    pub(crate) fn verify_and_add_part(
+    pub fn verify_and_add_part(
         &mut self,
         wanted: &MissingSubtree,
         bytes: &[u8],
@@ -343,12 +343,12 @@ impl ExcerptFetch {
         Ok(reader.memory)
     }
 
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         matches!(self.0, PartialSubtree::Complete(_))
     }
 
     /// The excerpt. Until it is complete it proves nothing, and is only a source for another fetch.
-    pub(crate) fn to_excerpt(&self) -> Excerpt {
+    pub fn to_excerpt(&self) -> Excerpt {
         Excerpt::from_root(self.0.to_node())
     }
 }

@@ -3,6 +3,10 @@
 //! It is unsigned: its id is the page id, and that proves it. It names the page's contents only by
 //! a state root.
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{KeyRefusal, PublicKey, RawKey},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -10,11 +14,7 @@ use super::{
     name::Name,
     rdata,
 };
-use crate::{
-    id::{Id, Kind},
-    key::{KeyRefusal, PublicKey, RawKey},
-    limits::*,
-};
+use crate::limits::*;
 
 /// The format that this version of djdns founds and reads.
 const FORMAT_VERSION: u8 = 1;
@@ -212,7 +212,7 @@ fn describe_valid_values(name: &str) -> String {
 }
 
 /// Whether `power` reaches `bp` basis points of `total` (G2).
-pub(crate) fn reaches(power: u128, bp: u16, total: u128) -> bool {
+pub fn reaches(power: u128, bp: u16, total: u128) -> bool {
     power * 10_000 >= u128::from(bp) * total
 }
 
@@ -225,7 +225,7 @@ pub struct Roster {
 
 /// One change of a roster. A new power, or a new key, removes a row and adds a row.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct RosterEdit {
+pub struct RosterEdit {
     /// Has to be a participant.
     pub removed: Option<PublicKey>,
     /// Must not be a participant, unless it is removed.
@@ -234,7 +234,7 @@ pub(crate) struct RosterEdit {
 
 impl Roster {
     /// The total power after an edit. Refuses what [`Roster::admit`] would refuse, without visiting the other rows.
-    pub(crate) fn total_power_after(&self, edit: RosterEdit) -> Result<u64, RosterRefusal> {
+    pub fn total_power_after(&self, edit: RosterEdit) -> Result<u64, RosterRefusal> {
         let removed = edit.removed.and_then(|key| self.power(&key));
         let added = edit.added.map(|(_, power)| power);
 
@@ -248,7 +248,7 @@ impl Roster {
         check_total_power(self.total - removed.map_or(0, u64::from) + added.map_or(0, u64::from))
     }
 
-    pub(crate) fn with_edit(&self, edit: RosterEdit) -> Result<Roster, RosterRefusal> {
+    pub fn with_edit(&self, edit: RosterEdit) -> Result<Roster, RosterRefusal> {
         let total = self.total_power_after(edit)?;
 
         let mut rows = Vec::with_capacity(self.len() + 1);
@@ -261,7 +261,7 @@ impl Roster {
     }
 
     /// The keys whose power differs in another roster, or that only one of the two rosters has. Sorted.
-    pub(crate) fn differing_keys(&self, other: &Roster) -> Vec<PublicKey> {
+    pub fn differing_keys(&self, other: &Roster) -> Vec<PublicKey> {
         let mut keys = Vec::new();
         let mut others = other.rows.iter().peekable();
         for (key, power) in &self.rows {
@@ -308,12 +308,12 @@ impl Roster {
     }
 
     /// The participant at a position, which has to be within the roster.
-    pub(crate) fn key_at(&self, position: usize) -> PublicKey {
+    pub fn key_at(&self, position: usize) -> PublicKey {
         self.rows[position].0
     }
 
     /// T, the sum of all powers.
-    pub(crate) fn total(&self) -> u64 {
+    pub fn total(&self) -> u64 {
         self.total
     }
 
@@ -442,8 +442,9 @@ impl Genesis {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn roster(powers: &[u32]) -> Vec<(RawKey, u32)> {
         let key = |n: usize| SecretKey::from_seed(&[n as u8 + 1; 32]).public().raw();

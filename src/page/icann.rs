@@ -1,14 +1,14 @@
 //! List of the top-level domains in the public DNS, so that no page replaces one unnoticed.
 //!
 //! The list is a copy from the day that its first line gives. Later changes of the root zone are not in it.
-//! [`crate::dns::View`] decides what follows for a name.
+//! `djdns_dns::View` decides what follows for a name.
 
 use std::{collections::HashSet, sync::LazyLock};
 
 use foldhash::quality::RandomState;
 
 /// Whether ICANN delegates this top-level label (lower case, without its length octet).
-pub(crate) fn is_delegated(label: &[u8]) -> bool {
+pub fn is_delegated(label: &[u8]) -> bool {
     DELEGATED_TLDS.contains(label)
 }
 
@@ -16,7 +16,7 @@ static DELEGATED_TLDS: LazyLock<HashSet<&[u8], RandomState>> =
     LazyLock::new(|| delegated_tlds().map(str::as_bytes).collect());
 
 /// All delegated top-level labels, sorted.
-pub(crate) fn delegated_tlds() -> impl Iterator<Item = &'static str> {
+pub fn delegated_tlds() -> impl Iterator<Item = &'static str> {
     include_str!("icann.txt").lines().filter(|line| !line.starts_with('#'))
 }
 

@@ -5,12 +5,10 @@
 
 use std::fmt;
 
+use djdns_base::util::text_file::{LookAlike, look_alike};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use crate::{
-    limits::{LABEL_BYTES_MAX, NAME_BYTES_MAX},
-    util::text_file::{LookAlike, look_alike},
-};
+use crate::limits::{LABEL_BYTES_MAX, NAME_BYTES_MAX};
 
 /// Why a text or bytes are not a domain name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -82,7 +80,8 @@ impl Name {
     }
 
     /// The name in a host. Escapes and wildcards are no part of a host.
-    pub(crate) fn from_host(host: &str) -> Option<Name> {
+    #[doc(hidden)]
+    pub fn from_host(host: &str) -> Option<Name> {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         let mut wire = Vec::with_capacity(host.len() + 2);
         for label in host.split('.') {
@@ -98,7 +97,8 @@ impl Name {
     }
 
     /// This name as a host, without the final dot.
-    pub(crate) fn to_host(&self) -> String {
+    #[doc(hidden)]
+    pub fn to_host(&self) -> String {
         self.to_string().trim_end_matches('.').to_owned()
     }
 
@@ -181,12 +181,14 @@ impl Owner {
     }
 
     /// Whether this is the page's own name.
-    pub(crate) fn is_apex(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_apex(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Whether the leftmost label is `*` (RFC 4592 section 2.1.1).
-    pub(crate) fn is_wildcard(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_wildcard(&self) -> bool {
         self.0.starts_with(b"\x01*")
     }
 
@@ -196,7 +198,8 @@ impl Owner {
     }
 
     /// How many labels there are.
-    pub(crate) fn label_count(&self) -> usize {
+    #[doc(hidden)]
+    pub fn label_count(&self) -> usize {
         label_offsets(&self.0).len()
     }
 
@@ -222,7 +225,7 @@ impl Owner {
 /// # Errors
 /// [`NameRefusal::NotAscii`] when a label has no A-label; or when the text is a web address or has a blank. DNS allows
 /// such names (RFC 2181 section 11), and they are typing errors here.
-pub(crate) fn to_ascii(text: &str) -> Result<String, NameRefusal> {
+pub fn to_ascii(text: &str) -> Result<String, NameRefusal> {
     if let Some((_, host)) = text.split_once("://") {
         let host = host.split(['/', ':', '?', '#']).next().unwrap_or_default();
         return Err(NameRefusal::WebAddress(text.to_owned(), host.to_owned()));
@@ -448,6 +451,13 @@ mod tests {
 
     fn name(text: &str) -> Name {
         Name::parse(text).unwrap()
+    }
+
+    #[test]
+    fn a_name_is_text_only_in_json() {
+        let name = Name::parse("ct").unwrap();
+        assert_eq!(serde_json::to_value(&name).unwrap(), "ct.");
+        assert_eq!(rmp_serde::to_vec(&name).unwrap(), b"\xc4\x04\x02ct\0");
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::{icann, name::Name};
 
 /// Top-level labels that belong to this machine, to local networks or to other naming systems (RFC 6761, 6762, 7686,
 /// 9476, and ICANN's reservation of `internal`).
-pub(crate) const RESERVED_TLDS: [&str; 12] = [
+pub const RESERVED_TLDS: [&str; 12] = [
     "alt",
     "corp",
     "example",
@@ -29,7 +29,7 @@ pub(crate) const RESERVED_TLDS: [&str; 12] = [
 
 /// The use of a name outside the pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OutsideUse {
+pub enum OutsideUse {
     /// It is at or below a top-level domain of the public DNS.
     Public,
     /// It is at or below a label of [`RESERVED_TLDS`], or `arpa.`, which has `home.arpa.` and the reverse zones.
@@ -38,7 +38,7 @@ pub(crate) enum OutsideUse {
 
 impl OutsideUse {
     /// `None` for the root, and for a name that only pages have.
-    pub(crate) fn for_name(name: &Name) -> Option<OutsideUse> {
+    pub fn for_name(name: &Name) -> Option<OutsideUse> {
         let top = name.labels().next_back()?;
         if top == b"arpa" || RESERVED_TLDS.iter().any(|label| label.as_bytes() == top) {
             return Some(OutsideUse::Special);
@@ -47,7 +47,7 @@ impl OutsideUse {
     }
 
     /// The rest of a sentence that begins with the name.
-    pub(crate) fn describe_use(self) -> &'static str {
+    pub fn describe_use(self) -> &'static str {
         match self {
             OutsideUse::Public => "also exists in the public DNS",
             OutsideUse::Special => "is a special name of local networks or the public DNS",
@@ -55,7 +55,7 @@ impl OutsideUse {
     }
 
     /// The names that a page replaces.
-    pub(crate) fn describe_replaced_names(self) -> &'static str {
+    pub fn describe_replaced_names(self) -> &'static str {
         match self {
             OutsideUse::Public => "public names",
             OutsideUse::Special => "local and public names",
@@ -64,20 +64,20 @@ impl OutsideUse {
 }
 
 /// Whether a name is in the tree of reverse lookups.
-pub(crate) fn is_reverse_zone(name: &Name) -> bool {
+pub fn is_reverse_zone(name: &Name) -> bool {
     name.labels().next_back().is_some_and(|top| top == b"arpa")
         && name.labels().all(|label| label != b"home")
 }
 
 /// Whether djdns can make certificates for the names below a name. Without them, only `djdns open` leads to a site.
-pub(crate) fn allows_https(name: &Name) -> bool {
+pub fn allows_https(name: &Name) -> bool {
     let Some(top) = name.labels().next_back() else { return true };
     OutsideUse::for_name(name).is_none()
         && str::from_utf8(top).is_ok_and(is_tld_accepted_by_browsers)
 }
 
 /// Whether browsers accept a host name that ends in this label, which is in lower case.
-pub(crate) fn is_tld_accepted_by_browsers(label: &str) -> bool {
+pub fn is_tld_accepted_by_browsers(label: &str) -> bool {
     let is_host_character = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let is_host_label = (1..=63).contains(&label.len())
         && label.chars().all(is_host_character)

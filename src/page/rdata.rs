@@ -32,20 +32,18 @@ mod wire;
 mod words;
 mod write;
 
-pub(crate) use doubt::{WORD_BYTES_MAX, joining_hint};
+pub use agent::AgentEntry;
+pub use album::Album;
+pub(crate) use doubt::of_target;
+pub use doubt::{WORD_BYTES_MAX, doubt, joining_hint, of_owner};
+pub(crate) use fault::Fault;
 pub(crate) use map_names::map_names;
 use schema::RdataFieldKind;
-pub(crate) use tags::TagsRecord;
-pub(crate) use web::{ServiceRecord, SiteRecord};
+pub use tags::TagsRecord;
+pub use token::{Step, Token, Tokens};
+pub use track::Track;
+pub use web::{ServiceRecord, SiteRecord};
 use words::TokenCursor;
-pub(crate) use {
-    agent::AgentEntry,
-    album::Album,
-    doubt::{doubt, of_owner, of_target},
-    fault::Fault,
-    token::{Step, Token, Tokens},
-    track::Track,
-};
 
 /// Why octets, or a text, are not data of a record type (P8).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -122,7 +120,7 @@ pub fn parse_text(rtype: RecordType, text: &str, origin: &Name) -> Result<Vec<u8
 ///
 /// # Errors
 /// Any [`RdataRefusal`].
-pub(crate) fn parse_words<S: AsRef<str>>(
+pub fn parse_words<S: AsRef<str>>(
     rtype: RecordType,
     words: &[S],
     origin: &Name,
@@ -140,7 +138,7 @@ pub(crate) fn parse_words<S: AsRef<str>>(
 ///
 /// # Errors
 /// When the quotes of a word do not match.
-pub(crate) fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, RdataRefusal> {
+pub fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, RdataRefusal> {
     let mut tokens = Vec::new();
     for word in words.iter().map(AsRef::as_ref) {
         match word.contains('"') {
@@ -156,7 +154,7 @@ pub(crate) fn tokens_of<S: AsRef<str>>(words: &[S]) -> Result<Vec<Token<'_>>, Rd
 ///
 /// # Errors
 /// Any [`RdataRefusal`].
-pub(crate) fn parse_tokens(
+pub fn parse_tokens(
     rtype: RecordType,
     tokens: &[Token<'_>],
     origin: &Name,
@@ -234,7 +232,7 @@ pub(crate) fn is_widely_known(rtype: RecordType) -> bool {
 }
 
 /// The wire forms of the domain names in a record's data, in the order of its fields.
-pub(crate) fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
+pub fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
     let mut reader = wire::RdataReader::new(rdata);
     let mut names = Vec::new();
     for field in schema::fields_for_type(rtype).unwrap_or_default() {
@@ -249,12 +247,12 @@ pub(crate) fn names(rtype: RecordType, rdata: &[u8]) -> Vec<&[u8]> {
 
 /// The wire form of the name to which a record points: for CNAME, DNAME, NS, PTR, MX, SRV, KX,
 /// AFSDB, SVCB, HTTPS and NAPTR. `None` for other types and for octets that do not parse.
-pub(crate) fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
+pub fn target(rtype: RecordType, rdata: &[u8]) -> Option<&[u8]> {
     has_target(rtype).then(|| names(rtype, rdata).first().copied()).flatten()
 }
 
 /// Whether the records of a type point to another name.
-pub(crate) fn has_target(rtype: RecordType) -> bool {
+pub fn has_target(rtype: RecordType) -> bool {
     let pointing = [
         RecordType::CNAME,
         RecordType::DNAME,
@@ -272,13 +270,13 @@ pub(crate) fn has_target(rtype: RecordType) -> bool {
 }
 
 /// The fields in a text of record data. `None` if its quotes do not match, or it begins the generic form.
-pub(crate) fn tokenize_fields(text: &str) -> Option<Vec<Token<'_>>> {
+pub fn tokenize_fields(text: &str) -> Option<Vec<Token<'_>>> {
     let tokens = token::tokenize_line(text).ok()?;
     tokens.first().is_none_or(|first| first.raw != b"\\#").then_some(tokens)
 }
 
 /// Whether the field at this position of a record's data is a domain name.
-pub(crate) fn is_name_field(rtype: RecordType, position: usize) -> bool {
+pub fn is_name_field(rtype: RecordType, position: usize) -> bool {
     let field = schema::fields_for_type(rtype).unwrap_or_default().get(position);
     field.is_some_and(|field| matches!(field.kind, RdataFieldKind::Name))
 }
@@ -288,12 +286,12 @@ pub(crate) fn is_name_field(rtype: RecordType, position: usize) -> bool {
 ///
 /// # Errors
 /// Any [`NameRefusal`] but those about a page.
-pub(crate) fn push_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
+pub fn push_name(raw: &[u8], origin: &Name, out: &mut Vec<u8>) -> Result<(), NameRefusal> {
     parse::parse_domain_name(raw, origin, out)
 }
 
 /// Reads seconds, or weeks, days, hours, minutes and seconds as `1w2d3h4m5s` (as BIND does).
-pub(crate) fn seconds(text: &[u8]) -> Option<u32> {
+pub fn seconds(text: &[u8]) -> Option<u32> {
     parse::time_span_to_seconds(text)
 }
 

@@ -4,9 +4,10 @@
 
 use std::{fmt, str::FromStr};
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
 
-use crate::{id::Id, limits::PAGE_BEACONS_MAX};
+use crate::limits::PAGE_BEACONS_MAX;
 
 /// A DNS record type (RFC 1035 section 3.2.2, IANA "Resource Record (RR) TYPEs").
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -92,7 +93,8 @@ impl RecordType {
     }
 
     /// Whether records of this type list music.
-    pub(crate) fn is_music(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_music(self) -> bool {
         [Self::TRACK, Self::ALBUM, Self::TAGS].contains(&self)
     }
 

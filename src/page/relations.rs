@@ -19,11 +19,7 @@ pub struct NameReference {
 }
 
 /// The references in the records of one name.
-pub(crate) fn find_references(
-    page: &Name,
-    source: &Owner,
-    sets: &[RecordSet],
-) -> Vec<NameReference> {
+pub fn find_references(page: &Name, source: &Owner, sets: &[RecordSet]) -> Vec<NameReference> {
     let mut found = Vec::new();
     for set in sets {
         for target in find_targets_in_page(page, std::slice::from_ref(set)) {
@@ -37,7 +33,7 @@ pub(crate) fn find_references(
 }
 
 /// Whether a change removes a name, or the last of its records that give an address.
-pub(crate) fn loses_addresses(before: &[RecordSet], after: &[RecordSet]) -> bool {
+pub fn loses_addresses(before: &[RecordSet], after: &[RecordSet]) -> bool {
     let gives_address = |set: &RecordSet| {
         use RecordType as Type;
         [Type::A, Type::AAAA, Type::CNAME, Type::SITE, Type::SERVICE].contains(&set.rtype)
@@ -52,7 +48,7 @@ pub(crate) fn loses_addresses(before: &[RecordSet], after: &[RecordSet]) -> bool
 }
 
 /// The type among the records `sets` of the name `at` that hides a record at `owner`. `at` is `owner` or a name above it.
-pub(crate) fn find_occluding_type(
+pub fn find_occluding_type(
     at: &Owner,
     sets: &[RecordSet],
     owner: &Owner,
@@ -77,7 +73,7 @@ pub(crate) fn find_occluding_type(
 }
 
 /// The names in a page to which these records point.
-pub(crate) fn find_targets_in_page(page: &Name, sets: &[RecordSet]) -> Vec<Owner> {
+pub fn find_targets_in_page(page: &Name, sets: &[RecordSet]) -> Vec<Owner> {
     let mut targets = Vec::new();
     for set in sets {
         for data in &set.rdata {

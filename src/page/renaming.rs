@@ -2,10 +2,11 @@
 //!
 //! The author of a renaming and each member who compares the two pages use this function, so its results must not change.
 
-pub(crate) mod open;
+pub mod open;
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::sort::CompactSort as _;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -14,7 +15,6 @@ use super::{
     rdata,
     record::RecordType,
 };
-use crate::util::sort::CompactSort as _;
 
 /// The types whose data is text for programs, which may contain a name.
 const TEXT_TYPES: [RecordType; 5] =
@@ -22,7 +22,7 @@ const TEXT_TYPES: [RecordType; 5] =
 
 /// The entries of a page under its new name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct RenamedEntries {
+pub struct RenamedEntries {
     /// In the order of the given entries.
     pub entries: Vec<(Owner, RecordSets)>,
     /// What a person has to do, sorted.
@@ -31,7 +31,7 @@ pub(crate) struct RenamedEntries {
 
 /// The part of an entry that is bound to the old name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum OldNameDependency {
+pub enum OldNameDependency {
     /// A link to a subpage or claimed name, whose genesis has its full name (P6). The link and the entries below it are dropped.
     Link,
     /// A delegation. It is kept, but its servers and its DS records know only the old name.
@@ -43,7 +43,7 @@ pub(crate) enum OldNameDependency {
 /// An entry that is invalid under the new name, usually because a name gets too long.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the entry `{owner}` does not fit under the new name: {refusal}")]
-pub(crate) struct RenameError {
+pub struct RenameError {
     pub owner: Owner,
     pub refusal: EntryRefusal,
 }
@@ -51,7 +51,7 @@ pub(crate) struct RenameError {
 /// Moves entries from the page `from` to the page `to`, with the names at or below `from` in their data.
 ///
 /// If both names are equal, the entries stay as they are, links included.
-pub(crate) fn rename_entries(
+pub fn rename_entries(
     entries: Vec<(Owner, Vec<RecordSet>)>,
     from: &Name,
     to: &Name,
@@ -92,7 +92,7 @@ pub(crate) fn rename_entries(
 }
 
 /// The name below `to` that corresponds to a name below `from`. `None` for any other name, or if the result is too long.
-pub(crate) fn rebase_name(name: &Name, from: &Name, to: &Name) -> Option<Name> {
+pub fn rebase_name(name: &Name, from: &Name, to: &Name) -> Option<Name> {
     name.relative_to(from).ok()?.at(to).ok()
 }
 
@@ -107,7 +107,7 @@ fn rebase_names_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
 }
 
 /// Replaces exactly the name `from` in the data of a record set.
-pub(crate) fn replace_name_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
+pub fn replace_name_in_set(set: &mut RecordSet, from: &Name, to: &Name) {
     map_names_in_set(set, &|wire| {
         wire.eq_ignore_ascii_case(from.wire()).then(|| to.wire().to_vec())
     });

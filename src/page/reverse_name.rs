@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 /// An address prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct AddressPrefix {
+pub struct AddressPrefix {
     is_ipv6: bool,
     /// The address, in the highest bits.
     bits: u128,
@@ -27,7 +27,7 @@ impl AddressPrefix {
         AddressPrefix { is_ipv6: false, bits: (u16::from_be_bytes(first) as u128) << 112, length }
     }
 
-    pub(crate) fn new(address: IpAddr, length: u8) -> AddressPrefix {
+    pub fn new(address: IpAddr, length: u8) -> AddressPrefix {
         let bits = match address {
             IpAddr::V4(address) => u128::from(address.to_bits()) << 96,
             IpAddr::V6(address) => address.to_bits(),
@@ -36,7 +36,7 @@ impl AddressPrefix {
     }
 
     /// The network of a name in wire form. It ends before a label that is no part of an address, such as `0/25` (RFC 2317).
-    pub(crate) fn from_reverse_name(wire: &[u8]) -> Option<AddressPrefix> {
+    pub fn from_reverse_name(wire: &[u8]) -> Option<AddressPrefix> {
         let mut rest = wire.strip_suffix(b"\x04arpa\0")?;
         let mut labels = Vec::new();
         while let Some((length, tail)) = rest.split_first() {
@@ -62,7 +62,7 @@ impl AddressPrefix {
         Some(network)
     }
 
-    pub(crate) fn is_within(self, networks: &[AddressPrefix]) -> bool {
+    pub fn is_within(self, networks: &[AddressPrefix]) -> bool {
         networks.iter().any(|outer| {
             let shared = (outer.bits ^ self.bits).leading_zeros().min(self.length);
             outer.is_ipv6 == self.is_ipv6 && shared >= outer.length
@@ -71,12 +71,12 @@ impl AddressPrefix {
 }
 
 /// Whether a name in wire form is in a reverse zone of private addresses.
-pub(crate) fn is_private(wire: &[u8]) -> bool {
+pub fn is_private(wire: &[u8]) -> bool {
     AddressPrefix::from_reverse_name(wire)
         .is_some_and(|network| network.is_within(&PRIVATE_PREFIXES))
 }
 
-pub(crate) fn is_loopback(wire: &[u8]) -> bool {
+pub fn is_loopback(wire: &[u8]) -> bool {
     AddressPrefix::from_reverse_name(wire)
         .is_some_and(|network| network.is_within(&LOOPBACK_PREFIXES))
 }
@@ -84,7 +84,7 @@ pub(crate) fn is_loopback(wire: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::name::Name;
+    use crate::name::Name;
 
     #[test]
     fn only_private_networks_are_private() {

@@ -5,6 +5,11 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::{Id, sha256::BatchHasher},
+    key::{KeyRefusal, PublicKey},
+};
+
 use super::{
     Head, KEY_HASH_BATCH_SIZE, LeafKind, Page, RawParameters, RollRefusal, check_initial_entry,
     encode_parameters_leaf, encode_participant_leaf,
@@ -15,11 +20,7 @@ use super::{
     read_seat,
     trie::Trie,
 };
-use crate::{
-    id::{Id, sha256::BatchHasher},
-    key::{KeyRefusal, PublicKey},
-    limits::FOUNDING_ENTRIES_MAX,
-};
+use crate::limits::FOUNDING_ENTRIES_MAX;
 
 /// Why a leaf does not belong to a page's state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -85,7 +86,7 @@ impl Page {
     ///
     /// # Errors
     /// Any [`StateRefusal`].
-    pub(crate) fn at_seal(
+    pub fn at_seal(
         genesis: Arc<Genesis>,
         head: Head,
         state_root: &Id,
@@ -99,7 +100,7 @@ impl Page {
     ///
     /// # Errors
     /// Any [`StateRefusal`].
-    pub(crate) fn at_founding(genesis: Arc<Genesis>, state: Trie) -> Result<Page, StateRefusal> {
+    pub fn at_founding(genesis: Arc<Genesis>, state: Trie) -> Result<Page, StateRefusal> {
         let root = genesis.raw().state_root;
         let head = Head { height: 0, seal: genesis.id(), time: genesis.raw().created };
         let founders = initial_state(&genesis, &[]).unwrap_or_default();
@@ -128,7 +129,7 @@ impl Page {
     ///
     /// # Errors
     /// Any [`StateRefusal`].
-    pub(crate) fn at_known_seal(
+    pub fn at_known_seal(
         genesis: Arc<Genesis>,
         head: Head,
         state_root: &Id,
@@ -138,12 +139,12 @@ impl Page {
     }
 
     /// The genesis, to be shared.
-    pub(crate) fn shared_genesis(&self) -> Arc<Genesis> {
+    pub fn shared_genesis(&self) -> Arc<Genesis> {
         self.genesis.clone()
     }
 
     /// The encoded entry in a leaf; `None` for any other leaf.
-    pub(crate) fn entry_of(value: &[u8]) -> Option<&[u8]> {
+    pub fn entry_of(value: &[u8]) -> Option<&[u8]> {
         value
             .split_first()
             .filter(|(tag, _)| **tag == LeafKind::Entry as u8)
@@ -167,7 +168,7 @@ impl Page {
 
     /// An entry's leaf from its parts, with its key; `None` when the owner is too long. Checks
     /// nothing.
-    pub(crate) fn entry_leaf(owner: &[u8], version: &Id, sets: &[u8]) -> Option<(Id, Box<[u8]>)> {
+    pub fn entry_leaf(owner: &[u8], version: &Id, sets: &[u8]) -> Option<(Id, Box<[u8]>)> {
         let mut value = Vec::new();
         let key = Page::write_entry_leaf(owner, version, sets, &mut value)?;
         Some((key, value.into()))
@@ -346,12 +347,11 @@ fn read_leaf_unchecked(value: &[u8]) -> Result<LeafContent, LeafRefusal> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
     use crate::{
-        key::SecretKey,
-        page::{
-            Name, Owner, RawGenesis, RecordSets, Seat, encode_leaf, record::RecordType, roster_rows,
-        },
+        Name, Owner, RawGenesis, RecordSets, Seat, encode_leaf, record::RecordType, roster_rows,
     };
 
     fn page() -> Page {

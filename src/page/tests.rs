@@ -1,7 +1,9 @@
 //! Founding, admitting and reopening pages.
 
+use djdns_base::key::SecretKey;
+
 use super::*;
-use crate::{key::SecretKey, page::state::LeafRefusal};
+use crate::state::LeafRefusal;
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()

@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use crate::id::Id;
+use djdns_base::id::Id;
 
 mod builder;
 mod edit;
@@ -20,25 +20,24 @@ mod hash;
 mod levels;
 mod node;
 mod part;
-pub(crate) mod partial;
+pub mod partial;
 mod piece;
 mod proof;
 mod shape;
 mod subtree;
 
-pub(crate) use builder::Builder;
-pub(crate) use excerpt::Excerpt;
+pub use builder::Builder;
+use edit::{insert, insert_subtree, remove};
+pub use excerpt::Excerpt;
 pub(super) use excerpt::{ExcerptNode, branch_digest, nibbles_in_mask};
-pub use fetch::Fetch;
-pub(crate) use fetch::{FetchedLeaves, WHOLE, Want};
+pub use fetch::{Fetch, FetchedLeaves, WHOLE, Want};
+use hash::{empty_hash, leaf_hash, node_hash};
+use node::{LeafKeyValue, TrieNode};
 pub(crate) use part::{Part, VisitedNode};
 pub use piece::Path;
 pub(crate) use piece::{Nodes, Piece};
-pub(crate) use proof::{Proof, ProofRefusal};
-
-use edit::{insert, insert_subtree, remove};
-use hash::{empty_hash, leaf_hash, node_hash};
-use node::{LeafKeyValue, TrieNode};
+pub(crate) use proof::Proof;
+pub use proof::ProofRefusal;
 use shape::build_subtree;
 use subtree::{LeafIter, Subtree};
 
@@ -172,7 +171,7 @@ impl Trie {
     }
 
     /// A proof that `key` has its value, or has none, under [`Trie::root`].
-    pub(crate) fn prove(&self, key: &Id) -> Proof {
+    pub fn prove(&self, key: &Id) -> Proof {
         let mut steps = Vec::new();
         let mut next = self.root.as_ref().map(Subtree::Node);
         while let Some(tree) = next

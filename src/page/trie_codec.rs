@@ -14,15 +14,14 @@
 
 use std::ops::Range;
 
+use djdns_base::id::{Id, sha256::BatchHasher};
+
 use super::push_owner_key;
 use crate::{
-    id::{Id, sha256::BatchHasher},
+    Page,
+    entry::Rdata,
     limits::ENTRY_BYTES_MAX,
-    page::{
-        Page,
-        entry::Rdata,
-        trie::{Nodes, Part, Path, Piece, ProofRefusal, Trie, VisitedNode},
-    },
+    trie::{Nodes, Part, Path, Piece, ProofRefusal, Trie, VisitedNode},
 };
 
 /// Why an encoded part is refused.
@@ -67,12 +66,12 @@ pub fn write(piece: &Piece) -> Vec<u8> {
 }
 
 /// Encodes [`Trie::piece`], or nothing if the path leads to no node.
-pub(crate) fn write_piece(trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
+pub fn write_piece(trie: &Trie, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
     TrieEncoder::default().encode_piece(trie, path, bytes_max)
 }
 
 /// [`write_piece`] of a page's state. Its keys were checked when the page was built, so they are not hashed again.
-pub(crate) fn write_state_piece(page: &Page, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
+pub fn write_state_piece(page: &Page, path: &Path, bytes_max: usize) -> Option<Vec<u8>> {
     TrieEncoder { has_checked_keys: true, ..TrieEncoder::default() }.encode_piece(
         page.state(),
         path,
@@ -146,7 +145,7 @@ fn write_delta_from_previous(last: &mut Vec<u8>, next: &[u8], out: &mut Vec<u8>)
 }
 
 /// Writes a length.
-pub(crate) fn write_length(mut n: usize, out: &mut Vec<u8>) {
+pub fn write_length(mut n: usize, out: &mut Vec<u8>) {
     while n > 0x7f {
         out.push(n as u8 | 0x80);
         n >>= 7;
@@ -171,10 +170,7 @@ pub fn read(bytes: &[u8], bytes_max: usize) -> Result<Piece, PartsRefusal> {
 ///
 /// # Errors
 /// Any [`PartsRefusal`].
-pub(crate) fn read_leaves(
-    bytes: &[u8],
-    bytes_max: usize,
-) -> Result<Vec<(Id, Rdata)>, PartsRefusal> {
+pub fn read_leaves(bytes: &[u8], bytes_max: usize) -> Result<Vec<(Id, Rdata)>, PartsRefusal> {
     let mut reader = PartReader::new(bytes, bytes_max);
     let mut leaves = Vec::new();
     while let Some(node) = reader.read_next()? {
@@ -187,7 +183,7 @@ pub(crate) fn read_leaves(
 
 /// Why an encoded part is not the requested one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PieceRefusal {
+pub enum PieceRefusal {
     #[error(transparent)]
     Encoding(#[from] PartsRefusal),
     #[error(transparent)]
@@ -195,7 +191,7 @@ pub(crate) enum PieceRefusal {
 }
 
 /// Decodes the nodes of a part one after the other, in the same memory.
-pub(crate) struct PartReader<'b> {
+pub struct PartReader<'b> {
     rest: &'b [u8],
     bytes_max: usize,
     /// Uncompressed bytes so far.
@@ -231,7 +227,7 @@ impl Nodes for PartReader<'_> {
 
 impl<'b> PartReader<'b> {
     /// Begins a part with at most this number of uncompressed bytes.
-    pub(crate) fn new(bytes: &'b [u8], bytes_max: usize) -> PartReader<'b> {
+    pub fn new(bytes: &'b [u8], bytes_max: usize) -> PartReader<'b> {
         PartReader {
             rest: bytes,
             bytes_max,
@@ -355,7 +351,7 @@ fn read_delta_from_previous(last: &mut Vec<u8>, rest: &mut &[u8]) -> Result<(), 
 }
 
 /// Reads a length below 2^28.
-pub(crate) fn read_length(rest: &mut &[u8]) -> Result<usize, PartsRefusal> {
+pub fn read_length(rest: &mut &[u8]) -> Result<usize, PartsRefusal> {
     let mut length = 0;
     for at in 0..4 {
         let octet = take_bytes(rest, 1)?[0];
@@ -374,7 +370,7 @@ pub(super) fn read_id(rest: &mut &[u8]) -> Result<Id, PartsRefusal> {
     octets.try_into().map(Id::from_bytes).map_err(|_| PartsRefusal::Truncated)
 }
 
-pub(crate) fn take_bytes<'b>(rest: &mut &'b [u8], count: usize) -> Result<&'b [u8], PartsRefusal> {
+pub fn take_bytes<'b>(rest: &mut &'b [u8], count: usize) -> Result<&'b [u8], PartsRefusal> {
     let (taken, after) = rest.split_at_checked(count).ok_or(PartsRefusal::Truncated)?;
     *rest = after;
     Ok(taken)

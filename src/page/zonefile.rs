@@ -11,16 +11,18 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::util::{
+    text_file,
+    text_file::{LookAlike, TextFault},
+};
+
 use super::{
     entry::{Entry, EntryRefusal, RecordSets},
     name::{Name, NameRefusal, Owner},
     rdata::{RdataRefusal, Step, Tokens},
     record::{RecordType, UnknownType},
 };
-use crate::{
-    limits::ENTRY_BYTES_MAX,
-    util::text_file::{self, LookAlike, TextFault},
-};
+use crate::limits::ENTRY_BYTES_MAX;
 
 mod foreign;
 mod generate;
@@ -30,18 +32,18 @@ mod read;
 mod records;
 mod write;
 
-pub(crate) use foreign::{Neighbours, refused_alone, server, servers_of};
-pub(crate) use order::compare_owners as canonical;
-pub(crate) use origin::DeclaredOrigin;
+pub use foreign::{Neighbours, refused_alone, server, servers_of};
+pub use order::compare_owners as canonical;
+pub use origin::DeclaredOrigin;
 pub use write::write;
-pub(crate) use write::{Writer, is_export};
+pub use write::{Writer, is_export};
 
 /// Warnings that are kept in full; the rest are counted (choice: a screenful).
 pub(crate) const WARNINGS_MAX: usize = 20;
 /// Lines that the `$GENERATE` of a file may stand for (choice: a million, as in the largest measured page).
 pub(crate) const GENERATED_MAX: usize = 1_000_000;
 /// Seconds, when neither the file nor its SOA has a TTL (choice: an hour, as most servers do).
-pub(crate) const TTL_DEFAULT: u32 = 3600;
+pub const TTL_DEFAULT: u32 = 3600;
 
 /// The contents of a zone file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -55,7 +57,7 @@ pub struct ZoneContents {
     /// The number of further warnings.
     pub more_warnings: usize,
     /// The number of owners and records that a page cannot hold. Each has a warning.
-    pub(crate) left_out: usize,
+    pub left_out: usize,
 }
 
 /// The place and reason of a refusal. No record of the file is used then.
@@ -142,16 +144,16 @@ pub fn read(
 }
 
 /// Receives each entry of a zone file, encoded as an initial entry of a page (P9).
-pub(crate) type EntryCallback<'e> = &'e mut dyn FnMut(&[u8]);
+pub type EntryCallback<'e> = &'e mut dyn FnMut(&[u8]);
 
 /// The owner and the record sets of an entry from [`read_encoded`].
-pub(crate) fn decode_entry(entry: &[u8]) -> (Owner, RecordSets) {
+pub fn decode_entry(entry: &[u8]) -> (Owner, RecordSets) {
     let Entry { owner, sets, .. } = Entry::decode_validated(entry);
     (owner, sets)
 }
 
 /// [`read`] that passes the entries to `each`, and leaves them out of the result. An error may follow any entry.
-pub(crate) fn read_encoded(
+pub fn read_encoded(
     text: &[u8],
     page: &Name,
     progress: &mut dyn FnMut(usize),
@@ -169,7 +171,7 @@ pub(crate) fn read_encoded(
 }
 
 /// Whether the buffers that [`read`] reserves for a text can be allocated.
-pub(crate) fn fits_in_memory(text: &[u8]) -> bool {
+pub fn fits_in_memory(text: &[u8]) -> bool {
     records::RecordCollector::try_reserve_for_text(text).is_some()
 }
 

@@ -9,11 +9,10 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::key::PublicKey;
+use djdns_network::{AskError, ProgressCallback};
+
 use super::{PeersContext, lock};
-use crate::{
-    key::PublicKey,
-    network::{AskError, ProgressCallback},
-};
 
 /// Requests that the same releases understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -158,8 +157,9 @@ mod tests {
         task::{Context, Poll, Waker},
     };
 
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn peer() -> PublicKey {
         SecretKey::from_seed(&[1; 32]).public()

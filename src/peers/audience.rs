@@ -2,15 +2,12 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{Direction, message::Request};
+
 use super::{PeersContext, ability::RequestFamily, hooks::PeerHooks};
-use crate::{
-    hooks::Features,
-    id::Id,
-    key::PublicKey,
-    random,
-    runtime::spawn_blocking,
-    sync::{Direction, message::Request},
-};
+use crate::{hooks::Features, random};
 
 impl PeersContext {
     pub(super) fn reads_masks(&self, peer: &PublicKey) -> bool {

@@ -4,7 +4,7 @@
 
 use std::{collections::HashMap, net::SocketAddr, time::Duration};
 
-use crate::{time::Tick, util::backoff::Backoff};
+use djdns_base::{time::Tick, util::backoff::Backoff};
 
 /// For an address that may work (choice: a restart is noticed soon).
 const LIKELY_ADDRESS_BACKOFF: Backoff =

@@ -6,19 +6,18 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::key::PublicKey;
+use djdns_network::{ConnectError, Network, Peer, PeerLook, limits::NETWORK_ADDRESSES_TRIED_MAX};
+use djdns_page::reverse_name;
+use djdns_sync::{introduction::ConnectionPath, limits::NETWORK_HANDSHAKE_TIME};
 use tokio::task::JoinSet;
 
 use super::{PeersContext, reachability::as_public_ipv4};
 use crate::{
     clock,
-    key::PublicKey,
-    limits::{NETWORK_ADDRESSES_TRIED_MAX, NETWORK_HANDSHAKE_TIME},
-    network::{ConnectError, Network, Peer, PeerLook},
     node::root_names::local_networks,
-    page::reverse_name,
     peers::{call_pauses::DialBackoffs, lock, reachability::is_global},
     random,
-    sync::introduction::ConnectionPath,
 };
 
 /// An address that only the default route leads to (RFC 5737). Nothing is sent there.

@@ -2,17 +2,15 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use djdns_base::{key::PublicKey, time::Tick, util::collect::CollectTree as _};
+use djdns_page::{codec, name::Name};
+use djdns_sync::{
+    How, Input, NetworkFacts, SourceReport, SyncEngine,
+    limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
+};
 use tokio::time::sleep;
 
 use super::{PeersContext, ability::RequestFamily, web};
-use crate::{
-    key::PublicKey,
-    limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
-    page::{codec, name::Name},
-    sync::{How, Input, NetworkFacts, SourceReport, SyncEngine},
-    time::Tick,
-    util::collect::CollectTree as _,
-};
 
 /// The shortest pause between observations, after an event (choice).
 const OBSERVATION_PAUSE_MIN: Duration = Duration::from_millis(250);

@@ -5,18 +5,19 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
+use djdns_base::key::PublicKey;
+use djdns_network::{CloseReason, ConnectionHandler, Misbehaviour, Peer};
+use djdns_sync::{Input, parent_report::ParentReport, request_kind::RequestKind};
+
 use super::{PeersContext, hooks::PeerHooks, lock};
 use crate::{
     clock,
     hooks::Features,
-    key::PublicKey,
-    network::{CloseReason, ConnectionHandler, Misbehaviour, Peer},
     node::{
         flow,
         history::backfill::read_genesis_entries,
         petitions::{outbox, polls},
     },
-    sync::{self, Input, parent_report::ParentReport, request_kind::RequestKind},
 };
 
 /// Handles the connections of the network.
@@ -108,7 +109,7 @@ impl ConnectionHandler for PeerConnectionHandler {
             RequestKind::Sync | RequestKind::Ladder => {
                 shared.on_hosts_request(&request);
                 let handed = shared.handed.load();
-                sync::answer(&peer.key, peer.address, &request, &*shared.node, &handed)
+                djdns_sync::answer(&peer.key, peer.address, &request, &*shared.node, &handed)
             }
             RequestKind::Content => shared.answer_content_request(&peer.key, &request),
             RequestKind::Introduction => shared.answer_introduction_request(&peer.key, &request),
@@ -116,14 +117,16 @@ impl ConnectionHandler for PeerConnectionHandler {
             RequestKind::Membership => shared.answer_membership_query(&peer.key, &request),
             RequestKind::Agents => Features::answer_peer_request(&shared.node, peer, &request),
             RequestKind::Probe => shared.answer_probe_request(&peer.key, &request),
-            RequestKind::SmallPage => sync::small_page_response(&peer.key, &request, &*shared.node),
+            RequestKind::SmallPage => {
+                djdns_sync::small_page_response(&peer.key, &request, &*shared.node)
+            }
             RequestKind::WebAddresses => {
                 super::web::exchange::answer_address_request(shared, &peer.key, &request)
             }
             RequestKind::Proofs => {
                 let founding =
                     |page: &_, position| read_genesis_entries(&shared.node, page, position);
-                sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
+                djdns_sync::proofs::respond(&peer.key, &request, &*shared.node, &founding)
             }
             RequestKind::Report => super::calls::receive_report(shared, peer.key, &request),
             RequestKind::Relay => None,

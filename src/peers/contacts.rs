@@ -2,6 +2,11 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::{Beacon, Code, Short};
+use djdns_network::{ConnectError, Peer};
+use djdns_page::name::Name;
+use djdns_sync::{How, Input, introduction::IntroductionTarget, limits::NETWORK_HANDSHAKE_TIME};
 use tokio::{net::lookup_host, time::sleep};
 
 use super::{
@@ -13,16 +18,9 @@ use crate::{
         failure::Failure,
         report::peers::{ConnectReport, DialledAddress},
     },
-    beacon::{Beacon, Code, Short},
     clock,
     config::peers::Contact,
-    key::PublicKey,
-    limits::{
-        CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT, NETWORK_HANDSHAKE_TIME,
-    },
-    network::{ConnectError, Peer},
-    page::name::Name,
-    sync::{How, Input, introduction::IntroductionTarget},
+    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT},
 };
 
 impl PeersService {

@@ -1,6 +1,6 @@
 //! Moves content between this node and its peers (C3).
 //!
-//! [`crate::content::fetch`] decides which peer sends which piece. Each content has a task of its own, which asks, checks
+//! [`djdns_content::fetch`] decides which peer sends which piece. Each content has a task of its own, which asks, checks
 //! and stores. Unfinished contents are served as well, as far as they are here.
 
 pub(crate) mod download;
@@ -15,6 +15,24 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Tick, to_millis},
+};
+use djdns_content::{
+    claims,
+    claims::{ClaimsResponse, FileClaim},
+    fetch::{Ask, Fetch, Outcome},
+    limits::*,
+    message::{HeldPieces, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
+    pieces::Pieces,
+    tree::{Tree, count, length},
+    uploads::Uploads,
+};
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::{codec, entry::Rdata, rdata::Track};
+use djdns_store::content::{ContentStore, DamagedContent, Partial, Pin};
 use futures_util::{StreamExt, stream};
 use tokio::{
     sync::{Notify, Semaphore, watch},
@@ -23,26 +41,7 @@ use tokio::{
 };
 
 use super::{PeersContext, PeersService, ability::RequestFamily, hooks::PeerHooks, lock};
-use crate::{
-    api::error::peer::PeerError,
-    clock,
-    content::{
-        claims::{self, ClaimsResponse, FileClaim},
-        fetch::{Ask, Fetch, Outcome},
-        message::{HeldPieces, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
-        pieces::Pieces,
-        tree::{Tree, count, length},
-        uploads::Uploads,
-    },
-    hooks::Features,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::{codec, entry::Rdata, rdata::Track},
-    runtime::spawn_blocking,
-    store::content::{ContentStore, DamagedContent, Partial, Pin},
-    time::{Tick, to_millis},
-};
+use crate::{api::error::peer::PeerError, clock, hooks::Features, limits::*};
 
 /// Contents that are being fetched, and what is sent and received.
 pub(crate) struct ContentTransfers {

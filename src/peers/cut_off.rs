@@ -6,15 +6,14 @@
 
 use std::time::Duration;
 
+use djdns_base::id::Id;
+use djdns_sync::{How, limits::*, message::Request};
 use futures_util::future::select_ok;
 
 use super::{PeersContext, PeersService, reachability::is_global};
 use crate::{
     api::{peers::DhtState, problem::PeerProblem},
-    discovery,
-    id::Id,
     limits::*,
-    sync::{How, message::Request},
 };
 
 /// How long a command waits for a sign of a peer (choice: several round trips of a slow line).
@@ -74,7 +73,7 @@ impl PeersService {
     /// The verdict for an invitation. A machine without a way to the internet is used on its LAN.
     pub(crate) fn isolation_problem(&self) -> Option<PeerProblem> {
         diagnose_isolation(&self.shared)
-            .filter(|_| discovery::default_routes().iter().any(Option::is_some))
+            .filter(|_| djdns_discovery::default_routes().iter().any(Option::is_some))
     }
 
     /// Whether a peer with this page responds now. Must not be called on a thread of a runtime.

@@ -17,6 +17,19 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{MonotonicClock, Tick},
+    util::backoff::Backoff,
+};
+use djdns_beacon::{Short, limits::*};
+use djdns_discovery::{
+    dht::{Dht, DhtRole, agenda::Agenda, is_public},
+    limits::*,
+};
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::limits::*;
 use lru::LruCache;
 use tokio::{
     sync::{Notify, watch},
@@ -26,22 +39,12 @@ use tokio::{
 
 use super::{PeersContext, current_moment, lock};
 use crate::{
-    api::peers::{self, DhtState},
-    beacon::Short,
-    clock,
-    config::{
-        self,
-        dht::{DhtListen, DhtNode},
-    },
-    discovery::dht::{Dht, DhtRole, agenda::Agenda, is_public},
-    id::Id,
-    key::PublicKey,
+    api::{peers, peers::DhtState},
+    clock, config,
+    config::dht::{DhtListen, DhtNode},
     limits::*,
     node::dht_memory::DhtMemory,
     random,
-    runtime::spawn_blocking,
-    time::{MonotonicClock, Tick},
-    util::backoff::Backoff,
 };
 
 mod entry;

@@ -12,6 +12,22 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    time::Tick,
+};
+use djdns_beacon::{Beacon, hints::ConnectionHints, limits::*};
+use djdns_discovery::{
+    dht::{Dht, DhtKey, JobPriority, doorbell},
+    limits::*,
+};
+use djdns_network::{Peer, PeerLook, limits::*};
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{
+    introduction::{ConnectionPath, IntroductionLimiter, IntroductionTarget},
+    limits::*,
+};
 use futures_util::future::{join_all, join3};
 use tokio::{
     sync::Notify,
@@ -22,19 +38,7 @@ use super::{
     PeersContext, lock,
     reachability::{Reachability, RouterKind, as_public_ipv4, is_global},
 };
-use crate::{
-    api::problem::PeerProblem,
-    beacon::{Beacon, hints::ConnectionHints},
-    clock,
-    discovery::dht::{Dht, DhtKey, JobPriority, doorbell},
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::*,
-    network::{Peer, PeerLook},
-    runtime::spawn_blocking,
-    sync::introduction::{ConnectionPath, IntroductionLimiter, IntroductionTarget},
-    time::Tick,
-};
+use crate::{api::problem::PeerProblem, clock, limits::*};
 
 /// The salt of the item that names a node's introducers (BEP 44).
 const INTRODUCERS_SALT: &[u8] = b"djdns/1/via";

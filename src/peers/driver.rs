@@ -12,6 +12,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, time::Tick};
+use djdns_dns::MissingPage;
+use djdns_os::runtime::panic_message;
+use djdns_sync::{
+    Book, Event, Input, LookupTerms, Output, Pace, SyncEngine, Wish, limits::INTRODUCTIONS_KEPT,
+};
+
 use super::{
     PeersContext,
     calls::{self, ConnectionObserver},
@@ -27,15 +34,10 @@ use super::{
 };
 use crate::{
     clock,
-    dns::MissingPage,
-    id::Id,
     limits::{
         BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_POLL_INTERVAL, INTRODUCTION_AFTER,
-        INTRODUCTIONS_KEPT, MACHINE_REST,
+        MACHINE_REST,
     },
-    runtime::panic_message,
-    sync::{Book, Event, Input, LookupTerms, Output, Pace, SyncEngine, Wish},
-    time::Tick,
 };
 
 /// Starts the thread. The receiver disconnects when the thread has ended.

@@ -13,13 +13,13 @@ use std::{
     net::SocketAddr,
 };
 
-use crate::{
-    api::problem::PeerProblem,
-    beacon::Beacon,
+use djdns_base::{
     key::PublicKey,
-    limits::*,
     time::{Tick, Timestamp},
 };
+use djdns_beacon::Beacon;
+
+use crate::{api::problem::PeerProblem, limits::*};
 
 /// Evidence of duplicate keys.
 #[derive(Debug, Default)]
@@ -183,8 +183,9 @@ fn is_recent(time: Tick, ticks: Tick) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     const NOW: u64 = 1_000_000;
 
@@ -216,7 +217,7 @@ mod tests {
         check(2, NOW + 999, false);
         // A beacon of a run whose clock was ahead.
         check(1, NOW + 1001, false);
-        check(2, NOW + BEACON_LIFE_MAX.as_secs() + 1, false);
+        check(2, NOW + djdns_beacon::limits::BEACON_LIFE_MAX.as_secs() + 1, false);
     }
 
     #[test]

@@ -6,19 +6,20 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_dns::{Fetch as _, MissingPage};
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{
+    endorsements::{EndorsementsRequest, RESPONSE_BYTES_MAX},
+    limits::ASK_PATIENCE,
+};
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::{PeersContext, PeersService, ability::RequestFamily, lock};
 use crate::{
     clock,
-    dns::{Fetch as _, MissingPage},
-    id::Id,
-    key::PublicKey,
-    limits::{ASK_PATIENCE, JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE},
-    runtime::spawn_blocking,
-    sync::endorsements::{EndorsementsRequest, RESPONSE_BYTES_MAX},
-    time::Tick,
+    limits::{JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE},
 };
 
 /// The pause between two rounds of requests that commands cause (choice: one command asks several times).

@@ -2,22 +2,18 @@
 
 use std::{sync::Mutex, time::Duration};
 
+use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_network::{AskError, Network, ProgressCallback};
+use djdns_sync::{
+    AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX, limits::ASK_PATIENCE,
+    request_kind::RequestKind,
+};
 use tokio::{sync::oneshot, time::sleep};
 
 use super::{PeersContext, ability::RequestFamily, queue::EngineJob};
-use crate::{
-    clock,
-    key::PublicKey,
-    limits::{ASK_PATIENCE, REQUEST_PROGRESS_INTERVAL},
-    network::{AskError, Network, ProgressCallback},
-    sync::{
-        AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
-        request_kind::RequestKind,
-    },
-    util::mutex::lock,
-};
+use crate::{clock, limits::REQUEST_PROGRESS_INTERVAL};
 
-/// An [`Output::Ask`](crate::sync::Output::Ask), with the request that is tried first.
+/// An [`Output::Ask`](djdns_sync::Output::Ask), with the request that is tried first.
 pub(super) struct EngineRequest {
     pub ask: AskId,
     pub peer: PublicKey,

@@ -4,6 +4,10 @@
 
 use std::{pin::pin, time::Duration};
 
+use djdns_base::{id::Id, time::Tick};
+use djdns_dns::{Fetch, MissingPage, View, fetch::FetchFuture, limits::MISS_PAGES_ON_THE_WAY_MAX};
+use djdns_page::Page;
+use djdns_sync::{Input, limits::ASKED_PAGE_BYTES_MAX};
 use tokio::time::timeout;
 
 use super::{
@@ -16,16 +20,8 @@ use crate::{
         problem::FetchProgress,
     },
     clock,
-    dns::{Fetch, MissingPage, View, fetch::FetchFuture},
-    id::Id,
-    limits::{
-        ASKED_PAGE_BYTES_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MISS_PAGES_ON_THE_WAY_MAX,
-        PEERS_LOOK_PATIENCE,
-    },
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, PEERS_LOOK_PATIENCE},
     node::{Progress, known_seals, successors::successor_size_limit},
-    page::Page,
-    sync::{self, Input},
-    time::Tick,
 };
 
 impl Fetch for PeersService {
@@ -238,7 +234,7 @@ impl PeersService {
     fn running_fetch_progress(&self, page: &Id) -> FetchProgress {
         let unproved = known_seals::unproved_seal_problem(&self.shared.node.lock_state(), page);
         match self.progress(page) {
-            Some(sync::Progress {
+            Some(djdns_sync::Progress {
                 fetched_bytes: bytes @ 1..,
                 fetched_thousandths: thousandths,
                 ..
@@ -277,7 +273,7 @@ impl PeersService {
     }
 
     /// The progress of a page.
-    pub(crate) fn progress(&self, page: &Id) -> Option<sync::Progress> {
+    pub(crate) fn progress(&self, page: &Id) -> Option<djdns_sync::Progress> {
         let page = *page;
         self.shared
             .query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page))

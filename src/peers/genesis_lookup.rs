@@ -8,19 +8,15 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_beacon::{Beacon, beacons_of_link};
+use djdns_network::PeerLook;
+use djdns_page::{genesis::Genesis, name::Name, record::PageLink};
+use djdns_sync::message::Request;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
-use crate::{
-    beacon::{Beacon, beacons_of_link},
-    clock,
-    id::Id,
-    key::PublicKey,
-    network::PeerLook,
-    page::{genesis::Genesis, name::Name, record::PageLink},
-    sync::message::Request,
-    time::Tick,
-};
+use crate::clock;
 
 /// The longest lookup (choice: a person waits).
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);

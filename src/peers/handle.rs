@@ -5,10 +5,10 @@
 
 use std::sync::{Arc, Mutex, OnceLock};
 
+use djdns_dns::{Fetch, MissingPage, fetch::FetchFuture};
 use tokio::sync::watch;
 
 use super::{PeersService, dht::BootstrapResolver};
-use crate::dns::{Fetch, MissingPage, fetch::FetchFuture};
 
 /// A handle to the peers, which is empty until they have started or are known to be off.
 pub(crate) struct PeersHandle {

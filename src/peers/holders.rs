@@ -9,21 +9,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{backoff::Backoff, collect::CollectTree as _},
+};
+use djdns_beacon::Beacon;
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{Replica, limits::*, message::Request};
 use tokio::{task::JoinSet, time::sleep};
 
 use super::{PeersContext, hooks::PeerHooks, lock};
-use crate::{
-    beacon::Beacon,
-    clock,
-    hooks::Features,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    node::petitions::hosts::hosts,
-    runtime::spawn_blocking,
-    sync::{Replica, message::Request},
-    util::{backoff::Backoff, collect::CollectTree as _},
-};
+use crate::{clock, hooks::Features, limits::*, node::petitions::hosts::hosts};
 
 /// Nodes that may have a content, with their beacons.
 type ContentHolders = Vec<(PublicKey, Option<Beacon>)>;

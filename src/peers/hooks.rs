@@ -2,19 +2,20 @@
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::web_address::WebAddress;
+use djdns_content::claims::StorageOffer;
+use djdns_governance::Governance;
+use djdns_network::{Network, Peer, hooks::NetworkFeature};
+
 use super::PeersContext;
-use crate::{
-    beacon::web_address::WebAddress,
-    content::claims::StorageOffer,
-    governance::Governance,
-    id::Id,
-    key::PublicKey,
-    network::{Network, Peer},
-    node::Node,
-};
+use crate::node::Node;
 
 /// Implemented by [`crate::hooks::Features`].
 pub(crate) trait PeerHooks {
+    /// The protocols that share the sockets of peers.
+    const NETWORK_FEATURES: &[&dyn NetworkFeature];
+
     /// Lets the features accept streams from peers.
     fn accept_streams(node: &Arc<Node>, network: &Network);
 

@@ -1,6 +1,6 @@
 //! Connects to nodes behind routers, with the help of common neighbours (N9).
 //!
-//! [`crate::sync::introduction`] has the messages, the limits, and when an introduced node is called.
+//! [`djdns_sync::introduction`] has the messages, the limits, and when an introduced node is called.
 
 use std::{
     net::SocketAddr,
@@ -8,6 +8,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::Beacon;
+use djdns_network::{ConnectError, Peer, PeerLook};
+use djdns_sync::{
+    How,
+    introduction::{
+        ANSWER_BYTES_MAX, ConnectionPath, DialStep, IntroducedNode, IntroductionLimiter,
+        IntroductionRequest, IntroductionTarget,
+    },
+    limits::*,
+};
 use tokio::{
     sync::watch,
     task::JoinSet,
@@ -15,20 +26,7 @@ use tokio::{
 };
 
 use super::{PeersContext, ability::RequestFamily, lock, reachability::as_public_ipv4};
-use crate::{
-    beacon::Beacon,
-    clock,
-    key::PublicKey,
-    limits::*,
-    network::{ConnectError, Peer, PeerLook},
-    sync::{
-        How,
-        introduction::{
-            ANSWER_BYTES_MAX, ConnectionPath, DialStep, IntroducedNode, IntroductionLimiter,
-            IntroductionRequest, IntroductionTarget,
-        },
-    },
-};
+use crate::{clock, limits::*};
 
 /// How long an introduction waits for the sync engine (choice: it holds a worker that requests for pages need).
 const BEACONS_TIMEOUT: Duration = Duration::from_millis(100);

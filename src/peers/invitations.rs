@@ -1,16 +1,15 @@
 //! The part of invitations that concerns the network: hints for a new invitation, and meeting the node that invited (D8).
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket};
+use djdns_discovery::limits::MEETINGS_MAX;
+use djdns_sync::{How, Input};
+
 use super::{PeersService, doorbell::DialTarget};
 use crate::{
-    beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket},
     clock,
-    id::Id,
-    limits::{
-        INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY, MEETINGS_MAX,
-    },
+    limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY},
     node::dht_memory::AcceptedInvitation,
-    sync::{How, Input},
-    time::Timestamp,
 };
 
 impl PeersService {

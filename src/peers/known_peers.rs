@@ -1,13 +1,11 @@
 //! Stores the address book between runs: known peers, and those that lied (N7).
 
+use djdns_base::id::Id;
+use djdns_store::files;
+use djdns_sync::{Book, LinkedPageHosts, SyncEngine, WebAddressBook, WebAddressSource};
+
 use super::PeersContext;
-use crate::{
-    id::Id,
-    node::Node,
-    random,
-    store::files,
-    sync::{Book, LinkedPageHosts, SyncEngine, WebAddressBook, WebAddressSource},
-};
+use crate::{node::Node, random};
 
 /// Loads the address book. It is empty if it cannot be read.
 pub(crate) fn load_address_book(node: &Node) -> Book {

@@ -2,15 +2,16 @@
 
 use std::sync::{Arc, Weak};
 
+use djdns_base::key::PublicKey;
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{
+    last_heard::{LastSeenRequest, RESPONSE_BYTES_MAX},
+    limits::*,
+};
 use tokio::time::sleep;
 
 use super::{PeersContext, ability::RequestFamily};
-use crate::{
-    key::PublicKey,
-    limits::*,
-    runtime::spawn_blocking,
-    sync::last_heard::{LastSeenRequest, RESPONSE_BYTES_MAX},
-};
+use crate::limits::*;
 
 /// Asks the connected peers at long intervals. New peers are asked when they connect.
 pub(super) async fn poll_last_seen_periodically(shared: Weak<PeersContext>) {

@@ -16,20 +16,22 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, time::Tick};
+use djdns_dns::{
+    MissingPage, PageView, View,
+    limits::{MISS_PATIENCE, MISS_WAITING_MAX},
+};
+use djdns_page::entry_key;
+use djdns_sync::{
+    Pace,
+    limits::{LIGHT_PENDING_NAMES_MAX, MISS_SOUGHT},
+};
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
 use crate::{
     clock,
-    dns::{MissingPage, PageView, View},
-    id::Id,
-    limits::{
-        JOIN_PATIENCE, LIGHT_PENDING_NAMES_MAX, MISS_HOPE, MISS_PATIENCE, MISS_SOUGHT,
-        MISS_WAITING_MAX,
-    },
-    page::entry_key,
-    sync::Pace,
-    time::Tick,
+    limits::{JOIN_PATIENCE, MISS_HOPE},
 };
 
 /// The buckets that queries need.

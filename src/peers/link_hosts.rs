@@ -1,25 +1,24 @@
 //! Checks the peers that claim to hold a linked page, searches for lost pages, and stores the results (D11).
 //!
-//! [`crate::sync::LinkedPageHosts`] decides what is checked, remembered and searched for.
+//! [`djdns_sync::LinkedPageHosts`] decides what is checked, remembered and searched for.
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::chain::ChainProof;
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::entry::Rdata;
+use djdns_store::files;
+use djdns_sync::{
+    HeadsOutcome, HeadsRequest, HostlessPage, LadderFetch, LadderRequest, PARTS_BYTES, SealSigners,
+    limits::ASK_PATIENCE, message::Request,
+};
 use tokio::time::sleep;
 
 use super::{PeersContext, ability::RequestFamily};
 use crate::{
     clock,
-    governance::chain::ChainProof,
-    id::Id,
-    key::PublicKey,
-    limits::{ASK_PATIENCE, CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE},
-    page::entry::Rdata,
-    runtime::spawn_blocking,
-    store::files,
-    sync::{
-        HeadsOutcome, HeadsRequest, HostlessPage, LadderFetch, LadderRequest, PARTS_BYTES,
-        SealSigners, message::Request,
-    },
+    limits::{CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE},
 };
 
 impl PeersContext {

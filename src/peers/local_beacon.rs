@@ -9,23 +9,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{limits::*, time::Timestamp};
+use djdns_beacon::{Beacon, limits::*};
+use djdns_discovery::{DefaultRoute, Discovery, NetworkChanges, Sighting, dht::is_public};
+use djdns_os::runtime::spawn_blocking;
+use djdns_store::files;
+use djdns_sync::Input;
 use tokio::time::sleep;
 
 use super::{PeersContext, PeersService, lock, port_mapping, sightings::DiscoveredNode};
 use crate::{
-    api::problem::PeerProblem,
-    beacon::Beacon,
-    clock,
-    config::peers::Lan,
-    discovery::{self, DefaultRoute, Discovery, NetworkChanges, Sighting, dht::is_public},
-    hooks::Features,
-    limits::*,
-    node::hooks::NodeHooks,
-    random,
-    runtime::spawn_blocking,
-    store::files,
-    sync::Input,
-    time::Timestamp,
+    api::problem::PeerProblem, clock, config::peers::Lan, hooks::Features, limits::*,
+    node::hooks::NodeHooks, random,
 };
 
 /// Notices that this machine is in another network.
@@ -55,7 +50,7 @@ impl PeersContext {
     pub(super) fn start_lan_discovery(self: Arc<Self>, lan: Lan, network: &NetworkChangeWatcher) {
         let Some(beacon) = self.own_beacon().filter(|_| lan != Lan::Off) else { return };
         let [seed, ..] = random::words();
-        let options = discovery::Options {
+        let options = djdns_discovery::Options {
             beacon,
             lan: lan.has_dns_sd(),
             broadcast: lan.has_broadcast(),
@@ -120,7 +115,10 @@ impl PeersContext {
 
     fn current_network_attachment(&self) -> AddressesAndRoutes {
         let listening = self.listen_addresses();
-        AddressesAndRoutes(discovery::own_addresses(&listening), discovery::default_routes())
+        AddressesAndRoutes(
+            djdns_discovery::own_addresses(&listening),
+            djdns_discovery::default_routes(),
+        )
     }
 
     /// Renews the beacon at intervals, and when the network, the port mapping or `public-address` changes.
@@ -239,7 +237,7 @@ impl PeersContext {
         let mut stated = self.configured_addresses();
         stated.extend(self.mapped_address());
         let observed = [self.observed_public_address().as_slice(), observed].concat();
-        discovery::beacon_addresses(&stated, &observed, &listening)
+        djdns_discovery::beacon_addresses(&stated, &observed, &listening)
     }
 
     /// Warnings about duplicate keys.

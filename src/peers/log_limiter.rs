@@ -4,10 +4,9 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
-use crate::{
-    limits::{COMPLAINTS_KINDS_MAX, COMPLAINTS_SAID},
-    util::mutex::lock,
-};
+use djdns_base::util::mutex::lock;
+
+use crate::limits::{COMPLAINTS_KINDS_MAX, COMPLAINTS_SAID};
 
 /// The number of messages of each kind.
 #[derive(Debug, Default)]

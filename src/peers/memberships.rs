@@ -1,26 +1,25 @@
 //! Asks peers for pages in which the user takes part, and answers such questions (N10).
 //!
-//! [`crate::sync::membership`] has the messages and the limits.
+//! [`djdns_sync::membership`] has the messages and the limits.
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Mutex};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, Signature},
+};
+use djdns_governance::Governance;
+use djdns_page::name::Name;
+use djdns_sync::{
+    limits::*,
+    membership,
+    membership::{Membership, MembershipQuery},
+    peer_rates::PeerRateLimiter,
+};
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{PeersContext, PeersService, ability::RequestFamily, lock};
-use crate::{
-    api::report::peers::OfferedPage,
-    clock,
-    governance::Governance,
-    id::Id,
-    key::{PublicKey, Signature},
-    limits::*,
-    page::name::Name,
-    random,
-    sync::{
-        membership::{self, Membership, MembershipQuery},
-        peer_rates::PeerRateLimiter,
-    },
-};
+use crate::{api::report::peers::OfferedPage, clock, limits::*, random};
 
 /// Counts the questions of peers.
 pub(crate) struct MembershipQueryLimiter(Mutex<PeerRateLimiter>);
@@ -142,8 +141,9 @@ impl PeersContext {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn pages_of_most_peers_are_offered_first() {

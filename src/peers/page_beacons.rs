@@ -2,17 +2,15 @@
 
 use std::net::IpAddr;
 
-use crate::{
-    beacon::{Beacon, beacons_at, beacons_of, beacons_of_link},
-    dns::{Answer, answer::Part, query_name::QueryName},
-    id::Id,
-    node::{Node, select::find_answering_page},
-    page::{
-        name::{Name, Owner},
-        record::RecordType,
-    },
-    util::octets,
+use djdns_base::{id::Id, util::octets};
+use djdns_beacon::{Beacon, beacons_at, beacons_of, beacons_of_link};
+use djdns_dns::{Answer, answer::Part, query_name::QueryName};
+use djdns_page::{
+    name::{Name, Owner},
+    record::RecordType,
 };
+
+use crate::node::{Node, select::find_answering_page};
 
 /// The peers that may have a missing page: the peers that its link names, then the peers of the
 /// parent page.

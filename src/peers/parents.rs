@@ -8,19 +8,20 @@ use std::{
     },
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
+use djdns_dns::MissingPage;
+use djdns_page::{codec, name::Name};
+use djdns_sync::{
+    limits::ASK_PATIENCE,
+    parent_report::{ParentReport, RESPONSE_BYTES_MAX},
+};
 use tokio::{task::AbortHandle, time::sleep};
 
 use super::{PeersContext, ability::RequestFamily, lock};
 use crate::{
     api::links::ParentPage,
-    dns::MissingPage,
-    id::Id,
-    key::PublicKey,
-    limits::{ASK_PATIENCE, PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX},
+    limits::{PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX},
     node::select::{parent_page, stored_name},
-    page::{codec, name::Name},
-    sync::parent_report::{ParentReport, RESPONSE_BYTES_MAX},
-    util::backoff::Backoff,
 };
 
 /// The reports to the connected peers.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::{key::PublicKey, limits::BOOK_MET_MAX, time::Timestamp};
+use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_sync::limits::BOOK_MET_MAX;
 
 /// The newest end of a connection with each peer since the start, in seconds since 1970.
 #[derive(Debug, Default)]
@@ -31,8 +32,9 @@ impl DisconnectTimes {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn the_newest_partings_are_remembered() {

@@ -11,6 +11,12 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::Beacon;
+use djdns_governance::petition::inbox::Source;
+use djdns_network::AskError;
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{Input, limits::*, outbox::Errand};
 use tokio::{
     sync::{Notify, Semaphore},
     task::{self, JoinSet},
@@ -19,19 +25,9 @@ use tokio::{
 
 use super::{PeersContext, lock};
 use crate::{
-    beacon::Beacon,
     clock,
-    governance::petition::inbox::Source,
-    id::Id,
-    key::PublicKey,
     limits::*,
-    network::AskError,
-    node::petitions::{
-        early, inbox,
-        outbox::{self, Delivery},
-    },
-    runtime::spawn_blocking,
-    sync::{Input, outbox::Errand},
+    node::petitions::{early, inbox, outbox, outbox::Delivery},
 };
 
 /// All requests that are due for one host.
@@ -231,8 +227,9 @@ fn is_unreachable(answer: &Result<Vec<u8>, AskError>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[tokio::test]
     async fn a_slow_host_does_not_delay_others() {

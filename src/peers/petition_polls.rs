@@ -8,27 +8,23 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::petition::Refusal;
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::entry::Rdata;
+use djdns_sync::{
+    limits::PETITION_HOSTS_MAX,
+    message,
+    message::{PetitionAnswer, PetitionStateRequest},
+    outbox::Errand,
+    petition_stages::{IDS_MAX, PetitionStage, RESPONSE_BYTES_MAX, StagesRequest, StagesResponse},
+};
 use tokio::time::timeout;
 
 use super::{PeersContext, ability::RequestFamily, lock, petition_delivery::HostTasks};
 use crate::{
-    governance::petition::Refusal,
-    id::Id,
-    key::PublicKey,
-    limits::{PETITION_ANSWER_PATIENCE, PETITION_HOSTS_MAX},
-    node::petitions::{
-        outbox,
-        polls::{self, PetitionPoll},
-    },
-    page::entry::Rdata,
-    runtime::spawn_blocking,
-    sync::{
-        message::{self, PetitionAnswer, PetitionStateRequest},
-        outbox::Errand,
-        petition_stages::{
-            IDS_MAX, PetitionStage, RESPONSE_BYTES_MAX, StagesRequest, StagesResponse,
-        },
-    },
+    limits::PETITION_ANSWER_PATIENCE,
+    node::petitions::{outbox, polls, polls::PetitionPoll},
 };
 
 /// The interval of the questions (choice: a person is waiting, and a question has about 70 bytes).

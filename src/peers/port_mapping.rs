@@ -7,19 +7,16 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::id::Id;
+use djdns_discovery::{DefaultRoute, dht::is_public};
+use djdns_network::upnp::{
+    Mapping, MappingSettings, MappingTarget, MappingTargets, Routers, SERVER_PORT, State,
+};
+use djdns_store::files;
 use tokio::sync::watch;
 
 use super::{PeersContext, lock};
-use crate::{
-    api::peers,
-    clock,
-    discovery::{self, DefaultRoute, dht::is_public},
-    id::Id,
-    network::upnp::{
-        Mapping, MappingSettings, MappingTarget, MappingTargets, Routers, SERVER_PORT, State,
-    },
-    store::files,
-};
+use crate::{api::peers, clock};
 
 /// A running port mapping, and the sockets that it is for.
 pub(super) struct PortMapping {
@@ -91,7 +88,7 @@ impl PeersContext {
         let is_public =
             |address: &SocketAddr| matches!(address.ip(), IpAddr::V4(ip) if is_public(ip));
         // A machine with a public address needs no router, and neither does a port that was forwarded by hand.
-        let needs_none = discovery::own_addresses(&listening).first().is_some_and(is_public)
+        let needs_none = djdns_discovery::own_addresses(&listening).first().is_some_and(is_public)
             || !self.configured_addresses().is_empty();
         let pinhole = lock(&self.mapping).as_ref()?.mapping.pinhole_address();
         let ipv4 = match self.mapping_state()? {
@@ -123,11 +120,11 @@ pub(crate) async fn wait_for_mapping_change(watched: &mut Option<watch::Receiver
 fn mapping_targets(listening: &[SocketAddr], routers: &Routers) -> MappingTargets {
     // A search at one address is for a router of a test, which is not the gateway.
     let is_real = routers.search_at.ip().is_multicast();
-    let [v4, v6] = if is_real { discovery::default_routes() } else { [None; 2] };
+    let [v4, v6] = if is_real { djdns_discovery::default_routes() } else { [None; 2] };
     let pinhole = |route: DefaultRoute| {
         let Some(IpAddr::V6(gateway)) = route.gateway else { return None };
         let router = SocketAddrV6::new(gateway, SERVER_PORT, 0, route.interface);
-        let inside = discovery::public_ipv6(listening, route.interface)?;
+        let inside = djdns_discovery::public_ipv6(listening, route.interface)?;
         Some(MappingTarget { inside, router: Some(router.into()) })
     };
     let socket = find_mappable_ipv4_socket(listening, routers);
@@ -170,19 +167,20 @@ fn mapped_external_address(state: &State) -> Option<SocketAddr> {
 mod tests {
     use std::{net::UdpSocket, path::Path, sync::Arc};
 
+    use djdns_beacon::Beacon;
+    use djdns_network::upnp::{
+        NoMapping,
+        testing::{Manner, router},
+    };
+    use djdns_os::runtime::SharedRuntime;
+    use djdns_store::fake::FakeDisk;
+
     use super::*;
     use crate::{
-        beacon::Beacon,
         clock,
         config::peers::Lan,
-        network::upnp::{
-            NoMapping,
-            tests::{Manner, router},
-        },
         node::{Node, env::Environment},
         peers::{PeersOptions, PeersService, load_address_book},
-        runtime::SharedRuntime,
-        store::fake::FakeDisk,
     };
 
     fn node() -> Arc<Node> {
@@ -206,7 +204,7 @@ mod tests {
         let contacts = Vec::new();
         let known = load_address_book(&node);
         let options = PeersOptions { contacts, lan: Lan::Off, port_mapping, asked_max, dht: None };
-        let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
+        let network = djdns_os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
             PeersService::start(
                 runtime.spawner(),

@@ -1,6 +1,6 @@
 //! Carries out port searches, which connect a node behind a symmetric router without a third node (D10).
 //!
-//! [`crate::discovery::port_search`] decides who may begin a search, and each of its steps.
+//! [`djdns_discovery::port_search`] decides who may begin a search, and each of its steps.
 //!
 //! The notes of a search are public in the DHT, like the rings that show which addresses a node tries to reach.
 
@@ -9,6 +9,17 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_discovery::{
+    dht::{JobPriority, doorbell},
+    limits::PORT_SEARCH_READ_INTERVAL,
+    port_search::{
+        OwnSearchContext, PeerRelation, PortSearchStep, PortSearches, note,
+        note::{SearchNote, VerifiedNote},
+    },
+};
+use djdns_network::{Network, limits::PROBE_TIMEOUT};
+use djdns_os::runtime::spawn_blocking;
 use futures_util::future::join_all;
 use tokio::{
     sync::watch,
@@ -19,20 +30,8 @@ use tokio::{
 use super::{PeersContext, lock};
 use crate::{
     clock,
-    discovery::{
-        dht::{JobPriority, doorbell},
-        port_search::{
-            OwnSearchContext, PeerRelation, PortSearchStep, PortSearches,
-            note::{self, SearchNote, VerifiedNote},
-        },
-    },
-    id::Id,
-    key::PublicKey,
-    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME, PORT_SEARCH_READ_INTERVAL, PROBE_TIMEOUT},
-    network::Network,
+    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME},
     random,
-    runtime::spawn_blocking,
-    time::Timestamp,
 };
 
 impl PeersContext {

@@ -11,6 +11,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, time::Tick, util::backoff::Backoff};
+use djdns_os::runtime::spawn_blocking;
 use tokio::{
     sync::{Notify, Semaphore, oneshot},
     time::{sleep, timeout},
@@ -18,9 +20,7 @@ use tokio::{
 
 use self::work::PendingProofWork;
 use super::{PeersContext, lock};
-use crate::{
-    clock, id::Id, node::known_seals, runtime::spawn_blocking, time::Tick, util::backoff::Backoff,
-};
+use crate::{clock, node::known_seals};
 
 /// The pause before an attempt (choice: a new peer has reported its pages, and the engine has asked it first).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(500);

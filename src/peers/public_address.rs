@@ -9,17 +9,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::backoff::Backoff;
+use djdns_beacon::Beacon;
+use djdns_governance::host_addresses::HOST_ENTRY_PREFIX;
+use djdns_page::name::Name;
+use djdns_sync::limits::PEERS_PORT;
 use tokio::{sync::Notify, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
 use crate::{
     api::problem::PeerProblem,
-    beacon::Beacon,
     config::public_address::{PublicAddress, PublicAddressHost, is_usable_by_others},
-    governance::host_addresses::HOST_ENTRY_PREFIX,
-    limits::{CONTACTS_NAMED_EVERY, PEERS_PORT, PUBLIC_ADDRESS_RETRY_DELAY_MAX},
-    page::name::Name,
-    util::backoff::Backoff,
+    limits::{CONTACTS_NAMED_EVERY, PUBLIC_ADDRESS_RETRY_DELAY_MAX},
 };
 
 /// The setting, and what it resolves to.

@@ -10,15 +10,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_sync::{AskId, Input, ResponseProgress, SourceReport, SyncEngine};
 use tokio::sync::oneshot;
 
-use crate::{
-    id::Id,
-    key::PublicKey,
-    limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX},
-    sync::{AskId, Input, ResponseProgress, SourceReport, SyncEngine},
-    util::mutex::lock,
-};
+use crate::limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX};
 
 /// A job for the sync engine's thread.
 pub(crate) enum EngineJob {
@@ -205,8 +201,9 @@ fn notice_bytes(input: &Input) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     const NOW: Duration = Duration::ZERO;
 

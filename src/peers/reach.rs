@@ -2,18 +2,16 @@
 
 use std::{net::SocketAddr, pin::pin, sync::Arc};
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::Beacon;
+use djdns_network::Peer;
+use djdns_os::runtime::spawn_blocking;
+use djdns_sync::{KnownNode, introduction::IntroductionTarget, limits::INTRODUCTIONS_KEPT};
 use futures_util::future::{Either, select};
 use tokio::time::timeout;
 
 use super::{PeersContext, lock};
-use crate::{
-    beacon::Beacon,
-    key::PublicKey,
-    limits::{INTRODUCER_LOOKUP_DELAY, INTRODUCTIONS_KEPT, PEERS_LOOK_PATIENCE},
-    network::Peer,
-    runtime::spawn_blocking,
-    sync::{KnownNode, introduction::IntroductionTarget},
-};
+use crate::limits::{INTRODUCER_LOOKUP_DELAY, PEERS_LOOK_PATIENCE};
 
 impl PeersContext {
     /// Connects to a node, unless it is connected. `kept`: the introductions that are not used for it.

@@ -6,6 +6,24 @@ use std::{
     sync::{Arc, Mutex, OnceLock},
 };
 
+use djdns_base::{key::PublicKey, time::Tick};
+use djdns_beacon::{Beacon, limits::*};
+use djdns_discovery::{
+    dht::{
+        Dht, is_public,
+        krpc::{KrpcMessage, KrpcQuery},
+    },
+    limits::*,
+    port_search::note::NatEndpoint,
+};
+use djdns_network::{Network, Peer, limits::*};
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::{codec, codec::tagged};
+use djdns_sync::{
+    NetworkGroup,
+    introduction::{ConnectionPath, IntroductionLimiter},
+    limits::*,
+};
 use futures_util::future::join_all;
 use tokio::{
     sync::Notify,
@@ -14,29 +32,7 @@ use tokio::{
 
 use super::{PeersContext, ability::RequestFamily, lock};
 pub(super) use crate::api::peers::{Reachability, RouterKind};
-use crate::{
-    beacon::Beacon,
-    clock,
-    discovery::{
-        self,
-        dht::{
-            Dht, is_public,
-            krpc::{KrpcMessage, KrpcQuery},
-        },
-        port_search::note::NatEndpoint,
-    },
-    key::PublicKey,
-    limits::*,
-    network::{Network, Peer},
-    page::codec::{self, tagged},
-    random,
-    runtime::spawn_blocking,
-    sync::{
-        NetworkGroup,
-        introduction::{ConnectionPath, IntroductionLimiter},
-    },
-    time::Tick,
-};
+use crate::{clock, limits::*, random};
 
 tagged! {
     /// The request for a probe. The answer is whether the probe was answered.
@@ -113,7 +109,7 @@ impl PeersContext {
         let address = public.min_by_key(|address| address.is_ipv6()).copied();
         let listening = self.listen_addresses();
         let router_kind = match address {
-            Some(address) if discovery::own_addresses(&listening).contains(&address) => {
+            Some(address) if djdns_discovery::own_addresses(&listening).contains(&address) => {
                 RouterKind::Open
             }
             Some(address) if self.mapped_address() == Some(address) => RouterKind::Mapped,
@@ -239,7 +235,7 @@ impl PeersContext {
         let transaction: [u8; 4] = random::bytes();
         let ping = KrpcQuery::Ping.encode(&transaction, random::bytes(), true);
         let response = self.network()?.query_dht_node(node?, &ping, ADDRESS_CHECK_TIMEOUT).await?;
-        discovery::dht::as_ipv4(
+        djdns_discovery::dht::as_ipv4(
             KrpcMessage::decode(&response)
                 .filter(|message| message.t == transaction)?
                 .observed_address()?,
@@ -422,7 +418,7 @@ pub(super) fn as_public_ipv4(address: SocketAddr) -> Option<SocketAddrV4> {
 
 /// Whether an address is routed on the internet.
 pub(super) fn is_global(address: &SocketAddr) -> bool {
-    discovery::dht::is_global(address.ip())
+    djdns_discovery::dht::is_global(address.ip())
 }
 
 #[cfg(test)]

@@ -1,20 +1,18 @@
 //! Notifies the network which nodes belong to this node's pages (N11).
 //!
-//! [`crate::network::relay`] carries the packets, and replaces relays that fail.
+//! [`djdns_network::relay`] carries the packets, and replaces relays that fail.
 
 use std::sync::Arc;
 
+use djdns_network::{
+    Network,
+    relay::{RelayLimits, RelayStats},
+};
+use djdns_os::runtime::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use super::{PeersContext, PeersService};
-use crate::{
-    limits::*,
-    network::{
-        Network,
-        relay::{RelayLimits, RelayStats},
-    },
-    runtime::spawn_blocking,
-};
+use crate::limits::*;
 
 impl PeersService {
     /// Sets how much this node relays for its peers. `None`: nothing.

@@ -6,6 +6,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_governance::{history::has_expired, limits::SEAL_CLOCK_GAP_MAX};
+use djdns_network::{Network, PeerLook};
+use djdns_page::name::Name;
+use djdns_sync::{
+    Beside, HeldSeal, KnownNode, PeerReport, Progress, Stall, limits::NETWORK_SILENT,
+};
+
 use super::{EngineStatus, PeersService, lock};
 use crate::{
     api::{
@@ -17,15 +25,7 @@ use crate::{
             running::PeerStats,
         },
     },
-    governance::history::has_expired,
-    id::Id,
-    key::PublicKey,
-    limits::{NETWORK_SILENT, PEERS_LOOK_PATIENCE, SEAL_CLOCK_GAP_MAX},
-    network::{Network, PeerLook},
-    page::name::Name,
-    sync::{Beside, HeldSeal, KnownNode, PeerReport, Progress, Stall},
-    time::Timestamp,
-    util::collect::CollectTree as _,
+    limits::PEERS_LOOK_PATIENCE,
 };
 
 impl PeersService {
@@ -336,8 +336,10 @@ fn clock_problem(facts: &EngineStatus) -> Option<Problem> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::limits::OPERATION_LIFE;
+
     use super::*;
-    use crate::{key::SecretKey, limits::OPERATION_LIFE};
 
     #[test]
     fn silent_peers_do_not_count_against_sync() {

@@ -4,11 +4,11 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_os::runtime::spawn_blocking;
+
 use super::PeersContext;
-use crate::{
-    clock, id::Id, limits::EVICTION_LOOKED_EVERY, node::retention::policy::RetentionLimits,
-    runtime::spawn_blocking, util::collect::CollectTree as _,
-};
+use crate::{clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::RetentionLimits};
 
 impl PeersContext {
     /// Checks the limits at intervals, and after each new page.

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
+use djdns_network::Network;
+use djdns_sync::introduction::ConnectionPath;
+
 use super::PeersService;
-use crate::{
-    api::report::connections::PeerRoute, key::PublicKey, network::Network,
-    sync::introduction::ConnectionPath, util::collect::CollectTree as _,
-};
+use crate::api::report::connections::PeerRoute;
 
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
 const PARTICIPANTS_MAX: usize = 16;

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_sync::message::Request;
 use tracing::{Level, debug};
 
-use crate::{id::Id, key::PublicKey, node::flow, sync::message::Request};
+use crate::node::flow;
 
 /// Peers that are named for one search (choice: more than a node connects to by itself).
 const PEERS_MAX: usize = 32;

@@ -4,11 +4,10 @@
 
 use std::{collections::VecDeque, net::SocketAddr};
 
-use crate::{
-    beacon::{Beacon, Short},
-    key::PublicKey,
-    limits::SIGHTINGS_MAX,
-};
+use djdns_base::key::PublicKey;
+use djdns_beacon::{Beacon, Short};
+
+use crate::limits::SIGHTINGS_MAX;
 
 /// A node found by discovery.
 #[derive(Clone, Debug)]
@@ -55,8 +54,9 @@ impl DiscoveredNode {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn seen(n: usize, address: &str) -> DiscoveredNode {
         let mut seed = [0; 32];

@@ -5,16 +5,16 @@ use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
 };
 
+use djdns_network::limits::NETWORK_UDP_BUFFER_BYTES;
+use djdns_os::{
+    platform::Platform,
+    sockets::{enlarge_buffers, is_address_missing},
+};
 use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{
     api::problem::{BindFailure, DaemonProblem, Problem},
     config::peers::PeerListen,
-    limits::NETWORK_UDP_BUFFER_BYTES,
-    os::{
-        platform::Platform,
-        sockets::{enlarge_buffers, is_address_missing},
-    },
 };
 
 /// Bound sockets for peers, with problems for the addresses that could not be bound.

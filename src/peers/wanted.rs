@@ -14,11 +14,13 @@ mod tests;
 
 use std::collections::HashMap;
 
+use djdns_base::{id::Id, time::Tick, util::sort::CompactSort as _};
+use djdns_dns::limits::*;
+use djdns_page::name::Name;
+use djdns_sync::{LookupTerms, limits::*};
+
 pub(super) use self::reason::{FetchReason, PageDemand};
-use crate::{
-    id::Id, limits::*, page::name::Name, sync::LookupTerms, time::Tick,
-    util::sort::CompactSort as _,
-};
+use crate::limits::*;
 
 #[derive(Default)]
 pub(super) struct WantedPages {

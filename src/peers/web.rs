@@ -9,6 +9,12 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::{find_web_addresses, web_address::WebAddress};
+use djdns_governance::Governance;
+use djdns_http::RunningServer;
+use djdns_network::{Network, Peer, stream::dial::WebSocketDialer};
+use djdns_sync::WebAddressSource;
 use tokio::task::AbortHandle;
 
 use super::{PeersContext, PeersService, hooks::PeerHooks as _};
@@ -18,16 +24,10 @@ use crate::{
         problem::PeerProblem,
         report::peers::{ConnectReport, DialledAddress},
     },
-    beacon::{find_web_addresses, web_address::WebAddress},
     config::streams::{StreamEndpointSetting, StreamSettings},
-    governance::Governance,
     hooks::Features,
-    http::RunningServer,
-    key::PublicKey,
     limits::PEERS_LOOK_PATIENCE,
-    network::{Network, Peer, stream::dial::WebSocketDialer},
     peers::lock,
-    sync::WebAddressSource,
 };
 
 #[derive(Default)]

@@ -2,6 +2,21 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, sync::Arc};
 
+use djdns_base::{id::Id, key::SecretKey, util::collect::CollectTree as _};
+use djdns_beacon::Beacon;
+use djdns_governance::{
+    Governance,
+    ballot::{Batch, Choice},
+    operation::{Operation, Register},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::Owner,
+    record::RecordType,
+};
+use djdns_sync::{Input, LookupTerms};
+
 use super::{
     ScenarioWorld, ScheduledEvent,
     byzantine::WithholdingTargets,
@@ -10,25 +25,7 @@ use super::{
     people::{self, SIMULATION_START_TIME},
     scenario::{Deed, PagePlan},
 };
-use crate::{
-    beacon::Beacon,
-    governance::{
-        Governance,
-        ballot::{Batch, Choice},
-        operation::{Operation, Register},
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
-    node::Node,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::Owner,
-        record::RecordType,
-    },
-    sync::{Input, LookupTerms},
-    util::collect::CollectTree as _,
-};
+use crate::node::Node;
 
 /// How long a participant waits before trying again, in ms.
 const RETRY_DELAY_MS: u64 = 1_000;
@@ -83,7 +80,7 @@ impl ScenarioWorld<'_> {
                 let host_key = host.key.raw();
                 let beacon = host.beacon();
                 let hosted = |page: &Governance, key: &SecretKey, sequence| {
-                    let named = |presence: &mut crate::governance::presence::Presence| {
+                    let named = |presence: &mut djdns_governance::presence::Presence| {
                         presence.node = vec![host_key];
                         presence.beacons = beacon.iter().map(Beacon::to_string).collect();
                     };
@@ -522,8 +519,8 @@ impl ScenarioWorld<'_> {
 }
 
 /// The state of a disk after an orderly stop.
-pub(super) fn clean_shutdown_disk_state() -> crate::store::fake::Survival {
-    use crate::store::fake::{Bytes, Names, Survival};
+pub(super) fn clean_shutdown_disk_state() -> djdns_store::fake::Survival {
+    use djdns_store::fake::{Bytes, Names, Survival};
     Survival { bytes: Bytes::Kept, names: Names::Kept }
 }
 

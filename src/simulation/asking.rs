@@ -1,16 +1,15 @@
 //! DNS queries to simulated nodes, and the page requests that they cause.
 
+use djdns_base::id::Id;
+use djdns_beacon::{BeaconCache, beacons_of, beacons_of_link};
+use djdns_dns::{Answer, Query, View};
+use djdns_page::name::Name;
+use djdns_sync::{Input, LookupTerms};
+
 use super::{
     ScenarioWorld,
     invariants::{build_address_query, check_page_invariants, invariant_answer_was_signed},
     people,
-};
-use crate::{
-    beacon::{BeaconCache, beacons_of, beacons_of_link},
-    dns::{Answer, Query, View},
-    id::Id,
-    page::name::Name,
-    sync::{Input, LookupTerms},
 };
 
 impl ScenarioWorld<'_> {

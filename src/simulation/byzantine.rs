@@ -9,26 +9,27 @@ use std::{
     sync::Arc,
 };
 
-use super::{people, rng::SeededRng, scenario::Lie};
-use crate::{
-    beacon::Beacon,
-    governance::{
-        ballot::Choice,
-        height::{News, OpenRounds},
-        rounds::messages::{RoundMessages, SignedVote},
-        seal::SealRecord,
-        snapshot::{Snapshot, Window},
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, SecretKey},
-    page::{codec, entry::Rdata, trie::Trie},
-    sync::{
-        FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
-        decode_underlying_request,
-        delta_codec::{self, Common},
-        message::{Notice, PetitionAnswer, Request},
-    },
 };
+use djdns_beacon::Beacon;
+use djdns_governance::{
+    ballot::Choice,
+    height::{News, OpenRounds},
+    rounds::messages::{RoundMessages, SignedVote},
+    seal::SealRecord,
+    snapshot::{Snapshot, Window},
+};
+use djdns_page::{codec, entry::Rdata, trie::Trie};
+use djdns_sync::{
+    FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
+    decode_underlying_request, delta_codec,
+    delta_codec::Common,
+    message::{Notice, PetitionAnswer, Request},
+};
+
+use super::{people, rng::SeededRng, scenario::Lie};
 
 /// Pieces out of ten thousand that a withholding node keeps back (choice).
 const WITHHELD_PIECES_PER_10000: u64 = 7_500;

@@ -2,21 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::member::{SimulatedNode, invariant_steps_keep_the_rules};
-use crate::{
-    dns::{Transport, View, respond},
-    governance::{Governance, seal::SealRecord, statement::Statement},
+use djdns_base::{
     id::{Id, Kind},
-    limits::OPEN_OPERATIONS_MAX,
-    node::{
-        Node,
-        log::replay::Check,
-        publish::{built, with_page},
-        verify::verify_page,
-    },
-    page::name::Owner,
-    sync::Replica,
     util::collect::CollectTree as _,
+};
+use djdns_dns::{Transport, View, respond};
+use djdns_governance::{Governance, seal::SealRecord, statement::Statement};
+use djdns_page::{limits::OPEN_OPERATIONS_MAX, name::Owner};
+use djdns_sync::Replica;
+
+use super::member::{SimulatedNode, invariant_steps_keep_the_rules};
+use crate::node::{
+    Node,
+    log::replay::Check,
+    publish::{built, with_page},
+    verify::verify_page,
 };
 
 /// The seals of honest nodes by page and height.
@@ -103,10 +103,12 @@ fn invariant_bounds(node: &Node, page: &Governance) -> Result<(), String> {
         ));
     }
     match Replica::held(node, &page.page().id()) {
-        Some(held) if held.forks.records().len() > crate::limits::FORKS_KEPT_MAX => Err(format!(
-            "a node keeps {} conflicting seals as evidence of a fork, which is over the limit",
-            held.forks.records().len()
-        )),
+        Some(held) if held.forks.records().len() > djdns_governance::limits::FORKS_KEPT_MAX => {
+            Err(format!(
+                "a node keeps {} conflicting seals as evidence of a fork, which is over the limit",
+                held.forks.records().len()
+            ))
+        }
         _ => Ok(()),
     }
 }

@@ -6,18 +6,14 @@
 
 use std::{collections::BTreeSet, thread};
 
+use djdns_base::{id::Id, key::RawKey, util::collect::CollectTree as _};
+use djdns_governance::{
+    rounds::{Electorate, waiting::OnlineNodes},
+    seal::quorum,
+};
 use serde::Serialize;
 
 use super::rng::SeededRng;
-use crate::{
-    governance::{
-        rounds::{Electorate, waiting::OnlineNodes},
-        seal::quorum,
-    },
-    id::Id,
-    key::RawKey,
-    util::collect::CollectTree as _,
-};
 
 mod machine;
 

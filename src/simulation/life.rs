@@ -30,6 +30,9 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, time::to_millis};
+use djdns_governance::{Governance, height::OpenHeight, rounds::Vote};
+use djdns_store::fake::FakeDisk;
 use serde::Serialize;
 
 use super::{
@@ -41,13 +44,7 @@ use super::{
     },
     scenario::{NodePlan, PagePlan, Scenario, Weather},
 };
-use crate::{
-    governance::{Governance, height::OpenHeight, rounds::Vote},
-    id::Id,
-    node::Node,
-    store::fake::FakeDisk,
-    time::to_millis,
-};
+use crate::node::Node;
 
 /// The scenario's name in `djdns simulate`.
 pub(crate) const SCENARIO_NAME: &str = "life";

@@ -5,12 +5,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::{ScenarioWorld, ScheduledEvent};
-use crate::{
-    limits::REQUEST_PROGRESS_INTERVAL,
-    sync::{AskFailed, AskId, Input, Moment, ResponseProgress, transfer_timeout::TransferTimeout},
-    time::Tick,
+use djdns_base::time::Tick;
+use djdns_sync::{
+    AskFailed, AskId, Input, Moment, ResponseProgress, transfer_timeout::TransferTimeout,
 };
+
+use super::{ScenarioWorld, ScheduledEvent};
+use crate::limits::REQUEST_PROGRESS_INTERVAL;
 
 /// Interval at which bytes move, in ms (choice: about a round trip).
 const STEP_INTERVAL_MS: u64 = 50;

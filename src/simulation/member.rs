@@ -16,20 +16,23 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::mutex::lock,
+};
+use djdns_beacon::Beacon;
+use djdns_store::{
+    Notice,
+    fake::{Bytes, FakeDisk, Names, Survival},
+};
+use djdns_sync::{AskId, Book, Replica, SyncEngine};
+
 use self::{late::LateMessages, watch::VoteRuleChecker};
 use super::{byzantine::ByzantineBehaviour, people::SIMULATION_START_TIME};
 use crate::{
     api::problem::{ProblemKind, StorageProblem},
-    beacon::Beacon,
-    id::Id,
-    key::{PublicKey, SecretKey},
     node::{Node, env::Environment},
-    store::{
-        Notice,
-        fake::{Bytes, FakeDisk, Names, Survival},
-    },
-    sync::{AskId, Book, Replica, SyncEngine},
-    util::mutex::lock,
 };
 
 pub(crate) const DATA_DIR: &str = "/data";

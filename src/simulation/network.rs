@@ -4,11 +4,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::key::PublicKey;
+use djdns_sync::{AskId, Event, Input, Output};
+
 use super::{CONNECT_TIMEOUT_MS, ScenarioWorld, ScheduledEvent, member::SimulatedNode};
-use crate::{
-    key::PublicKey,
-    sync::{AskId, Event, Input, Output},
-};
 
 /// Which nodes can reach each other.
 #[derive(Default)]

@@ -2,29 +2,30 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-use super::scenario::PagePlan;
-use crate::{
-    governance::{
-        Governance,
-        ballot::{Ballot, Choice},
-        envelope,
-        operation::{Change, Operation, Register, SetEntry},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
-    node::log::replay::PageLog,
-    page::{
-        Page, codec,
-        entry::{Rdata, RecordSet, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-        roster_rows,
-    },
     util::sort::CompactSort as _,
 };
+use djdns_governance::{
+    Governance,
+    ballot::{Ballot, Choice},
+    envelope,
+    operation::{Change, Operation, Register, SetEntry},
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page, codec,
+    entry::{Rdata, RecordSet, RecordSets},
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::{PageLink, RecordType},
+    roster_rows,
+};
+
+use super::scenario::PagePlan;
+use crate::node::log::replay::PageLog;
 
 /// Start of the simulation: 2026-11-20, in seconds since 1970 (UTC).
 pub(crate) const SIMULATION_START_TIME: u64 = 1_795_132_800;

@@ -4,13 +4,11 @@
 //! fetch and store them for that seal alone (S4). The new statements say the same as the old ones, so this happens in
 //! every scenario without changing what it expects.
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{Governance, height::OpenHeight, statement::Statement};
+
 use super::{ScenarioWorld, people};
-use crate::{
-    governance::{Governance, height::OpenHeight, statement::Statement},
-    id::Id,
-    key::SecretKey,
-    node::Node,
-};
+use crate::node::Node;
 
 /// The chance in each second that one participant does so, out of ten thousand (choice).
 const REPLACE_CHANCE_PER_10000: u64 = 1_500;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{ScenarioWorld, ScheduledEvent};
-use crate::{
+use djdns_base::{time::to_millis, util::collect::CollectTree as _};
+use djdns_sync::{
+    Input, Moment, NetworkFacts, SourceReport,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
-    sync::{Input, Moment, NetworkFacts, SourceReport},
-    time::to_millis,
-    util::collect::CollectTree as _,
 };
+
+use super::{ScenarioWorld, ScheduledEvent};
 
 /// A report with its attempts to arrive.
 pub(super) struct ReportDelivery {

@@ -5,28 +5,27 @@
 
 use std::{io::ErrorKind, path::Path};
 
-use super::disk::{Access, Disk};
-use super::report::{StoreError, io_error_context};
-use crate::id::Id;
+use djdns_base::id::Id;
+
+use super::{
+    disk::{Access, Disk},
+    report::{StoreError, io_error_context},
+};
 
 /// The first bytes of a file, which identify its kind.
 pub(crate) type Magic = [u8; 8];
 
 /// Bytes before the content: the magic and the hash.
-pub(crate) const HEAD_BYTES: usize = 8 + 32;
+pub const HEAD_BYTES: usize = 8 + 32;
 
 /// Suffix of temporary files.
-pub(crate) const NEW_SUFFIX: &str = ".new";
+pub const NEW_SUFFIX: &str = ".new";
 
 /// Reads the content of an existing file. Returns `None` if it is damaged.
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn read(
-    disk: &dyn Disk,
-    path: &Path,
-    magic: &Magic,
-) -> Result<Option<Vec<u8>>, StoreError> {
+pub fn read(disk: &dyn Disk, path: &Path, magic: &Magic) -> Result<Option<Vec<u8>>, StoreError> {
     let io = io_error_context("read", path);
     let file = disk.open(path, Access::Read).map_err(&io)?;
     let length = file.length().map_err(&io)?;
@@ -43,7 +42,7 @@ pub(crate) fn read(
 ///
 /// # Errors
 /// [`StoreError`]. The old content remains, unless only the last sync failed.
-pub(crate) fn write(
+pub fn write(
     disk: &dyn Disk,
     dir: &Path,
     name: &str,
@@ -57,7 +56,7 @@ pub(crate) fn write(
 ///
 /// # Errors
 /// As for [`write()`].
-pub(crate) fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
+pub fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), StoreError> {
     let dir = path.parent().unwrap_or(path);
     let new = path.with_added_extension(&NEW_SUFFIX[1..]);
     let file = disk.open(&new, Access::Create).map_err(io_error_context("create", &new))?;
@@ -76,7 +75,7 @@ pub(crate) fn replace(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> Result<(), 
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn remove_if_exists(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
+pub fn remove_if_exists(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
     if disk.exists(path).map_err(io_error_context("look for", path))? {
         disk.remove(path).map_err(io_error_context("remove", path))?;
     }
@@ -97,7 +96,7 @@ pub(crate) fn is_busy(error: &StoreError) -> bool {
 }
 
 /// The bytes of a file with this content.
-pub(crate) fn add_header(magic: &Magic, content: &[u8]) -> Vec<u8> {
+pub fn add_header(magic: &Magic, content: &[u8]) -> Vec<u8> {
     [&magic[..], Id::hash(&[content]).as_bytes(), content].concat()
 }
 

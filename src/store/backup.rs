@@ -9,7 +9,7 @@
 //! restore.old/     pages without anything of a user, which these replace
 //! ```
 
-pub(crate) mod survey;
+pub mod survey;
 
 use std::{
     fs::{self, File},
@@ -18,29 +18,26 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_os::{file_system, permissions};
+
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, PAGES_DIR, Progress, Store, atomic_file,
     disk::{RealDisk, sync_dir},
-    files::{self, BackupPolicy, FileHooks, FileSpec},
-    hooks::StoreHooks,
+    files,
+    files::{BackupPolicy, FileSpec},
     lock::{DataDirLock, LockError},
     page_files::LAST_SEEN_FILE,
     parse_page_id,
     report::{StoreError, io_error_context},
 };
-use crate::{
-    hooks::Features,
-    id::Id,
-    os::{file_system, permissions},
-    util::sort::CompactSort as _,
-};
 
 /// The directory of sites in a data directory, and the list of versions in it.
-pub(crate) const SITES_DIR: &str = "sites";
-pub(crate) const SITE_VERSIONS_FILE: &str = "versions";
+pub const SITES_DIR: &str = "sites";
+pub const SITE_VERSIONS_FILE: &str = "versions";
 
 /// The content of the file `behind` after a restore.
-pub(crate) const ALL_PAGES_BEHIND_CONTENT: &[u8] = b"all";
+pub const ALL_PAGES_BEHIND_CONTENT: &[u8] = b"all";
 
 /// The content of the file `unconfirmed` after a restore.
 const ALL_UNCONFIRMED_CONTENT: &[u8] = b"all";
@@ -69,7 +66,7 @@ const FIRST_START_FILES: [&str; 8] = [
     files::PEERS.name,
     files::MET.name,
     files::DHT.name,
-    Features::KEEPS_FILE.name,
+    files::KEEPS.name,
     NODE_KEY_FILE,
 ];
 
@@ -79,9 +76,12 @@ fn backed_up_file_names(saved: BackupPolicy) -> impl Iterator<Item = &'static st
     saved.map(|file| file.name).filter(|name| !name.contains('/'))
 }
 
+/// Lists the paths in a data directory that a backup saves besides the declared files. A daemon may be running.
+pub(crate) type FeaturePaths = fn(&Path) -> Vec<String>;
+
 /// The meaning of a file in a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
+pub enum Part {
     Settings,
     /// The log of this page.
     Log(Id),
@@ -94,7 +94,7 @@ pub(crate) enum Part {
 
 /// A file of a data directory as a backup names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SavedFile {
+pub struct SavedFile {
     /// The name in a backup.
     pub name: String,
     /// The path in the data directory.
@@ -104,7 +104,7 @@ pub(crate) struct SavedFile {
 
 impl SavedFile {
     /// The file with this name in a backup. `None` if a data directory has no such file.
-    pub(crate) fn named(name: &str) -> Option<SavedFile> {
+    pub fn named(name: &str) -> Option<SavedFile> {
         let is_page = |name: &str| parse_page_id(name).is_some();
         let mut path = PathBuf::from(name);
         let part = match name.split('/').collect::<Vec<_>>()[..] {
@@ -142,12 +142,18 @@ impl SavedFile {
 ///
 /// # Errors
 /// The path that cannot be read, and the system's error.
-pub(crate) fn files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-    Ok(list_expected_files(dir)?.into_iter().filter(|file| dir.join(&file.path).exists()).collect())
+fn files(dir: &Path, feature_paths: FeaturePaths) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+    Ok(list_expected_files(dir, feature_paths)?
+        .into_iter()
+        .filter(|file| dir.join(&file.path).exists())
+        .collect())
 }
 
 /// [`files()`], with those that do not exist.
-fn list_expected_files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+fn list_expected_files(
+    dir: &Path,
+    feature_paths: FeaturePaths,
+) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
     let mut found: Vec<String> =
         backed_up_file_names(BackupPolicy::Always).map(str::to_owned).collect();
     for page in list_sorted_names(&dir.join(PAGES_DIR))?
@@ -165,7 +171,7 @@ fn list_expected_files(dir: &Path) -> Result<Vec<SavedFile>, (PathBuf, io::Error
                 .extend(letters.iter().map(|letter| format!("{PAGES_DIR}/{page}/{tray}/{letter}")));
         }
     }
-    found.extend(Features::backup_paths(dir));
+    found.extend(feature_paths(dir));
     found.extend(backed_up_file_names(BackupPolicy::WithKeys).map(str::to_owned));
     found.push(NODE_KEY_FILE.to_owned());
     let votes = list_sorted_names(&dir.join(VOTES_DIR))?;
@@ -190,7 +196,7 @@ fn list_sorted_names(dir: &Path) -> Result<Vec<String>, (PathBuf, io::Error)> {
 /// A restore into an empty data directory, which stays locked meanwhile.
 ///
 /// Dropping it before [`RestoreSession::finish`] removes everything that it has written.
-pub(crate) struct RestoreSession {
+pub struct RestoreSession {
     dir: PathBuf,
     /// Whether the directory was made for this restore.
     is_new: bool,
@@ -203,7 +209,7 @@ pub(crate) struct RestoreSession {
 
 /// Why a data directory cannot take a backup.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RestoreError {
+pub enum RestoreError {
     #[error("the data directory {} already has `{found}`", dir.display())]
     Taken { dir: PathBuf, found: String },
     #[error(transparent)]
@@ -217,8 +223,9 @@ impl RestoreSession {
     ///
     /// # Errors
     /// [`RestoreError::Taken`], [`StoreError::Locked`], or a disk error.
-    pub(crate) fn begin_over(
+    pub fn begin_over(
         dir: &Path,
+        feature_paths: FeaturePaths,
         may_replace: impl FnOnce(&Store) -> bool,
     ) -> Result<RestoreSession, RestoreError> {
         let is_new = !dir.exists();
@@ -244,7 +251,7 @@ impl RestoreSession {
         let found = top_level_names().find(|name| dir.join(name).exists());
         let mut replaces = false;
         if let Some(found) = found {
-            replaces = has_only_pages(dir)?
+            replaces = has_only_pages(dir, feature_paths)?
                 && may_replace(&Store::open_read_only(Arc::new(RealDisk), dir)?);
             if !replaces {
                 return Err(RestoreError::Taken { dir: dir.to_owned(), found: found.to_owned() });
@@ -258,7 +265,7 @@ impl RestoreSession {
     }
 
     /// The directory that takes the files until all are there.
-    pub(crate) fn part(&self) -> PathBuf {
+    pub fn part(&self) -> PathBuf {
         self.dir.join(PARTIAL_RESTORE_DIR)
     }
 
@@ -278,7 +285,7 @@ impl RestoreSession {
     ///
     /// # Errors
     /// A disk error, also if the file exists already.
-    pub(crate) fn create(&self, file: &SavedFile) -> Result<RestoredFile, StoreError> {
+    pub fn create(&self, file: &SavedFile) -> Result<RestoredFile, StoreError> {
         let path = self.part().join(&file.path);
         make_dir(path.parent().unwrap_or(&self.dir))?;
         let created = permissions::create_private(&path);
@@ -289,7 +296,7 @@ impl RestoreSession {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn record_old_machine(&self, setup: &[u8]) -> Result<(), StoreError> {
+    pub fn record_old_machine(&self, setup: &[u8]) -> Result<(), StoreError> {
         let bytes = files::ledger::encode_for_disk(files::OLD_MACHINE, setup)?;
         atomic_file::replace(&RealDisk, &self.part().join(files::OLD_MACHINE.name), &bytes)
     }
@@ -298,7 +305,7 @@ impl RestoreSession {
     ///
     /// # Errors
     /// A disk error. Another restore can then start again.
-    pub(crate) fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
+    pub fn finish(mut self, progress: &mut dyn FnMut(Progress)) -> Result<(), StoreError> {
         let part = self.part();
         let whole = self.dir.join(COMPLETE_RESTORE_DIR);
         // The next opening reports damaged pages. A missing index is expected here.
@@ -346,7 +353,7 @@ impl Drop for RestoreSession {
 
 /// Tells the next start what may have happened since the backup: the old node has met peers, sealed and voted (S5), and its user has
 /// closed shares and revoked secrets.
-pub(crate) fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), StoreError> {
+pub fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), StoreError> {
     store.save(files::UNCONFIRMED, ALL_UNCONFIRMED_CONTENT)?;
     store.save(files::MET, &[])?;
     store.save(files::BEHIND, ALL_PAGES_BEHIND_CONTENT)?;
@@ -357,7 +364,7 @@ pub(crate) fn mark_restored(store: &Store, has_node_key: bool) -> Result<(), Sto
 }
 
 /// A file that is being restored.
-pub(crate) struct RestoredFile {
+pub struct RestoredFile {
     file: File,
     path: PathBuf,
 }
@@ -367,7 +374,7 @@ impl RestoredFile {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
+    pub fn write(&mut self, bytes: &[u8]) -> Result<(), StoreError> {
         self.file.write_all(bytes).map_err(io_error_context("write to", &self.path))
     }
 }
@@ -389,14 +396,14 @@ fn top_level_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.
-fn has_only_pages(dir: &Path) -> Result<bool, StoreError> {
-    let found = files(dir).map_err(|(path, error)| io_error_context("read", &path)(error))?;
+fn has_only_pages(dir: &Path, feature_paths: FeaturePaths) -> Result<bool, StoreError> {
+    let found = files(dir, feature_paths)
+        .map_err(|(path, error)| io_error_context("read", &path)(error))?;
     let is_initial = |file: &SavedFile| {
         matches!(file.part, Part::Log(_)) || FIRST_START_FILES.contains(&file.name.as_str())
     };
     // A list of sites that were only visited is no data of the user.
-    let is_initial =
-        |file: &SavedFile| is_initial(file) || file.name == Features::SITE_VERSIONS_FILE.name;
+    let is_initial = |file: &SavedFile| is_initial(file) || file.name == files::SITE_VERSIONS.name;
     Ok(dir.join(PAGES_DIR).exists()
         && !dir.join(CONTENT_DIR).exists()
         && found.iter().all(is_initial))
@@ -419,7 +426,7 @@ fn remove(path: &Path) -> Result<(), StoreError> {
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn hand_over(dir: &Path) -> Result<(), StoreError> {
+pub fn hand_over(dir: &Path) -> Result<(), StoreError> {
     let owner = permissions::owner(&fs::metadata(dir).map_err(io_error_context("read", dir))?);
     let mut open = vec![dir.to_owned()];
     while let Some(path) = open.pop() {
@@ -475,7 +482,7 @@ mod tests {
     }
 
     fn restored(dir: &Path, names: &[&str]) -> RestoreSession {
-        let restoring = RestoreSession::begin_over(dir, |_| false).unwrap();
+        let restoring = RestoreSession::begin_over(dir, |_| Vec::new(), |_| false).unwrap();
         for name in names {
             let mut file = restoring.create(&SavedFile::named(name).unwrap()).unwrap();
             file.write(name.as_bytes()).unwrap();
@@ -491,7 +498,7 @@ mod tests {
         let height = format!("votes/{}/{}", id(1), id(2));
         let names = ["anchors", &log, "node.key", &height];
         restored(&data, &names).finish(&mut |_| {}).unwrap();
-        let found = files(&data).unwrap();
+        let found = files(&data, |_| Vec::new()).unwrap();
         let found: Vec<_> = found.into_iter().filter(|file| file.name != "met").collect();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), names);
         for file in found {
@@ -499,7 +506,7 @@ mod tests {
         }
         assert_eq!(fs::read_dir(&data).unwrap().count(), 10, "with lock, index and four marks");
         assert!(matches!(
-            RestoreSession::begin_over(&data, |_| false),
+            RestoreSession::begin_over(&data, |_| Vec::new(), |_| false),
             Err(RestoreError::Taken { .. })
         ));
     }
@@ -510,10 +517,13 @@ mod tests {
         let data = dir.path().join("data");
         let log = |n| format!("pages/{}/log", id(n));
         restored(&data, &["anchors", &log(1), "node.key"]).finish(&mut |_| {}).unwrap();
-        let begin = |may| RestoreSession::begin_over(&data, |store| may && store.pages().is_ok());
+        let begin = |may| {
+            RestoreSession::begin_over(&data, |_| Vec::new(), |store| may && store.pages().is_ok())
+        };
         assert!(matches!(begin(false), Err(RestoreError::Taken { .. })));
-        let names =
-            || -> Vec<String> { files(&data).unwrap().into_iter().map(|file| file.name).collect() };
+        let names = || -> Vec<String> {
+            files(&data, |_| Vec::new()).unwrap().into_iter().map(|file| file.name).collect()
+        };
         drop(begin(true).unwrap());
         assert_eq!(names(), ["anchors", "met", &log(1), "node.key"], "nothing has changed yet");
         let restoring = begin(true).unwrap();
@@ -536,7 +546,7 @@ mod tests {
         for name in [".DS_Store", "._log", "desktop.ini"] {
             fs::write(dir.path().join(PAGES_DIR).join(name), "").unwrap();
         }
-        assert_eq!(files(dir.path()).unwrap(), []);
+        assert_eq!(files(dir.path(), |_| Vec::new()).unwrap(), []);
         let opened = Store::open(Arc::new(RealDisk), dir.path(), "a test", &mut |_| {});
         assert_eq!(opened.unwrap().1, []);
     }
@@ -547,7 +557,7 @@ mod tests {
         for folder in [PAGES_DIR, VOTES_DIR, "sites/ab"] {
             fs::create_dir_all(dir.path().join(folder)).unwrap();
         }
-        let restoring = RestoreSession::begin_over(dir.path(), |_| true).unwrap();
+        let restoring = RestoreSession::begin_over(dir.path(), |_| Vec::new(), |_| true).unwrap();
         let names = ["sites/versions".to_owned(), format!("votes/{}", id(1))];
         for name in &names {
             drop(restoring.create(&SavedFile::named(name).unwrap()).unwrap());
@@ -575,7 +585,7 @@ mod tests {
         fs::create_dir_all(data.join(COMPLETE_RESTORE_DIR).join(PAGES_DIR)).unwrap();
         fs::write(data.join("node.key"), "old").unwrap();
         restored(&data, &["anchors"]).finish(&mut |_| {}).unwrap();
-        let found = files(&data).unwrap();
+        let found = files(&data, |_| Vec::new()).unwrap();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), ["anchors", "met"]);
         assert!(
             !data.join(PARTIAL_RESTORE_DIR).exists() && !data.join(COMPLETE_RESTORE_DIR).exists()

@@ -3,12 +3,13 @@
 //! Frames have no pointer to their predecessor. But no record can contain a valid frame header (see
 //! [`super::frame`]), so a search finds the beginning of a frame from any offset.
 
+use djdns_base::id::Id;
+
 use super::{Cursor, Record, Store, StoreError, read_records, scan::POINT_READ_BYTES};
-use crate::id::Id;
 
 impl Store {
     /// The records that were appended together with a named record. `None` unless the index finds that record.
-    pub(crate) fn read_change_containing(&self, page: &Id, id: &Id) -> Option<Vec<Record>> {
+    pub fn read_change_containing(&self, page: &Id, id: &Id) -> Option<Vec<Record>> {
         let spots = self.query_index(|index| index.find(id))?;
         let (_, spot) = spots.into_iter().find(|(of, _)| of == page)?;
         let (records, _) = self.read_change(page, Cursor::at(spot.offset)).ok()??;
@@ -19,7 +20,7 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::read`].
-    pub(crate) fn log_id(&self, page: &Id) -> Result<u64, StoreError> {
+    pub fn log_id(&self, page: &Id) -> Result<u64, StoreError> {
         let [a, b, c, d, e, f, g, h, ..] =
             self.open_scan(page, POINT_READ_BYTES)?.position().digest;
         Ok(u64::from_be_bytes([a, b, c, d, e, f, g, h]))
@@ -30,7 +31,7 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::read`], also if no change ends at `end`.
-    pub(crate) fn read_before(
+    pub fn read_before(
         &self,
         page: &Id,
         end: Cursor,
@@ -47,7 +48,7 @@ impl Store {
     }
 
     /// The position of the change that has a record. `None` if the index does not know it.
-    pub(crate) fn find_change_position(&self, page: &Id, id: &Id) -> Option<Cursor> {
+    pub fn find_change_position(&self, page: &Id, id: &Id) -> Option<Cursor> {
         let spots = self.query_index(|index| index.find(id))?;
         let mut here = spots.iter().filter(|(of, _)| of == page);
         let (_, spot) = here.find(|(_, spot)| self.record_at(page, *spot, id).is_some())?;
@@ -60,7 +61,7 @@ mod tests {
     use std::{path::Path, sync::Arc};
 
     use super::*;
-    use crate::store::fake::FakeDisk;
+    use crate::fake::FakeDisk;
 
     /// Frame lengths around the size of a read put headers on the borders between reads.
     #[test]

@@ -4,6 +4,7 @@
 //! grows. The chain digest at its position covers all bytes before it, so it fits no other log. It may be removed at any time.
 
 use bytes::Bytes;
+use djdns_base::{id::Id, util::mutex::lock};
 
 use super::{
     Mark, Record, Store,
@@ -14,23 +15,19 @@ use super::{
     scan::SEQUENTIAL_READ_BYTES,
     verified::VerifiedPrefix,
 };
-use crate::{
-    id::Id,
-    limits::{IMAGE_WRITE_BYTES, LOG_VERIFY_MARK_INTERVAL_BYTES},
-    util::mutex::lock,
-};
+use crate::limits::{IMAGE_WRITE_BYTES, LOG_VERIFY_MARK_INTERVAL_BYTES};
 
 pub(super) const CHECKPOINT_FILE: &str = "checkpoint";
 const MAGIC: Magic = *b"djdnscp1";
 
 impl Store {
     /// Whether a page has a checkpoint file.
-    pub(crate) fn has_checkpoint(&self, page: &Id) -> bool {
+    pub fn has_checkpoint(&self, page: &Id) -> bool {
         self.disk.exists(&self.page_dir(page).join(CHECKPOINT_FILE)).unwrap_or(false)
     }
 
     /// The position and the content of a page's checkpoint. None if it is missing, damaged or larger than `bytes_max`.
-    pub(crate) fn read_checkpoint(&self, page: &Id, bytes_max: u64) -> Option<(Mark, Bytes)> {
+    pub fn read_checkpoint(&self, page: &Id, bytes_max: u64) -> Option<(Mark, Bytes)> {
         let path = self.has_checkpoint(page).then(|| self.page_dir(page).join(CHECKPOINT_FILE))?;
         let file = self.disk.open(&path, Access::Read).ok()?;
         file.length().ok().filter(|length| *length <= bytes_max)?;
@@ -42,12 +39,7 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::set_image`]. The old checkpoint remains.
-    pub(crate) fn set_checkpoint(
-        &self,
-        page: &Id,
-        mark: &Mark,
-        content: &[u8],
-    ) -> Result<(), StoreError> {
+    pub fn set_checkpoint(&self, page: &Id, mark: &Mark, content: &[u8]) -> Result<(), StoreError> {
         let owner = self.require_writer()?;
         let _one_at_a_time = lock(&owner.images);
         owner.page(page)?;
@@ -60,7 +52,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn remove_checkpoint(&self, page: &Id) -> Result<(), StoreError> {
+    pub fn remove_checkpoint(&self, page: &Id) -> Result<(), StoreError> {
         let _one_at_a_time = lock(&self.require_writer()?.images);
         let dir = self.page_dir(page);
         remove_if_exists(&*self.disk, &dir.join(CHECKPOINT_FILE))?;
@@ -73,7 +65,7 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::read`], also if `after` is no position of this log.
-    pub(crate) fn read_after(
+    pub fn read_after(
         &self,
         page: &Id,
         after: Option<&Mark>,

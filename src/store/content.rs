@@ -21,40 +21,30 @@ use std::{
 };
 
 mod batch;
+mod error;
 mod eviction;
 mod mend;
 mod pinned;
 mod serving;
 
-pub(crate) use batch::StagedFileBatch;
-pub(crate) use pinned::{PinnedContent, count_lost_pinned, pinned};
-pub(crate) use serving::DamagedContent;
-
-use super::disk::sync_dir;
-use crate::{
-    content::{
-        digest::ContentHasher,
-        pieces::Pieces,
-        tree::{ContentHashes, Digester, Tree, count, length},
-    },
-    id::Id,
-    limits::{CLOCK_SET_BACK_MIN, CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES, CONTENT_UNFINISHED_KEPT},
-    os::{file_system, permissions},
-    util::mutex::lock,
+pub use batch::StagedFileBatch;
+use djdns_base::{id::Id, limits::CLOCK_SET_BACK_MIN, util::mutex::lock};
+use djdns_content::{
+    digest::ContentHasher,
+    limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
+    pieces::Pieces,
+    tree::{ContentHashes, Digester, Tree, count, length},
 };
+use djdns_os::{file_system, permissions};
+pub use pinned::{PinnedContent, count_lost_pinned, pinned};
+pub use serving::DamagedContent;
+
+pub use self::error::ContentError;
+use super::disk::sync_dir;
+use crate::limits::CONTENT_UNFINISHED_KEPT;
 
 /// The first bytes of a tree's file.
 const MAGIC: [u8; 8] = *b"djdnstr1";
-
-/// Why content cannot be stored or read.
-#[derive(Debug, thiserror::Error)]
-pub enum ContentError {
-    NoRoom { wanted: u64, held: u64, max: u64 },
-    DiskFull,
-    Size,
-    Absent(Id),
-    Io { file: String, error: io::Error },
-}
 
 /// Why a content is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -182,7 +172,7 @@ impl ContentStore {
     }
 
     /// Changes how many bytes all content may take.
-    pub(crate) fn set_max(&self, max: u64) {
+    pub fn set_max(&self, max: u64) {
         self.lock().max = max;
     }
 
@@ -203,7 +193,7 @@ impl ContentStore {
     }
 
     /// The whole content with this root.
-    pub(crate) fn by_root(&self, root: &Id) -> Option<(Id, StoredContent)> {
+    pub fn by_root(&self, root: &Id) -> Option<(Id, StoredContent)> {
         let contents = self.lock();
         let content = contents.by_root.get(root)?;
         Some((*content, contents.by_hash.get(content)?.clone()))
@@ -235,7 +225,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub(crate) fn proved_piece(
+    pub fn proved_piece(
         &self,
         content: &Id,
         piece: u32,
@@ -258,7 +248,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub(crate) fn demote(&self, content: &Id) -> Result<(), ContentError> {
+    pub fn demote(&self, content: &Id) -> Result<(), ContentError> {
         // Several peers may meet the damage at once, and a second removal would forget it.
         let mut contents = self.lock();
         let is_whole = contents.by_hash.contains_key(content);
@@ -407,7 +397,7 @@ impl ContentStore {
     }
 
     /// [`ContentStore::fetch`] for a content that will have this pin, which decides what gives way.
-    pub(crate) fn start_fetch_with_pin(
+    pub fn start_fetch_with_pin(
         &self,
         content: &Id,
         tree: Tree,
@@ -455,7 +445,7 @@ impl ContentStore {
     }
 
     /// The tree of a content whose fetch was interrupted.
-    pub(crate) fn unfinished(&self, content: &Id) -> Option<Tree> {
+    pub fn unfinished(&self, content: &Id) -> Option<Tree> {
         let bytes = read_tree_file(&self.path(content).with_extension("have")).ok()?;
         decode_tree(&bytes).map(|(tree, _, _)| tree)
     }
@@ -465,7 +455,7 @@ impl ContentStore {
     /// # Errors
     /// [`ContentError`]; or `Ok(false)` if all pieces together are not the content, which is then removed: the page's
     /// record is false.
-    pub(crate) fn finish_fetch(
+    pub fn finish_fetch(
         &self,
         partial: &Partial,
         pin: Pin,

@@ -3,7 +3,7 @@
 //! [`RealDisk`] uses the operating system. [`FakeDisk`](super::fake::FakeDisk) loses unsynced data and
 //! crashes on request.
 
-pub(crate) mod pending;
+pub mod pending;
 
 use std::{
     fs::{self, File},
@@ -11,11 +11,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_os::{file_system, permissions};
+
 use self::pending::DISK_CALLS;
-use crate::{
-    os::{file_system, permissions},
-    util::sort::CompactSort as _,
-};
 
 /// Directories and files with absolute paths.
 ///
@@ -170,7 +169,7 @@ impl DiskFile for File {
 ///
 /// # Errors
 /// The system's error, unless it says that syncing is not supported.
-pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
+pub fn sync_dir(path: &Path) -> io::Result<()> {
     let _call = DISK_CALLS.begin();
     file_system::sync_dir(path)
 }

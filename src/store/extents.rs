@@ -5,13 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::id::Id;
+
 use super::{
     Record,
     disk::DiskFile,
     frame::{FRAME_HEAD_BYTES, FrameRecords, record_bytes},
     log::RecordLocation,
 };
-use crate::{id::Id, limits::LOG_EXTENTS_MAX};
+use crate::limits::LOG_EXTENTS_MAX;
 
 /// The place of a record in its frame, and the hash of its octets there.
 #[derive(Clone, Copy)]

@@ -13,8 +13,9 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+use djdns_base::util::mutex::lock;
+
 use super::disk::{Access, Disk, DiskFile};
-use crate::util::mutex::lock;
 
 /// A file system in memory. Clones share their content.
 #[derive(Clone, Debug, Default)]
@@ -102,7 +103,7 @@ impl FakeDisk {
     }
 
     /// Whether it has crashed.
-    pub(crate) fn has_crashed(&self) -> bool {
+    pub fn has_crashed(&self) -> bool {
         self.state().crashed
     }
 
@@ -144,7 +145,7 @@ impl FakeDisk {
     }
 
     /// The content of a file after a crash that loses all unsynced bytes and names. `None` if the file would be lost.
-    pub(crate) fn durable_bytes(&self, path: &Path) -> Option<Vec<u8>> {
+    pub fn durable_bytes(&self, path: &Path) -> Option<Vec<u8>> {
         let mut state = self.state();
         let mut node = 0;
         for part in path.components() {

@@ -1,13 +1,14 @@
 //! The files of a data directory, each with its class.
 //!
-//! [`table`] and the features declare them. [`ledger`] reads, writes and checks the small files beside the logs, and [`inventory`] remembers
+//! [`table`] declares them. [`ledger`] reads, writes and checks the small files beside the logs, and [`inventory`] remembers
 //! which of them exist. Their contents are opaque here.
 //!
 //! A lost secret is never replaced by an older copy unasked, because that copy could have a secret that the user has revoked. The deletion
 //! of a stored request or of the vote journal is not noticed.
 
 pub(super) mod inventory;
-pub(crate) mod ledger;
+pub mod ledger;
+pub mod loss;
 pub(super) mod spare;
 mod table;
 #[cfg(test)]
@@ -16,19 +17,18 @@ mod tests;
 use std::{fmt, sync::LazyLock};
 
 use data_encoding::HEXLOWER;
-use serde::{Deserialize, Serialize};
-
-pub(crate) use self::table::*;
-use super::atomic_file::{self, Magic};
-use crate::{
-    hooks::Features,
+use djdns_base::{
     id::Id,
     util::{sort::CompactSort as _, text_file},
 };
+use serde::{Deserialize, Serialize};
+
+pub use self::table::*;
+use super::atomic_file::{self, Magic};
 
 /// The handling of a file that is damaged or missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FileClass {
+pub enum FileClass {
     /// The file stays as it is, and its feature stops. No older copy is used unasked: it could revive a revoked secret.
     Secret,
     /// The file is set aside. What it permitted stays closed, and everything else runs.
@@ -43,7 +43,7 @@ pub(crate) enum FileClass {
 
 /// How damage is recognised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FileFormat {
+pub enum FileFormat {
     /// These first bytes, a hash, and the content.
     Framed(Magic),
     /// 64 hexadecimal digits. The inventory has their hash.
@@ -60,7 +60,7 @@ pub(crate) enum FileFormat {
 
 /// Which backups have a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum BackupPolicy {
+pub enum BackupPolicy {
     Always,
     WithKeys,
     /// As [`BackupPolicy::WithKeys`], but it is restored only with `--same-node`.
@@ -72,7 +72,7 @@ pub(crate) enum BackupPolicy {
 
 /// A file, or a kind of files.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct FileSpec {
+pub struct FileSpec {
     /// The path in the data directory. `*` stands for a part of a name, and a final `**` for everything in a directory.
     pub name: &'static str,
     pub class: FileClass,
@@ -82,11 +82,10 @@ pub(crate) struct FileSpec {
 }
 
 impl FileSpec {
-    /// The files of the core and of all features, by class.
-    pub(crate) fn all() -> impl Iterator<Item = &'static FileSpec> {
+    /// All files, by class.
+    pub fn all() -> impl Iterator<Item = &'static FileSpec> {
         static ALL: LazyLock<Vec<&FileSpec>> = LazyLock::new(|| {
-            let of_features = Features::TABLES.iter().copied().flatten();
-            let mut all: Vec<&FileSpec> = FILES.iter().chain(of_features).collect();
+            let mut all: Vec<&FileSpec> = FILES.iter().collect();
             // Lists of secrets end with the key that matters least.
             all.order_by_key(|file| (file.class as u8, *file == DNS_KEY));
             all
@@ -95,7 +94,7 @@ impl FileSpec {
     }
 
     /// The declaration of a path in the data directory, with `/` between its parts.
-    pub(crate) fn for_path(path: &str) -> Option<&'static FileSpec> {
+    pub fn for_path(path: &str) -> Option<&'static FileSpec> {
         FileSpec::all().find(|file| {
             let mut patterns = file.name.split('/');
             let mut parts = path.split('/');
@@ -110,12 +109,12 @@ impl FileSpec {
     }
 
     /// The files that the ledger checks.
-    pub(crate) fn all_checked() -> impl Iterator<Item = &'static FileSpec> {
+    pub fn all_checked() -> impl Iterator<Item = &'static FileSpec> {
         FileSpec::all().filter(|file| file.format != FileFormat::Own)
     }
 
     /// Whether these bytes of the whole file have its format.
-    pub(crate) fn has_valid_format(&self, bytes: &[u8]) -> bool {
+    pub fn has_valid_format(&self, bytes: &[u8]) -> bool {
         let text = || text_file::read(bytes).ok().map(zeroize::Zeroizing::new);
         match self.format {
             FileFormat::Framed(magic) => {
@@ -133,7 +132,7 @@ impl FileSpec {
     }
 
     /// The hash by which the inventory recognises a key that has no checksum. An editor may change its white space.
-    pub(crate) fn fingerprint(&self, bytes: &[u8]) -> Option<Id> {
+    pub fn fingerprint(&self, bytes: &[u8]) -> Option<Id> {
         matches!(self.format, FileFormat::NodeKey | FileFormat::PrivateKey).then(|| {
             let text = zeroize::Zeroizing::new(text_file::read(bytes).unwrap_or_default());
             Id::hash(&text.split_whitespace().map(str::as_bytes).collect::<Vec<_>>())
@@ -180,7 +179,7 @@ pub enum FileNotice {
 
 /// A secret or a choice that is lost, until the user repairs or resets it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LostFile {
+pub struct LostFile {
     pub file: &'static FileSpec,
     pub loss: FileLossKind,
     /// The [`FileSpec::fingerprint`] of the lost key.
@@ -189,17 +188,7 @@ pub(crate) struct LostFile {
 
 impl LostFile {
     /// The loss in one line.
-    pub(crate) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         format!("the file `{}` {}: it held {}", self.file.name, self.loss, self.file.holds)
     }
-}
-
-/// The files that features declare. Implemented by [`Features`].
-pub(crate) trait FileHooks {
-    /// The files of each feature.
-    const TABLES: &[&[FileSpec]];
-    /// A file that the first start of a node writes.
-    const KEEPS_FILE: &FileSpec;
-    /// A file that mere visits to sites create.
-    const SITE_VERSIONS_FILE: &FileSpec;
 }

@@ -11,8 +11,9 @@
 //! is random and never leaves the machine, so no record can contain a valid frame header of this log. Reading
 //! and writing are in [`super::log`].
 
+use djdns_base::id::Id;
+
 use super::Record;
-use crate::id::Id;
 use crate::limits::LOG_FRAME_BYTES_MAX;
 
 /// Octets of the file header.

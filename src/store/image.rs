@@ -15,6 +15,11 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{
+    id::{Id, sha256::Hasher},
+    limits::PAGES_MEMORY_MAX,
+    util::mutex::lock,
+};
 
 use super::{
     IMAGE_FILE, LOG_FILE, Store,
@@ -23,11 +28,7 @@ use super::{
     frame::{DIGEST_BYTES, LogPosition},
     report::{StoreError, io_error_context},
 };
-use crate::{
-    id::{Id, sha256::Hasher},
-    limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, IMAGE_WRITE_BYTES, PAGES_MEMORY_MAX},
-    util::mutex::lock,
-};
+use crate::limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, IMAGE_WRITE_BYTES};
 
 const MAGIC: Magic = *b"djdnsim1";
 const HEAD_BYTES: usize = MAGIC.len() + 32 + 8 + 8 + DIGEST_BYTES;
@@ -46,7 +47,7 @@ impl Store {
     }
 
     /// The log state that the image of a page belongs to, if there is an image.
-    pub(crate) fn image_mark(&self, page: &Id) -> Option<Mark> {
+    pub fn image_mark(&self, page: &Id) -> Option<Mark> {
         let file = self.disk.open(&self.page_dir(page).join(IMAGE_FILE), Access::Read).ok()?;
         read_log_position(&*file, &MAGIC, page).map(Mark)
     }
@@ -82,7 +83,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn remove_image(&self, page: &Id) -> Result<(), StoreError> {
+    pub fn remove_image(&self, page: &Id) -> Result<(), StoreError> {
         let _one_at_a_time = lock(&self.require_writer()?.images);
         remove(&*self.disk, &self.page_dir(page))
     }

@@ -7,18 +7,18 @@
 //! The records of a log that is shortened are indexed in memory too, and again at each opening. They are few and soon
 //! gone, and the database does not give their space back.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::path::Path;
-use std::sync::Mutex;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    path::Path,
+    sync::Mutex,
+};
 
+use djdns_base::{id::Id, util::mutex::lock};
 use in_memory::MemoryIndex;
 use on_disk::SledIndex;
 
-use super::frame::LogPosition;
-use super::log::RecordLocation;
-use super::report::LogFault;
-use crate::{id::Id, util::mutex::lock};
+use super::{frame::LogPosition, log::RecordLocation, report::LogFault};
 
 mod flusher;
 mod in_memory;

@@ -6,12 +6,14 @@
 //! A copied data directory with a new key may therefore sign heights at which the old key has signed already.
 //! Seals are opaque here.
 
+use djdns_base::{id::Id, key::RawKey, util::mutex::lock};
+
 use super::{
     Store,
     atomic_file::{self, Magic},
     report::{StoreError, io_error_context},
 };
-use crate::{id::Id, key::RawKey, limits::JOURNAL_KEYS_MAX, util::mutex::lock};
+use crate::limits::JOURNAL_KEYS_MAX;
 
 const VOTES_DIR: &str = "votes";
 const MAGIC: Magic = *b"djdnsvo2";
@@ -41,11 +43,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::JournalDamaged`], or a disk error.
-    pub(crate) fn open_height(
-        &self,
-        page: &Id,
-        key: &RawKey,
-    ) -> Result<Option<Vec<u8>>, StoreError> {
+    pub fn open_height(&self, page: &Id, key: &RawKey) -> Result<Option<Vec<u8>>, StoreError> {
         let path = self.open_height_path(page, key);
         if !self.disk.exists(&path).map_err(io_error_context("look for", &path))? {
             return Ok(None);
@@ -55,7 +53,7 @@ impl Store {
     }
 
     /// The file of [`Store::open_height`].
-    pub(crate) fn open_height_path(&self, page: &Id, key: &RawKey) -> std::path::PathBuf {
+    pub fn open_height_path(&self, page: &Id, key: &RawKey) -> std::path::PathBuf {
         self.dir.join(VOTES_DIR).join(open_height_file_name(page, key))
     }
 
@@ -63,7 +61,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. The earlier content remains.
-    pub(crate) fn note_open_height(
+    pub fn note_open_height(
         &self,
         page: &Id,
         key: &RawKey,

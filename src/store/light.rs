@@ -13,12 +13,12 @@ const MAGIC: Magic = *b"djdnslc1";
 
 impl Store {
     /// The names of all files, including files that a crash left unfinished.
-    pub(crate) fn list_light_files(&self) -> Vec<String> {
+    pub fn list_light_files(&self) -> Vec<String> {
         self.disk.list(&self.dir.join(LIGHT_DIR)).unwrap_or_default()
     }
 
     /// The content of a file. None if it is missing, damaged or unreadable.
-    pub(crate) fn read_light_file(&self, name: &str) -> Option<Vec<u8>> {
+    pub fn read_light_file(&self, name: &str) -> Option<Vec<u8>> {
         let path = self.dir.join(LIGHT_DIR).join(name);
         let content = atomic_file::read(&*self.disk, &path, &MAGIC).ok()?;
         if content.is_none() {
@@ -31,7 +31,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error. The old content remains.
-    pub(crate) fn set_light_file(&self, name: &str, content: &[u8]) -> Result<(), StoreError> {
+    pub fn set_light_file(&self, name: &str, content: &[u8]) -> Result<(), StoreError> {
         self.require_writer()?;
         let dir = self.ensure_dir(LIGHT_DIR)?;
         atomic_file::write(&*self.disk, &dir, name, &MAGIC, content)
@@ -41,7 +41,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn remove_light_files(&self, names: &[String]) -> Result<(), StoreError> {
+    pub fn remove_light_files(&self, names: &[String]) -> Result<(), StoreError> {
         if names.is_empty() {
             return Ok(());
         }

@@ -3,16 +3,18 @@
 //! The lock itself belongs to the system, and ends with the process. The text in the file names the holder for the
 //! error message of the next opener.
 
-use std::fs::{File, TryLockError};
-use std::io::{self, Read, Seek, Write};
-use std::path::Path;
+use std::{
+    fs::{File, TryLockError},
+    io::{self, Read, Seek, Write},
+    path::Path,
+};
 
-use crate::os::{file_system, permissions};
+use djdns_os::{file_system, permissions};
 
 /// A held lock, released when dropped. The file stays, because two processes could otherwise lock two files
 /// of the same name.
 #[derive(Debug)]
-pub(crate) struct DataDirLock {
+pub struct DataDirLock {
     file: File,
     /// The first line of the file, which names the holder.
     line: String,
@@ -20,7 +22,7 @@ pub(crate) struct DataDirLock {
 
 /// What the holder of a lock has written into its file.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct LockHolder {
+pub struct LockHolder {
     pub process: Option<u32>,
     /// The line of [`DataDirLock::publish_state`].
     pub state: Option<String>,
@@ -33,7 +35,7 @@ const TEXT_BYTES_MAX: u64 = 16 << 10;
 
 /// Why the lock was not acquired.
 #[derive(Debug)]
-pub(crate) enum LockError {
+pub enum LockError {
     /// Another process holds it, with this description.
     Held(String),
     Io(io::Error),
@@ -44,7 +46,7 @@ impl DataDirLock {
     ///
     /// # Errors
     /// [`LockError`].
-    pub(crate) fn acquire(path: &Path, holder: &str) -> Result<DataDirLock, LockError> {
+    pub fn acquire(path: &Path, holder: &str) -> Result<DataDirLock, LockError> {
         let mut options = permissions::private_options();
         options.read(true).write(true).create(true).truncate(false);
         let opened = file_system::retry_while_busy(path, || options.open(path));
@@ -68,7 +70,7 @@ impl DataDirLock {
     }
 
     /// Writes one line for [`DataDirLock::read_holder`]. It is valid exactly as long as the lock.
-    pub(crate) fn publish_state(&mut self, state: &str) -> io::Result<()> {
+    pub fn publish_state(&mut self, state: &str) -> io::Result<()> {
         let text = format!("{}{state}\n", self.line);
 
         // The file is cut last, so that a reader never finds it empty.
@@ -77,7 +79,7 @@ impl DataDirLock {
     }
 
     /// The holder of the lock at `path`. `None` if it is free. A free lock is held for a moment.
-    pub(crate) fn read_holder(path: &Path) -> io::Result<Option<LockHolder>> {
+    pub fn read_holder(path: &Path) -> io::Result<Option<LockHolder>> {
         let file = match File::open(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             opened => opened?,

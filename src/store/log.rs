@@ -5,6 +5,8 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_base::id::Id;
+
 use super::{
     LOG_FILE, Progress, Record,
     atomic_file::{NEW_SUFFIX, remove_if_exists},
@@ -14,9 +16,8 @@ use super::{
     scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
     verified::VerifiedPrefix,
 };
-use crate::{
-    id::Id,
-    limits::{LOG_FOUNDING_FRAME_BYTES, LOG_FRAME_BYTES_MAX, LOG_VERIFY_MARK_INTERVAL_BYTES},
+use crate::limits::{
+    LOG_FOUNDING_FRAME_BYTES, LOG_FRAME_BYTES_MAX, LOG_VERIFY_MARK_INTERVAL_BYTES,
 };
 
 /// An open log that is valid up to its end.

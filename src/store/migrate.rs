@@ -4,7 +4,7 @@
 //! The number is written last. A directory without a number gets every step: it is new, or older than format 10, or was restored from
 //! such a backup, or has taken a file from `djdns repair`.
 //!
-//! `wiring::store` lists the steps, and `docs/internals/files.md` says what each changes.
+//! `wiring::node` lists the steps, and `docs/internals/files.md` says what each changes.
 
 use std::path::Path;
 
@@ -16,15 +16,14 @@ use super::{
     disk::Disk,
     files::{FORMAT, FileSpec},
 };
-use crate::hooks::Features;
 
 /// The format that this version reads and writes.
-pub(crate) const DATA_FORMAT: u32 = 10;
+pub const DATA_FORMAT: u32 = 10;
 
 const MAGIC: atomic_file::Magic = *b"djdnsfo1";
 
 /// One change of stored data.
-pub(crate) struct MigrationStep {
+pub struct MigrationStep {
     /// The first format that has the change.
     pub format: u32,
     /// What the step changes, for the log.
@@ -34,16 +33,10 @@ pub(crate) struct MigrationStep {
     pub run: fn(&Store) -> anyhow::Result<()>,
 }
 
-/// Implemented by [`Features`].
-pub(crate) trait MigrationHooks {
-    /// The steps of the core and of all features.
-    const MIGRATION_STEPS: &[MigrationStep];
-}
-
 impl Store {
     /// Runs the steps that this directory lacks. A failure does not stop the node, which has to answer queries on a full disk too.
-    pub(crate) fn migrate(&self) {
-        if let Err(error) = self.run_migration_steps(Features::MIGRATION_STEPS) {
+    pub fn migrate(&self, steps: &[MigrationStep]) {
+        if let Err(error) = self.run_migration_steps(steps) {
             tracing::warn!(
                 "the data directory is not updated yet, so the next start tries again: {error:#}"
             );
@@ -76,7 +69,7 @@ impl Store {
     ///
     /// # Errors
     /// The file is unusable, but may return with its old form.
-    pub(crate) fn load_for_migration(
+    pub fn load_for_migration(
         &self,
         file: &'static FileSpec,
     ) -> anyhow::Result<Zeroizing<Vec<u8>>> {
@@ -84,7 +77,7 @@ impl Store {
     }
 
     /// Stores the new form of a file. If the disk is full or read-only, this process uses it from memory.
-    pub(crate) fn save_migrated(&self, file: &'static FileSpec, content: &[u8]) {
+    pub fn save_migrated(&self, file: &'static FileSpec, content: &[u8]) {
         if self.save(file, content).is_err() {
             self.save_later(file, content);
         }
@@ -114,10 +107,11 @@ fn write_format(disk: &dyn Disk, dir: &Path, format: u32) -> Result<(), StoreErr
     atomic_file::write(disk, dir, FORMAT.name, &MAGIC, format!("{format}\n").as_bytes())
 }
 
-#[cfg(test)]
+/// For the tests of each step.
+#[expect(clippy::unwrap_used, reason = "a panic is the report of a test")]
 impl MigrationStep {
     /// Opens the directory `/data` as a node does, and runs this step twice, as after a crash.
-    pub(crate) fn run_twice(&self, disk: &super::fake::FakeDisk) -> Store {
+    pub fn run_twice(&self, disk: &super::fake::FakeDisk) -> Store {
         let run = || {
             let disk = std::sync::Arc::new(disk.clone());
             let (store, _) = Store::open(disk, Path::new("/data"), "a test", &mut |_| {}).unwrap();
@@ -130,7 +124,7 @@ impl MigrationStep {
     }
 
     /// The content of a file after this step.
-    pub(crate) fn convert(&self, file: &'static FileSpec, old: &[u8]) -> Vec<u8> {
+    pub fn convert(&self, file: &'static FileSpec, old: &[u8]) -> Vec<u8> {
         let disk = super::fake::FakeDisk::new();
         self.run_twice(&disk).save(file, old).unwrap();
         self.run_twice(&disk).load(file)
@@ -142,7 +136,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::store::{
+    use crate::{
         fake::{FakeDisk, Survival},
         files::TREES,
     };
@@ -246,10 +240,5 @@ mod tests {
         assert!(matches!(open(&disk), Err(StoreError::NewerFormat { .. })));
         let reader = Store::open_read_only(Arc::new(disk), Path::new(DIR));
         assert!(matches!(reader, Err(StoreError::NewerFormat { .. })));
-    }
-
-    #[test]
-    fn no_step_is_for_a_later_format() {
-        assert!(Features::MIGRATION_STEPS.iter().all(|step| step.format <= DATA_FORMAT));
     }
 }

@@ -7,6 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::id::Id;
 
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, PAGES_DIR, PageLogState, Progress,
@@ -26,7 +27,7 @@ use super::{
     scan::{LogScanner, SEQUENTIAL_READ_BYTES, ScanStep},
     verified::VerifiedPrefix,
 };
-use crate::{id::Id, limits::LOG_VERIFY_MARK_INTERVAL_BYTES};
+use crate::limits::LOG_VERIFY_MARK_INTERVAL_BYTES;
 
 /// Index entries that are added in one batch during a rebuild (choice: a few hundred KiB).
 const REBUILD_BATCH_ENTRIES: usize = 10_000;

@@ -2,20 +2,21 @@
 //!
 //! They are replaced atomically, and removed with the page. The content is opaque.
 
+use djdns_base::id::Id;
+
 use super::{
     Store,
     atomic_file::{self, Magic},
     petition_box::lock_page_for_write,
     report::{StoreError, io_error_context},
 };
-use crate::id::Id;
 
 /// The only file of these that a backup has. Without it, a restored node takes long-lost nodes for present.
 pub(super) const LAST_SEEN_FILE: &str = "heard";
 
 /// One of these files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PageFile {
+pub enum PageFile {
     /// Proposals and votes of the open height.
     Carried,
     /// The last attestation of each node.
@@ -60,7 +61,7 @@ impl PageFile {
 
 impl Store {
     /// The content of a file. None if it is missing, damaged or unreadable.
-    pub(crate) fn read_page_file(&self, page: &Id, file: PageFile) -> Option<Vec<u8>> {
+    pub fn read_page_file(&self, page: &Id, file: PageFile) -> Option<Vec<u8>> {
         let (name, magic) = file.name_and_magic();
         let path = self.page_dir(page).join(name);
         self.disk.exists(&path).ok().filter(|exists| *exists)?;
@@ -75,7 +76,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::NoSuchPage`], [`StoreError::Damaged`] or a disk error. The old content remains.
-    pub(crate) fn set_page_file(
+    pub fn set_page_file(
         &self,
         page: &Id,
         file: PageFile,

@@ -12,13 +12,14 @@ use std::{
     sync::{Arc, MutexGuard},
 };
 
+use djdns_base::id::Id;
+
 use super::{
     PageLogState, Store, WriterState,
     atomic_file::{self, Magic},
     log::WriteAheadLog,
     report::{StoreError, io_error_context},
 };
-use crate::id::Id;
 
 /// One of the two directories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,7 +132,7 @@ impl Store {
     ///
     /// # Errors
     /// The first disk error. The other letters are converted nevertheless.
-    pub(crate) fn convert_letters(
+    pub fn convert_letters(
         &self,
         tray: PetitionBox,
         convert: fn(&[u8]) -> Option<Vec<u8>>,

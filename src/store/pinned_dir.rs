@@ -9,11 +9,12 @@ use std::{
     sync::Arc,
 };
 
+use djdns_os::file_system;
+
 use super::{
     Store,
     disk::{Access, Disk, DiskFile},
 };
-use crate::os::file_system;
 
 /// A directory as it was when it was locked. While the lock's file is open, no other directory can get its number.
 pub(super) struct PinnedDir {
@@ -96,7 +97,7 @@ impl Disk for PinnedDisk {
 
 impl Store {
     /// Fails if the data directory is no longer at its path. Call it before a write that bypasses the store.
-    pub(crate) fn check_same_dir(&self) -> io::Result<()> {
+    pub fn check_same_dir(&self) -> io::Result<()> {
         let pinned = self.owner.as_ref().and_then(|owner| owner.pinned.as_deref());
         pinned.map_or(Ok(()), PinnedDir::check_unchanged)
     }
@@ -106,8 +107,10 @@ impl Store {
 mod tests {
     use std::fs;
 
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{id::Id, store::disk::RealDisk};
+    use crate::disk::RealDisk;
 
     #[test]
     fn a_store_never_writes_into_another_directory() {

@@ -83,7 +83,7 @@ pub(crate) fn ignore_read_only_error(repair: Result<(), StoreError>) -> Result<b
 
 impl Store {
     /// Whether changes are refused because the file system is read-only, or was when the store was opened.
-    pub(crate) fn is_read_only(&self) -> bool {
+    pub fn is_read_only(&self) -> bool {
         is_read_only(&*self.disk, &self.dir)
     }
 }
@@ -92,11 +92,10 @@ impl Store {
 mod tests {
     use std::fs;
 
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{
-        id::Id,
-        store::{Record, disk::RealDisk},
-    };
+    use crate::{Record, disk::RealDisk};
 
     #[test]
     fn a_read_only_directory_is_read_but_not_changed() {

@@ -2,11 +2,12 @@
 
 use std::sync::PoisonError;
 
+use djdns_base::{id::Id, util::mutex::lock};
+
 use super::{
     FileHead, Record, Store, WriteAheadLog, image, log,
     report::{StoreError, io_error_context},
 };
-use crate::{id::Id, util::mutex::lock};
 
 /// Why a log is replaced.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,7 +45,7 @@ impl Store {
     ///
     /// # Errors
     /// As for [`Store::replace`].
-    pub(crate) fn replace_with_shortened_log(
+    pub fn replace_with_shortened_log(
         &self,
         page: &Id,
         nonce: [u8; 8],

@@ -2,14 +2,16 @@
 //!
 //! Each message says what happened, where, and what to do.
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
+use djdns_base::{id::Id, limits::NOTE_BYTES_MAX};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::frame::FileHeadFault;
-use crate::id::Id;
-use crate::limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, LOG_FRAME_BYTES_MAX, NOTE_BYTES_MAX};
+use crate::limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, LOG_FRAME_BYTES_MAX};
 
 /// Why an operation of the store failed.
 #[derive(Debug, thiserror::Error)]
@@ -129,10 +131,7 @@ pub enum Notice {
 }
 
 /// Writes a path also if it is not UTF-8.
-pub(crate) fn serialize_path_lossy<S: Serializer>(
-    path: &Path,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
+pub fn serialize_path_lossy<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(&path.display())
 }
 

@@ -8,6 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+
 use super::{
     Record, Store, atomic_file,
     disk::Access,
@@ -15,18 +17,14 @@ use super::{
     report::{StoreError, io_error_context},
     scan::SEQUENTIAL_READ_BYTES,
 };
-use crate::{
-    id::Id,
-    limits::{DAMAGED_LOGS_KEPT, REPAIRABLE_LOG_BYTES_MAX, TOO_LARGE_MESSAGE},
-    util::sort::CompactSort as _,
-};
+use crate::limits::{DAMAGED_LOGS_KEPT, REPAIRABLE_LOG_BYTES_MAX, TOO_LARGE_MESSAGE};
 
 /// The start of the name of a damaged log in its page's directory. A number follows.
 const DAMAGED_PREFIX: &str = "log.damaged-";
 
 /// The records of a log, as far as they can be read.
 #[derive(Debug, Default)]
-pub(crate) struct SalvagedRecords {
+pub struct SalvagedRecords {
     /// The records before the first fault.
     pub whole: Vec<Record>,
     /// The records from there on, each with whether its frame matches its checksum.
@@ -40,7 +38,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn salvage_log(&self, page: &Id) -> Result<SalvagedRecords, StoreError> {
+    pub fn salvage_log(&self, page: &Id) -> Result<SalvagedRecords, StoreError> {
         let path = self.log_path(page);
         let io = io_error_context("read", &path);
         let file = self.disk.open(&path, Access::Read).map_err(&io)?;
@@ -62,7 +60,7 @@ impl Store {
     ///
     /// # Errors
     /// As [`Store::replace`].
-    pub(crate) fn replace_damaged_log(
+    pub fn replace_damaged_log(
         &self,
         page: &Id,
         nonce: [u8; 8],
@@ -96,7 +94,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn back_up_contradicted_log(&self, page: &Id) -> Result<PathBuf, StoreError> {
+    pub fn back_up_contradicted_log(&self, page: &Id) -> Result<PathBuf, StoreError> {
         let copy = self.dir.join(format!("{page}.contradicted"));
         atomic_file::remove_if_exists(&*self.disk, &copy)?;
 
@@ -157,7 +155,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::store::fake::FakeDisk;
+    use crate::fake::FakeDisk;
 
     const PAGE: Id = Id::from_bytes([7; 32]);
 

@@ -3,17 +3,22 @@
 //! A scan distinguishes an unfinished write from damage. Each frame is written after the previous one was
 //! synced, so only the last frame can be incomplete. A scan changes nothing.
 
-use std::io;
-use std::path::{Path, PathBuf};
-
-use super::Record;
-use super::disk::{Access, Disk, DiskFile};
-use super::frame::{
-    self, FILE_HEAD_BYTES, FRAME_HEAD_BYTES, FileHead, FrameHead, FrameRecords, LogPosition,
+use std::{
+    io,
+    path::{Path, PathBuf},
 };
-use super::report::{FaultKind, LogFault};
-use super::verified::VerifiedPrefix;
-use crate::id::Id;
+
+use djdns_base::id::Id;
+
+use super::{
+    Record,
+    disk::{Access, Disk, DiskFile},
+    frame::{
+        self, FILE_HEAD_BYTES, FRAME_HEAD_BYTES, FileHead, FrameHead, FrameRecords, LogPosition,
+    },
+    report::{FaultKind, LogFault},
+    verified::VerifiedPrefix,
+};
 use crate::limits::LOG_FRAME_BYTES_MAX;
 
 /// Bytes per read for sequential reading, large enough to make the cost of system calls negligible.

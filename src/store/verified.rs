@@ -60,11 +60,12 @@ impl VerifiedPrefix {
 mod tests {
     use std::{path::PathBuf, sync::Arc};
 
+    use djdns_base::id::Id;
+
     use super::*;
     use crate::{
-        id::Id,
+        LOG_FILE, Notice, Record, Store, disk::Access, fake::FakeDisk,
         limits::LOG_VERIFY_MARK_INTERVAL_BYTES,
-        store::{LOG_FILE, Notice, Record, Store, disk::Access, fake::FakeDisk},
     };
 
     const PAGE: Id = Id::from_bytes([7; 32]);

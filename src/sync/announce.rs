@@ -8,6 +8,13 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_page::trie::Trie;
+
 use super::{
     LocalPage,
     context::PageContext,
@@ -15,13 +22,7 @@ use super::{
     peer_manager::PeerManager,
     peer_state::DelayedAnnouncement,
 };
-use crate::{
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::trie::Trie,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use crate::limits::*;
 
 /// Announces this node's new standing. Before, it had this seal and open set. `source` has the news already, so it gets
 /// only the standing.

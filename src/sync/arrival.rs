@@ -1,5 +1,7 @@
 //! What the driver asks about pages that are being fetched: for queries that wait (N2), and for followed trees (N14).
 
+use djdns_base::id::Id;
+
 use super::{
     AskId, Replica,
     engine::SyncEngine,
@@ -9,11 +11,10 @@ use super::{
     proof_request::ProofRequest,
     small_page::{self, SmallPage},
 };
-use crate::id::Id;
 
 impl SyncEngine {
     /// Whether a page is being fetched, or has just arrived and lacks its open statements.
-    pub(crate) fn is_page_arriving(&self, id: &Id) -> bool {
+    pub fn is_page_arriving(&self, id: &Id) -> bool {
         self.pages.get(id).is_some_and(|page| page.is_arriving(&self.manager))
     }
 
@@ -22,20 +23,20 @@ impl SyncEngine {
     }
 
     /// The received bytes of a missing page. `None` while no connected peer has the page.
-    pub(crate) fn fetched_bytes(&self, id: &Id) -> Option<u64> {
+    pub fn fetched_bytes(&self, id: &Id) -> Option<u64> {
         self.pages.get(id).filter(|page| !page.context.peers.is_empty())?;
         Some(self.progress(id)?.fetched_bytes)
     }
 
     /// The size limit that has just ended the lookup of a page.
-    pub(crate) fn take_exceeded_limit(&mut self, id: &Id) -> Option<u64> {
+    pub fn take_exceeded_limit(&mut self, id: &Id) -> Option<u64> {
         Some(self.manager.too_large.take_if(|(page, _)| page == id)?.1)
     }
 
     /// The request for the whole page, if the driver may send it in place of a request for the genesis (N16).
     ///
     /// The ladder in its response passes through the known seal, if there is one (T9).
-    pub(crate) fn small_page_request(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
+    pub fn small_page_request(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
         let Request::Genesis(id) = self.open_request(ask)? else { return None };
         let page = &self.pages.get(id).filter(|_| self.accepts_small_page(id, replica))?.context;
 
@@ -56,7 +57,7 @@ impl SyncEngine {
     }
 
     /// Takes the response to [`SyncEngine::small_page_request`]. The next input continues the sync.
-    pub(crate) fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
+    pub fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
         let Some(asked) = self.manager.remove_request(ask) else { return };
         let Request::Genesis(id) = asked.request else { return };
         tracing::debug!(peer = %asked.peer, page = %id.short(), bytes = response.len(), "received a page in one response");

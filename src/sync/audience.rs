@@ -8,18 +8,19 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_page::entry::Rdata;
+
 use super::{
     masking::{Direction, page_selector, row_selector},
     message::{MaskedRows, Selector, Standing},
     named_nodes::NamedNodes,
 };
-use crate::{
-    id::Id, key::PublicKey, limits::PAGE_CLAIMS_MAX, page::entry::Rdata, util::mutex::lock,
-};
+use crate::limits::PAGE_CLAIMS_MAX;
 
 /// What each connected peer knows of the pages. A clone shares it.
 #[derive(Clone, Default)]
-pub(crate) struct Audience {
+pub struct Audience {
     named: NamedNodes,
     table: Arc<Mutex<AudienceTable>>,
 }
@@ -78,12 +79,12 @@ impl PageIndex {
 
 impl Audience {
     /// The nodes that a page or the user names (N7).
-    pub(crate) fn named_nodes(&self) -> &NamedNodes {
+    pub fn named_nodes(&self) -> &NamedNodes {
         &self.named
     }
 
     /// Whether a page may be named to a peer.
-    pub(crate) fn may_know(&self, peer: &PublicKey, page: &Id) -> bool {
+    pub fn may_know(&self, peer: &PublicKey, page: &Id) -> bool {
         let table = lock(&self.table);
         let shown = table.peers.get(peer).map(|knowledge| &knowledge.pages);
 
@@ -109,7 +110,7 @@ impl Audience {
     }
 
     /// Whether pages may be named to more peers than at the last call.
-    pub(crate) fn take_growth(&self) -> bool {
+    pub fn take_growth(&self) -> bool {
         std::mem::take(&mut lock(&self.table).has_grown)
     }
 
@@ -123,7 +124,7 @@ impl Audience {
         lock(&self.table).peers.remove(peer);
     }
 
-    pub(crate) fn add_page(&self, me: &PublicKey, page: Id) {
+    pub fn add_page(&self, me: &PublicKey, page: Id) {
         lock(&self.table).pages.insert(me, page);
     }
 
@@ -220,8 +221,9 @@ impl Audience {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(seed: u8) -> PublicKey {
         SecretKey::from_seed(&[seed; 32]).public()

@@ -20,19 +20,19 @@ use std::{
     time::Duration,
 };
 
-use super::{How, Moment};
-use crate::{
-    beacon::Beacon,
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
-    sync::introduction::ConnectionPath,
     time::{Tick, to_millis},
     util::{backoff::Backoff, collect::CollectTree as _},
 };
+use djdns_beacon::Beacon;
+pub use group::NetworkGroup;
+pub(crate) use web::WebAddressEntry;
+pub use web::{WebAddressBook, WebAddressSource};
 
-pub(crate) use group::NetworkGroup;
-pub(crate) use web::{WebAddressBook, WebAddressEntry, WebAddressSource};
+use super::{How, Moment};
+use crate::{introduction::ConnectionPath, limits::*};
 
 /// The known nodes.
 #[derive(Clone, Debug)]
@@ -53,7 +53,7 @@ pub struct Book {
     /// The number of choices so far, which makes the random order different each time.
     turns: u64,
     /// The web addresses of nodes (N17).
-    pub(crate) web: WebAddressBook,
+    pub web: WebAddressBook,
 }
 
 /// A known node.
@@ -331,7 +331,7 @@ impl Book {
     }
 
     /// Ends all pauses. Only the nodes that were reached before begin again with short pauses.
-    pub(crate) fn reset_backoffs(&mut self) {
+    pub fn reset_backoffs(&mut self) {
         for known in self.met.values_mut() {
             known.tries.reset();
         }

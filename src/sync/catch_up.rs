@@ -8,6 +8,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{KnownKeys, PublicKey},
+    time::Tick,
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{
+    Refusal, covered::BatchCoverage, limits::*, seal::SealRecord, statement::Statement,
+};
+use djdns_page::entry::Rdata;
+
 use super::{
     FetchedSeal, LocalPage, Replica,
     context::PageContext,
@@ -22,15 +33,7 @@ use super::{
     seals::{check_next_seal, listed_statement_ids, read_seals, statement_kind},
     want_list::WantList,
 };
-use crate::{
-    governance::{Refusal, covered::BatchCoverage, seal::SealRecord, statement::Statement},
-    id::Id,
-    key::{KnownKeys, PublicKey},
-    limits::*,
-    page::entry::Rdata,
-    time::Tick,
-    util::collect::CollectTree as _,
-};
+use crate::limits::*;
 
 /// The catch-up of one page.
 #[derive(Default)]

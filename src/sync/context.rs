@@ -5,6 +5,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort as _};
+use djdns_governance::known_seal::KnownSeal;
+use djdns_page::limits::*;
+
 use super::{
     Event, HeldSeal, HistoryRefusal, Moment, Pace, Replica, Wish,
     error::SyncError,
@@ -15,10 +19,7 @@ use super::{
     peer_manager::{OpenRequest, PeerManager, RequestEncoding},
     peer_state::{FutureSeal, LocalPageState, PeerState, is_seal_due},
 };
-use crate::{
-    governance::known_seal::KnownSeal, id::Id, key::PublicKey, limits::*, time::Tick,
-    util::sort::CompactSort as _,
-};
+use crate::limits::*;
 
 /// The shared state of one page.
 pub(crate) struct PageContext {

@@ -9,8 +9,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use djdns_base::{id::Id, time::Tick};
+
 use super::peer_manager::PeerManager;
-use crate::{id::Id, limits::*, time::Tick};
+use crate::limits::*;
 
 /// The deferred statements of one page.
 #[derive(Default)]

@@ -11,21 +11,20 @@
 //!        (count << 2 | 1) distance          copied from this distance back in the history
 //!        (count << 2 | 2)                   the version of the owner of `count` octets before it
 //! ```
-//! Numbers are encoded like the lengths in [`trie_codec`](crate::page::trie_codec).
+//! Numbers are encoded like the lengths in [`trie_codec`](djdns_page::trie_codec).
 
 use std::collections::HashMap;
 
-use crate::{
-    governance::{envelope::Envelope, seal::SealRecord},
+use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    limits::BATCH_BYTES_MAX,
-    page::{
-        Page, codec,
-        name::Owner,
-        origin_version,
-        trie_codec::{PartsRefusal, read_length, take_bytes, write_length},
-    },
+};
+use djdns_governance::{envelope::Envelope, limits::BATCH_BYTES_MAX, seal::SealRecord};
+use djdns_page::{
+    Page, codec,
+    name::Owner,
+    origin_version,
+    trie_codec::{PartsRefusal, read_length, take_bytes, write_length},
 };
 
 /// Why packed items are refused.
@@ -344,7 +343,7 @@ fn decode_step(
 }
 
 /// The id of an encoded statement or seal record. Nothing else is checked.
-pub(crate) fn statement_id(bytes: &[u8]) -> Option<Id> {
+pub fn statement_id(bytes: &[u8]) -> Option<Id> {
     if let Ok(envelope) = Envelope::decode(bytes, BATCH_BYTES_MAX) {
         return Some(envelope.id(Kind::from_tag(envelope.kind)?));
     }

@@ -41,4 +41,4 @@ pub(super) use self::{
     seat_schedule::SeatDialSchedule,
     state::{DiallerState, PeerLinkState},
 };
-pub(crate) use self::{report::SourceReport, state::NetworkFacts};
+pub use self::{report::SourceReport, state::NetworkFacts};

@@ -9,43 +9,42 @@ use std::{
     time::Duration,
 };
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::{
-        Governance,
-        attest::Attestation,
-        light_seal::LightSealState,
-        presence::Presence,
-        statement::Statement,
-        successors::{
-            EndorsedPage,
-            readers::{LastPageSignatures, SeatSignatures, borrowers_successor},
-        },
-    },
+use djdns_base::{
     id::Id,
     key::PublicKey,
     limits::REQUEST_BYTES_MAX,
-    page::{
-        Roll,
-        codec::{self, tagged},
-        entry::Rdata,
-        genesis::{Genesis, Parameters},
-        trie::Excerpt,
-    },
     time::Timestamp,
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_governance::{
+    Governance,
+    attest::Attestation,
+    light_seal::LightSealState,
+    presence::Presence,
+    statement::Statement,
+    successors::{
+        EndorsedPage,
+        readers::{LastPageSignatures, SeatSignatures, borrowers_successor},
+    },
+};
+use djdns_page::{
+    Roll, codec,
+    codec::tagged,
+    entry::Rdata,
+    genesis::{Genesis, Parameters},
+    trie::Excerpt,
+};
+use serde::{Deserialize, Serialize};
 
 /// The most seats in a response (choice: as many as the nodes whose last attestation is stored).
 const SEATS_MAX: usize = 1024;
 /// The longest response (choice: that many seats with usual presences, and the founders of a few successors).
-pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
+pub const RESPONSE_BYTES_MAX: usize = 4 << 20;
 /// The largest genesis in a response (choice: about 6,000 founders).
 const GENESIS_BYTES_MAX: usize = 256 * 1024;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct EndorsementsRequest {
+pub struct EndorsementsRequest {
     pub page: Id,
     /// Whether the response is wanted even if no successor has enough support to tell a reader.
     pub is_unconditional: bool,
@@ -58,12 +57,12 @@ tagged! {
 }
 
 impl EndorsementsRequest {
-    pub(crate) fn encode(self) -> Vec<u8> {
+    pub fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Endorsements(self))
     }
 
     /// `None` if the bytes are another request, or malformed.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<EndorsementsRequest> {
+    pub fn decode(bytes: &[u8]) -> Option<EndorsementsRequest> {
         let RawRequest::Endorsements(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         Some(request)
     }
@@ -83,12 +82,12 @@ struct EndorsementsResponse {
 }
 
 /// The response if there is nothing to report.
-pub(crate) fn empty_response() -> Vec<u8> {
+pub fn empty_response() -> Vec<u8> {
     codec::encode(&Vec::<EndorsementsResponse>::new())
 }
 
 /// The response for a whole page. It has the endorsers' seats first, then the seats that they have borrowed, and then the strongest seats.
-pub(crate) fn build_response(
+pub fn build_response(
     page: &Governance,
     attestations: &BTreeMap<PublicKey, Attestation>,
     successors: &[&Genesis],
@@ -169,7 +168,7 @@ impl ReportedMember {
 ///
 /// Reports add up, so a peer that withholds a signature cannot undo the report of another peer.
 #[derive(Clone)]
-pub(crate) struct EndorsementReport {
+pub struct EndorsementReport {
     /// Its seats are in `members`.
     roll: Roll,
     state_root: Id,
@@ -185,7 +184,7 @@ pub(crate) struct EndorsementReport {
 
 impl EndorsementReport {
     /// Verifies a response. `None` if it is empty, malformed, or for another seal.
-    pub(crate) fn from_response(
+    pub fn from_response(
         bytes: &[u8],
         seal: &LightSealState,
         now: Timestamp,
@@ -245,12 +244,7 @@ impl EndorsementReport {
     }
 
     /// Adds what an earlier report has, and drops what concerns no seat or none of the strongest successors.
-    pub(crate) fn merge(
-        &mut self,
-        earlier: Option<&EndorsementReport>,
-        page: &Id,
-        successors_max: usize,
-    ) {
+    pub fn merge(&mut self, earlier: Option<&EndorsementReport>, page: &Id, successors_max: usize) {
         if let Some(earlier) = earlier {
             for (key, known) in &earlier.members {
                 let has_room = self.members.len() < 2 * SEATS_MAX;
@@ -282,12 +276,12 @@ impl EndorsementReport {
     }
 
     /// Whether a search has ended less than `age` before the last response.
-    pub(crate) fn was_searched_within(&self, age: Duration) -> bool {
+    pub fn was_searched_within(&self, age: Duration) -> bool {
         self.searched.is_some_and(|ended| self.received.since(ended) < age)
     }
 
     /// The endorsed successors of the page, the most power first.
-    pub(crate) fn endorsed_successors(&self, page: &Id) -> Vec<EndorsedPage> {
+    pub fn endorsed_successors(&self, page: &Id) -> Vec<EndorsedPage> {
         let mut by_page: BTreeMap<Id, EndorsedPage> = BTreeMap::new();
         for (key, member) in &self.members {
             let successor = member.newest_presence().and_then(Presence::successor);
@@ -305,7 +299,7 @@ impl EndorsementReport {
     }
 
     /// The last signatures on the page, whose newest seal is `seal`.
-    pub(crate) fn last_signatures(&self, seal: &LightSealState) -> LastPageSignatures {
+    pub fn last_signatures(&self, seal: &LightSealState) -> LastPageSignatures {
         let sealed = Timestamp(seal.newest.time);
         let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
         let last_signed = |node: &PublicKey| {
@@ -326,21 +320,21 @@ impl EndorsementReport {
     }
 
     /// When a node of a participant last attested the page.
-    pub(crate) fn last_attested(&self, participant: &PublicKey) -> Option<Timestamp> {
+    pub fn last_attested(&self, participant: &PublicKey) -> Option<Timestamp> {
         let nodes = self.members.get(participant)?.presences().filter_map(Presence::node);
         nodes.filter_map(|node| self.attested.get(&node).copied()).max()
     }
 
-    pub(crate) fn total_power(&self) -> u64 {
+    pub fn total_power(&self) -> u64 {
         self.roll.total
     }
 
-    pub(crate) fn parameters(&self) -> &Parameters {
+    pub fn parameters(&self) -> &Parameters {
         &self.roll.parameters
     }
 
     /// The participants with their power. `None` unless peers have shown all of them.
-    pub(crate) fn all_members(&self) -> Option<BTreeMap<PublicKey, u32>> {
+    pub fn all_members(&self) -> Option<BTreeMap<PublicKey, u32>> {
         let shown: u64 = self.members.values().map(|member| u64::from(member.power)).sum();
         let members = self.members.iter().map(|(key, member)| (*key, member.power));
 
@@ -348,19 +342,18 @@ impl EndorsementReport {
     }
 
     /// The genesis of an endorsed page, if a peer has sent it.
-    pub(crate) fn successor_genesis(&self, successor: &Id) -> Option<&Genesis> {
+    pub fn successor_genesis(&self, successor: &Id) -> Option<&Genesis> {
         self.successors.get(successor)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::statement::Body;
+    use djdns_page::{Page, genesis::RawGenesis, name::Name, roster_rows};
+
     use super::*;
-    use crate::{
-        governance::statement::Body,
-        key::SecretKey,
-        page::{Page, genesis::RawGenesis, name::Name, roster_rows},
-    };
 
     fn key(seed: u8) -> SecretKey {
         SecretKey::from_seed(&[seed; 32])

@@ -5,6 +5,15 @@ use std::{
     net::SocketAddr,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Tick, to_millis},
+    util::rate_limiter::{Rate, RateLimiter},
+};
+use djdns_beacon::Beacon;
+use djdns_page::entry::Rdata;
+
 use super::{
     AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Stall, Wish,
     book::Book,
@@ -22,15 +31,7 @@ use super::{
     serve::SharedPeerData,
     timers::PageTimers,
 };
-use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::entry::Rdata,
-    time::{Tick, to_millis},
-    util::rate_limiter::{Rate, RateLimiter},
-};
+use crate::limits::*;
 
 mod notices;
 mod responses;
@@ -66,12 +67,7 @@ impl SyncEngine {
     }
 
     /// An engine with an existing address book.
-    pub(crate) fn with_book(
-        me: PublicKey,
-        seed: u64,
-        beacon: Option<Beacon>,
-        book: Book,
-    ) -> SyncEngine {
+    pub fn with_book(me: PublicKey, seed: u64, beacon: Option<Beacon>, book: Book) -> SyncEngine {
         let handed = SharedPeerData::default();
         for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&How::Told)) {
             handed.named_nodes().add_user_node(Some(*key), &known.addresses());
@@ -119,13 +115,13 @@ impl SyncEngine {
     }
 
     /// Sets the time for reports without an event.
-    pub(crate) fn set_now(&mut self, now: Moment) {
+    pub fn set_now(&mut self, now: Moment) {
         let ticks = now.ticks.max(self.manager.now.ticks);
         self.manager.now = Moment { unix: now.unix, ticks };
     }
 
     /// When the driver is to send [`Input::Wake`].
-    pub(crate) fn wake_at(&self) -> Option<u64> {
+    pub fn wake_at(&self) -> Option<u64> {
         let pages = self.timers.next_deadline().into_iter();
         let peers =
             self.manager.peers.values().map(|peer| peer.standings_again.min(peer.greet_again));
@@ -150,12 +146,12 @@ impl SyncEngine {
     }
 
     /// Notes that the node whose [`Input::Joined`] comes next speaks the protocol of 0.9 (N21).
-    pub(crate) fn expect_peer_without_masks(&mut self, peer: PublicKey) {
+    pub fn expect_peer_without_masks(&mut self, peer: PublicKey) {
         self.manager.peers_without_masks.insert(peer);
     }
 
     /// Whether a method other than [`SyncEngine::handle`] has left outputs, which the next input returns.
-    pub(crate) fn has_outputs(&self) -> bool {
+    pub fn has_outputs(&self) -> bool {
         self.manager.has_outputs()
     }
 
@@ -312,7 +308,7 @@ impl SyncEngine {
     }
 
     /// Requests the bucket of a key in a light copy (N12). The next [`Input::Wake`] sends the requests.
-    pub(crate) fn want_bucket(&mut self, id: Id, key: Id) {
+    pub fn want_bucket(&mut self, id: Id, key: Id) {
         if let Some(page) = self.pages.get_mut(&id) {
             page.light.want_bucket(key, self.manager.now.tick());
             self.dirty.insert(id);
@@ -321,7 +317,7 @@ impl SyncEngine {
     }
 
     /// The light copies among `copies` whose page a connected peer has.
-    pub(crate) fn served_light_copies(&self, mut copies: BTreeSet<Id>) -> BTreeSet<Id> {
+    pub fn served_light_copies(&self, mut copies: BTreeSet<Id>) -> BTreeSet<Id> {
         copies.retain(|id| {
             self.pages
                 .get(id)
@@ -331,7 +327,7 @@ impl SyncEngine {
     }
 
     /// Begins the lookup of a page, or replaces its terms. The next input sends the requests.
-    pub(crate) fn start_page_lookup(
+    pub fn start_page_lookup(
         &mut self,
         id: Id,
         terms: LookupTerms,
@@ -595,7 +591,7 @@ impl SyncEngine {
     }
 
     /// The pages that have not caught up with a node that has a seat for long.
-    pub(crate) fn stalled_pages(&self) -> Vec<(Id, Stall)> {
+    pub fn stalled_pages(&self) -> Vec<(Id, Stall)> {
         let now = self.manager.now.tick();
         self.pages.iter().filter_map(|(id, page)| Some((*id, page.find_stall(now)?))).collect()
     }

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use super::{AskFailed, message::Request, peer_manager::OpenRequest};
-use crate::{
+use djdns_base::{
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
+use super::{AskFailed, message::Request, peer_manager::OpenRequest};
+
 /// The target of the log by which an operator follows a change.
-pub(crate) const FLOW_TARGET: &str = "djdns::flow";
+pub const FLOW_TARGET: &str = "djdns::flow";
 
 /// The rate of lines (choice: all failures of a club, and a line a second in a crowd).
 const LINE_RATE: Rate = Rate::one_per(60, Duration::from_secs(1));

@@ -4,6 +4,10 @@
 //! then for one further down each time, until the lowest that differs is known. That one follows a seal that is
 //! held, so its certificate can be checked.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{limits::*, seal::SealRecord};
+use djdns_page::entry::Rdata;
+
 use super::{
     Event, LocalPage, Replica, Verdict,
     context::PageContext,
@@ -13,7 +17,6 @@ use super::{
     peer_state::PeerState,
     seals::is_ancestor,
 };
-use crate::{governance::seal::SealRecord, id::Id, key::PublicKey, limits::*, page::entry::Rdata};
 
 /// Asks each peer with an unknown seal at or below the local height for evidence.
 pub(crate) fn search_for_forks(

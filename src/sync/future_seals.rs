@@ -5,6 +5,10 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_governance::{limits::*, seal::SealRecord};
+use djdns_page::entry::Rdata;
+
 use super::{
     Replica,
     context::PageContext,
@@ -14,9 +18,7 @@ use super::{
     seals::{listed_statement_ids, read_seals},
     want_list::WantList,
 };
-use crate::{
-    governance::seal::SealRecord, id::Id, key::PublicKey, limits::*, page::entry::Rdata, time::Tick,
-};
+use crate::limits::*;
 
 /// Notes that the next seal of a peer is not due.
 pub(crate) fn postpone_peer_seal(

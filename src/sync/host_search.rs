@@ -7,23 +7,24 @@ mod searches;
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Tick,
+    util::{backoff::Backoff, collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_beacon::Beacon;
+
 use self::searches::HostSearchState;
 pub(super) use self::searches::HostSearches;
 use super::{
     How, Pace, Replica, book::KnownNode, engine::SyncEngine, message::Request, named_nodes::NamedBy,
 };
-use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _, sort::CompactSort as _},
-};
+use crate::limits::*;
 
 impl SyncEngine {
     /// Sets the page that links to a page. Only such pages have searches.
-    pub(crate) fn set_parent_page(&mut self, id: &Id, parent: Option<Id>) {
+    pub fn set_parent_page(&mut self, id: &Id, parent: Option<Id>) {
         if let Some(page) = self.pages.get_mut(id).filter(|page| page.parent != parent) {
             page.parent = parent;
             self.manager.audience.set_parent(*id, parent);
@@ -37,7 +38,7 @@ impl SyncEngine {
     }
 
     /// Begins a search for the hosts of a page, if it needs one.
-    pub(crate) fn start_host_search(&mut self, id: Id) {
+    pub fn start_host_search(&mut self, id: Id) {
         let Some(page) = self.pages.get(&id).filter(|page| page.parent.is_some()) else { return };
         let is_for_lookup = page.context.lookup.is_some();
         let has_capacity = is_for_lookup || self.host_searches.pages.len() < HOST_REFRESHES_MAX;
@@ -49,7 +50,7 @@ impl SyncEngine {
     }
 
     /// Whether a node is called for a missing page, so that a query or a person may be waiting.
-    pub(crate) fn is_dialled_for_missing_page(&self, key: &PublicKey) -> bool {
+    pub fn is_dialled_for_missing_page(&self, key: &PublicKey) -> bool {
         let mut searches = self.host_searches.pages.values();
         searches.any(|search| search.is_for_lookup && search.called.contains(key))
     }

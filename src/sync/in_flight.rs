@@ -5,13 +5,14 @@
 
 use std::time::Duration;
 
-use super::message::{Part, Parts};
-use crate::{
+use djdns_base::{
     key::PublicKey,
-    limits::*,
-    page::trie::{Fetch, Path},
     time::{Tick, to_millis},
 };
+use djdns_page::trie::{Fetch, Path};
+
+use super::message::{Part, Parts};
+use crate::limits::*;
 
 /// Requests for parts that are under way.
 #[derive(Default)]

@@ -9,27 +9,25 @@ use std::{
     time::Duration,
 };
 
-use serde::{Deserialize, Serialize};
-
-use super::{message::Address, peer_rates::PeerRateLimiter};
-use crate::{
-    beacon::{
-        Beacon, Short,
-        scope::{is_carrier_grade_nat, is_global},
-    },
+use djdns_base::{
     key::{PublicKey, RawKey},
-    limits::*,
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
     time::Tick,
     util::rate_limiter::Rate,
 };
+use djdns_beacon::{
+    Beacon, Short,
+    limits::*,
+    scope::{is_carrier_grade_nat, is_global},
+};
+use djdns_page::{codec, codec::tagged, entry::Rdata};
+use serde::{Deserialize, Serialize};
+
+use super::{message::Address, peer_rates::PeerRateLimiter};
+use crate::limits::*;
 
 /// The node that a peer is asked to introduce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum IntroductionTarget {
+pub enum IntroductionTarget {
     Key(PublicKey),
     /// The id of a short beacon (D1).
     Id([u8; 4]),
@@ -39,7 +37,7 @@ pub(crate) enum IntroductionTarget {
 
 /// An introduced node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct IntroducedNode {
+pub struct IntroducedNode {
     pub key: PublicKey,
     pub beacon: Option<Beacon>,
     /// The address that the neighbour sees.
@@ -48,7 +46,7 @@ pub(crate) struct IntroducedNode {
 
 /// A request for an introduction, or a part of one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum IntroductionRequest {
+pub enum IntroductionRequest {
     /// Asks a neighbour to introduce a node. The answer is none or one [`IntroducedNode`].
     Meet(IntroductionTarget),
     /// Asks a node to call another one. The answer is empty.
@@ -76,11 +74,11 @@ tagged! {
 }
 
 /// Bytes of an answer: a beacon, a key and an address.
-pub(crate) const ANSWER_BYTES_MAX: usize = BEACON_BYTES_MAX + 96;
+pub const ANSWER_BYTES_MAX: usize = BEACON_BYTES_MAX + 96;
 
 impl IntroductionTarget {
     /// Whether a node with this key, which the neighbour sees at this address, is meant.
-    pub(crate) fn matches(&self, key: &PublicKey, address: SocketAddr) -> bool {
+    pub fn matches(&self, key: &PublicKey, address: SocketAddr) -> bool {
         match self {
             IntroductionTarget::Key(meant) => meant == key,
             IntroductionTarget::Id(id) => *id == Short::of(key, 0).id(),
@@ -89,7 +87,7 @@ impl IntroductionTarget {
     }
 
     /// Whether a node at this address may be meant, since its router gives it another port for each peer.
-    pub(crate) fn shares_router(&self, address: SocketAddr) -> bool {
+    pub fn shares_router(&self, address: SocketAddr) -> bool {
         matches!(self, IntroductionTarget::At(meant) if meant.ip() == address.ip() && is_global(meant.ip()))
     }
 
@@ -135,12 +133,12 @@ impl IntroducedNode {
     }
 
     /// Encodes the answer to [`IntroductionRequest::Meet`].
-    pub(crate) fn encode_response(introduced: Option<&IntroducedNode>) -> Vec<u8> {
+    pub fn encode_response(introduced: Option<&IntroducedNode>) -> Vec<u8> {
         codec::encode(&introduced.iter().map(|node| node.to_raw()).collect::<Vec<_>>())
     }
 
     /// Reads the answer to [`IntroductionRequest::Meet`]. `None` if it is empty or malformed.
-    pub(crate) fn decode_response(answer: &[u8]) -> Option<IntroducedNode> {
+    pub fn decode_response(answer: &[u8]) -> Option<IntroducedNode> {
         let all: Vec<RawIntroducedNode> = codec::decode(answer, ANSWER_BYTES_MAX).ok()?;
         let [one] = &all[..] else { return None };
         IntroducedNode::from_raw(one)
@@ -148,7 +146,7 @@ impl IntroducedNode {
 
     /// Whether the node may be called, if the neighbour has this address. A neighbour on the internet cannot name
     /// addresses of a private network or of this machine, and none can name a port of another service.
-    pub(crate) fn may_be_dialled(&self, neighbour: SocketAddr) -> bool {
+    pub fn may_be_dialled(&self, neighbour: SocketAddr) -> bool {
         self.address.port() >= INTRODUCTION_PORT_MIN
             && address_scope(self.address.ip())
                 .is_some_and(|own| Some(own) >= address_scope(neighbour.ip()))
@@ -157,7 +155,7 @@ impl IntroducedNode {
 
 impl IntroductionRequest {
     /// Encodes the message.
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(&match self {
             IntroductionRequest::Meet(who) => {
                 RawRequest::Meet(RawMeetRequest { who: who.encode() })
@@ -167,7 +165,7 @@ impl IntroductionRequest {
     }
 
     /// Reads a request. `None` if it is malformed.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<IntroductionRequest> {
+    pub fn decode(bytes: &[u8]) -> Option<IntroductionRequest> {
         Some(match codec::decode(bytes, ANSWER_BYTES_MAX).ok()? {
             RawRequest::Meet(meet) => {
                 IntroductionRequest::Meet(IntroductionTarget::decode(&meet.who.0)?)
@@ -180,11 +178,11 @@ impl IntroductionRequest {
 }
 
 /// The port in the address of a peer whose packets travel in a stream (N17). No service has it.
-pub(crate) const STREAM_PORT: u16 = 4;
+pub const STREAM_PORT: u16 = 4;
 
 /// How the packets of a connection travel. A connection replaces a connection of an earlier way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ConnectionPath {
+pub enum ConnectionPath {
     Relay,
     Stream,
     /// Only such a peer can be called at its address, and sees the address of this node.
@@ -192,7 +190,7 @@ pub(crate) enum ConnectionPath {
 }
 
 impl ConnectionPath {
-    pub(crate) fn from_address(peer: SocketAddr) -> ConnectionPath {
+    pub fn from_address(peer: SocketAddr) -> ConnectionPath {
         match peer.port() {
             0 => ConnectionPath::Relay,
             STREAM_PORT => ConnectionPath::Stream,
@@ -202,7 +200,7 @@ impl ConnectionPath {
 }
 
 /// Whether the address of a peer is that of its relay, which the port 0 marks (N11). No node can be called there.
-pub(crate) fn is_relayed(address: SocketAddr) -> bool {
+pub fn is_relayed(address: SocketAddr) -> bool {
     ConnectionPath::from_address(address) == ConnectionPath::Relay
 }
 
@@ -224,7 +222,7 @@ fn address_scope(ip: IpAddr) -> Option<u8> {
 
 /// Limits the introductions in which a node participates, and remembers whom it calls.
 #[derive(Debug)]
-pub(crate) struct IntroductionLimiter {
+pub struct IntroductionLimiter {
     rates: PeerRateLimiter,
     /// Introduced nodes that are being called, and when that began.
     called: BTreeMap<PublicKey, Tick>,
@@ -240,12 +238,12 @@ impl Default for IntroductionLimiter {
 
 impl IntroductionLimiter {
     /// Counts an introduction for this peer. False: there were too many, or fewer than `kept` would be left for it.
-    pub(crate) fn try_acquire(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
+    pub fn try_acquire(&mut self, peer: &PublicKey, kept: u64, now: Tick) -> bool {
         self.rates.try_acquire(peer, kept, now)
     }
 
     /// The calls to an introduced node. There are none while it is called because of another introduction.
-    pub(crate) fn start_dialling(&mut self, node: &PublicKey, now: Tick) -> DialSequence {
+    pub fn start_dialling(&mut self, node: &PublicKey, now: Tick) -> DialSequence {
         let [.., last] = INTRODUCTION_CALLS;
         self.called.retain(|_, since| now < *since + last);
         let is_called = self.called.contains_key(node);
@@ -256,14 +254,14 @@ impl IntroductionLimiter {
 
 /// The calls to an introduced node: now, and twice again after short pauses.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct DialSequence {
+pub struct DialSequence {
     since: Tick,
     made: usize,
 }
 
 /// The next step with an introduced node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DialStep {
+pub enum DialStep {
     Call,
     /// Wait so long, or until it is connected.
     Wait(Duration),
@@ -272,7 +270,7 @@ pub(crate) enum DialStep {
 
 impl DialSequence {
     /// The next step, while the node is not connected.
-    pub(crate) fn next_step(&mut self, now: Tick) -> DialStep {
+    pub fn next_step(&mut self, now: Tick) -> DialStep {
         let due = |after: Duration| (self.since + after).since(now);
         match INTRODUCTION_CALLS.get(self.made).map(|after| due(*after)) {
             Some(Duration::ZERO) => {
@@ -288,8 +286,10 @@ impl DialSequence {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{key::SecretKey, sync::request_kind::RequestKind};
+    use crate::request_kind::RequestKind;
 
     const EXPIRES: u64 = 1_800_000_000;
 
@@ -332,7 +332,7 @@ mod tests {
             let bytes = request.encode();
             assert!(RequestKind::Introduction.matches(&bytes));
             assert_eq!(IntroductionRequest::decode(&bytes), Some(request));
-            assert!(crate::sync::message::Request::decode(&bytes).is_err());
+            assert!(crate::message::Request::decode(&bytes).is_err());
             assert!(!who.matches(&secret(2).public(), address("192.0.2.1:7001")));
         }
         assert!(

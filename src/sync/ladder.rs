@@ -9,28 +9,29 @@ mod serve;
 
 use std::{collections::BTreeSet, time::Duration};
 
+use djdns_base::{key::PublicKey, time::Tick};
+use djdns_governance::chain::ChainProof;
+use djdns_page::trie::Excerpt;
+
 use self::fetch::LadderFailure;
-pub(crate) use self::{
+pub use self::{
     fetch::{HeadsOutcome, LadderFetch, local_seat_excerpts},
-    message::{HeadsRequest, LadderRequest, decode_proofs, decode_underlying_request},
-    serve::{PARTS_BYTES, respond},
+    message::{HeadsRequest, LadderRequest, decode_underlying_request},
+    serve::PARTS_BYTES,
 };
 pub(super) use self::{
     message::HEIGHTS_MAX,
     serve::{build_ladder_via_heights, expanded_bytes, full_ladder_response},
 };
+pub(crate) use self::{message::decode_proofs, serve::respond};
 use super::{
     Event,
     context::PageContext,
     message::CertificatesRequest,
     peer_manager::{PeerManager, RequestEncoding},
 };
-use crate::{
-    governance::chain::ChainProof,
-    key::PublicKey,
-    limits::{ANSWER_BYTES_MAX, ASK_PATIENCE, BUSY_PEER_RETRY, LADDER_MEMORY_MAX, PAUSE_MAX},
-    page::trie::Excerpt,
-    time::Tick,
+use crate::limits::{
+    ANSWER_BYTES_MAX, ASK_PATIENCE, BUSY_PEER_RETRY, LADDER_MEMORY_MAX, PAUSE_MAX,
 };
 
 /// The rate below which another peer takes a transfer over (choice: a peer cannot hold a page up by sending slowly).

@@ -5,27 +5,25 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::{Governance, attest::Attestation},
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     limits::*,
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
     time::Timestamp,
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_governance::{Governance, attest::Attestation};
+use djdns_page::{codec, codec::tagged, entry::Rdata};
+use serde::{Deserialize, Serialize};
+
+use crate::limits::*;
 
 /// The longest response: an attestation in its envelope for each node.
-pub(crate) const RESPONSE_BYTES_MAX: usize = LAST_SEEN_REQUEST_ITEMS_MAX * 320;
+pub const RESPONSE_BYTES_MAX: usize = LAST_SEEN_REQUEST_ITEMS_MAX * 320;
 
 /// A request for attestations of these nodes that are dated after these times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct LastSeenRequest {
+pub struct LastSeenRequest {
     pub page: Id,
     nodes: Vec<(RawKey, Timestamp)>,
 }
@@ -37,12 +35,12 @@ tagged! {
 }
 
 impl LastSeenRequest {
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::LastHeard(self.clone()))
     }
 
     /// Reads a request. `None` if it is malformed or names too many nodes.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<LastSeenRequest> {
+    pub fn decode(bytes: &[u8]) -> Option<LastSeenRequest> {
         let RawRequest::LastHeard(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         (request.nodes.len() <= LAST_SEEN_REQUEST_ITEMS_MAX).then_some(request)
     }
@@ -50,22 +48,22 @@ impl LastSeenRequest {
 
 /// The last attestation of each node of a page. Times are in seconds since 1970 (UTC).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LastSeenTable {
+pub struct LastSeenTable {
     /// Since when this node has kept them.
     since: Timestamp,
     nodes: BTreeMap<RawKey, Attestation>,
 }
 
 impl LastSeenTable {
-    pub(crate) fn new(now: Timestamp) -> LastSeenTable {
+    pub fn new(now: Timestamp) -> LastSeenTable {
         LastSeenTable { since: now, nodes: BTreeMap::new() }
     }
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(&(self.since, encode_attestations(self.nodes.values())))
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<LastSeenTable> {
+    pub fn decode(bytes: &[u8]) -> Option<LastSeenTable> {
         let (since, stored): (Timestamp, Vec<Rdata>) = codec::decode(bytes, bytes.len()).ok()?;
         let nodes = stored.iter().filter_map(|bytes| Attestation::admit(&bytes.0).ok());
         Some(LastSeenTable {
@@ -75,22 +73,22 @@ impl LastSeenTable {
     }
 
     /// Since when this node has listened for the nodes of the page.
-    pub(crate) fn listening_since(&self) -> Timestamp {
+    pub fn listening_since(&self) -> Timestamp {
         self.since
     }
 
     /// The time of a node's last attestation.
-    pub(crate) fn last_seen(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub fn last_seen(&self, node: &PublicKey) -> Option<Timestamp> {
         self.nodes.get(&node.raw()).map(|attestation| Timestamp(attestation.time()))
     }
 
     /// The last attestation of each node.
-    pub(crate) fn attestations(&self) -> impl Iterator<Item = &Attestation> {
+    pub fn attestations(&self) -> impl Iterator<Item = &Attestation> {
         self.nodes.values()
     }
 
     /// Keeps an attestation of a node of the page, if it is due and clearly newer. Returns whether it was kept.
-    pub(crate) fn record_attestation(
+    pub fn record_attestation(
         &mut self,
         page: &Governance,
         attestation: &Attestation,
@@ -115,7 +113,7 @@ impl LastSeenTable {
     }
 
     /// A request about the silent nodes among `nodes`, the longest silence first.
-    pub(crate) fn build_request(
+    pub fn build_request(
         &self,
         page: Id,
         nodes: &[PublicKey],
@@ -131,7 +129,7 @@ impl LastSeenTable {
     }
 
     /// The response to a request.
-    pub(crate) fn build_response(&self, request: &LastSeenRequest) -> Vec<u8> {
+    pub fn build_response(&self, request: &LastSeenRequest) -> Vec<u8> {
         let newer = |(node, time): &(RawKey, Timestamp)| {
             self.nodes.get(node).filter(|attestation| Timestamp(attestation.time()) > *time)
         };
@@ -140,7 +138,7 @@ impl LastSeenTable {
 }
 
 /// The attestations with valid signatures in a response.
-pub(crate) fn read_response(response: &[u8]) -> Vec<Attestation> {
+pub fn read_response(response: &[u8]) -> Vec<Attestation> {
     let items: Vec<Rdata> = codec::decode(response, RESPONSE_BYTES_MAX).unwrap_or_default();
     items
         .iter()

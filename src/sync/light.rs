@@ -14,6 +14,29 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Tick, Timestamp},
+    util::sort::CompactSort as _,
+};
+use djdns_governance::{
+    attest::Attestation,
+    chain::ChainProof,
+    light_seal::{LightProofError, deciding_excerpt},
+    limits::*,
+};
+use djdns_page::{
+    entry::Rdata,
+    genesis::Genesis,
+    owner_key,
+    trie::{
+        Path, Want,
+        partial::{BucketUpdate, KeyPrefix, PartialTrie},
+    },
+    trie_codec,
+};
+
 use super::{
     Event, Pace,
     context::PageContext,
@@ -24,28 +47,7 @@ use super::{
     peer_manager::{PeerManager, Penalty},
     peer_state::is_seal_due,
 };
-use crate::{
-    governance::{
-        attest::Attestation,
-        chain::ChainProof,
-        light_seal::{LightProofError, deciding_excerpt},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::{
-        entry::Rdata,
-        genesis::Genesis,
-        owner_key,
-        trie::{
-            Path, Want,
-            partial::{BucketUpdate, KeyPrefix, PartialTrie},
-        },
-        trie_codec,
-    },
-    time::{Tick, Timestamp},
-    util::sort::CompactSort as _,
-};
+use crate::limits::*;
 
 mod participants;
 

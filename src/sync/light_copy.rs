@@ -2,35 +2,29 @@
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    chain::ChainProof,
+    light_seal::{LightProofError, LightSealState, deciding_excerpt},
+};
+use djdns_page::{
+    Page, codec,
+    entry::{Entry, Rdata, RecordSets},
+    entry_key,
+    genesis::Genesis,
+    name::{Name, Owner},
+    trie::partial::{KeyPrefix, StoredBuckets},
+};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    governance::{
-        chain::ChainProof,
-        light_seal::{LightProofError, LightSealState, deciding_excerpt},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::{ASKED_IDLE, LIGHT_STALE_AFTER},
-    page::{
-        Page, codec,
-        entry::{Entry, Rdata, RecordSets},
-        entry_key,
-        genesis::Genesis,
-        name::{Name, Owner},
-        trie::partial::{KeyPrefix, StoredBuckets},
-    },
-    time::Timestamp,
-};
+use crate::limits::{ASKED_IDLE, LIGHT_STALE_AFTER};
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
 mod seats;
 
-pub(crate) use seats::LightSeats;
+pub use seats::LightSeats;
 
 /// The wildcard right below a page's apex, in wire form. Every absent name needs its bucket.
-pub(crate) const APEX_WILDCARD: &[u8] = b"\x01*";
+pub const APEX_WILDCARD: &[u8] = b"\x01*";
 
 /// A light copy of a page. Cheap to clone.
 #[derive(Clone)]
@@ -142,7 +136,7 @@ impl LightCopy {
     }
 
     /// Moves to the seal of the last proof. Buckets that no query has used for 30 days are removed.
-    pub(crate) fn move_to(&mut self, seal: LightSealState, proofs: &[ChainProof], now: Timestamp) {
+    pub fn move_to(&mut self, seal: LightSealState, proofs: &[ChainProof], now: Timestamp) {
         let buckets = Arc::make_mut(&mut self.buckets);
         if buckets.outdated().next().is_none() {
             self.outdated_since = now;
@@ -181,7 +175,7 @@ impl LightCopy {
     }
 
     /// Why the answers may be out of date; none if they are fresh.
-    pub(crate) fn staleness(&self, now: Timestamp) -> Option<Staleness> {
+    pub fn staleness(&self, now: Timestamp) -> Option<Staleness> {
         let (at, why) = self.stale_at();
         (at <= now).then_some(why)
     }
@@ -217,7 +211,7 @@ impl LightCopy {
     }
 
     /// The leaves of a bucket, for the disk.
-    pub(crate) fn encode_bucket(&self, prefix: KeyPrefix) -> Vec<u8> {
+    pub fn encode_bucket(&self, prefix: KeyPrefix) -> Vec<u8> {
         let leaves = self.buckets.leaves_of(prefix).into_iter();
         codec::encode(&leaves.map(|(key, value)| (key, Rdata(value))).collect::<Vec<_>>())
     }

@@ -8,16 +8,9 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use serde::{Deserialize, Serialize};
-
-use super::{Moment, page_lookup::read_genesis};
-use crate::{
-    beacon::Beacon,
-    governance::{chain::ChainProof, light_seal::LightSealState},
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    limits::*,
-    page::{codec, entry::Rdata},
     time::{Tick, Timestamp},
     util::{
         backoff::Backoff,
@@ -26,12 +19,19 @@ use crate::{
         sort::CompactSort as _,
     },
 };
+use djdns_beacon::Beacon;
+use djdns_governance::{chain::ChainProof, light_seal::LightSealState};
+use djdns_page::{codec, entry::Rdata};
+use serde::{Deserialize, Serialize};
+
+use super::{Moment, page_lookup::read_genesis};
+use crate::limits::*;
 
 #[cfg(test)]
 mod tests;
 
 /// The hosts of linked pages, and the claims of the connected peers.
-pub(crate) struct LinkedPageHosts {
+pub struct LinkedPageHosts {
     links: BTreeMap<Id, LinkedPage>,
     peers: BTreeMap<PublicKey, ClaimingPeer>,
     /// The peers that have claims to check, and no running check.
@@ -66,7 +66,7 @@ struct RememberedHost {
 
 /// The height of a verified seal, and the nodes that sign for the page there.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SealSigners {
+pub struct SealSigners {
     height: u64,
     nodes: Vec<RawKey>,
 }
@@ -90,7 +90,7 @@ struct HostingClaim {
 }
 
 /// A linked page that a reader wants, and that has no connected host.
-pub(crate) struct HostlessPage {
+pub struct HostlessPage {
     pub page: Id,
     /// The nodes that have served it.
     pub beacons: Vec<Beacon>,
@@ -98,7 +98,7 @@ pub(crate) struct HostlessPage {
 
 impl SealSigners {
     /// Keeps `peer` if it is among `nodes`, and a few of the other nodes.
-    pub(crate) fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
+    pub fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
         nodes.order_by_key(|node| (*node != peer.raw(), *node));
         nodes.dedup();
         nodes.truncate(PEERS_ANSWER_MAX);
@@ -106,7 +106,7 @@ impl SealSigners {
     }
 
     /// Verifies the genesis and the certificates that a peer has served.
-    pub(crate) fn verify(
+    pub fn verify(
         page: &Id,
         genesis: &[u8],
         proofs: &[ChainProof],
@@ -190,7 +190,7 @@ impl Default for LinkedPageHosts {
 
 impl LinkedPageHosts {
     /// Reads what [`LinkedPageHosts::take_changes`] wrote. Anything else gives an empty table, which fills again.
-    pub(crate) fn decode(bytes: &[u8]) -> LinkedPageHosts {
+    pub fn decode(bytes: &[u8]) -> LinkedPageHosts {
         let rows: Vec<(Id, KnownHosts)> = codec::decode(bytes, bytes.len()).unwrap_or_default();
         let links = rows
             .into_iter()
@@ -199,7 +199,7 @@ impl LinkedPageHosts {
     }
 
     /// The bytes to store, if the remembered nodes have changed since the last call.
-    pub(crate) fn take_changes(&mut self) -> Option<Vec<u8>> {
+    pub fn take_changes(&mut self) -> Option<Vec<u8>> {
         if !std::mem::take(&mut self.is_changed) {
             return None;
         }
@@ -281,7 +281,7 @@ impl LinkedPageHosts {
     }
 
     /// The peers for which the driver has to call [`LinkedPageHosts::next_check`] until it returns `None`.
-    pub(crate) fn take_unchecked_peers(&mut self) -> BTreeSet<PublicKey> {
+    pub fn take_unchecked_peers(&mut self) -> BTreeSet<PublicKey> {
         for key in &self.unchecked {
             self.peers.entry(*key).and_modify(|peer| peer.is_checking = true);
         }
@@ -289,7 +289,7 @@ impl LinkedPageHosts {
     }
 
     /// The next page that a peer has to serve.
-    pub(crate) fn next_check(&mut self, key: &PublicKey, now: Tick) -> Option<Id> {
+    pub fn next_check(&mut self, key: &PublicKey, now: Tick) -> Option<Id> {
         let peer = self.peers.get_mut(key)?;
         let page = peer.pending.pop_first().filter(|_| peer.failures < CLAIM_FAILURES_MAX);
         peer.is_checking = page.is_some();
@@ -299,7 +299,7 @@ impl LinkedPageHosts {
     }
 
     /// Takes the result of a check. `None`: the peer did not serve the page.
-    pub(crate) fn on_checked(
+    pub fn on_checked(
         &mut self,
         key: &PublicKey,
         page: &Id,
@@ -358,7 +358,7 @@ impl LinkedPageHosts {
     }
 
     /// Notes that a reader wants a page. Without a connected host, a search for the page is scheduled.
-    pub(crate) fn on_page_wanted(&mut self, page: &Id, now: Tick) {
+    pub fn on_page_wanted(&mut self, page: &Id, now: Tick) {
         let Some(LinkedPage { known, search_at, .. }) = self.links.get(page) else { return };
         let is_host = |key: RawKey| match known.seal.nodes.is_empty() {
             true => known.position(key).is_some(),
@@ -379,7 +379,7 @@ impl LinkedPageHosts {
     }
 
     /// The scheduled searches.
-    pub(crate) fn take_hostless_pages(&mut self) -> Vec<HostlessPage> {
+    pub fn take_hostless_pages(&mut self) -> Vec<HostlessPage> {
         let with_beacons = |page: Id| {
             let hosts = self.links.get(&page)?.known.hosts.iter();
             let beacons = hosts.filter_map(|host| Beacon::admit(&host.beacon.0).ok()).collect();

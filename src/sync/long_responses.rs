@@ -12,6 +12,8 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
+
 use super::{
     AskId,
     context::PageContext,
@@ -19,7 +21,7 @@ use super::{
     peer_manager::{OpenRequest, PeerManager},
     response_meter::ResponseWait,
 };
-use crate::{id::Id, key::PublicKey, limits::NEWS_IDS_MAX, time::Tick};
+use crate::limits::NEWS_IDS_MAX;
 
 /// For how long a second response is measured (choice: the slow start of a distant peer).
 const TRIAL_TIME: Duration = Duration::from_secs(2);
@@ -159,16 +161,15 @@ fn may_duplicate_response(second: &Request, first: &Request) -> bool {
 mod tests {
     use std::net::SocketAddr;
 
+    use djdns_base::key::SecretKey;
+
     use super::*;
     use crate::{
-        key::SecretKey,
-        sync::{
-            Book,
-            dialling::PeerLinkState,
-            message::{Standing, StatementsRequest},
-            peer_state::PeerState,
-            response_meter::ResponseProgress,
-        },
+        Book,
+        dialling::PeerLinkState,
+        message::{Standing, StatementsRequest},
+        peer_state::PeerState,
+        response_meter::ResponseProgress,
     };
 
     const MEGABYTE: u64 = 1_000_000;

@@ -7,13 +7,14 @@ use chacha20poly1305::{
     ChaCha20Poly1305,
     aead::{Aead, KeyInit},
 };
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::entry::Rdata;
 
 use super::message::{MaskedRows, Selector, Standing};
-use crate::{id::Id, key::PublicKey, page::entry::Rdata};
 
 /// Who sends rows to whom.
 #[derive(Clone, Copy)]
-pub(crate) struct Direction {
+pub struct Direction {
     pub sender: PublicKey,
     pub receiver: PublicKey,
 }
@@ -30,7 +31,7 @@ pub(super) fn row_selector(row: &Rdata) -> Option<Selector> {
 
 impl Direction {
     /// Rows that only show that the sender knows these pages.
-    pub(crate) fn mask_pages(&self, pages: &[Id], nonce: u64) -> MaskedRows {
+    pub fn mask_pages(&self, pages: &[Id], nonce: u64) -> MaskedRows {
         let rows = pages.iter().map(|page| self.encrypt_row(page, nonce, &[]));
         MaskedRows { nonce, rows: rows.collect() }
     }
@@ -93,11 +94,10 @@ fn widen_nonce(nonce: u64) -> [u8; 12] {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{
-        key::SecretKey,
-        sync::message::{BARE_ROW_BYTES, STANDING_ROW_BYTES},
-    };
+    use crate::message::{BARE_ROW_BYTES, STANDING_ROW_BYTES};
 
     fn direction(sender: u8, receiver: u8) -> Direction {
         let key = |seed| SecretKey::from_seed(&[seed; 32]).public();

@@ -5,25 +5,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
-use super::peer_rates::PeerRateLimiter;
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, Signature},
     limits::*,
-    page::{
-        Page,
-        codec::{self, tagged},
-        entry::Rdata,
-        name::Name,
-    },
     util::{collect::CollectTree as _, rate_limiter::Rate, sort::CompactSort as _},
 };
+use djdns_page::{Page, codec, codec::tagged, entry::Rdata, name::Name};
+use serde::{Deserialize, Serialize};
+
+use super::peer_rates::PeerRateLimiter;
+use crate::limits::*;
 
 /// A question about at most [`MEMBERSHIP_KEYS_MAX`] keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MembershipQuery {
+pub struct MembershipQuery {
     salt: [u8; MEMBERSHIP_SALT_BYTES],
     /// A mark of each key.
     marks: Vec<Id>,
@@ -33,7 +29,7 @@ pub(crate) struct MembershipQuery {
 
 /// A page in which one of the keys participates.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Membership {
+pub struct Membership {
     /// The place of the key in the question.
     pub key: u8,
     pub page: Id,
@@ -60,7 +56,7 @@ tagged! {
 }
 
 /// Limits how often peers may ask.
-pub(crate) fn new_rate_limiter() -> PeerRateLimiter {
+pub fn new_rate_limiter() -> PeerRateLimiter {
     let per_peer =
         Rate::one_per(MEMBERSHIP_QUESTIONS_PER_PEER, MEMBERSHIP_QUESTIONS_PER_PEER_EVERY);
     let all = Rate::one_per(MEMBERSHIP_QUESTIONS_ALL, MEMBERSHIP_QUESTIONS_ALL_EVERY);
@@ -69,20 +65,20 @@ pub(crate) fn new_rate_limiter() -> PeerRateLimiter {
 
 impl MembershipQuery {
     /// Asks a node of 0.9 for these keys. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
-    pub(crate) fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> MembershipQuery {
+    pub fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> MembershipQuery {
         let keys = keys.iter().take(MEMBERSHIP_KEYS_MAX);
         let marks = keys.map(|key| salted_key_hash(&salt, key)).collect();
         MembershipQuery { salt, marks, mandates: Vec::new() }
     }
 
     /// Adds the mandate of each key, for any other node.
-    pub(crate) fn with_mandates(mut self, mandates: &[Signature]) -> MembershipQuery {
+    pub fn with_mandates(mut self, mandates: &[Signature]) -> MembershipQuery {
         self.mandates = mandates.iter().take(self.marks.len()).copied().collect();
         self
     }
 
     /// Encodes the message.
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         let query = RawMembershipQuery { salt: Rdata(self.salt.into()), marks: self.marks.clone() };
         if self.mandates.is_empty() {
             return codec::encode(&RawRequest::Membership(query));
@@ -92,7 +88,7 @@ impl MembershipQuery {
     }
 
     /// Reads a question. `None` if it is malformed, or names no key or too many.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<MembershipQuery> {
+    pub fn decode(bytes: &[u8]) -> Option<MembershipQuery> {
         let RawSignedQuery { query, mandates } =
             match codec::decode(bytes, REQUEST_BYTES_MAX).ok()? {
                 RawRequest::Membership(query) => RawSignedQuery { query, mandates: Vec::new() },
@@ -106,7 +102,7 @@ impl MembershipQuery {
 
     /// The memberships of the keys that have given `requester` a mandate, as far as [`MEMBERSHIP_COMPARED_MAX`] participants reach.
     /// Small pages come first.
-    pub(crate) fn find_memberships<'p>(
+    pub fn find_memberships<'p>(
         &self,
         requester: &PublicKey,
         pages: impl IntoIterator<Item = &'p Page>,
@@ -149,7 +145,7 @@ impl MembershipQuery {
     }
 
     /// Reads an answer. `None` if it is malformed, too long, or about other keys.
-    pub(crate) fn decode_response(&self, answer: &[u8]) -> Option<Vec<Membership>> {
+    pub fn decode_response(&self, answer: &[u8]) -> Option<Vec<Membership>> {
         let found: Vec<Membership> = codec::decode(answer, MEMBERSHIP_ANSWER_BYTES_MAX).ok()?;
         let is_asked = |membership: &Membership| usize::from(membership.key) < self.marks.len();
         (found.len() <= MEMBERSHIPS_MAX && found.iter().all(is_asked)).then_some(found)
@@ -157,7 +153,7 @@ impl MembershipQuery {
 }
 
 /// Encodes an answer.
-pub(crate) fn encode_response(found: &[Membership]) -> Vec<u8> {
+pub fn encode_response(found: &[Membership]) -> Vec<u8> {
     codec::encode(found)
 }
 
@@ -168,15 +164,14 @@ fn salted_key_hash(salt: &[u8; MEMBERSHIP_SALT_BYTES], key: &PublicKey) -> Id {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        key::SecretKey,
-        page::{
-            genesis::{Parameters, RawGenesis},
-            roster_rows,
-        },
-        sync::request_kind::RequestKind,
+    use djdns_base::key::SecretKey;
+    use djdns_page::{
+        genesis::{Parameters, RawGenesis},
+        roster_rows,
     };
+
+    use super::*;
+    use crate::request_kind::RequestKind;
 
     const SALT: [u8; MEMBERSHIP_SALT_BYTES] = [7; MEMBERSHIP_SALT_BYTES];
 
@@ -219,7 +214,7 @@ mod tests {
         let bytes = question.encode();
         assert!(RequestKind::Membership.matches(&bytes));
         assert_eq!(MembershipQuery::decode(&bytes), Some(question.clone()));
-        assert!(crate::sync::message::Request::decode(&bytes).is_err());
+        assert!(crate::message::Request::decode(&bytes).is_err());
         assert!(!bytes.windows(32).any(|part| part == key(1).as_bytes()), "it tells no key");
         let pages = [page("both", [1, 2, 3]), page("ben", [2, 4]), page("others", [5])];
         let expect = [(1, "ben."), (0, "both."), (1, "both.")];

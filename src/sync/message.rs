@@ -6,20 +6,20 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{id::Id, limits::*, util::octets};
+use djdns_beacon::limits::*;
+use djdns_governance::{limits::*, rounds::messages::RoundMessages};
+use djdns_page::{
+    codec,
+    codec::{CodecRefusal, tagged},
+    entry::Rdata,
+    limits::*,
+    trie::Path,
+};
 use serde::{Deserialize, Serialize};
 
 use super::delta_codec::{self, Common, PackRefusal};
-use crate::{
-    governance::rounds::messages::RoundMessages,
-    id::Id,
-    limits::*,
-    page::{
-        codec::{self, CodecRefusal, tagged},
-        entry::Rdata,
-        trie::Path,
-    },
-    util::octets,
-};
+use crate::limits::*;
 
 /// The version of the protocol that a node speaks.
 pub const VERSION: u32 = 1;
@@ -126,7 +126,7 @@ pub struct News {
 }
 
 tagged! {
-/// A message without an answer.
+    /// A message without an answer.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Notice {
         1 => Hello(Hello),
@@ -201,14 +201,14 @@ pub struct PetitionStateRequest {
 }
 
 tagged! {
-/// A message with an answer.
+    /// A message with an answer.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Request {
 /// Standings on these pages, sorted. The answer is `[standing]`, for pages that the node holds.
         1 => Standings(Vec<Id>),
 /// The genesis of a page: none or one.
         2 => Genesis(Id),
-/// [`crate::governance::chain::ChainProof`]s, each starting at the end of the last one.
+/// [`djdns_governance::chain::ChainProof`]s, each starting at the end of the last one.
         3 => Chain(CertificatesRequest),
 /// Parts of the sealed state: for each row the part, or nothing if the node does not have it. As many rows as
         /// fit.
@@ -248,7 +248,7 @@ pub struct OpenAnswer {
 }
 
 tagged! {
-/// The state of a petition, as a host reports it.
+    /// The state of a petition, as a host reports it.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum PetitionAnswer {
 /// It waits for a decision since this time, in seconds since 1970.
@@ -327,7 +327,7 @@ impl Notice {
 
 impl Request {
     /// The page of an encoded [`Request::Peers`]. Longer requests are not decoded.
-    pub(crate) fn peek_peers_request_page(bytes: &[u8]) -> Option<Id> {
+    pub fn peek_peers_request_page(bytes: &[u8]) -> Option<Id> {
         if bytes.len() > 2 * size_of::<Id>() {
             return None;
         }

@@ -8,21 +8,22 @@ use std::{
     sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
 };
 
-use crate::{
-    beacon::Beacon, governance::node_power::Seating, id::Id, key::PublicKey,
-    limits::USER_NAMED_NODES_MAX, util::collect::CollectTree as _,
-};
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_beacon::Beacon;
+use djdns_governance::node_power::Seating;
+
+use crate::limits::USER_NAMED_NODES_MAX;
 
 /// Who names a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum NamedBy {
+pub enum NamedBy {
     User,
     Page(Id),
 }
 
 /// The named nodes. A clone shares them.
 #[derive(Clone, Default)]
-pub(crate) struct NamedNodes(Arc<RwLock<NamedNodeTable>>);
+pub struct NamedNodes(Arc<RwLock<NamedNodeTable>>);
 
 #[derive(Default)]
 struct NamedNodeTable {
@@ -50,11 +51,7 @@ impl PageNodes {
 
 impl NamedNodes {
     /// Who names the node at this address. `None`: it is a stranger.
-    pub(crate) fn named_by(
-        &self,
-        key: Option<&PublicKey>,
-        address: &SocketAddr,
-    ) -> Option<NamedBy> {
+    pub fn named_by(&self, key: Option<&PublicKey>, address: &SocketAddr) -> Option<NamedBy> {
         if self.is_named_by_user(key, address) {
             return Some(NamedBy::User);
         }
@@ -68,7 +65,7 @@ impl NamedNodes {
     }
 
     /// Whether the user named this key or this address.
-    pub(crate) fn is_named_by_user(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
+    pub fn is_named_by_user(&self, key: Option<&PublicKey>, address: &SocketAddr) -> bool {
         let names = self.read();
         key.is_some_and(|key| names.user_keys.contains(key))
             || names.user_addresses.contains(address)
@@ -86,21 +83,21 @@ impl NamedNodes {
     }
 
     /// Whether a seat of this page names a node.
-    pub(crate) fn has_seat(&self, page: &Id, key: &PublicKey) -> bool {
+    pub fn has_seat(&self, page: &Id, key: &PublicKey) -> bool {
         self.read().pages.get(page).is_some_and(|page| page.seating.names(key))
     }
 
     /// Whether a node has a seat on this page, or is a further machine of a participant.
-    pub(crate) fn is_member(&self, page: &Id, key: &PublicKey) -> bool {
+    pub fn is_member(&self, page: &Id, key: &PublicKey) -> bool {
         self.read().pages.get(page).is_some_and(|page| page.seating.includes_node(key))
     }
 
-    pub(crate) fn seating(&self, page: &Id) -> Seating {
+    pub fn seating(&self, page: &Id) -> Seating {
         self.read().pages.get(page).map_or_default(|page| page.seating.clone())
     }
 
     /// Whether a named node is likely to be at this IP address.
-    pub(crate) fn is_expected_ip(&self, ip: IpAddr) -> bool {
+    pub fn is_expected_ip(&self, ip: IpAddr) -> bool {
         let names = self.read();
         names.seen.contains(&ip)
             || names.user_addresses.iter().any(|address| address.ip() == ip)
@@ -108,7 +105,7 @@ impl NamedNodes {
     }
 
     /// Adds a node that the user named: by its key, or else by its addresses.
-    pub(crate) fn add_user_node(&self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
+    pub fn add_user_node(&self, key: Option<PublicKey>, addresses: &[SocketAddr]) {
         let mut names = self.write();
         key.into_iter().for_each(|key| push_most_recent(&mut names.user_keys, key));
         for address in addresses {
@@ -138,7 +135,7 @@ impl NamedNodes {
     }
 
     /// Forgets the nodes of a page.
-    pub(crate) fn remove_page(&self, page: &Id) {
+    pub fn remove_page(&self, page: &Id) {
         self.write().pages.remove(page);
     }
 

@@ -7,27 +7,28 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
+    fmt,
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::{backoff::Backoff, retries::HostRetrySchedule},
+};
+use djdns_governance::{
+    limits::*,
+    petition::{Petition, PetitionRefusal, Refusal},
+};
+use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{
     message::{PetitionAnswer, PetitionStateRequest, Request},
     petition_stages::PetitionStage,
 };
-use crate::{
-    governance::petition::{Petition, PetitionRefusal, Refusal},
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::*,
-    page::{
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
-    time::Timestamp,
-    util::{backoff::Backoff, retries::HostRetrySchedule},
-};
+use crate::limits::*;
 
 /// The pauses between questions to a host that does not answer.
 const RETRY_PAUSES: Backoff = Backoff { first: PETITION_RETRY, max: PETITION_RETRY_MAX };
@@ -108,7 +109,7 @@ pub enum SentRefusal {
     #[error("invalid petition: {0}")]
     Petition(#[from] PetitionRefusal),
     #[error("invalid host key: {0}")]
-    Host(#[from] crate::key::KeyRefusal),
+    Host(#[from] djdns_base::key::KeyRefusal),
     #[error("the stored petition has responses from {0} hosts. The limit is {PETITION_HOSTS_MAX}")]
     ManyHosts(usize),
     #[error("the stored withdrawal is not the author's withdrawal of this petition")]
@@ -161,7 +162,7 @@ impl Outbox {
     }
 
     /// Withdraws a petition. Returns whether the row has changed and is to be stored.
-    pub(crate) fn withdraw(&mut self, signed: &Refusal, now: u64) -> bool {
+    pub fn withdraw(&mut self, signed: &Refusal, now: u64) -> bool {
         let Some(row) = self.rows.get_mut(&signed.petition()) else { return false };
         if !signed.withdraws(&row.petition) || row.withdrawal.is_some() {
             return false;
@@ -236,7 +237,7 @@ impl Outbox {
     }
 
     /// Makes the requests to all hosts due at once, because the user wants the current state.
-    pub(crate) fn hurry(&mut self, petition: &Id) {
+    pub fn hurry(&mut self, petition: &Id) {
         self.rows.get_mut(petition).into_iter().for_each(|row| row.tries.clear());
     }
 
@@ -250,7 +251,7 @@ impl Outbox {
     }
 
     /// Takes the stage that a host claims for a petition. Returns whether the host has a new answer to request 12.
-    pub(crate) fn record_host_stage(
+    pub fn record_host_stage(
         &mut self,
         petition: &Id,
         host: &PublicKey,
@@ -399,7 +400,7 @@ impl SentPetition {
     }
 
     /// Whether its state is final.
-    pub(crate) fn is_final(&self, now: Timestamp) -> bool {
+    pub fn is_final(&self, now: Timestamp) -> bool {
         self.has_answer(|answer| {
             matches!(answer, PetitionAnswer::TakenUp(_) | PetitionAnswer::Refused(_))
         }) || self.withdrawal.is_some()
@@ -413,7 +414,7 @@ impl SentPetition {
     }
 
     /// Whether the decision, or the result of the vote, is still to come.
-    pub(crate) fn awaits_outcome(&self, now: Timestamp) -> bool {
+    pub fn awaits_outcome(&self, now: Timestamp) -> bool {
         let is_open = if self.is_proposed() {
             !matches!(self.stage, Some(PetitionStage::Rejected | PetitionStage::Final))
         } else {
@@ -425,7 +426,7 @@ impl SentPetition {
     }
 
     /// Its author's refusal.
-    pub(crate) fn withdrawal(&self) -> Option<&Refusal> {
+    pub fn withdrawal(&self) -> Option<&Refusal> {
         self.withdrawal.as_ref().map(|withdrawal| &withdrawal.signed)
     }
 
@@ -445,7 +446,7 @@ impl SentPetition {
     }
 
     /// Whether a host has it, and so can report its state.
-    pub(crate) fn is_stored_at_host(&self, host: &PublicKey) -> bool {
+    pub fn is_stored_at_host(&self, host: &PublicKey) -> bool {
         let answer = self.words.get(host).map(|word| &word.answer);
         matches!(
             answer,
@@ -458,7 +459,7 @@ impl SentPetition {
     }
 
     /// How far its proposal is, as hosts claim.
-    pub(crate) fn stage(&self) -> Option<PetitionStage> {
+    pub fn stage(&self) -> Option<PetitionStage> {
         self.stage
     }
 
@@ -578,6 +579,22 @@ struct RawHostResponse {
     host: RawKey,
     at: u64,
     answer: PetitionAnswer,
+}
+
+impl fmt::Display for OutboxRefusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use OutboxRefusal::*;
+        match self {
+            Known(state) => write!(
+                f,
+                "this request was sent before, and is {state}. See `djdns request status`"
+            ),
+            Full => write!(
+                f,
+                "{PETITIONS_SENT_MAX} requests to this page are waiting for a decision. Wait until some are decided"
+            ),
+        }
+    }
 }
 
 #[cfg(test)]

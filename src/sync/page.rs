@@ -8,6 +8,14 @@ mod arriving;
 mod ladders;
 mod watching;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    time::Tick,
+};
+use djdns_governance::{covered::is_covered, seal::SealRecord};
+use djdns_page::{entry::Rdata, trie::Trie};
+
 use super::{
     Beside, Event, LocalPage, Pace, Progress, Replica, Verdict, announce,
     catch_up::{CatchUp, CatchUpStep},
@@ -31,14 +39,7 @@ use super::{
     stall::StallWatch,
     want_list::{WantList, ballot_targets},
 };
-use crate::{
-    governance::{covered::is_covered, seal::SealRecord},
-    id::{Id, Kind},
-    key::PublicKey,
-    limits::*,
-    page::{entry::Rdata, trie::Trie},
-    time::Tick,
-};
+use crate::limits::*;
 
 /// One page.
 pub(crate) struct PageSync {

@@ -1,14 +1,11 @@
 //! The search for a page that is wanted and not held (N2): its reason, its timeouts, and its genesis.
 
+use djdns_base::{id::Id, time::Tick, util::backoff::Backoff};
+use djdns_beacon::Beacon;
+use djdns_page::{genesis::Genesis, name::Name};
+
 use super::{error::SyncError, peer_manager::PeerManager};
-use crate::{
-    beacon::Beacon,
-    id::Id,
-    limits::*,
-    page::{genesis::Genesis, name::Name},
-    time::Tick,
-    util::backoff::Backoff,
-};
+use crate::limits::*;
 
 /// What a lookup accepts, for all reasons for which its page is wanted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +24,7 @@ pub struct LookupTerms {
 
 impl LookupTerms {
     /// The terms of a page in which a query needs a name.
-    pub(crate) fn for_query(name: Name) -> LookupTerms {
+    pub fn for_query(name: Name) -> LookupTerms {
         LookupTerms {
             name,
             takes_any_name: false,
@@ -51,7 +48,7 @@ impl LookupTerms {
     }
 
     /// Adds the terms of another reason. The wider terms hold.
-    pub(crate) fn merge(&mut self, other: &LookupTerms) {
+    pub fn merge(&mut self, other: &LookupTerms) {
         self.takes_any_name |= other.takes_any_name || self.name != other.name;
         self.bytes_max = self.bytes_max.zip(other.bytes_max).map(|(a, b)| a.max(b));
         self.needs_whole |= other.needs_whole;
@@ -177,7 +174,7 @@ pub(crate) fn read_genesis(page: &Id, bytes: &[u8]) -> Result<Genesis, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sync::{Pace, Wish, context::PageContext};
+    use crate::{Pace, Wish, context::PageContext};
 
     #[test]
     fn pages_wanted_by_queries_have_a_size_limit() {

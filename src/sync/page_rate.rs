@@ -6,12 +6,13 @@
 //! The rate counts both directions, and stays within 10 % of the limit over any two seconds. Only the proofs at the start of a snapshot
 //! arrive at full speed.
 
-use super::message::{Part, Parts, Request};
-use crate::{
-    limits::*,
+use djdns_base::{
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
+
+use super::message::{Part, Parts, Request};
+use crate::limits::*;
 
 /// Paces the requests for one page by the bytes of their responses.
 #[derive(Clone, Copy, Debug)]
@@ -113,8 +114,9 @@ fn estimate_response_bytes(request: &Request) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::id::Id;
 
     #[test]
     fn expected_bytes_are_corrected_by_answers() {
@@ -153,7 +155,7 @@ mod tests {
     fn compression_ratio_is_measured() {
         let mut pace = PageRateLimiter::new(100_000, Tick(0));
         let part = Part {
-            path: crate::page::trie::Path::of(&Id::ZERO, 8),
+            path: djdns_page::trie::Path::of(&Id::ZERO, 8),
             hash: Id::ZERO,
             bytes_max: 8000,
         };

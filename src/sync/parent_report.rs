@@ -1,18 +1,14 @@
 //! The request with which a page's host tells its other hosts which page is above it (N15).
 
+use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
+use djdns_page::{codec, codec::tagged};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    id::Id,
-    limits::REQUEST_BYTES_MAX,
-    page::codec::{self, tagged},
-};
-
 /// The response is one boolean: whether the peer needs no further report.
-pub(crate) const RESPONSE_BYTES_MAX: usize = 16;
+pub const RESPONSE_BYTES_MAX: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct ParentReport {
+pub struct ParentReport {
     pub page: Id,
     pub parent: Id,
 }
@@ -24,12 +20,12 @@ tagged! {
 }
 
 impl ParentReport {
-    pub(crate) fn encode(self) -> Vec<u8> {
+    pub fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Parent(self))
     }
 
     /// `None` if the bytes are another request, or malformed.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<ParentReport> {
+    pub fn decode(bytes: &[u8]) -> Option<ParentReport> {
         let RawRequest::Parent(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         Some(report)
     }

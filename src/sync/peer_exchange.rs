@@ -1,18 +1,18 @@
 //! Greetings, clock comparison and peer exchange (D5, D6).
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{backoff::Backoff, sort::CompactSort as _},
+};
+use djdns_beacon::Beacon;
+
 use super::{
     Event, How, Replica,
     engine::SyncEngine,
     message::{Hello, Request},
 };
-use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    sync::introduction::ConnectionPath,
-    util::{backoff::Backoff, sort::CompactSort as _},
-};
+use crate::{introduction::ConnectionPath, limits::*};
 
 impl SyncEngine {
     /// Handles the greeting of a peer.

@@ -9,6 +9,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Tick, to_millis},
+    util::{
+        backoff::Backoff,
+        collect::CollectTree as _,
+        rate_limiter::{Rate, RateLimiter},
+    },
+};
+use djdns_beacon::Beacon;
 use rand_xoshiro::{
     SplitMix64,
     rand_core::{Rng as _, SeedableRng as _},
@@ -23,18 +34,7 @@ use super::{
     named_nodes::{NamedBy, NamedNodes},
     response_meter::{ResponseMeter, ResponseProgress},
 };
-use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    time::{Tick, to_millis},
-    util::{
-        backoff::Backoff,
-        collect::CollectTree as _,
-        rate_limiter::{Rate, RateLimiter},
-    },
-};
+use crate::limits::*;
 
 mod discretion;
 

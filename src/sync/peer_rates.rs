@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
+use djdns_base::{
     key::PublicKey,
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
@@ -12,7 +12,7 @@ use crate::{
 
 /// Counts the requests of all peers.
 #[derive(Debug)]
-pub(crate) struct PeerRateLimiter {
+pub struct PeerRateLimiter {
     per_peer: Rate,
     all: RateLimiter,
     /// Peers with less than a full bucket.
@@ -20,7 +20,7 @@ pub(crate) struct PeerRateLimiter {
 }
 
 impl PeerRateLimiter {
-    pub(crate) fn new(per_peer: Rate, all: Rate) -> PeerRateLimiter {
+    pub fn new(per_peer: Rate, all: Rate) -> PeerRateLimiter {
         PeerRateLimiter {
             per_peer,
             all: RateLimiter::new(all, Tick::START),
@@ -30,7 +30,7 @@ impl PeerRateLimiter {
 
     /// Counts a request for this peer. Returns false if a limit is reached, or if the peer would have fewer than
     /// `reserved` tokens left.
-    pub(crate) fn try_acquire(&mut self, peer: &PublicKey, reserved: u64, now: Tick) -> bool {
+    pub fn try_acquire(&mut self, peer: &PublicKey, reserved: u64, now: Tick) -> bool {
         self.peers.retain(|_, bucket| !bucket.is_full(now));
         let mut bucket =
             self.peers.get(peer).copied().unwrap_or(RateLimiter::new(self.per_peer, now));
@@ -46,8 +46,9 @@ impl PeerRateLimiter {
 mod tests {
     use std::time::Duration;
 
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn a_peer_with_a_full_bucket_is_not_stored() {

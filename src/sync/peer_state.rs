@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_base::{id::Id, time::Tick, util::backoff::Backoff};
+use djdns_governance::{forks::Forks, limits::*};
+use djdns_page::trie::Trie;
+
 use super::{
     LocalPage, message::Standing, peer_manager::PeerManager, response_meter::ResponseWait,
 };
-use crate::{
-    governance::forks::Forks, id::Id, limits::*, page::trie::Trie, time::Tick,
-    util::backoff::Backoff,
-};
+use crate::limits::*;
 
 /// One peer on one page. Times are in ticks.
 #[derive(Default)]
@@ -120,7 +121,7 @@ impl Standing {
 }
 
 /// Whether a seal of this time is due by a clock (S4).
-pub(crate) fn is_seal_due(time: u64, unix: u64) -> bool {
+pub fn is_seal_due(time: u64, unix: u64) -> bool {
     time <= unix.saturating_add(SEAL_AHEAD.as_secs())
 }
 

@@ -3,24 +3,17 @@
 //! It continues the tags of [`super::message::Request`]. The response is the host's claim, and only says which petitions are worth a
 //! request 12.
 
+use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
+use djdns_page::{codec, codec::tagged, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    id::Id,
-    limits::REQUEST_BYTES_MAX,
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
-};
-
 /// The most petitions in one request (choice: half of a request's bytes).
-pub(crate) const IDS_MAX: usize = 1024;
-pub(crate) const RESPONSE_BYTES_MAX: usize = IDS_MAX + 64;
+pub const IDS_MAX: usize = 1024;
+pub const RESPONSE_BYTES_MAX: usize = IDS_MAX + 64;
 
 /// How far a petition is at a host. Of the stages of its proposal, a greater stage overrules a lesser.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum PetitionStage {
+pub enum PetitionStage {
     Unknown,
     Waiting,
     Expired,
@@ -33,7 +26,7 @@ pub(crate) enum PetitionStage {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct StagesRequest {
+pub struct StagesRequest {
     pub page: Id,
     pub petitions: Vec<Id>,
 }
@@ -45,7 +38,7 @@ tagged! {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct StagesResponse {
+pub struct StagesResponse {
     /// Changes whenever the host decides a petition to the page.
     pub mark: Id,
     /// One for each requested petition.
@@ -60,24 +53,24 @@ impl PetitionStage {
     };
 
     /// Whether a participant has proposed the petition.
-    pub(crate) fn is_proposed(self) -> bool {
+    pub fn is_proposed(self) -> bool {
         self >= PetitionStage::Proposed
     }
 }
 
 impl StagesRequest {
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(&RawRequest::Stages(self.clone()))
     }
 
     /// Reads a request. `None` if it is malformed or names too many petitions.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<StagesRequest> {
+    pub fn decode(bytes: &[u8]) -> Option<StagesRequest> {
         let RawRequest::Stages(request) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         (request.petitions.len() <= IDS_MAX).then_some(request)
     }
 
     /// Reads the response to this request. `None` if it is malformed. A stage of a later version is unknown.
-    pub(crate) fn decode_response(&self, bytes: &[u8]) -> Option<StagesResponse> {
+    pub fn decode_response(&self, bytes: &[u8]) -> Option<StagesResponse> {
         let (mark, octets): (Id, Rdata) = codec::decode(bytes, RESPONSE_BYTES_MAX).ok()?;
         let stage = |octet: &u8| {
             PetitionStage::ALL
@@ -90,7 +83,7 @@ impl StagesRequest {
 }
 
 impl StagesResponse {
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(&(self.mark, Rdata(self.stages.iter().map(|stage| *stage as u8).collect())))
     }
 }
@@ -98,7 +91,7 @@ impl StagesResponse {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sync::request_kind::RequestKind;
+    use crate::request_kind::RequestKind;
 
     /// G13 refuses: a request for too many petitions, and a response with another number of stages.
     #[test]

@@ -1,9 +1,7 @@
 //! The requests for the proof of a known seal (T9), and for the history that a snapshot has skipped (N18).
 
-use crate::{
-    id::Id,
-    page::codec::{self, tagged},
-};
+use djdns_base::id::Id;
+use djdns_page::{codec, codec::tagged};
 
 tagged! {
     pub(crate) enum ProofRequest {

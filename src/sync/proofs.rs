@@ -2,8 +2,12 @@
 //!
 //! The engine does not wait for these exchanges. They run beside it, one request after another, through a [`PeerRequestFn`].
 
-pub(crate) mod history;
-pub(crate) mod known_seal;
+pub mod history;
+pub mod known_seal;
+
+use djdns_base::{id::Id, key::PublicKey, limits::REQUEST_BYTES_MAX};
+use djdns_governance::seal::SealRecord;
+use djdns_page::{codec, entry::Rdata};
 
 use super::{
     Replica,
@@ -12,13 +16,6 @@ use super::{
     proof_request::ProofRequest,
     small_page,
 };
-use crate::{
-    governance::seal::SealRecord,
-    id::Id,
-    key::PublicKey,
-    limits::REQUEST_BYTES_MAX,
-    page::{codec, entry::Rdata},
-};
 
 /// The seals in one response (choice).
 const SEALS_MAX: usize = 1024;
@@ -26,13 +23,13 @@ const SEALS_MAX: usize = 1024;
 const SEALS_BYTES: usize = 256 * 1024;
 
 /// Founding entries, and the position of the next entries. The position is 0 at the end.
-pub(crate) type GenesisEntriesChunk = (Vec<Rdata>, u64);
+pub type GenesisEntriesChunk = (Vec<Rdata>, u64);
 
 /// Sends a request to one peer, and returns a response of at most so many bytes. `None` if there is no response.
-pub(crate) type PeerRequestFn<'a> = &'a mut dyn FnMut(Vec<u8>, usize) -> Option<Vec<u8>>;
+pub type PeerRequestFn<'a> = &'a mut dyn FnMut(Vec<u8>, usize) -> Option<Vec<u8>>;
 
 /// `None` if the request is malformed. `founding` reads the founding entries of a page from a position.
-pub(crate) fn respond(
+pub fn respond(
     peer: &PublicKey,
     request: &[u8],
     replica: &dyn Replica,

@@ -8,6 +8,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::collect::CollectTree as _};
+use djdns_governance::{
+    Governance, attestations::Attestations, forks::Forks, statement::Statement,
+};
+use djdns_page::{
+    trie::{Fetch, Trie},
+    trie_codec,
+};
 use imbl::ordmap::DiffItem;
 
 use super::{
@@ -17,18 +25,7 @@ use super::{
     peer_state::PeerState,
     want_list::WantList,
 };
-use crate::{
-    governance::{Governance, attestations::Attestations, forks::Forks, statement::Statement},
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::{
-        trie::{Fetch, Trie},
-        trie_codec,
-    },
-    time::Tick,
-    util::collect::CollectTree as _,
-};
+use crate::limits::*;
 
 /// The comparisons of one page's open set that are under way, by peer.
 #[derive(Default)]
@@ -300,7 +297,7 @@ impl OpenSetComparison {
 /// The open set of a page (N3), as a trie of ids: open operations and batches, the ballots that count,
 /// presences that are not sealed, attestations, and evidence of every kind. It has only the forks on which no person
 /// has decided here (T4), together with the `held` seals at their heights.
-pub(crate) fn open_set(
+pub fn open_set(
     page: &Governance,
     field: &Attestations,
     forks: &Forks,
@@ -314,7 +311,7 @@ pub(crate) fn open_set(
 }
 
 /// The open set of a page of which only the field has changed.
-pub(crate) fn open_set_with(open: &Trie, before: &Attestations, after: &Attestations) -> Trie {
+pub fn open_set_with(open: &Trie, before: &Attestations, after: &Attestations) -> Trie {
     let mut open = open.clone();
     for item in before.statements().diff(after.statements()) {
         match item {

@@ -4,7 +4,7 @@
 
 /// The part of the protocol that a request belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestKind {
+pub enum RequestKind {
     /// Pages, petitions and the rounds of seals: `sync::message` (N3 to N5, N21, G13, S9).
     Sync,
     /// Pieces of files: `content::message` and `content::claims` (C3).
@@ -46,7 +46,7 @@ const PAIR_HEADER: u8 = 0x92;
 
 impl RequestKind {
     /// The kind of an encoded request. `None` if its tag is unknown.
-    pub(crate) fn from_request(request: &[u8]) -> Option<RequestKind> {
+    pub fn from_request(request: &[u8]) -> Option<RequestKind> {
         let [PAIR_HEADER, tag, ..] = request else { return None };
 
         Some(match tag {
@@ -72,7 +72,7 @@ impl RequestKind {
     }
 
     /// Whether an encoded request is of this kind.
-    pub(crate) fn matches(self, request: &[u8]) -> bool {
+    pub fn matches(self, request: &[u8]) -> bool {
         RequestKind::from_request(request) == Some(self)
     }
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use djdns_base::time::{Tick, to_millis};
+
 use super::{AskId, transfer_timeout::TransferTimeout};
-use crate::time::{Tick, to_millis};
 
 /// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
 const LONG_RESPONSE_THRESHOLD: Duration = Duration::from_secs(3);
@@ -12,7 +13,7 @@ const REQUEST_SEND_ALLOWANCE: Duration = Duration::from_secs(20);
 
 /// How much of a response has arrived. Both are zero before its first byte.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ResponseProgress {
+pub struct ResponseProgress {
     pub received_bytes: u64,
     pub announced_bytes: u64,
 }

@@ -4,22 +4,19 @@
 //! the nodes with seats. It passes on other nodes' votes only to peers that still lack them after a moment.
 //! Nodes without a seat get votes only if the seal may need them as carriers (S9).
 
+use djdns_base::{key::PublicKey, time::Tick, util::backoff::Backoff};
+use djdns_governance::{
+    height::{News, OpenRounds},
+    rounds::messages::RoundMessages,
+};
+
 use super::{
     Replica, context::PageContext, message::Request, peer_manager::PeerManager,
     peer_state::RoundsExchange, reconcile::Reconciliation, want_list::WantList,
 };
-use crate::{
-    governance::{
-        height::{News, OpenRounds},
-        rounds::messages::RoundMessages,
-    },
-    key::PublicKey,
-    limits::{
-        OUTBOUND_WANTED, ROUND_RELAY_DELAY, ROUND_RELAY_INTERVAL_MAX, ROUNDS_ASKED_AGAIN,
-        ROUNDS_ASKED_EVERY, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER, SEAT_PEERS_WANTED,
-    },
-    time::Tick,
-    util::backoff::Backoff,
+use crate::limits::{
+    OUTBOUND_WANTED, ROUND_RELAY_DELAY, ROUND_RELAY_INTERVAL_MAX, ROUNDS_ASKED_AGAIN,
+    ROUNDS_ASKED_EVERY, ROUNDS_PAUSE, ROUNDS_RELAYED_AFTER, SEAT_PEERS_WANTED,
 };
 
 /// Runs the timers of the page's next seal, and sends peers the messages that they lack.

@@ -1,10 +1,25 @@
 //! Writes and reads the answer to a request for seals (N4).
 //!
 //! A requester names its newest seal, the base. A peer of the same history then leaves out what follows from the state
-//! there, and the signatures of [covered](crate::governance::covered) operations. A request without a base
+//! there, and the signatures of [covered](djdns_governance::covered) operations. A request without a base
 //! gets everything.
 
 use std::collections::{BTreeSet, HashMap};
+
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance,
+    covered::{BatchCoverage, without_signature},
+    limits::*,
+    operation::Register,
+    seal::{Certificate, Contents, Seal, SealRecord},
+    statement::Statement,
+};
+use djdns_page::{Page, entry::Rdata};
 
 use super::{
     LocalPage, Replica,
@@ -12,20 +27,7 @@ use super::{
     message::{MessageRefusal, Request, SealsRequest},
     seals::batch_operations,
 };
-use crate::{
-    governance::{
-        Governance,
-        covered::{BatchCoverage, without_signature},
-        operation::Register,
-        seal::{Certificate, Contents, Seal, SealRecord},
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::{Page, entry::Rdata},
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use crate::limits::*;
 
 /// The request for the seals above the newest one of a page. It names the largest open batches.
 pub(crate) fn build_request(open: &Governance) -> SealsRequest {
@@ -257,8 +259,13 @@ fn build_compression_context(next: &SealsRequest, replica: &dyn Replica, bits: u
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{
+        id::Kind,
+        key::{RawKey, SecretKey},
+    };
+    use djdns_governance::seal::Commit;
+
     use super::*;
-    use crate::{governance::seal::Commit, id::Kind, key::RawKey, key::SecretKey};
 
     /// S1 accepts: a request without a base, which gets the newest certificate with all seats.
     #[test]

@@ -2,16 +2,15 @@
 
 use std::collections::VecDeque;
 
-use super::{LocalPage, Replica};
-use crate::{
-    governance::{
-        Governance,
-        seal::{Contents, SealRecord},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    page::entry::Rdata,
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{
+    Governance,
+    seal::{Contents, SealRecord},
+    statement::Statement,
 };
+use djdns_page::entry::Rdata;
+
+use super::{LocalPage, Replica};
 
 /// Reads seals that follow each other above a height.
 pub(crate) fn read_seals(

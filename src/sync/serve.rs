@@ -9,6 +9,21 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock},
 };
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_beacon::Beacon;
+use djdns_governance::{covered::is_covered, limits::*, seal::SealRecord, snapshot::Window};
+use djdns_page::{
+    codec,
+    entry::Rdata,
+    limits::*,
+    trie::{Path, Trie},
+    trie_codec,
+};
+
 use super::{
     LocalPage, Moment, Replica,
     audience::Audience,
@@ -24,20 +39,7 @@ use super::{
     seal_delta,
     seals::{batch_operations, statement_kind},
 };
-use crate::{
-    beacon::Beacon,
-    governance::{covered::is_covered, seal::SealRecord, snapshot::Window},
-    id::{Id, Kind},
-    key::PublicKey,
-    limits::*,
-    page::{
-        codec,
-        entry::Rdata,
-        trie::{Path, Trie},
-        trie_codec,
-    },
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use crate::limits::*;
 
 /// The beacons of connected peers, by the pages that they hold, what the peers know, and the pages that are still arriving. The engine
 /// updates them. A clone shares them.
@@ -51,17 +53,17 @@ pub struct SharedPeerData {
 
 impl SharedPeerData {
     /// The nodes that a page or the user names (N7).
-    pub(crate) fn named_nodes(&self) -> &NamedNodes {
+    pub fn named_nodes(&self) -> &NamedNodes {
         self.audience.named_nodes()
     }
 
     /// The peers to which each page may be named (N21).
-    pub(crate) fn audience(&self) -> &Audience {
+    pub fn audience(&self) -> &Audience {
         &self.audience
     }
 
     /// Replaces the pages that hosted pages link to. The most important pages come first.
-    pub(crate) fn set_links(&self, me: &PublicKey, pages: impl Iterator<Item = Id>, now: Moment) {
+    pub fn set_links(&self, me: &PublicKey, pages: impl Iterator<Item = Id>, now: Moment) {
         let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect_tree();
         let claims = self.audience.set_links(me, &pages);
 
@@ -73,7 +75,7 @@ impl SharedPeerData {
     }
 
     /// The hosts of the pages that hosted pages link to (D11). Lock nothing else while this is locked.
-    pub(crate) fn link_hosts(&self) -> MutexGuard<'_, LinkedPageHosts> {
+    pub fn link_hosts(&self) -> MutexGuard<'_, LinkedPageHosts> {
         lock(&self.link_hosts)
     }
 
@@ -83,7 +85,7 @@ impl SharedPeerData {
     }
 
     /// Replaces the beacons for a page. At most [`PEERS_ANSWER_MAX`] are kept.
-    pub(crate) fn set_page_beacons(&self, page: Id, mut beacons: Vec<Beacon>) {
+    pub fn set_page_beacons(&self, page: Id, mut beacons: Vec<Beacon>) {
         beacons.truncate(PEERS_ANSWER_MAX);
         let mut rows = self.beacons.write().unwrap_or_else(PoisonError::into_inner);
         match beacons.is_empty() {

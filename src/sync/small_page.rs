@@ -2,6 +2,11 @@
 //!
 //! The response has the items that six requests would return one after another, and the same code verifies them.
 
+use djdns_base::{id::Id, key::PublicKey, limits::REQUEST_BYTES_MAX};
+use djdns_governance::{covered::is_covered, limits::LADDER_RUNGS_MAX};
+use djdns_page::{
+    codec, codec::tagged, entry::Rdata, limits::PIECE_BYTES_MAX, trie::Path, trie_codec,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -9,21 +14,9 @@ use super::{
     ladder::{build_ladder_via_heights, expanded_bytes},
     message::Standing,
 };
-use crate::{
-    governance::covered::is_covered,
-    id::Id,
-    key::PublicKey,
-    limits::{LADDER_RUNGS_MAX, PIECE_BYTES_MAX, REQUEST_BYTES_MAX},
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-        trie::Path,
-        trie_codec,
-    },
-};
 
 /// The longest response (choice: the state, and as much again for certificates and open statements).
-pub(crate) const RESPONSE_BYTES_MAX: usize = 512 * 1024;
+pub const RESPONSE_BYTES_MAX: usize = 512 * 1024;
 /// The bytes of the state: the most that one part may show.
 pub(super) const STATE_BYTES_MAX: u32 = 2 * PIECE_BYTES_MAX;
 /// The names and participants of a small page (choice: about what fits in these bytes).
@@ -39,7 +32,7 @@ tagged! {
 
 /// Of a page that is not small, only the standing and the genesis are set.
 #[derive(Default, Serialize, Deserialize)]
-pub(crate) struct SmallPage {
+pub struct SmallPage {
     pub standing: Standing,
     pub genesis: Vec<Rdata>,
     pub chain: Vec<Rdata>,
@@ -53,7 +46,7 @@ pub(crate) fn encode_request(page: Id) -> Vec<u8> {
 }
 
 /// `None` if the request is malformed. An empty response tells the peer to request the genesis.
-pub(crate) fn respond(peer: &PublicKey, request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
+pub fn respond(peer: &PublicKey, request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
     let RawRequest::SmallPage(id) = codec::decode(request, REQUEST_BYTES_MAX).ok()?;
     Some(encode_response(peer, id, &[], replica))
 }

@@ -9,6 +9,25 @@ mod small_page;
 
 use std::{collections::BTreeSet, iter::repeat_with, time::Duration};
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    chain::{
+        ChainProof, ChainRefusal, TrustedSeal,
+        certificate_chain::{climb, verify_from_genesis},
+        compact::reusable_seats,
+    },
+    forks::Decision,
+    limits::*,
+    seal::Seal,
+    snapshot::{Snapshot, Window},
+};
+use djdns_page::{
+    entry::Rdata,
+    genesis::Genesis,
+    trie::{Builder, Excerpt, Fetch, Trie, WHOLE},
+    trie_codec::PartReader,
+};
+
 use self::hedged::HedgedRequest;
 use super::{
     FetchedParts, HistoryRefusal, LocalPage, Replica, StashedParts,
@@ -23,26 +42,7 @@ use super::{
     peer_manager::{PeerManager, Penalty},
     peer_state::{PeerState, is_seal_due},
 };
-use crate::{
-    governance::{
-        chain::{
-            ChainProof, ChainRefusal, TrustedSeal,
-            certificate_chain::{climb, verify_from_genesis},
-            compact::reusable_seats,
-        },
-        forks::Decision,
-        seal::Seal,
-        snapshot::{Snapshot, Window},
-    },
-    key::PublicKey,
-    limits::*,
-    page::{
-        entry::Rdata,
-        genesis::Genesis,
-        trie::{Builder, Excerpt, Fetch, Trie, WHOLE},
-        trie_codec::PartReader,
-    },
-};
+use crate::limits::*;
 
 /// The state transfer of one page.
 #[derive(Default)]

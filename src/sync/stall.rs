@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{key::PublicKey, limits::SYNC_STALL_TIMEOUT, time::Tick};
+use djdns_base::{key::PublicKey, time::Tick};
+
+use crate::limits::SYNC_STALL_TIMEOUT;
 
 /// How often a page is looked at while it lacks something (choice). A longer gap is a suspended machine, and does not count.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(15);
@@ -41,7 +43,7 @@ impl ProgressCounters {
 
 /// A fetch that makes no progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Stall {
+pub struct Stall {
     /// The node that has shown what is missing here.
     pub peer: PublicKey,
     /// The time since the last progress.
@@ -127,8 +129,9 @@ impl StallWatch {
 mod tests {
     use std::ops::Range;
 
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     const BEFORE: ProgressCounters = ProgressCounters { height: 4, parts: 0, admitted: 0 };
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{id::Id, time::Tick, util::collect::CollectTree as _};
+use djdns_base::{id::Id, time::Tick, util::collect::CollectTree as _};
 
 /// At most one time for each page.
 #[derive(Default)]

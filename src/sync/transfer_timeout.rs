@@ -6,17 +6,16 @@
 
 use std::time::Duration;
 
-use crate::{
-    limits::{ASKS_PER_PEER_MAX, TRANSFER_BYTES_PER_SECOND_MIN},
-    time::Tick,
-};
+use djdns_base::time::Tick;
+
+use crate::limits::{ASKS_PER_PEER_MAX, TRANSFER_BYTES_PER_SECOND_MIN};
 
 /// Earlier traffic lets a pause last so many times the patience (choice: two lost packets in a row, behind a queue of seconds).
 const PAUSE_FACTOR_MAX: u32 = 3;
 
 /// The timeout of one transfer.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct TransferTimeout {
+pub struct TransferTimeout {
     /// The longest time without any traffic.
     pause_max: Duration,
     deadline: Tick,
@@ -26,7 +25,7 @@ pub(crate) struct TransferTimeout {
 
 impl TransferTimeout {
     /// Begins a transfer of at most `bytes_max`, which times out after `patience` unless there is traffic.
-    pub(crate) fn new(patience: Duration, bytes_max: usize, now: Tick) -> TransferTimeout {
+    pub fn new(patience: Duration, bytes_max: usize, now: Tick) -> TransferTimeout {
         let deadline = now + patience;
         let shared_bytes = (bytes_max as u64).saturating_mul(ASKS_PER_PEER_MAX as u64);
         let latest = deadline + time_at_minimum_rate(shared_bytes);
@@ -35,19 +34,19 @@ impl TransferTimeout {
     }
 
     /// Counts the bytes that the connection has carried since the last call.
-    pub(crate) fn on_traffic(&mut self, bytes: u64, now: Tick) {
+    pub fn on_traffic(&mut self, bytes: u64, now: Tick) {
         let earned = self.deadline + time_at_minimum_rate(bytes);
         self.deadline = earned.min(now + self.pause_max).min(self.latest);
     }
 
     /// The time until it times out without further traffic. Zero: it has timed out.
-    pub(crate) fn remaining(&self, now: Tick) -> Duration {
+    pub fn remaining(&self, now: Tick) -> Duration {
         self.deadline.since(now)
     }
 }
 
 /// The time that these bytes take at the least rate.
-pub(crate) fn time_at_minimum_rate(bytes: u64) -> Duration {
+pub fn time_at_minimum_rate(bytes: u64) -> Duration {
     Duration::from_millis(bytes.saturating_mul(1000) / TRANSFER_BYTES_PER_SECOND_MIN)
 }
 

@@ -4,6 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::collect::CollectTree as _};
+use djdns_governance::{limits::*, statement::Statement};
+use djdns_page::entry::Rdata;
+
 use super::{
     Replica,
     context::PageContext,
@@ -14,10 +18,7 @@ use super::{
     peer_state::PeerState,
     seals::batch_operations,
 };
-use crate::{
-    governance::statement::Statement, id::Id, key::PublicKey, limits::*, page::entry::Rdata,
-    time::Tick, util::collect::CollectTree as _,
-};
+use crate::limits::*;
 
 /// The statements in a response from which the list may have been too short (choice: more than a club's votes).
 const LARGE_RESPONSE_STATEMENTS: usize = 32;
@@ -435,8 +436,9 @@ fn read_statements(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn peer(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

@@ -2,20 +2,25 @@
 
 use std::{fmt::Display, time::Duration};
 
+use djdns_base::{
+    key::PublicKey,
+    time::lasted,
+    util::{
+        advice::Advice,
+        people::DisplayNames,
+        plural::{format_count, format_percent, join_displayed, singular_or_plural},
+    },
+};
+use djdns_page::name::Name;
+
 use super::{
-    advice::Advice,
     display_domain, display_page_name,
-    people::DisplayNames,
     sentence::format_number,
     shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
     api::absence::{LockRemedy, LockRisk, LockWarning, SilentVoter, SilentVoters},
-    key::PublicKey,
     limits::LOAN_NAMES_MAX,
-    page::name::Name,
-    time::lasted,
-    util::plural::{format_count, format_percent, join_displayed, singular_or_plural},
 };
 
 /// The characters of a command that names members (choice: a line of a terminal).
@@ -252,8 +257,9 @@ pub(crate) fn warn_if_all_must_vote(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn a_command_has_only_clear_names() {

@@ -1,10 +1,9 @@
 //! The sentences about where the answer for a name outside the pages comes from.
 
-use crate::{
-    api::lookup::{AnswerOrigin, ForwardTrace, LookupResult},
-    dns::upstream::local_entry::{LocalEntry, LocalEntryData},
-    page::name::Name,
-};
+use djdns_dns::upstream::local_entry::{LocalEntry, LocalEntryData};
+use djdns_page::name::Name;
+
+use crate::api::lookup::{AnswerOrigin, ForwardTrace, LookupResult};
 
 /// Why a name outside the pages has no answer while the daemon is stopped.
 pub(crate) const NO_DAEMON_MESSAGE: &str = "no page has this name, and only a running daemon queries upstream resolvers\n\

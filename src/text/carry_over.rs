@@ -1,19 +1,20 @@
 //! Describes what has moved to a page's successor, and what is left.
 
-use super::{
-    advice::{Advice, advice},
-    shell_word::{quote_page_name, shell_quote},
-};
-use crate::{
-    api::carry_over::{CarryOverReport, PageBoundItem, PageReplacement},
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    page::{
-        name::{Name, Owner},
-        renaming::OldNameDependency,
+    util::{
+        advice::{Advice, advice},
+        plural::format_count,
     },
-    util::plural::format_count,
 };
+use djdns_page::{
+    name::{Name, Owner},
+    renaming::OldNameDependency,
+};
+
+use super::shell_word::{quote_page_name, shell_quote};
+use crate::api::carry_over::{CarryOverReport, PageBoundItem, PageReplacement};
 
 /// The items that one message names (choice: a screen).
 const LISTED_ITEMS_MAX: usize = 20;

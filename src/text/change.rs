@@ -13,6 +13,13 @@ pub(crate) mod summary;
 pub(crate) mod undo;
 pub(crate) mod undone_work;
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::date,
+    util::plural::format_percent,
+};
+use djdns_governance::{ballot::Choice, presence::Presence};
+use djdns_page::name::{Name, Owner};
 pub(crate) use roster::warn_of_duplicate_name;
 
 use super::{
@@ -28,14 +35,9 @@ use crate::{
         },
         sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
     },
-    governance::{ballot::Choice, presence::Presence},
     hooks::Features,
-    key::{PublicKey, RawKey},
     limits::REVIEW_TEXT_CHARS_MAX,
-    page::name::{Name, Owner},
     text::contested_key,
-    time::date,
-    util::plural::format_percent,
 };
 
 pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {

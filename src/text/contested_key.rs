@@ -1,11 +1,15 @@
 //! The alarm that different keys are proposed in place of one member's key.
 
-use super::{
-    advice::{Advice, advice},
-    display_domain,
-    people::DisplayNames,
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        advice::{Advice, advice},
+        people::DisplayNames,
+    },
 };
-use crate::{key::PublicKey, page::name::Name};
+use djdns_page::name::Name;
+
+use super::display_domain;
 
 pub(crate) const REMEDY: &str = "A thief may have the old key. Ask the member in person which new key is right, and reject the other key";
 

@@ -2,11 +2,11 @@
 
 use std::fmt::Display;
 
-use super::{
-    advice::{Advice, advice},
-    shell_word::quote_page_name,
-};
-use crate::{api::copied_home::CopiedHomeStage, page::name::Name};
+use djdns_base::util::advice::{Advice, advice};
+use djdns_page::name::Name;
+
+use super::shell_word::quote_page_name;
+use crate::api::copied_home::CopiedHomeStage;
 
 const OLD_MACHINE_GONE_COMMAND: &str = "djdns machines --old-machine gone";
 const OLD_MACHINE_STAYS_COMMAND: &str = "djdns machines --old-machine stays";

@@ -1,7 +1,12 @@
 //! The sentences about DNSSEC validation.
 
-use super::advice::{Advice, advice};
-use crate::{api::lookup::DnssecVerdict, page::name::Name, util::plural::to_strings};
+use djdns_base::util::{
+    advice::{Advice, advice},
+    plural::to_strings,
+};
+use djdns_page::name::Name;
+
+use crate::api::lookup::DnssecVerdict;
 
 /// The verdict on a name, and then a line for each zone on the way.
 pub(super) fn describe_validation_chain(

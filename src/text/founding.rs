@@ -1,18 +1,16 @@
 //! The notices before and during the founding of a page.
 
-use super::{
-    advice::Advice, display_domain, display_page_name, people::DisplayNames,
-    shell_word::quote_page_name,
-};
-use crate::{
-    api::report::PageReport,
+use djdns_base::{
     key::PublicKey,
-    page::{
-        name::Name,
-        outside_use::{OutsideUse, allows_https, is_reverse_zone},
-    },
-    util::plural::format_count,
+    util::{advice::Advice, people::DisplayNames, plural::format_count},
 };
+use djdns_page::{
+    name::Name,
+    outside_use::{OutsideUse, allows_https, is_reverse_zone},
+};
+
+use super::{display_domain, display_page_name, shell_word::quote_page_name};
+use crate::api::report::PageReport;
 
 /// How far the founding of a page has come (G14).
 pub(crate) struct FoundingProgress<'p> {

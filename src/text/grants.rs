@@ -1,8 +1,16 @@
 //! Describes what people and machines hold, and the grants that have not followed a change.
 
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        advice::{Advice, advice},
+        people::DisplayNames,
+        plural::format_count,
+    },
+};
+use djdns_page::name::Name;
+
 use super::{
-    advice::{Advice, advice},
-    people::DisplayNames,
     sentence::{format_number, words},
     shell_word::{quote_page_name, shell_quote},
 };
@@ -14,9 +22,7 @@ use crate::{
         },
         sentence::{ChangeDescription, RichText, SentencePart},
     },
-    key::PublicKey,
-    page::name::Name,
-    util::plural::format_count,
+    text::sentence::ReaderContext,
 };
 
 /// The grants that a note or a problem names (choice: `djdns people show` has the rest).
@@ -24,7 +30,7 @@ const GRANTS_NAMED_MAX: usize = 12;
 
 /// A grant as a noun, on one line.
 pub(crate) fn describe(grant: &AccessGrant, people: &DisplayNames) -> String {
-    describe_granted_right(grant).line(people.reader())
+    describe_granted_right(grant).line(ReaderContext::new(people))
 }
 
 /// A grant in the list of one person, whose key is `member`.
@@ -205,7 +211,7 @@ impl GrantProblem {
         match self {
             GrantProblem::Left(RemovedMemberGrants { page, member, grants }) => {
                 let line = |grant: &AccessGrant| {
-                    describe_member_grant(grant, *member).line(people.reader())
+                    describe_member_grant(grant, *member).line(ReaderContext::new(people))
                 };
                 advice!(
                     "{} is no longer a member of {}, but still holds:", people.brief_name(member), quote_page_name(page);

@@ -3,13 +3,17 @@
 //! **These texts are a format.** The hash chain of `djdns audit` covers them, so rewording a text makes `audit --check` reject
 //! every earlier export.
 
-use super::{people::DisplayNames, proposal::choice_label};
-use crate::{
-    api::history::{HistoryRow, HistoryRowContents, SealEffect},
-    governance::presence::Presence,
+use djdns_base::{
     time::date,
-    util::plural::{format_count, format_percent},
+    util::{
+        people::DisplayNames,
+        plural::{format_count, format_percent},
+    },
 };
+use djdns_governance::presence::Presence;
+
+use super::proposal::choice_label;
+use crate::api::history::{HistoryRow, HistoryRowContents, SealEffect};
 
 impl HistoryRow {
     pub fn summary(&self, people: &DisplayNames) -> String {
@@ -118,8 +122,9 @@ fn describe_presence(presence: &Presence, people: &DisplayNames) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn keys_are_named_and_reasons_stay_text() {

@@ -1,15 +1,14 @@
 //! Says what an incremental bundle has changed, and where the next file should go (S10).
 
-use super::{
-    display_domain_ascii, display_page_name, people::DisplayNames, shell_word::quote_page_name,
+use djdns_base::util::{
+    people::DisplayNames,
+    plural::{format_count, join_displayed},
 };
-use crate::{
-    api::increment::{
-        IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal,
-        SealedChanges,
-    },
-    governance::route::{BundleTask, RouteStop},
-    util::plural::{format_count, join_displayed},
+use djdns_governance::route::{BundleTask, RouteStop};
+
+use super::{display_domain_ascii, display_page_name, shell_word::quote_page_name};
+use crate::api::increment::{
+    IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal, SealedChanges,
 };
 
 /// What has happened on this machine, one fact on each line.

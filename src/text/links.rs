@@ -1,20 +1,18 @@
 //! Describes links between pages, for voters and for the members of a linked page.
 
+use djdns_base::{id::Id, util::advice::Advice};
+use djdns_page::name::Name;
+
 use super::{
-    advice::Advice,
     display_domain, display_domain_ascii, display_page_name,
     sentence::words,
     shell_word::{quote_page_name, shell_quote},
 };
-use crate::{
-    api::{
-        links::{CheckedLink, KnownSealChange, LinkCheck, LinkDefect},
-        news::{ClubNews, NameEvent},
-        reader_news::OutdatedLink,
-        sentence::{DescriptionNote, SentencePart},
-    },
-    id::Id,
-    page::name::Name,
+use crate::api::{
+    links::{CheckedLink, KnownSealChange, LinkCheck, LinkDefect},
+    news::{ClubNews, NameEvent},
+    reader_news::OutdatedLink,
+    sentence::{DescriptionNote, SentencePart},
 };
 
 /// Says whether this machine has checked a link, and who endorses it in place of the present link.

@@ -2,18 +2,17 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::people::{DisplayNames, DisplayWithNames};
+use djdns_page::record::RecordType;
+
 use super::shell_word::shell_quote;
-use crate::{
-    api::{
-        lookup::{
-            AnswerNote, AnswerReason, AnswerStatus, LinkProofResult, LookupPathPage, LookupResult,
-            NameExplanation, ResponseCode,
-        },
-        problem::InternalProblem,
-        proposal::Proposal,
+use crate::api::{
+    lookup::{
+        AnswerNote, AnswerReason, AnswerStatus, LinkProofResult, LookupPathPage, LookupResult,
+        NameExplanation, ResponseCode,
     },
-    page::record::RecordType,
-    text::people::{DisplayNames, DisplayWithNames},
+    problem::InternalProblem,
+    proposal::Proposal,
 };
 
 const FAR_WILDCARD_NOTE: &str = "the answer comes from a wildcard further up. A light copy cannot tell whether other names hide that wildcard";

@@ -1,11 +1,10 @@
 //! Sentences about a member's machines.
 
+use djdns_base::time::Timestamp;
+use djdns_page::name::Name;
+
 use super::shell_word::quote_page_name;
-use crate::{
-    api::machines::{MemberMachine, MemberMachines, RemovedMachine},
-    page::name::Name,
-    time::Timestamp,
-};
+use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
 
 /// The limit of a removal.
 pub(crate) const KEY_STAYS_WARNING: &str =

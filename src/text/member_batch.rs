@@ -1,8 +1,17 @@
 //! The sentences about a batch that admits or removes many members: how long it takes, and who has to wait (G4).
 
+use djdns_base::{
+    key::PublicKey,
+    time::lasted,
+    util::{
+        advice::{Advice, advice},
+        people::DisplayNames,
+        plural::{join_displayed, singular_or_plural},
+    },
+};
+use djdns_governance::limits::ROSTER_BATCH_MAX;
+
 use super::{
-    advice::{Advice, advice},
-    people::DisplayNames,
     sentence::{format_number, format_number_with_noun},
     shell_word::quote_page_name,
 };
@@ -11,10 +20,7 @@ use crate::{
         error::action::SlotIncreaseProposal,
         sentence::{ChangeReview, SentencePart},
     },
-    key::PublicKey,
-    limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX, ROSTER_BATCH_MAX},
-    time::lasted,
-    util::plural::{join_displayed, singular_or_plural},
+    limits::{ABSENT_REMOVED_MAX, REVIEW_PARTS_MAX},
 };
 
 const HOUR: u64 = 3600;

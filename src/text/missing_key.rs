@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use super::{
-    advice::{Advice, advice},
-    shell_word::shell_quote,
-};
+use djdns_base::util::advice::{Advice, advice};
+
+use super::shell_word::shell_quote;
 use crate::api::missing_key::MissingKey;
 
 /// The loss in one line.

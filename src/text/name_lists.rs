@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
+use djdns_base::util::plural::{format_count, singular_or_plural};
+use djdns_page::name::Name;
+
 use super::{
     display_domain,
     shell_word::{quote_page_name, shell_quote},
-};
-use crate::{
-    page::name::Name,
-    util::plural::{format_count, singular_or_plural},
 };
 
 pub(crate) const SUPPORTED_FORMATS_HINT: &str = "djdns reads zone files, hosts files, and the local names of Pi-hole, dnsmasq and Unbound\n\

@@ -2,13 +2,17 @@
 
 use std::fmt::Display;
 
-use super::{
+use djdns_base::util::{
     advice::{Advice, advice},
-    capitalize, display_domain,
     people::DisplayNames,
+};
+use djdns_page::name::Name;
+
+use super::{
+    capitalize, display_domain,
     shell_word::{quote_page_name, shell_quote},
 };
-use crate::{api::admissions::DelayedAdmissions, page::name::Name};
+use crate::api::admissions::DelayedAdmissions;
 
 /// For a member whose machine could not be named when she joined.
 pub(crate) fn advise_member_without_node(page: &Name, cause: &dyn Display) -> Advice {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::util::plural::singular_or_plural;
 use serde::Serialize;
 
 use super::{
@@ -20,7 +21,6 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
     },
     text::contested_key::describe_contested_key,
-    util::plural::singular_or_plural,
 };
 
 /// The most characters of a proposal's description (choice: desktops show a few lines, and ntfy takes 4,096 bytes).

@@ -1,18 +1,21 @@
 //! Describes what an old key or a stolen machine can still do.
 
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        advice::{Advice, advice},
+        plural::format_count,
+    },
+};
+
 use super::{
-    advice::{Advice, advice},
     display_domain, display_page_name,
     plain_text::sanitize,
     shell_word::{quote_page_name, shell_quote},
 };
-use crate::{
-    api::{
-        grants::{AccessGrant, GrantHolder, GrantedRight, RevocationMethod},
-        old_key::OldKeyProblem,
-    },
-    key::PublicKey,
-    util::plural::format_count,
+use crate::api::{
+    grants::{AccessGrant, GrantHolder, GrantedRight, RevocationMethod},
+    old_key::OldKeyProblem,
 };
 
 const RESUME_COMMAND: &str = "djdns key replace --resume";

@@ -2,8 +2,10 @@
 
 use std::fmt::Display;
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use super::display_domain;
-use crate::{id::Id, page::name::Name};
 
 pub(crate) fn describe_unretired_grant(page: &Name, cause: &dyn Display) -> String {
     format!("in {}: {cause}\nTo try again: `djdns key replace --resume`", display_domain(page))

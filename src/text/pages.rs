@@ -1,11 +1,10 @@
 //! Short remarks about pages: why each is stored, how fresh it is, and how it compares with peers.
 
-use crate::{
-    api::report::{
-        PageSummary, StorageReason,
-        peers::{Alongside, PostponedSeal},
-    },
-    util::plural::{format_count, format_progress_percent, singular_or_plural},
+use djdns_base::util::plural::{format_count, format_progress_percent, singular_or_plural};
+
+use crate::api::report::{
+    PageSummary, StorageReason,
+    peers::{Alongside, PostponedSeal},
 };
 
 impl PostponedSeal {

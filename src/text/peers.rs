@@ -5,22 +5,19 @@ use std::{
     net::SocketAddr,
 };
 
-use serde::Serialize as _;
+use djdns_base::util::plural::format_count;
+use djdns_sync::introduction::ConnectionPath;
 
 use super::display_domain;
-use crate::{
-    api::{
-        peers::{
-            DhtState, DhtStatus, NetworkStatus, PeerSummary, PortMapping, Reachability, RouterKind,
-            RouterPorts,
-        },
-        report::{
-            connections::{ConnectionsReport, PeerRoute},
-            peers::{DialledAddress, Peer},
-        },
+use crate::api::{
+    peers::{
+        DhtState, DhtStatus, NetworkStatus, PeerSummary, PortMapping, Reachability, RouterKind,
+        RouterPorts,
     },
-    sync::{How, introduction::ConnectionPath},
-    util::plural::format_count,
+    report::{
+        connections::{ConnectionsReport, PeerRoute},
+        peers::{DialledAddress, Peer},
+    },
 };
 
 /// Says that no peer is connected, and how peers are found.
@@ -63,13 +60,6 @@ impl Display for DialledAddress {
             DialledAddress::Socket(address) => address.fmt(f),
             DialledAddress::Web(address) => address.fmt(f),
         }
-    }
-}
-
-/// One word, as in JSON.
-impl Display for How {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        self.serialize(f)
     }
 }
 

@@ -9,13 +9,27 @@ mod peers;
 mod stop;
 mod storage;
 
-pub(crate) use daemon::{TAKE_PORT_53_HINT, explain_unusable_host_name};
-pub(crate) use headlines::headline;
-
 use std::{
     cmp::Reverse,
     fmt::{self, Display, Formatter},
 };
+
+pub(crate) use daemon::{TAKE_PORT_53_HINT, explain_unusable_host_name};
+use djdns_base::{
+    time::{lasted, since},
+    util::{
+        advice::{Advice, advice},
+        people::{DisplayNames, DisplayWithNames, display_unnamed},
+        plural::{format_count, singular_or_plural, size},
+    },
+};
+use djdns_os::platform::Platform;
+use djdns_page::name::Name;
+use djdns_store::{
+    files::{FileSpec, loss::describe_file_loss},
+    limits::TOO_LARGE_MESSAGE,
+};
+pub(crate) use headlines::headline;
 
 use self::headlines::{DISK_FULL, Headline, NO_DAEMON, NO_ROOT, READ_ONLY};
 use super::{
@@ -32,18 +46,7 @@ use crate::{
         public_names::PublicNamesProblem,
         user_files::UserFile,
     },
-    limits::TOO_LARGE_MESSAGE,
-    os::platform::Platform,
-    page::name::Name,
-    store::files::FileSpec,
-    text::{
-        advice::{Advice, advice},
-        display_domain,
-        error::files::describe_file_loss,
-        people::{DisplayNames, DisplayWithNames, display_unnamed},
-    },
-    time::{lasted, since},
-    util::plural::{format_count, singular_or_plural, size},
+    text::display_domain,
 };
 
 /// The notice shown while the query log is on.

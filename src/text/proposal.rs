@@ -4,20 +4,23 @@
 
 use std::fmt;
 
-use super::{change::diff::lines_to_strings, quorum};
-use crate::{
-    api::{
-        inbox::Inbox,
-        petition::{Petition, PetitionList, PetitionPurpose},
-        proposal::{
-            Batch, FinalityDelay, Proposal, ProposalList, ProposalState, ProposalStateCause,
-            VotesNeeded,
-        },
-    },
-    governance::ballot::Choice,
-    text::people::{DisplayNames, DisplayWithNames, display_unnamed},
+use djdns_base::{
     time::lasted,
-    util::plural::singular_or_plural,
+    util::{
+        people::{DisplayNames, DisplayWithNames, display_unnamed},
+        plural::singular_or_plural,
+    },
+};
+use djdns_governance::ballot::Choice;
+
+use super::{change::diff::lines_to_strings, quorum};
+use crate::api::{
+    inbox::Inbox,
+    petition::{Petition, PetitionList, PetitionPurpose},
+    proposal::{
+        Batch, FinalityDelay, Proposal, ProposalList, ProposalState, ProposalStateCause,
+        VotesNeeded,
+    },
 };
 
 /// A choice, as it is typed and shown.

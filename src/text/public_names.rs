@@ -2,12 +2,17 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use super::advice::{Advice, advice};
+use djdns_base::{
+    time::lasted,
+    util::{
+        advice::{Advice, advice},
+        plural::format_count,
+    },
+};
+
 use crate::{
     api::public_names::{PortalError, PortalMode, PublicNamesProblem},
     limits::{PORTAL_DURATION_DEFAULT, PORTAL_DURATION_MAX},
-    time::lasted,
-    util::plural::format_count,
 };
 
 pub(super) const ONLY_PAGES_RESOLVE: &str = "page names resolve, but other names do not";

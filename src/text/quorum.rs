@@ -1,13 +1,14 @@
 //! Says why changes of a page do not become final, and what helps (S2, S8).
 
-use super::{advice::Advice, people::DisplayNames, shell_word::shell_quote};
-use crate::{
-    api::quorum::{
-        AlternativeSigners, NextSigner, ParticipantSample, QuorumObstacle, QuorumShortfall,
-        QuorumWarning, SealProgress,
-    },
+use djdns_base::{
     time::{Timestamp, lasted},
-    util::plural::singular_or_plural,
+    util::{advice::Advice, people::DisplayNames, plural::singular_or_plural},
+};
+
+use super::shell_word::shell_quote;
+use crate::api::quorum::{
+    AlternativeSigners, NextSigner, ParticipantSample, QuorumObstacle, QuorumShortfall,
+    QuorumWarning, SealProgress,
 };
 
 /// The condition that must hold before a page can be sealed. It follows "until".

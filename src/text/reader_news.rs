@@ -1,20 +1,22 @@
 //! Describes the successors of a page for its readers, and for the voters of its parent (G17).
 
-use super::{
-    advice::Advice, capitalize, display_domain, display_page_name, shell_word::quote_page_name,
-};
-use crate::{
-    api::{
-        reader_news::{
-            DifferenceCounts, MemberActivity, NotOfferedReason, ReplacedPage, SuccessorCandidate,
-            SuccessorNews, SuccessorSupport,
-        },
-        sentence::DescriptionNote,
-        shares::PowerShares,
-    },
+use djdns_base::{
     id::Id,
-    page::name::Name,
-    util::plural::{format_count, join_displayed},
+    util::{
+        advice::Advice,
+        plural::{format_count, join_displayed},
+    },
+};
+use djdns_page::name::Name;
+
+use super::{capitalize, display_domain, display_page_name, shell_word::quote_page_name};
+use crate::api::{
+    reader_news::{
+        DifferenceCounts, MemberActivity, NotOfferedReason, ReplacedPage, SuccessorCandidate,
+        SuccessorNews, SuccessorSupport,
+    },
+    sentence::DescriptionNote,
+    shares::PowerShares,
 };
 
 /// What has happened, in one line.
@@ -199,8 +201,9 @@ pub(crate) fn describe_link_endorsers(replaced: &ReplacedPage, new: Id) -> Descr
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::genesis::Parameters;
+
     use super::*;
-    use crate::page::genesis::Parameters;
 
     /// A page of twelve whose members are all heard.
     fn news(successors: &[(u64, DifferenceCounts)]) -> SuccessorNews {

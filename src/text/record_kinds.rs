@@ -1,14 +1,13 @@
 //! Records in everyday words: their kinds, the fields of their forms, and their descriptions.
 
-use crate::{
-    page::{
-        name::Name,
-        rdata::{AgentEntry, Album, SiteRecord},
-        record::RecordType,
-    },
-    text::{change::diff::format_rdata, shell_word::quote_page_name},
-    util::plural::{format_count, size},
+use djdns_base::util::plural::{format_count, size};
+use djdns_page::{
+    name::Name,
+    rdata::{AgentEntry, Album, SiteRecord},
+    record::RecordType,
 };
+
+use crate::text::{change::diff::format_rdata, shell_word::quote_page_name};
 
 /// The longest string in a TXT record (RFC 1035 section 3.3).
 const TXT_STRING_BYTES_MAX: usize = 255;
@@ -238,8 +237,9 @@ fn describe_album(album: Album) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::rdata;
+
     use super::*;
-    use crate::page::rdata;
 
     fn data(rtype: RecordType, text: &str) -> Vec<u8> {
         rdata::parse_text(rtype, text, &Name::root()).unwrap()
@@ -260,7 +260,7 @@ mod tests {
             "Server: nas.club, port 25565, priority 0, weight 5",
         );
         check(RecordType::TXT, r#""F\195\188nf \"x\"""#, "Text: Fünf \"x\"");
-        let agent = crate::key::SecretKey::from_seed(&[1; 32]).public();
+        let agent = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
         check(RecordType::AGENT, &format!("{agent} b message"), "Agent: A mailbox for messages");
         check(RecordType::AGENT, &format!("{agent} b sort"), "Agent: A program that takes tasks");
         // A text field would join these strings, or lose a character.

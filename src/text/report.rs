@@ -2,15 +2,14 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::people::{DisplayNames, DisplayWithNames, display_unnamed};
+use djdns_store::limits::TOO_LARGE_MESSAGE;
+
 use super::shell_word::shell_quote;
-use crate::{
-    api::{
-        freshness::{FreshnessReason, PageFreshness},
-        page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
-        problem::FetchProgress,
-    },
-    limits::TOO_LARGE_MESSAGE,
-    text::people::{DisplayNames, DisplayWithNames, display_unnamed},
+use crate::api::{
+    freshness::{FreshnessReason, PageFreshness},
+    page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
+    problem::FetchProgress,
 };
 
 impl Display for AwaitedSeal {

@@ -1,22 +1,21 @@
 //! Describes requests: what they ask for, how far they are, and their marks for moderators (G15).
 
+use djdns_governance::{owners::AuthorRelation, petition::request::is_zone_file_message};
+use djdns_page::change::ChangeKind;
+
 use super::{
     change::full_name,
     sentence::{format_number, words},
 };
-use crate::{
-    api::{
-        change::OperationSubject,
-        petition::{
-            Petition, PetitionPurpose, PetitionState,
-            mark::{LinkRequestStatus, TriageMark},
-        },
-        proposal::ProposalState,
-        sentence::{DescriptionNote, RichText, SentencePart},
-        zone_sender::ZoneSenderStatus,
+use crate::api::{
+    change::OperationSubject,
+    petition::{
+        Petition, PetitionPurpose, PetitionState,
+        mark::{LinkRequestStatus, TriageMark},
     },
-    governance::{owners::AuthorRelation, petition::request::is_zone_file_message},
-    page::change::ChangeKind,
+    proposal::ProposalState,
+    sentence::{DescriptionNote, RichText, SentencePart},
+    zone_sender::ZoneSenderStatus,
 };
 
 /// How far a request is. It combines the request's state with the state of its proposal.

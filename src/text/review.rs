@@ -2,22 +2,17 @@
 
 pub(crate) mod standing;
 
+use djdns_base::{id::Id, key::PublicKey, time::lasted};
+use djdns_page::entry::RecordSets;
+
 use super::{
     change::{describe, full_name, quote_user_text},
     sentence::{ReaderContext, format_number, format_number_with_noun, words},
 };
-use crate::{
-    api::{
-        change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense},
-        review::{
-            FinalChange, LentVote, MissingApprovals, Timeline, VoteSummary, Voter, VoterGroup,
-        },
-        sentence::{ChangeReview, ReviewPayload, RichText, SentencePart, TimelinePayload},
-    },
-    id::Id,
-    key::PublicKey,
-    page::entry::RecordSets,
-    time::lasted,
+use crate::api::{
+    change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense},
+    review::{FinalChange, LentVote, MissingApprovals, Timeline, VoteSummary, Voter, VoterGroup},
+    sentence::{ChangeReview, ReviewPayload, RichText, SentencePart, TimelinePayload},
 };
 
 impl ChangeReview {
@@ -223,7 +218,7 @@ impl VoteSummary {
                 MissingApprovals::About { least, most }
                 | MissingApprovals::Between { least, most, .. },
             ) if least != most && self.lacking_bp > 0 => {
-                let lacking = crate::util::plural::format_percent(self.lacking_bp);
+                let lacking = djdns_base::util::plural::format_percent(self.lacking_bp);
                 vec![words!["Another ", lacking, " of all votes must agree."]]
             }
             Some(MissingApprovals::About { least, most }) => {

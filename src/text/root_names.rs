@@ -1,7 +1,7 @@
 //! Describes the entries of a root page that lie in the public DNS or in reverse zones.
 
-use super::advice::{Advice, advice};
-use crate::page::{name::Name, reverse_name};
+use djdns_base::util::advice::{Advice, advice};
+use djdns_page::{name::Name, reverse_name};
 
 /// The names that a message lists (choice: two lines).
 const LISTED_MAX: usize = 8;

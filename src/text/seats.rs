@@ -1,23 +1,24 @@
 //! The sentences about lent seats (G6, S2).
 
-use super::{
+use djdns_base::util::{
     advice::{Advice, advice},
-    capitalize, display_domain,
     people::DisplayNames,
+    plural::{format_count, format_percent, join_displayed, singular_or_plural},
+};
+use djdns_governance::lent_seats::SingleNodeRisk;
+use djdns_page::name::Name;
+
+use super::{
+    capitalize, display_domain,
     plain_text::sanitize,
     shell_word::{quote_page_name, shell_quote},
 };
-use crate::{
-    api::{
-        seats::{
-            DepartureForecast, DepartureKind, NodePower, OwnSeatLoan, SeatLoanObstacle,
-            SeatLoanPreview, SeatLoanProblem, SeatOverview, SeatProblem,
-        },
-        sentence::ChangeDescription,
+use crate::api::{
+    seats::{
+        DepartureForecast, DepartureKind, NodePower, OwnSeatLoan, SeatLoanObstacle,
+        SeatLoanPreview, SeatLoanProblem, SeatOverview, SeatProblem,
     },
-    governance::lent_seats::SingleNodeRisk,
-    page::name::Name,
-    util::plural::{format_count, format_percent, join_displayed, singular_or_plural},
+    sentence::ChangeDescription,
 };
 
 /// The vanished members that a sentence names (choice: a line or two).

@@ -3,13 +3,15 @@
 //! [`super::change`] builds a [`ChangeDescription`], and the console, the commands and the MCP server render it. Keys and users' text
 //! stay separate [`SentencePart`]s, so that a reader's names replace only real keys, and a record cannot imitate the sentence.
 
-use super::{people::DisplayNames, plain_text::sanitize};
-use crate::{
-    api::{
-        change::ChangeTense,
-        sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
-    },
+use djdns_base::{
     key::{PublicKey, RawKey},
+    util::people::DisplayNames,
+};
+
+use super::plain_text::sanitize;
+use crate::api::{
+    change::ChangeTense,
+    sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
 };
 
 /// Joins strings, words and texts to a [`RichText`].
@@ -46,14 +48,12 @@ pub struct ReaderContext<'a> {
     pub own: Option<PublicKey>,
 }
 
-impl DisplayNames {
-    /// A reader who knows these names, and whom sentences do not address.
-    pub fn reader(&self) -> ReaderContext<'_> {
-        ReaderContext { people: self, own: None }
-    }
-}
-
 impl ReaderContext<'_> {
+    /// A reader who knows these names, and whom sentences do not address.
+    pub fn new(people: &DisplayNames) -> ReaderContext<'_> {
+        ReaderContext { people, own: None }
+    }
+
     pub fn is(&self, key: &PublicKey) -> bool {
         self.own == Some(*key)
     }
@@ -270,8 +270,10 @@ pub(crate) mod tests {
     use super::*;
 
     pub(crate) fn key(name: &str) -> PublicKey {
-        crate::key::SecretKey::from_seed(crate::id::Id::hash(&[name.as_bytes()]).as_bytes())
-            .public()
+        djdns_base::key::SecretKey::from_seed(
+            djdns_base::id::Id::hash(&[name.as_bytes()]).as_bytes(),
+        )
+        .public()
     }
 
     /// Has the key of "me", and knows the keys of "ben", "a", "b" and "c".

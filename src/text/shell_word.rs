@@ -4,7 +4,9 @@
 //!
 //! In PowerShell 7, a suggested word with double quotes needs `$PSNativeCommandArgumentPassing = 'Legacy'`.
 
-use crate::{os::platform::Platform, text::display_domain};
+use djdns_os::platform::Platform;
+
+use crate::text::display_domain;
 
 /// The characters that PowerShell takes for a single quote.
 const POWERSHELL_QUOTES: &str = "'‘’‚‛";

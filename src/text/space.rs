@@ -1,9 +1,10 @@
 //! Describes what uses the disk, and which files have too few copies.
 
+use djdns_base::util::plural::{format_count, singular_or_plural, size};
+
 use crate::{
     api::space::{DiskUse, ReplicationWarning, SpaceReport},
     text::{display_domain, shell_word::quote_page_name},
-    util::plural::{format_count, singular_or_plural, size},
 };
 
 impl DiskUse {

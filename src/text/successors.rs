@@ -4,31 +4,29 @@
 
 use std::collections::BTreeSet;
 
-use super::{
-    advice::{Advice, advice},
-    change::diff::format_records,
-    display_domain, display_domain_ascii,
-    people::DisplayNames,
-    reader_news::explain_support,
-    shell_word::quote_page_name,
-    truncate_with_length,
-};
-use crate::{
-    api::{
-        problem::renewal::{RenewalProblem, RenewalState},
-        shares::PowerShares,
-        successors::{
-            GenesisDifferences, RecordDifference, StoredSuccessor, Succession, Successor,
-            SuccessorComparison, SuccessorEvent, TruncatedList,
-        },
-    },
+use djdns_base::{
     key::PublicKey,
-    limits::NODE_LOST_AFTER,
-    page::{name::Name, outside_use::OutsideUse},
     time::Timestamp,
     util::{
+        advice::{Advice, advice},
         collect::CollectTree as _,
+        people::DisplayNames,
         plural::{format_count, singular_or_plural},
+    },
+};
+use djdns_governance::limits::NODE_LOST_AFTER;
+use djdns_page::{name::Name, outside_use::OutsideUse};
+
+use super::{
+    change::diff::format_records, display_domain, display_domain_ascii,
+    reader_news::explain_support, shell_word::quote_page_name, truncate_with_length,
+};
+use crate::api::{
+    problem::renewal::{RenewalProblem, RenewalState},
+    shares::PowerShares,
+    successors::{
+        GenesisDifferences, RecordDifference, StoredSuccessor, Succession, Successor,
+        SuccessorComparison, SuccessorEvent, TruncatedList,
     },
 };
 

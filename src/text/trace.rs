@@ -1,11 +1,12 @@
 //! Describes the site or the service of a name.
 
-use super::plain_text::sanitize;
-use crate::{
-    api::trace::{MachineState, ServiceMachine, WebTarget, WebTargetKind},
+use djdns_base::{
     time::lasted,
     util::plural::{format_count, size},
 };
+
+use super::plain_text::sanitize;
+use crate::api::trace::{MachineState, ServiceMachine, WebTarget, WebTargetKind};
 
 impl ServiceMachine {
     /// "ben's machine".

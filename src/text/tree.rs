@@ -1,19 +1,19 @@
 //! Describes the hierarchy of pages, followed trees, and linked pages that are missing.
 
-use super::{
-    advice::{Advice, advice},
-    capitalize, display_domain,
-    shell_word::quote_page_name,
-};
-use crate::{
-    api::{
-        problem::FetchProgress,
-        tree::{PageStorageState, TreeRow, TreeSummary},
-    },
+use djdns_base::{
     id::Id,
-    page::name::Name,
     time::{Timestamp, lasted},
-    util::plural::{format_count, join_displayed, singular_or_plural, size},
+    util::{
+        advice::{Advice, advice},
+        plural::{format_count, join_displayed, singular_or_plural, size},
+    },
+};
+use djdns_page::name::Name;
+
+use super::{capitalize, display_domain, shell_word::quote_page_name};
+use crate::api::{
+    problem::FetchProgress,
+    tree::{PageStorageState, TreeRow, TreeSummary},
 };
 
 /// What is stored of a page.

@@ -2,20 +2,19 @@
 
 use std::ops::RangeInclusive;
 
-use super::{
-    advice::{Advice, advice, display_advice},
-    display_domain,
-    links::format_parent_name,
-    people::DisplayNames,
-    shell_word::quote_page_name,
-};
-use crate::{
-    api::trust::{
-        HistoryGap, HistoryGapCause, KnownSealComparison, LinkWeakness, TrustFault, TrustProblem,
-    },
-    governance::known_seal::KnownSeal,
+use djdns_base::{
     key::PublicKey,
-    util::plural::join_displayed,
+    util::{
+        advice::{Advice, advice, display_advice},
+        people::DisplayNames,
+        plural::join_displayed,
+    },
+};
+use djdns_governance::known_seal::KnownSeal;
+
+use super::{display_domain, links::format_parent_name, shell_word::quote_page_name};
+use crate::api::trust::{
+    HistoryGap, HistoryGapCause, KnownSealComparison, LinkWeakness, TrustFault, TrustProblem,
 };
 
 /// The signers that a message names (choice: a line or two).

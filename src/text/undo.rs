@@ -1,17 +1,16 @@
 //! Says what undoing a proposal does, or why that is impossible.
 
+use djdns_base::util::plural::singular_or_plural;
+use djdns_page::record::RecordType;
+
 use super::{
     sentence::{format_number_with_noun, words},
     shell_word::quote_page_name,
 };
-use crate::{
-    api::{
-        change::{ChangeContent, EntryEffect, OperationEffect, WithdrawalKind},
-        sentence::{ChangeReview, RichText, SentencePart},
-        undo::{UndoBlocker, UndoCandidate, UndoStep},
-    },
-    page::record::RecordType,
-    util::plural::singular_or_plural,
+use crate::api::{
+    change::{ChangeContent, EntryEffect, OperationEffect, WithdrawalKind},
+    sentence::{ChangeReview, RichText, SentencePart},
+    undo::{UndoBlocker, UndoCandidate, UndoStep},
 };
 
 /// The message for a user without a proposal.

@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
+use djdns_base::util::plural::format_count;
+use djdns_os::platform::Platform;
+
 use super::{plain_text::sanitize, shell_word::shell_quote};
-use crate::{
-    api::uninstall::{
-        Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport,
-    },
-    os::platform::Platform,
-    util::plural::format_count,
+use crate::api::uninstall::{
+    Installation, InstalledItem, InstalledItemKind, RemovalObstacle, UninstallReport,
 };
 
 /// Files of other programs that are named (choice: a few lines).

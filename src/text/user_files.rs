@@ -1,6 +1,7 @@
 //! Describes the user's files in the key directory, and their loss.
 
-use super::advice::{Advice, advice};
+use djdns_base::util::advice::{Advice, advice};
+
 use crate::api::user_files::UserFile;
 
 /// The problem of a damaged file, or of the copy that was kept of it.

@@ -1,9 +1,19 @@
 //! Says where lent votes go, and why they are not cast (G7).
 
+use djdns_base::{
+    key::PublicKey,
+    time::lasted,
+    util::{
+        advice::Advice,
+        people::DisplayNames,
+        plural::{format_percent, singular_or_plural},
+    },
+};
+use djdns_governance::limits::{BASIS_POINTS, LENDING_HOPS_MAX};
+use djdns_page::name::Name;
+
 use super::{
-    advice::Advice,
     display_domain,
-    people::DisplayNames,
     plain_text::join_lines,
     sentence::{format_number_with_noun, words},
     shell_word::quote_page_name,
@@ -17,11 +27,8 @@ use crate::{
             DelegatedVotes, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution, VoteFlowEvent,
         },
     },
-    key::PublicKey,
-    limits::{BASIS_POINTS, LENDING_HOPS_MAX, LOAN_NAMES_MAX},
-    page::name::Name,
-    time::lasted,
-    util::plural::{format_percent, singular_or_plural},
+    limits::LOAN_NAMES_MAX,
+    text::sentence::ReaderContext,
 };
 
 fn person_text(key: &PublicKey) -> RichText {
@@ -107,7 +114,7 @@ impl LoanFault {
         match self {
             LoanFault::Circle { members, more } => {
                 let members = RichText::list(members.iter().map(person_text), *more, "and");
-                words![members, " lend their votes in a circle"].line(people.reader())
+                words![members, " lend their votes in a circle"].line(ReaderContext::new(people))
             }
             LoanFault::TooManyHops => format!("it is passed on more than {LENDING_HOPS_MAX} times"),
             LoanFault::Departed(key) => {

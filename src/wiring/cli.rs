@@ -8,6 +8,8 @@ use std::{
     sync::Arc,
 };
 
+use djdns_page::name::Name;
+
 use crate::{
     api::problem::{InternalProblem, Problem},
     cli::{
@@ -20,7 +22,6 @@ use crate::{
     hooks::Features,
     mcp::tools::{Tool, ToolHooks},
     node::Node,
-    page::name::Name,
 };
 
 // The commands of the features, each with its group in `djdns --help`.

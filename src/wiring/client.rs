@@ -2,6 +2,8 @@
 
 use std::{net::SocketAddr, path::Path};
 
+use djdns_page::name::Name;
+
 use crate::{
     api::{
         grants::{AccessGrant, GrantHolder, GrantedRight},
@@ -14,15 +16,17 @@ use crate::{
         status::StatusHooks,
     },
     features::{
-        gateway::{self, api::https::HttpsReport},
-        services::client::forward::ServiceHooks,
+        gateway, gateway::api::https::HttpsReport, services::client::forward::ServiceHooks, sites,
         system,
     },
     hooks::Features,
-    page::name::Name,
 };
 
 impl ClientHooks for Features {
+    fn backup_paths(data_dir: &Path) -> Vec<String> {
+        sites::store::backup_paths(data_dir)
+    }
+
     fn check_may_serve(data_dir: &Path) -> Result<()> {
         system::client::check_no_service_for_data_dir(data_dir)
     }

@@ -1,5 +1,6 @@
 //! The views, forms and downloads that features add to the console.
 
+use djdns_page::name::Name;
 use maud::{Html, html};
 
 use crate::{
@@ -15,7 +16,6 @@ use crate::{
     },
     features::{gateway, music, services, sites, system},
     hooks::Features,
-    page::name::Name,
 };
 
 impl ViewHooks for Features {

@@ -2,11 +2,14 @@
 
 use std::{
     any::Any,
-    net::{SocketAddr, TcpListener},
+    net::{IpAddr, SocketAddr, TcpListener},
     sync::Arc,
 };
 
 use anyhow::Context as _;
+use djdns_dns::{Access, Answer, Query, View, service::SignedMessageHandler};
+use djdns_http::{FeatureEndpoint, Http};
+use djdns_os::runtime::Spawner;
 
 use crate::{
     api::problem::{BindFailure, Problem},
@@ -17,19 +20,13 @@ use crate::{
         live_config::LiveConfig,
         ports::{FallbackPorts, ListenerTransport},
     },
-    dns::{Access, service::SignedMessageHandler},
     features::{
-        agents,
-        gateway::{self, daemon::https::HttpsServer},
-        music, services,
-        sites::daemon::SiteManager,
-        updates, web,
+        agents, gateway, gateway::daemon::https::HttpsServer, music, services,
+        sites::daemon::SiteManager, updates, web,
     },
     hooks::Features,
-    http::{FeatureEndpoint, Http},
     node::Node,
     peers::handle::PeersHandle,
-    runtime::Spawner,
 };
 
 /// The sockets of the features.
@@ -80,7 +77,7 @@ impl DaemonHooks for Features {
         node: &Arc<Node>,
     ) -> anyhow::Result<(Arc<dyn SignedMessageHandler>, Arc<dyn FeatureEndpoint>)> {
         let (dns, http) = updates::daemon::start_update_services(runtime, node)?;
-        Ok((Arc::new(Arc::new(dns)), Arc::new(http)))
+        Ok((Arc::new(dns), Arc::new(http)))
     }
 
     fn serve(
@@ -132,6 +129,10 @@ impl DaemonHooks for Features {
     fn startup_message_lines(daemon: &DaemonHandle) -> Vec<String> {
         let url = daemon.web_address().map(|web| web::host::introduction_url(web.port()));
         Vec::from_iter(url.map(|url| format!("open: {url}")))
+    }
+
+    fn answer_query(view: &View, query: &Query<'_>, client: IpAddr) -> Option<Answer<'static>> {
+        gateway::dns::gateway_answer(view, query, client)
     }
 }
 

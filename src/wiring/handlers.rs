@@ -1,5 +1,8 @@
 //! The calls of features, and their parts of reports and reviews.
 
+use djdns_governance::Governance;
+use djdns_page::name::Name;
+
 use crate::{
     api::{
         carry_over::{PageBoundItem, PageReplacement},
@@ -22,10 +25,8 @@ use crate::{
         },
     },
     features::{agents, gateway, music, services, sites, updates},
-    governance::Governance,
     hooks::Features,
     node::Node,
-    page::name::Name,
 };
 
 impl HandlerHooks for Features {

@@ -1,22 +1,33 @@
 //! The events of a node that features follow.
 
+use djdns_base::{id::Id, util::extensions::Extensions};
+use djdns_content::budget::StoredItem;
+use djdns_governance::Governance;
+use djdns_page::{Page, change::RecordUpdate};
+use djdns_store::{Store, migrate::MigrationStep};
+
 use crate::{
     api::space::ReplicationWarning,
-    content::budget::StoredItem,
-    features::{services, sites::node::SiteHooks},
-    governance::Governance,
-    hooks::{Extensions, Features},
-    id::Id,
+    features::{agents, music, services, sites::node::SiteHooks},
+    hooks::Features,
     node::{
-        Node,
+        Node, dht_memory, doubts,
         hooks::{AccessFile, NodeHooks},
+        petitions,
         state::NodeState,
     },
-    page::{Page, change::RecordUpdate},
-    store::Store,
 };
 
 impl NodeHooks for Features {
+    const MIGRATION_STEPS: &[MigrationStep] = &[
+        doubts::migration::RECORD_EARLIER_PEERS,
+        dht_memory::migration::INHERIT_PUBLIC_DHT,
+        petitions::migration::SEPARATE_WITHDRAWALS,
+        music::node::copies::migration::RECORD_HOST_DEFAULT,
+        agents::store::migration::CLOSE_STORED_AGENTS,
+        services::store::migration::ENCODE_PLAIN_SHARES,
+    ];
+
     fn open_state(store: &Store) -> Extensions {
         let state = Extensions::default();
         state.cell().get_or_init(|| services::node::SharedServices::load(store));
@@ -90,5 +101,17 @@ impl NodeHooks for Features {
 impl SiteHooks for Features {
     fn serves_publicly(node: &Node, page: &Page) -> bool {
         node.serves_publicly(page)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use djdns_store::migrate::DATA_FORMAT;
+
+    use super::*;
+
+    #[test]
+    fn no_step_is_for_a_later_format() {
+        assert!(Features::MIGRATION_STEPS.iter().all(|step| step.format <= DATA_FORMAT));
     }
 }

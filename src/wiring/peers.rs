@@ -2,45 +2,27 @@
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::web_address::WebAddress;
+use djdns_content::claims::StorageOffer;
+use djdns_governance::Governance;
+use djdns_network::{Network, Peer, hooks::NetworkFeature};
+
 use crate::{
-    beacon::web_address::WebAddress,
-    content::claims::StorageOffer,
     features::{services, sites},
-    governance::Governance,
-    hooks::{Extensions, Features},
-    id::Id,
-    key::{PublicKey, SecretKey},
-    network::{self, FeatureProtocol, Network, Peer, hooks::NetworkHooks, tls::CryptoError},
+    hooks::Features,
     node::Node,
     peers::{PeersContext, hooks::PeerHooks},
 };
 
-impl NetworkHooks for Features {
-    fn create_network_state(key: &SecretKey) -> Result<Extensions, CryptoError> {
-        let state = Extensions::default();
-        let _ = state.cell().set(services::network::ServiceConnections::new(key)?);
-        Ok(state)
-    }
-
-    fn protocol_for(
-        network: &network::NetworkState,
-        incoming: &quinn::Incoming,
-        is_relayed: bool,
-    ) -> Option<FeatureProtocol> {
-        Some(FeatureProtocol {
-            config: network.service_connections().server_config_for(incoming, is_relayed)?,
-            serve: |shared, connection, key, from| {
-                Box::pin(services::network::visitors::serve_connection(
-                    shared, connection, key, from,
-                ))
-            },
-        })
-    }
-}
-
 impl PeerHooks for Features {
+    const NETWORK_FEATURES: &[&dyn NetworkFeature] = &[&services::network::ServiceProtocol];
+
     fn accept_streams(node: &Arc<Node>, network: &Network) {
-        network.set_service_host(Arc::new(services::peers::LocalServiceHost::new(node)));
+        services::network::set_service_host(
+            network,
+            Arc::new(services::peers::LocalServiceHost::new(node)),
+        );
     }
 
     fn answer_peer_request(node: &Node, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {

@@ -1,26 +1,18 @@
-//! The sentences that features add to reviews and to reports of lost files.
+//! The sentences that features add to reviews.
+
+use djdns_page::name::Name;
 
 use crate::{
     api::{
         change::OperationsSummary,
         sentence::{ChangeDescription, ChangeReview, RichText},
     },
-    features::{agents, gateway, music, services, sites, updates},
+    features::music,
     hooks::Features,
-    page::name::Name,
-    text::hooks::{FileLossConsequences, TextHooks},
+    text::hooks::TextHooks,
 };
 
 impl TextHooks for Features {
-    const FILE_LOSS_CONSEQUENCES: &[FileLossConsequences] = &[
-        updates::text::FILE_LOSS_CONSEQUENCES,
-        agents::text::FILE_LOSS_CONSEQUENCES,
-        music::text::FILE_LOSS_CONSEQUENCES,
-        services::text::FILE_LOSS_CONSEQUENCES,
-        sites::text::FILE_LOSS_CONSEQUENCES,
-        gateway::text::FILE_LOSS_CONSEQUENCES,
-    ];
-
     fn describe_operations(page: &Name, operations: &OperationsSummary) -> ChangeDescription {
         music::text::describe_music_change(page, &operations.music)
     }

@@ -24,7 +24,8 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::{clock, limits::OPEN_FILES_MAX};
+use djdns::testing::clock;
+use djdns_os::limits::OPEN_FILES_MAX;
 
 use crate::support::daemon::{Daemon, Home, PATIENCE};
 
@@ -76,7 +77,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
         "link set other up" "address add 192.168.77.2/24 dev lan"; do "$0" $step || exit; done; exec "$@""#;
 
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    let dns_workers = processors.min(djdns::testing::limits::DNS_WORKERS_MAX);
+    let dns_workers = processors.min(djdns_dns::limits::DNS_WORKERS_MAX);
     let mut expected = Vec::from(THREADS);
     expected.extend(["sled-io-"; 7]);
     expected.extend(vec!["dns-udp-"; dns_workers]);

@@ -88,7 +88,7 @@ fn a_bundle_is_not_written_to_a_terminal() {
     let export = ["page", "export", "ff.ct", "--format", "bundle"];
     let piped = run(&home, &export);
     assert_eq!(piped.status.code(), Some(0), "{}", text(&piped.stderr));
-    assert!(djdns::testing::page::bundle::is_bundle(&piped.stdout));
+    assert!(djdns_page::bundle::is_bundle(&piped.stdout));
     let (_ours, theirs) = terminal();
     let shown = command(&home, &export).stdout(theirs).output().expect("the program starts");
     assert_eq!(shown.status.code(), Some(1));

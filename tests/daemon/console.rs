@@ -8,13 +8,10 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use djdns::testing::{
-    clock,
-    control::calls::ImportStagedPage,
-    page::{
-        RawPage,
-        name::{Name, Owner},
-    },
+use djdns::testing::{clock, control::calls::ImportStagedPage};
+use djdns_page::{
+    RawPage,
+    name::{Name, Owner},
 };
 
 use crate::support::{

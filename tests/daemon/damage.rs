@@ -11,12 +11,12 @@ use djdns::{
     testing::{
         api::failure::FailureKind,
         control::calls::{ListPages, ReadPage, SubmitStatements},
-        id::Id,
-        page::{
-            name::{Name, Owner},
-            origin_version,
-        },
     },
+};
+use djdns_base::id::Id;
+use djdns_page::{
+    name::{Name, Owner},
+    origin_version,
 };
 
 use crate::support::{

@@ -4,12 +4,12 @@ use std::{fs, net::Ipv4Addr, os::unix::fs::PermissionsExt, path::PathBuf};
 
 use djdns::testing::{
     control::calls::{ForgetPage, ImportStagedPage, ReadLog, ReadPage, TrustPage},
-    id::Id,
     limits::IMAGE_NAMES_MIN,
-    page::{
-        name::{Name, Owner},
-        origin_version,
-    },
+};
+use djdns_base::id::Id;
+use djdns_page::{
+    name::{Name, Owner},
+    origin_version,
 };
 
 use crate::support::{

@@ -4,7 +4,9 @@
 
 use std::{sync::mpsc, thread, time::Duration};
 
-use djdns::testing::{control::calls::ListPages, id::Id, page::name::Name};
+use djdns::testing::control::calls::ListPages;
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 
 use super::load::{Founder, Moderator, Worker};
 use crate::support::daemon::{Daemon, Home};

@@ -16,14 +16,14 @@ use djdns::{
             },
             client::Client,
         },
-        governance::statement::Statement,
-        id::Id,
-        limits::{BATCH_SLOTS, OPEN_OPERATIONS_DEFAULT},
-        page::{
-            name::{Name, Owner},
-            origin_version,
-        },
     },
+};
+use djdns_base::id::Id;
+use djdns_governance::{limits::BATCH_SLOTS, statement::Statement};
+use djdns_page::{
+    limits::OPEN_OPERATIONS_DEFAULT,
+    name::{Name, Owner},
+    origin_version,
 };
 
 use crate::support::{

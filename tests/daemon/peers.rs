@@ -6,8 +6,11 @@ use std::{
     time::Duration,
 };
 
+use djdns::testing::{clock, control::calls::ListPeers};
+use djdns_base::key::SecretKey;
+use djdns_beacon::Beacon;
+
 use crate::support::daemon::{Daemon, Home, PATIENCE, back_off, program};
-use djdns::testing::{beacon::Beacon, clock, control::calls::ListPeers, key::SecretKey};
 
 mod crowded;
 mod flow;

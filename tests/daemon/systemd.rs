@@ -13,13 +13,11 @@ use std::{
     time::Duration,
 };
 
+use djdns::testing::clock;
+use djdns_store::{Store, disk::RealDisk};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::daemon::{Home, PATIENCE, Resolver};
-use djdns::testing::{
-    clock,
-    store::{Store, disk::RealDisk},
-};
 
 /// sd_listen_fds(3): descriptors from 3 on, with the process id that they are for. A shell keeps its process
 /// id when it becomes the program.

@@ -15,10 +15,8 @@ use std::{
     time::Duration,
 };
 
-use djdns::{
-    client::ClientError,
-    testing::{control::calls::StagePage, page::entry::Rdata},
-};
+use djdns::{client::ClientError, testing::control::calls::StagePage};
+use djdns_page::entry::Rdata;
 use serde::Deserialize;
 use serde_json::Value;
 

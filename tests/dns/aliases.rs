@@ -2,7 +2,8 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
-use djdns::testing::{dns::View, page::name::parse_labels};
+use djdns_dns::view::View;
+use djdns_page::name::parse_labels;
 use hickory_proto::op::{Message, ResponseCode};
 
 use super::{
@@ -41,7 +42,7 @@ fn bait(owner: &str) -> Vec<u8> {
 
 /// Aliases in a chain of the upstream.
 const LONG: usize = 20;
-const _: () = assert!(LONG > djdns::testing::limits::CNAME_CHAIN_MAX);
+const _: () = assert!(LONG > djdns_dns::limits::CNAME_CHAIN_MAX);
 
 /// An upstream that adds records for every name in a page, and claims that all of it is validated.
 fn liar() -> Script {

@@ -6,13 +6,14 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    dns::{
-        Answer, Client, LookupFuture, OutsideQuery, Reply, Resolver, Service, Source, Transport,
-        answer::Part,
-    },
-    page::{name::Name, record::RecordType},
+use djdns_dns::{
+    answer::{Answer, Part},
+    options::Client,
+    service::{LookupFuture, OutsideQuery, Reply, Resolver, Service},
+    source::Source,
+    wire::Transport,
 };
+use djdns_page::{name::Name, record::RecordType};
 
 use super::{fixtures, replay};
 

@@ -10,6 +10,15 @@ use std::{
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use data_encoding::BASE64URL_NOPAD;
+use djdns_dns::{
+    cookie::Cookies,
+    encrypted::{EncryptedListeners, Places, Tls},
+    limits::{DNS_STREAM_QUERY_BYTES_MAX, DNS_TLS_HANDSHAKES_MAX},
+    listeners::{Listeners, RunningListeners},
+    query_observer::QueryObserver,
+    service::{Resolver, Service},
+    view::View,
+};
 use http::{Method, Request, StatusCode};
 use rcgen::{CertificateParams, KeyPair};
 use tokio::{
@@ -32,13 +41,6 @@ use super::{
     listeners::{option, query as query_with},
     replay::{self, render},
     streams::{GatedUpstream, until_disconnected},
-};
-use djdns::testing::{
-    dns::{
-        Cookies, EncryptedListeners, Listeners, Places, QueryObserver, Resolver, RunningListeners,
-        Service, Tls, View,
-    },
-    limits::{DNS_STREAM_QUERY_BYTES_MAX, DNS_TLS_HANDSHAKES_MAX},
 };
 
 const PATIENCE: Duration = Duration::from_secs(10);

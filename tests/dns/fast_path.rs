@@ -3,9 +3,15 @@
 use std::{net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
-use djdns::testing::dns::{
-    Access, Client, Cookies, Reply, Service, Transport, Trouble, View, cookie::Cookie, respond,
-    respond_at_once,
+use djdns::testing::respond_at_once;
+use djdns_dns::{
+    access::Access,
+    cookie::{Cookie, Cookies},
+    options::Client,
+    respond::respond,
+    service::{Reply, Service},
+    view::{Trouble, View},
+    wire::Transport,
 };
 
 use super::{fixtures, listeners, replay};

@@ -11,9 +11,13 @@ use std::sync::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    dns::{Client, Fetch, MissingPage, Reply, Service, Transport, View, fetch::FetchFuture},
+use djdns_dns::{
+    fetch::{Fetch, FetchFuture, MissingPage},
     limits::MISS_PATIENCE,
+    options::Client,
+    service::{Reply, Service},
+    view::View,
+    wire::Transport,
 };
 use tokio::time::Instant;
 

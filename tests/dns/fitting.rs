@@ -3,13 +3,18 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    dns::{
-        Answer, Client, Query, Reply, Service, Transport, View, answer::Part, respond,
-        respond_at_once, wire,
-    },
-    page::{name::parse_labels, record::RecordType},
+use djdns::testing::respond_at_once;
+use djdns_dns::{
+    answer::{Answer, Part},
+    options::Client,
+    query::Query,
+    respond::respond,
+    service::{Reply, Service},
+    view::View,
+    wire,
+    wire::Transport,
 };
+use djdns_page::{name::parse_labels, record::RecordType};
 use hickory_proto::op::Message;
 use proptest::prelude::*;
 

@@ -1,13 +1,11 @@
 //! Pages and records from text, as the replay files write them.
 
-use djdns::testing::{
-    dns::{PageMeta, View},
-    id::Id,
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        record::{PageLink, RecordType},
-    },
+use djdns_base::id::Id;
+use djdns_dns::view::{PageMeta, View};
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    record::{PageLink, RecordType},
 };
 
 /// The id of the page with this name, for tests.
@@ -79,8 +77,7 @@ pub fn with_page(view: &View, page: &str, lines: &str) -> View {
 /// The bytes of a query as a stub resolver sends it: RD set, the name in the case given.
 pub fn query(name: &str, qtype: u16, edns: Option<u16>) -> Vec<u8> {
     let mut bytes = vec![0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, u8::from(edns.is_some())];
-    let labels =
-        djdns::testing::page::name::parse_labels(name.strip_suffix('.').unwrap_or(name)).unwrap();
+    let labels = djdns_page::name::parse_labels(name.strip_suffix('.').unwrap_or(name)).unwrap();
     bytes.extend([&labels[..], &[0], &qtype.to_be_bytes(), &[0, 1]].concat());
     if let Some(payload) = edns {
         bytes.extend([&[0, 0, 41][..], &payload.to_be_bytes(), &[0; 6]].concat());

@@ -10,6 +10,18 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns::testing::{clock, random};
+use djdns_dns::{
+    forward::{Ambient, Forward, Rules},
+    limits::FORWARD_DEADLINE,
+    listeners::{Listeners, RunningListeners},
+    options::Client,
+    query_observer::QueryObserver,
+    service::{Reply, Service},
+    upstream::{Overrides, Upstreams},
+    view::View,
+    wire::Transport,
+};
 use hickory_proto::{
     op::{Message, ResponseCode},
     rr::RecordType,
@@ -23,16 +35,6 @@ use tokio::{
 use super::{
     fixtures::{name, page_id, with_page},
     genreport::Server,
-};
-use djdns::testing::{
-    clock,
-    dns::{
-        Client, Forward, Listeners, Overrides, QueryObserver, Reply, RunningListeners, Service,
-        Transport, Upstreams, View,
-        forward::{Ambient, Rules},
-    },
-    limits::FORWARD_DEADLINE,
-    random,
 };
 
 /// The response of a scripted upstream to a query: any number of datagrams, or one TCP message.

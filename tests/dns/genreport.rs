@@ -7,16 +7,18 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
+use djdns_dns::{
+    listeners::Listeners,
+    service::{LookupFuture, OutsideQuery, Resolver, Service},
+    view::View,
+};
+use djdns_page::record::RecordType;
 use hickory_proto::op::Message;
 use tokio::net::TcpStream;
 
 use super::{
     fixtures,
     sockets::{over_tcp, over_udp, udp_client},
-};
-use djdns::testing::{
-    dns::{Listeners, LookupFuture, OutsideQuery, Resolver, Service, View},
-    page::record::RecordType,
 };
 
 const CASES: &str = include_str!("genreport.txt");

@@ -7,13 +7,16 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_dns::{
+    answer::{Answer, Rcode},
+    options::Client,
+    service::{LookupFuture, OutsideQuery, Reply, Resolver, Service},
+    view::View,
+    wire::Transport,
+};
 use proptest::prelude::*;
 
 use super::{fixtures, replay};
-use djdns::testing::dns::{
-    Answer, Client, Rcode, Reply, Resolver, Service, Transport, View,
-    service::{LookupFuture, OutsideQuery},
-};
 
 /// Pages in every possible state, and aliases between them and to the outside.
 const PAGES: &str = "

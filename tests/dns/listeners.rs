@@ -10,19 +10,26 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_dns::{
+    access::Access,
+    answer::{Answer, Part, Rcode},
+    cookie::Cookies,
+    face::Face,
+    listeners::Listeners,
+    options::Client,
+    query_observer::QueryObserver,
+    service::{LookupFuture, OutsideQuery, Reply, Resolver, Service},
+    source::Source,
+    view::View,
+    wire::Transport,
+};
+use djdns_page::record::RecordType;
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use tokio::net::{TcpStream, UdpSocket};
 
 use super::{
     fixtures, replay,
     sockets::{over_tcp, over_udp, udp_client},
-};
-use djdns::testing::{
-    dns::{
-        Access, Answer, Client, Cookies, Face, Listeners, LookupFuture, OutsideQuery,
-        QueryObserver, Rcode, Reply, Resolver, Service, Source, Transport, View, answer::Part,
-    },
-    page::record::RecordType,
 };
 
 /// An upstream that denies every name without a record.

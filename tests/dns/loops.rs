@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::dns::{Upstreams, View, forward::Rules};
+use djdns_dns::{forward::Rules, upstream::Upstreams, view::View};
 use tokio::{
     net::UdpSocket,
     time::{sleep, timeout},

@@ -3,8 +3,12 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns::testing::dns::{
-    Answer, Client, LookupFuture, OutsideQuery, Resolver, Service, Transport, View, answer::Part,
+use djdns_dns::{
+    answer::{Answer, Part},
+    options::Client,
+    service::{LookupFuture, OutsideQuery, Resolver, Service},
+    view::View,
+    wire::Transport,
 };
 
 use super::{

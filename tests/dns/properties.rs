@@ -2,10 +2,12 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
-use djdns::testing::{
-    dns::{PageMeta, Transport, View, respond},
-    page::{entry::RecordSets, name::Owner, record::RecordType},
+use djdns_dns::{
+    respond::respond,
+    view::{PageMeta, View},
+    wire::Transport,
 };
+use djdns_page::{entry::RecordSets, name::Owner, record::RecordType};
 use hickory_proto::op::Message;
 use proptest::prelude::*;
 
@@ -108,7 +110,7 @@ proptest! {
                 .collect();
             view = view.with_entries(&meta.id, [(&owner, &sets, None)]);
             let old = before.page(&meta.id).unwrap();
-            let children = |owner: &Vec<u8>| old.node(owner).map(djdns::testing::dns::packed_name::PackedName::children);
+            let children = |owner: &Vec<u8>| old.node(owner).map(djdns_dns::packed_name::PackedName::children);
             prop_assert!(kept.iter().all(|(owner, count)| children(owner) == Some(*count)));
             if sets.is_empty() { left.remove(&owner); } else { left.insert(owner, sets); }
         }
@@ -212,11 +214,7 @@ fn outcome(view: &View, name: &Labels, qtype: &'static str) -> Outcome {
             "PAGE" => vec![String::new()],
             "DNAME" => match &record.data {
                 hickory_proto::rr::RData::Unknown { rdata, .. } => {
-                    vec![
-                        djdns::testing::page::name::Name::from_wire(&rdata.anything)
-                            .unwrap()
-                            .to_string(),
-                    ]
+                    vec![djdns_page::name::Name::from_wire(&rdata.anything).unwrap().to_string()]
                 }
                 _ => vec![shown],
             },
@@ -248,7 +246,7 @@ proptest! {
         }
         for name in &names {
             for qtype in ["A", "TXT", "CNAME", "NS", "SOA", "PAGE"] {
-                let expect = world.ask(name, qtype, djdns::testing::limits::CNAME_CHAIN_MAX);
+                let expect = world.ask(name, qtype, djdns_dns::limits::CNAME_CHAIN_MAX);
                 prop_assert_eq!(outcome(&view, name, qtype), expect, "{} {}", reference::text(name), qtype);
                 let number = qtype.parse::<RecordType>().unwrap().0;
                 for edns in [None, Some(512), Some(1232)] {

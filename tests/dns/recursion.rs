@@ -9,10 +9,12 @@ use std::sync::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    dns::{Fetch, MissingPage, Reply, View, fetch::FetchFuture},
-    page::record::RecordType,
+use djdns_dns::{
+    fetch::{Fetch, FetchFuture, MissingPage},
+    service::Reply,
+    view::View,
 };
+use djdns_page::record::RecordType;
 use lab::{CLIENT, Resolver, SKIPPED, UPSTREAM, answering, run, server};
 
 use super::fixtures;

@@ -4,17 +4,22 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use djdns_dns::{
+    access::Access,
+    answer::{Answer, Rcode},
+    cookie::Cookies,
+    forward::{Ambient, Forward, Rules},
+    options::Client,
+    service::{LookupFuture, OutsideQuery, Reply, Resolver, Service},
+    view::View,
+    wire::Transport,
+};
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 
 use super::{
     fixtures,
     listeners::{cookie, option, queries, query},
     replay,
-};
-use djdns::testing::dns::{
-    Access, Answer, Client, Cookies, Forward, LookupFuture, OutsideQuery, Rcode, Reply, Resolver,
-    Service, Transport, View,
-    forward::{Ambient, Rules},
 };
 
 const PAGES: &str = "

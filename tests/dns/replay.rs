@@ -14,10 +14,13 @@
 //!   ede CODE text
 //! ```
 
-use djdns::testing::{
-    dns::{PageMeta, Special, Transport, Trouble, View, respond},
-    page::record::RecordType,
+use djdns_dns::{
+    respond::respond,
+    special::Special,
+    view::{PageMeta, Trouble, View},
+    wire::Transport,
 };
+use djdns_page::record::RecordType;
 use hickory_proto::{
     op::Message,
     rr::{Record, rdata::opt::EdnsOption},
@@ -207,7 +210,7 @@ fn show(record: &Record) -> String {
     let data = match &record.data {
         // hickory has no type for DNAME.
         hickory_proto::rr::RData::Unknown { rdata, .. } if rtype == RecordType::DNAME => {
-            djdns::testing::page::name::Name::from_wire(&rdata.anything).unwrap().to_string()
+            djdns_page::name::Name::from_wire(&rdata.anything).unwrap().to_string()
         }
         hickory_proto::rr::RData::Unknown { rdata, .. } => {
             data_encoding::HEXLOWER.encode(&rdata.anything)

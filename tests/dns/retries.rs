@@ -8,16 +8,16 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::{
-    clock,
-    dns::{
-        Forward, OutsideQuery, Resolver as _, Upstreams, View,
-        forward::{Ambient, Rules},
-        query_name::QueryName,
-    },
+use djdns::testing::{clock, random};
+use djdns_dns::{
+    forward::{Ambient, Forward, Rules},
     limits::FORWARD_DEADLINE,
-    page::record::RecordType,
+    query_name::QueryName,
+    service::{OutsideQuery, Resolver as _},
+    upstream::Upstreams,
+    view::View,
 };
+use djdns_page::record::RecordType;
 use futures_util::future::join_all;
 use tokio::{
     net::UdpSocket,
@@ -31,7 +31,6 @@ use super::{
         resolver_by, upstream,
     },
 };
-use djdns::testing::random;
 
 fn rules(upstream: &Upstream) -> Rules {
     let upstreams = Upstreams::new(vec![upstream.address.to_string().parse().unwrap()], Vec::new());
@@ -282,7 +281,7 @@ async fn a_client_that_joins_late_gets_its_whole_time() {
 #[tokio::test]
 #[ignore = "measures time: tests/run timed"]
 async fn a_flood_leaves_places_for_page_names() {
-    use djdns::testing::limits::FORWARD_WAITING_MAX;
+    use djdns_dns::limits::FORWARD_WAITING_MAX;
     use hickory_proto::op::{Message, ResponseCode};
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 

@@ -12,9 +12,10 @@ use std::{
 };
 
 use bytes::Bytes;
-use djdns::testing::dns::{
-    Upstreams, View,
+use djdns_dns::{
     forward::{Roots, Rules},
+    upstream::Upstreams,
+    view::View,
 };
 use futures_util::future::join_all;
 use hickory_proto::op::ResponseCode;

@@ -3,7 +3,13 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns::testing::dns::{Client, Reply, Service, Transport, View, respond};
+use djdns_dns::{
+    options::Client,
+    respond::respond,
+    service::{Reply, Service},
+    view::View,
+    wire::Transport,
+};
 use hickory_proto::{op::Message, rr::Record};
 
 use super::fixtures::{name, page_id, query, with_page};
@@ -117,7 +123,7 @@ fn names_are_compressed() {
 
 #[test]
 fn a_chain_of_aliases_ends_at_its_limit() {
-    let max = djdns::testing::limits::CNAME_CHAIN_MAX;
+    let max = djdns_dns::limits::CNAME_CHAIN_MAX;
     let check = |count: usize, records: usize| {
         let lines: String = (0..count).map(|i| format!("n{i} 60 CNAME n{}.ct.\n", i + 1)).collect();
         let view = View::new().with_anchor(&name("ct."), page_id("ct."));

@@ -3,10 +3,15 @@
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    dns::{Access, Face, ListenError, Listeners, RunningListeners, Service, View, is_present},
-    page::record::RecordType,
+use djdns_dns::{
+    access::Access,
+    bind::is_present,
+    face::Face,
+    listeners::{ListenError, Listeners, RunningListeners},
+    service::Service,
+    view::View,
 };
+use djdns_page::record::RecordType;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpStream, UdpSocket},

@@ -5,6 +5,14 @@
 use std::{collections::HashSet, net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
+use djdns_dns::{
+    answer::{Answer, Rcode},
+    cookie::Cookies,
+    limits::{DNS_TCP_CONNECTIONS_MAX, DNS_TCP_IDLE, DNS_TCP_IN_FLIGHT_MAX},
+    listeners::{Listeners, RunningListeners},
+    service::{LookupFuture, OutsideQuery, Resolver, Service},
+    view::View,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -12,13 +20,6 @@ use tokio::{
 };
 
 use super::{fixtures, replay, sockets};
-use djdns::testing::{
-    dns::{
-        Answer, Cookies, Listeners, LookupFuture, OutsideQuery, Rcode, Resolver, RunningListeners,
-        Service, View,
-    },
-    limits::{DNS_TCP_CONNECTIONS_MAX, DNS_TCP_IDLE, DNS_TCP_IN_FLIGHT_MAX},
-};
 
 /// An upstream that answers once for each permit.
 pub struct GatedUpstream(pub Arc<Semaphore>);

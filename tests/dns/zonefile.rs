@@ -12,16 +12,16 @@ use std::{
     time::Instant,
 };
 
-use proptest::prelude::*;
-
-use djdns::testing::page::{
+use djdns_page::{
     entry::RecordSets,
     name::{Name, Owner},
     rdata,
     rdata::Style,
     record::RecordType,
-    zonefile::{self, ZoneContents, ZoneError},
+    zonefile,
+    zonefile::{ZoneContents, ZoneError},
 };
+use proptest::prelude::*;
 
 type Entries = Vec<(Owner, RecordSets)>;
 

@@ -7,57 +7,62 @@
 use std::sync::OnceLock;
 
 use djdns::testing::{
-    beacon::{Beacon, Code, texts_of_record},
     config::{Config, hosts::Hosts, resolv_conf::ResolvConf},
-    discovery::Packet,
-    dns::{
-        Client, Cookies, PageMeta, PageView, Service, Transport, Upstream, View,
-        forward::{
-            exchange::Question,
-            reply::{self, Response, SentQuestion},
-            secure::dot::Pipeline,
-        },
-        query_name::QueryName,
-        respond, respond_at_once,
-        transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
-    },
-    governance::{
-        Governance,
-        attest::Attestation,
-        attestations::Attestations,
-        petition::{
-            Petition, Refusal,
-            inbox::{Inbox, Row, Source},
-        },
-        snapshot::{Snapshot, Window},
-        statement::Statement,
-    },
-    id::Id,
-    key::SecretKey,
-    limits::{PIECE_SHOWN_BYTES_MAX, UDP_ANSWER_BYTES_MAX},
-    network::wire::{AnswerHead, Head, Intake, NoticeHead, RequestHead},
     node::log::replay::PageLog,
-    page::{
-        Page, RawPage, bundle,
-        entry::{Entry, RecordSets},
-        genesis::{Genesis, Parameters, RawGenesis},
-        name::{Name, Owner},
-        rdata,
-        rdata::Style,
-        record::{PageLink, RecordType},
-        roster_rows,
-        trie::{self, Fetch, Trie},
-        trie_codec, zonefile,
+    respond_at_once,
+};
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_beacon::{Beacon, Code, texts_of_record};
+use djdns_discovery::Packet;
+use djdns_dns::{
+    cookie::Cookies,
+    forward::{
+        exchange::Question,
+        reply,
+        reply::{Response, SentQuestion},
+        secure::dot::Pipeline,
     },
-    sync::{
-        Book, delta_codec,
-        delta_codec::Common,
-        message as peer,
-        message::{
-            CertificatesRequest, Notice, Part, Parts, PetitionStateRequest, StatementsRequest,
-        },
-        outbox::SentPetition,
+    options::Client,
+    query_name::QueryName,
+    respond::respond,
+    service::Service,
+    transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
+    upstream::Upstream,
+    view::{PageMeta, PageView, View},
+    wire::Transport,
+};
+use djdns_governance::{
+    Governance,
+    attest::Attestation,
+    attestations::Attestations,
+    petition::{
+        Petition, Refusal,
+        inbox::{Inbox, Row, Source},
     },
+    snapshot::{Snapshot, Window},
+    statement::Statement,
+};
+use djdns_network::wire::{AnswerHead, Head, Intake, NoticeHead, RequestHead};
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+use djdns_page::{
+    Page, RawPage, bundle,
+    entry::{Entry, RecordSets},
+    genesis::{Genesis, Parameters, RawGenesis},
+    name::{Name, Owner},
+    rdata,
+    rdata::Style,
+    record::{PageLink, RecordType},
+    roster_rows, trie,
+    trie::{Fetch, Trie},
+    trie_codec, zonefile,
+};
+use djdns_sync::{
+    Book, delta_codec,
+    delta_codec::Common,
+    limits::PIECE_SHOWN_BYTES_MAX,
+    message as peer,
+    message::{CertificatesRequest, Notice, Part, Parts, PetitionStateRequest, StatementsRequest},
+    outbox::SentPetition,
 };
 
 /// A target: its name, and what it does.
@@ -337,7 +342,7 @@ pub fn dns_respond(bytes: &[u8]) {
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     if let Some(short) = baker().reply_at_once(bytes, address) {
         let long = baker().reply(bytes, Client { address, transport: Transport::Udp });
-        let djdns::testing::dns::Reply::Now(long) = long else { panic!("{long:?}") };
+        let djdns_dns::service::Reply::Now(long) = long else { panic!("{long:?}") };
         assert_same(&short, &long);
     }
     for transport in Transport::ALL {
@@ -382,7 +387,7 @@ pub fn signed_request(bytes: &[u8]) {
     {
         let client = Client { address: std::net::Ipv4Addr::LOCALHOST.into(), transport };
         let messages = match service.reply_or_transfer(bytes, client) {
-            Ok(djdns::testing::dns::Reply::Now(message)) => vec![message],
+            Ok(djdns_dns::service::Reply::Now(message)) => vec![message],
             Ok(_) => Vec::new(),
             Err(mut transfer) => std::iter::from_fn(|| service.next_of(&mut transfer)).collect(),
         };

@@ -2,14 +2,12 @@
 
 use std::{fs, path::PathBuf};
 
-use djdns::testing::{
-    beacon::Beacon,
-    discovery::Packet,
-    dns::transfer::{Algorithm, Key, tsig::Signer},
-    key::SecretKey,
-    page::{bundle, name::Name, record::RecordType},
-    sync::{Book, How, Moment, Source},
-};
+use djdns_base::key::SecretKey;
+use djdns_beacon::Beacon;
+use djdns_discovery::Packet;
+use djdns_dns::transfer::{Algorithm, Key, tsig::Signer};
+use djdns_page::{bundle, name::Name, record::RecordType};
+use djdns_sync::{Book, How, Moment, Source};
 
 use super::bodies::golden_page;
 
@@ -102,7 +100,7 @@ pub fn seeds(target: &str) -> Vec<Vec<u8>> {
 
 /// Requests of secondaries, signed and unsigned: for the SOA, the page, and its changes. The last is an update.
 fn signed_requests() -> Vec<Vec<u8>> {
-    let soa = djdns::testing::page::apex::soa_rdata(1);
+    let soa = djdns_page::apex::soa_rdata(1);
     let changes = [&[0xc0, 12, 0, 6, 0, 1, 0, 0, 0, 0, 0, soa.len() as u8][..], &soa].concat();
     let ask = |qtype: u8, rest: &[u8]| {
         let counts = [0, 7, 0, 0, 0, 1, 0, 0, 0, u8::from(!rest.is_empty()), 0, 0];
@@ -195,7 +193,7 @@ fn texts() -> Vec<Vec<u8>> {
         let (rtype, text) = (rtype(&words[at]).unwrap(), words[at + 1..].join(" "));
         let head = rtype.0.to_be_bytes();
         seeds.push([&head, text.as_bytes()].concat());
-        if let Ok(data) = djdns::testing::page::rdata::parse_text(rtype, &text, &Name::root()) {
+        if let Ok(data) = djdns_page::rdata::parse_text(rtype, &text, &Name::root()) {
             seeds.push([&head[..], &data].concat());
         }
     }
@@ -215,7 +213,7 @@ fn messages() -> Vec<Vec<u8>> {
     for name in
         ["ct", "A.ct", "alias.ct", "loop.ct", "x.w.ct", "x.cut.ct", "mail.dn.ct", "gone.ct", "org"]
     {
-        let labels = djdns::testing::page::name::parse_labels(name).unwrap();
+        let labels = djdns_page::name::parse_labels(name).unwrap();
         for (qtype, opt) in [(1u16, 0u8), (16, 1), (255, 1), (65280, 1)] {
             let mut query = vec![0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, opt];
             query.extend([&labels[..], &[0], &qtype.to_be_bytes(), &[0, 1]].concat());

@@ -1,10 +1,8 @@
 //! Golden address books: how they are made, and what they decode to (N7).
 
-use djdns::testing::{
-    beacon::Beacon,
-    key::SecretKey,
-    sync::{Book, How, Moment, Source},
-};
+use djdns_base::key::SecretKey;
+use djdns_beacon::Beacon;
+use djdns_sync::{Book, How, Moment, Source};
 
 use super::make::{Sample, key};
 

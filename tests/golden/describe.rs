@@ -3,43 +3,43 @@
 
 use std::fmt::Write;
 
+use djdns::testing::node::log::replay::{Check, PageLog};
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey, SecretKey, Signature},
+};
+use djdns_beacon::{Beacon, Code};
+use djdns_governance::{
+    Governance,
+    attest::Attestation,
+    ballot::Choice,
+    operation::{Change, NewParticipant, Operation, RosterChange, accept},
+    petition::{
+        Petition, Refusal, RefusalBody,
+        inbox::{Row, Verdict},
+    },
+    seal::{Commit, SealRecord},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page, bundle,
+    entry::{Entry, Rdata, RecordSet},
+    genesis::{Genesis, Parameters},
+    rdata,
+    rdata::Style,
+    trie::Path,
+    trie_codec,
+};
+use djdns_store::{Cursor, PetitionBox, Record};
+use djdns_sync::{
+    delta_codec::Common,
+    limits::PIECE_SHOWN_BYTES_MAX,
+    message::{Notice, Part, Parts, PetitionAnswer, Request, StatementsRequest},
+    outbox::SentPetition,
+};
 use sha2::{Digest, Sha256};
 
 use super::make;
-use djdns::testing::{
-    beacon::{Beacon, Code},
-    governance::{
-        Governance,
-        attest::Attestation,
-        ballot::Choice,
-        operation::{Change, NewParticipant, Operation, RosterChange, accept},
-        petition::{
-            Petition, Refusal, RefusalBody,
-            inbox::{Row, Verdict},
-        },
-        seal::{Commit, SealRecord},
-        statement::{Body, Statement},
-    },
-    id::{Id, Kind},
-    key::{PublicKey, RawKey, SecretKey, Signature},
-    limits::PIECE_SHOWN_BYTES_MAX,
-    node::log::replay::{Check, PageLog},
-    page::{
-        Page, bundle,
-        entry::{Entry, Rdata, RecordSet},
-        genesis::{Genesis, Parameters},
-        rdata,
-        rdata::Style,
-        trie::Path,
-        trie_codec,
-    },
-    store::{Cursor, PetitionBox, Record},
-    sync::{
-        delta_codec::Common,
-        message::{Notice, Part, Parts, PetitionAnswer, Request, StatementsRequest},
-        outbox::SentPetition,
-    },
-};
 
 /// Appends a line: a word and its value.
 fn line(out: &mut String, word: &str, value: impl std::fmt::Display) {
@@ -469,7 +469,7 @@ pub fn piece(bytes: &[u8]) -> String {
     out
 }
 
-fn records_of(out: &mut String, sets: &djdns::testing::page::entry::RecordSets) {
+fn records_of(out: &mut String, sets: &djdns_page::entry::RecordSets) {
     records(out, sets.iter());
 }
 

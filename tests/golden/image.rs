@@ -5,14 +5,12 @@
 
 use std::fmt::Write;
 
-use djdns::testing::{
-    dns::{PageMeta, PageView, View},
-    id::Id,
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        record::RecordType,
-    },
+use djdns_base::id::Id;
+use djdns_dns::view::{PageMeta, PageView, View};
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    record::RecordType,
 };
 
 /// Nodes of every kind, some below others, some soft.

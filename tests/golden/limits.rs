@@ -2,23 +2,22 @@
 //!
 //! The limits of names, TTLs, powers, parameters and bundles are tested beside their code.
 
-use djdns::testing::{
-    governance::{
-        attest::{Attestation, AttestationRefusal},
-        petition::{Petition, PetitionRefusal, Refusal},
-        statement::{Statement, StatementRefusal},
-    },
-    id::{Id, Kind},
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{
+    attest::{Attestation, AttestationRefusal},
     limits::*,
-    page::{
-        Page, PageRefusal, RawPage, codec,
-        codec::CodecRefusal,
-        entry::{Entry, EntryError, EntryRefusal, Rdata, RecordSets},
-        genesis::{Genesis, GenesisRefusal, Roster, RosterRefusal},
-        rdata,
-        rdata::RdataRefusal,
-        record::{PageLink, RecordType},
-    },
+    petition::{Petition, PetitionRefusal, Refusal},
+    statement::{Statement, StatementRefusal},
+};
+use djdns_page::{
+    Page, PageRefusal, RawPage, codec,
+    codec::CodecRefusal,
+    entry::{Entry, EntryError, EntryRefusal, Rdata, RecordSets},
+    genesis::{Genesis, GenesisRefusal, Roster, RosterRefusal},
+    limits::*,
+    rdata,
+    rdata::RdataRefusal,
+    record::{PageLink, RecordType},
 };
 
 use super::{make, refused::sign};
@@ -101,7 +100,7 @@ fn an_attestation_has_one_size_and_a_limit() {
         let refusal = CodecRefusal::Oversize { len, max: ATTESTATION_BYTES_MAX };
         assert_eq!(said.err() == Some(AttestationRefusal::Codec(refusal)), above);
     });
-    let head = djdns::testing::page::Head { height: u64::MAX, ..page.head() };
+    let head = djdns_page::Head { height: u64::MAX, ..page.head() };
     let longest = Attestation::sign(&make::key(9), &page.id(), &head, u64::MAX);
     assert_eq!(Attestation::admit(longest.bytes()), Ok(longest));
 }

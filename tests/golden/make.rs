@@ -6,49 +6,49 @@ use std::{
     sync::Arc,
 };
 
-use djdns::testing::{
-    beacon::Beacon,
-    governance::{
-        Governance,
-        attest::Attestation,
-        ballot::{Ballot, Batch, Choice},
-        chain::ChainProof,
-        operation::{
-            Change, NewParticipant, Operation, Power, Replacement, RosterChange, SetEntry, SetLink,
-            SetRoster, accept,
-        },
-        petition::{
-            Petition, PetitionBody, Refusal, RefusalBody,
-            inbox::{Row, Source, Verdict},
-        },
-        presence::Presence,
-        seal::SealRecord,
-        snapshot::{Snapshot, Window},
-        statement::{Body, Statement},
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
-    page::{
-        Page, RawPage, bundle,
-        bundle::SnapshotLanding,
-        codec,
-        entry::{Entry, Rdata, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        rdata,
-        record::RecordType,
-        roster_rows, trie, trie_codec, zonefile,
+};
+use djdns_beacon::Beacon;
+use djdns_governance::{
+    Governance,
+    attest::Attestation,
+    ballot::{Ballot, Batch, Choice},
+    chain::ChainProof,
+    operation::{
+        Change, NewParticipant, Operation, Power, Replacement, RosterChange, SetEntry, SetLink,
+        SetRoster, accept,
     },
-    store::{PetitionBox, Record, Store, fake::FakeDisk},
-    sync::{
-        delta_codec,
-        message::{
-            Address, CertificatesRequest, Follow, Hello, News, Notice, OpenAnswer, Part, Parts,
-            PetitionAnswer, PetitionStateRequest, Request, SealsRequest, Standing,
-            StatementsRequest, VERSION, WindowRequest, write_items,
-        },
-        outbox::Outbox,
+    petition::{
+        Petition, PetitionBody, Refusal, RefusalBody,
+        inbox::{Row, Source, Verdict},
     },
+    presence::Presence,
+    seal::SealRecord,
+    snapshot::{Snapshot, Window},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page, RawPage, bundle,
+    bundle::SnapshotLanding,
+    codec,
+    entry::{Entry, Rdata, RecordSets},
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    rdata,
+    record::RecordType,
+    roster_rows, trie, trie_codec, zonefile,
+};
+use djdns_store::{PetitionBox, Record, Store, fake::FakeDisk};
+use djdns_sync::{
+    delta_codec,
+    message::{
+        Address, CertificatesRequest, Follow, Hello, News, Notice, OpenAnswer, Part, Parts,
+        PetitionAnswer, PetitionStateRequest, Request, SealsRequest, Standing, StatementsRequest,
+        VERSION, WindowRequest, write_items,
+    },
+    outbox::Outbox,
 };
 
 /// Frozen bytes and their description.

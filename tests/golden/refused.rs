@@ -5,19 +5,19 @@
 //! it. Files that were added by hand are checked, too.
 //! put there by hand is checked like those that are made here.
 
-use djdns::testing::{
-    governance::{
-        Governance,
-        petition::{Petition, Refusal},
-        statement::Statement,
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::{RawKey, SecretKey, Signature},
-    page::{
-        Page, bundle, codec,
-        entry::{Entry, Rdata},
-        genesis::Genesis,
-    },
+};
+use djdns_governance::{
+    Governance,
+    petition::{Petition, Refusal},
+    statement::Statement,
+};
+use djdns_page::{
+    Page, bundle, codec,
+    entry::{Entry, Rdata},
+    genesis::Genesis,
 };
 use serde::Serialize;
 
@@ -330,7 +330,7 @@ fn elsewhere() -> Vec<Refused> {
 /// An operation that adds a participant who agrees.
 fn sample_add(number: u8) -> Vec<u8> {
     let newcomer = make::key(number);
-    let acceptance = djdns::testing::governance::operation::accept(&make::page().0.id(), &newcomer);
+    let acceptance = djdns_governance::operation::accept(&make::page().0.id(), &newcomer);
     let parent = make::page().0.roster_version();
     operation(&(2u8, (parent, (1u8, (newcomer.public().raw(), 1u8, acceptance)))))
 }
@@ -339,7 +339,7 @@ fn sample_add(number: u8) -> Vec<u8> {
 fn pages() -> Vec<Refused> {
     let (_, raw) = make::page();
     let good = Genesis::decode(&raw.genesis).unwrap().raw().clone();
-    let genesis = |change: &dyn Fn(&mut djdns::testing::page::genesis::RawGenesis)| {
+    let genesis = |change: &dyn Fn(&mut djdns_page::genesis::RawGenesis)| {
         let mut raw = good.clone();
         change(&mut raw);
         codec::encode(&raw)

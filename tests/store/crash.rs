@@ -11,14 +11,12 @@ use std::{
     sync::Arc,
 };
 
-use djdns::testing::{
-    id::Id,
+use djdns_base::id::Id;
+use djdns_store::{
+    Notice, Record, Store, StoreError,
+    disk::{Access, Disk, DiskFile},
+    fake::{Bytes, FakeDisk, Names, Operation, Survival},
     limits::IMAGE_SPARES,
-    store::{
-        Notice, Record, Store, StoreError,
-        disk::{Access, Disk, DiskFile},
-        fake::{Bytes, FakeDisk, Names, Operation, Survival},
-    },
 };
 
 use super::fixtures::{

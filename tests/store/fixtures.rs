@@ -5,13 +5,11 @@ use std::{
     sync::Arc,
 };
 
-use djdns::testing::{
-    id::Id,
-    store::{
-        Cursor, Notice, Record, Store, StoreError,
-        disk::RealDisk,
-        fake::{FakeDisk, Operation},
-    },
+use djdns_base::id::Id;
+use djdns_store::{
+    Cursor, Notice, Record, Store, StoreError,
+    disk::RealDisk,
+    fake::{FakeDisk, Operation},
 };
 
 /// The data directory on a disk in memory.

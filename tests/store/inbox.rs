@@ -5,12 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use djdns::testing::{
-    id::Id,
-    store::{
-        PetitionBox, Store, StoreError,
-        fake::{FakeDisk, Survival},
-    },
+use djdns_base::id::Id;
+use djdns_store::{
+    PetitionBox, Store, StoreError,
+    fake::{FakeDisk, Survival},
 };
 
 use super::fixtures::{Crash, DIR, NONCE, id_of, named, open, page, read, try_open};

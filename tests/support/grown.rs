@@ -11,26 +11,23 @@ use std::{
     },
 };
 
-use djdns::testing::{
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, Register, SetEntry},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
-    node::{Node, env::Environment, log::replay::PageLog},
-    page::{
-        Page,
-        entry::RecordSets,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-    },
-    store::disk::{Access, Disk, DiskFile},
+use djdns::testing::node::{Node, env::Environment, log::replay::PageLog};
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, Register, SetEntry},
+    presence::Presence,
+    statement::{Body, Statement},
 };
+use djdns_page::{
+    Page,
+    entry::RecordSets,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
+};
+use djdns_store::disk::{Access, Disk, DiskFile};
 
 /// The names of each page: `n0` and so on. Changes take turns among them, so that a page does not grow.
 pub const NAMES: u32 = 100;

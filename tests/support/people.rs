@@ -7,21 +7,23 @@ use std::net::Ipv4Addr;
 use djdns::testing::{
     control::calls::{StagePage, SubmitStatements},
     demo,
-    governance::{
-        ballot::{Ballot, Batch, Choice},
-        operation::{Change, Operation, SetEntry},
-        statement::{Body, Statement},
-    },
+};
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    page::{
-        Page, RawPage,
-        entry::{Rdata, RecordSet, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-    },
+};
+use djdns_governance::{
+    ballot::{Ballot, Batch, Choice},
+    operation::{Change, Operation, SetEntry},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page, RawPage,
+    entry::{Rdata, RecordSet, RecordSets},
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
 };
 
 pub fn key(person: &str) -> SecretKey {

@@ -1,10 +1,12 @@
 //! Only the faces and `text` spell a `djdns …` command. The layers below them return data.
+//!
+//! The crates below `text` are exempt, because only the crate of an error can implement its `Display`.
 
 use std::collections::BTreeSet;
 
 use super::{
     layers::as_core,
-    source::{Source, outside_tests},
+    source::{Source, is_in_member, outside_tests},
 };
 
 /// The modules that may spell a command, in the core and in a feature's folder.
@@ -16,9 +18,6 @@ pub const EXCEPTIONS: &[(&str, &str)] = &[
     ("src/features/system/client/plan.rs", "the header of the resolver's files"),
     ("src/features/system/client/resolved.rs", "the header of a file for systemd-resolved"),
     ("src/features/system/client/service/route_table.rs", "the header of a file in /etc/resolver"),
-    ("src/os/nrpt/windows.rs", "the comment of a rule in the Windows registry"),
-    ("src/page/bundle.rs", "the first bytes of a bundle, which only look like a command"),
-    ("src/store/backup.rs", "the holder's name in the lock file"),
 ];
 
 /// Refuses a command in the string literals of any other file, and an exception that is not needed.
@@ -30,6 +29,7 @@ pub fn check(sources: &[Source], exceptions: &[(&str, &str)]) -> Vec<String> {
     for source in outside_tests(sources) {
         let (here, path) = (source.module(), &source.path);
         let is_speller = as_core(&here).first().is_some_and(|top| SPELLERS.contains(top));
+        let is_speller = is_speller || is_in_member(&here);
         let lines = if is_speller {
             Vec::new()
         } else {

@@ -10,7 +10,7 @@ const ORDER: [&str; 8] =
     ["web", "updates", "music", "agents", "sites", "services", "gateway", "system"];
 
 /// The modules that may name every feature.
-const TOP: [&str; 2] = ["wiring", "testing"];
+const TOP: [&str; 3] = ["wiring", "testing", "fuzzing"];
 
 /// The files that may name the plain data of features, because reports of the core contain that data.
 pub const DATA_USERS: &[&str] = &[

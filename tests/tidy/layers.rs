@@ -1,4 +1,4 @@
-//! The source has nine layers: a file imports from its own layer or from a lower one.
+//! The source has nine layers: a file imports from its own layer or from a lower one. Between crates, the compiler checks that too.
 //!
 //! On layers 2 and 3, only `api`, `text` and `control` import siblings, each the siblings before it. The modules of layer 0
 //! import each other in one direction.
@@ -10,21 +10,8 @@ use super::source::{Module, Named, Source, named, private, test_modules};
 
 /// The top-level modules of each layer. A new one is listed here first.
 pub const LAYERS: [&[&str]; 9] = [
-    &[
-        "limits",
-        "time",
-        "id",
-        "key",
-        "util",
-        "hooks",
-        "page",
-        "governance",
-        "beacon",
-        "sync",
-        "content",
-        "features",
-    ],
-    &["store", "os", "runtime"],
+    &["base", "limits", "hooks", "page", "governance", "beacon", "sync", "content", "features"],
+    &["store", "os"],
     &["network", "discovery"],
     &["dns", "http", "api", "text", "control"],
     &["config", "demo", "clock", "random"],
@@ -84,6 +71,8 @@ pub fn check_imports(sources: &[Source]) -> Vec<String> {
         };
         for named in named(&tokens, &here, &modules) {
             if named.segments[0] == "crate"
+                // Every layer may compare its numbers with those of another crate.
+                && named.segments.get(2).is_none_or(|module| module != "limits")
                 && let [to, ..] = as_core(&named.segments[1..])[..]
                 && let Some(refusal) = refusal(from, to)
             {
@@ -261,18 +250,22 @@ mod tests {
 
     #[test]
     fn imports_from_own_and_lower_layers_pass() {
-        check_import("src/dns/answer.rs", "use crate::{page::Entry, store};", None);
-        check_import("src/page/entry.rs", "use super::name; use crate::key;", None);
-        check_import("src/dns/answer.rs", "use crate::dns::fast;", None);
-        check_import("src/main.rs", "use djdns::{cli, daemon};", None);
+        check_import("src/dns/answer.rs", "use djdns::{page::Entry, store};", None);
+        check_import("src/page/entry.rs", "use super::name; use djdns_base::key;", None);
+        check_import("src/dns/answer.rs", "use crate::fast;", None);
+        check_import("src/main.rs", "use crate::{cli, daemon};", None);
         check_import("src/lib.rs", "pub mod x; pub use crate::x::Y;", None);
     }
 
     #[test]
     fn imports_from_higher_layers_are_refused() {
         let upward = "src/page/entry.rs:2: page (layer 0) imports store (layer 1)";
-        check_import("src/page/entry.rs", "\nuse crate::store::Log;", Some(upward));
-        check_import("src/page/entry.rs", "\nuse crate::{key, store::{Log, Index}};", Some(upward));
+        check_import("src/page/entry.rs", "\nuse djdns_store::Log;", Some(upward));
+        check_import(
+            "src/page/entry.rs",
+            "\nuse djdns::{base::key, store::{Log, Index}};",
+            Some(upward),
+        );
         check_import("src/page/entry.rs", "\nfn f() { super::super::store::open() }", Some(upward));
         check_import(
             "src/page/entry.rs",
@@ -281,25 +274,25 @@ mod tests {
         );
         check_import("src/features/a/store.rs", "use super::node;", Some("up to layer 5"));
         check_import("src/features/a/card.rs", "use crate::store;", Some("up to layer 1"));
-        check_import("src/store.rs", "use crate::daemon;", Some("up to layer 7"));
+        check_import("src/store.rs", "use djdns::daemon;", Some("up to layer 7"));
         check_import("src/node.rs", "use crate::daemon;", Some("node (layer 5) imports daemon"));
         check_import("src/node.rs", "#[cfg(test)] mod tests { use crate::daemon; }", None);
     }
 
     #[test]
     fn sibling_imports_on_layers_2_and_3_are_refused() {
-        check_import("src/dns.rs", "use crate::control;", Some("its sibling on layer 3"));
+        check_import("src/dns.rs", "use djdns::control;", Some("its sibling on layer 3"));
         check_import("src/api.rs", "use crate::text;", Some("its sibling on layer 3"));
         check_import("src/text.rs", "use crate::control;", Some("its sibling on layer 3"));
         check_import("src/control.rs", "use crate::{api, text};", None);
         check_import("src/cli.rs", "use crate::wiring;", Some("declare a hook"));
-        check_import("src/network.rs", "use crate::discovery;", Some("both need to layer 1"));
+        check_import("src/network.rs", "use djdns_discovery;", Some("both need to layer 1"));
     }
 
     #[test]
     fn a_module_without_a_layer_is_refused() {
         check_import("src/utils.rs", "", Some("`utils` has no layer"));
-        check_import("src/dns.rs", "use crate::utils;", Some("`utils`, which has no layer"));
+        check_import("src/dns.rs", "use djdns::utils;", Some("`utils`, which has no layer"));
     }
 
     #[test]
@@ -331,16 +324,16 @@ mod tests {
         };
         check("", "use super::name::Name;", "pub use name::Name; use entry::Entry;", &[]);
         check(
-            "use crate::page::entry::Entry;",
+            "use crate::entry::Entry;",
             "use super::name::Name;",
             "",
             &["page::entry -> page::name -> page::entry"],
         );
-        check("use crate::page::Page;", "", "use name::Name;", &["page -> page::name -> page"]);
-        check("#[cfg(test)] mod tests { use crate::page::entry; }", "use super::name;", "", &[]);
-        check("use crate::page::Page;", "", "mod name; use name::Name;", &[]);
+        check("use crate::Page;", "", "use name::Name;", &["page -> page::name -> page"]);
+        check("#[cfg(test)] mod tests { use crate::entry; }", "use super::name;", "", &[]);
+        check("use crate::Page;", "", "mod name; use name::Name;", &[]);
         check(
-            "use crate::page::entry::Entry;",
+            "use crate::entry::Entry;",
             "use super::Page;",
             "mod name; pub mod entry; use name::Name;",
             &["page -> page::entry -> page"],

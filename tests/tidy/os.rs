@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn portable_code_and_comments_pass() {
         for text in [
-            "use crate::os::{self, users}; fn f() { os::users::real_id() }",
+            "use djdns_os::{self, users}; fn f() { os::users::real_id() }",
             "// Unlike std::os and /proc.",
             r#"const PATHS: [&str; 3] = ["/etc/systemd", "/system", "/process"];"#,
             r#"const ROUTE: &str = "/api/proc";"#,
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn os_imports_only_layer_0() {
-        check_file("src/os/files.rs", "use crate::limits::A; use super::users;", 0);
-        check_file("src/os/files.rs", "use crate::store::Store;", 1);
+        check_file("src/os/files.rs", "use djdns::limits::A; use super::users;", 0);
+        check_file("src/os/files.rs", "use djdns_store::Store;", 1);
     }
 }

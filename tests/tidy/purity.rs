@@ -35,6 +35,10 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in outside_tests(sources) {
         let here = source.module();
+        // A crate's helpers for the tests of other crates, and its build script.
+        if here.last().is_some_and(|name| name == "testing") || source.path == "src/base/build.rs" {
+            continue;
+        }
         let Some(layer) = layers::as_core(&here).first().and_then(|name| layers::layer_of(name))
         else {
             continue;
@@ -140,11 +144,11 @@ mod tests {
 
     #[test]
     fn randomness_is_refused_below_layer_4() {
-        check_pure("src/key.rs", "use rand::Rng;", 1);
-        check_pure("src/key.rs", "getrandom::fill(&mut seed)", 1);
+        check_pure("src/base/key.rs", "use rand::Rng;", 1);
+        check_pure("src/base/key.rs", "getrandom::fill(&mut seed)", 1);
         check_pure("src/network.rs", "thread_rng()", 1);
         check_pure("src/cli/key.rs", "getrandom::fill(&mut seed)", 0);
-        check_pure("src/key.rs", "let random = operand;", 0);
+        check_pure("src/base/key.rs", "let random = operand;", 0);
     }
 
     #[test]

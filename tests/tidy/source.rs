@@ -7,6 +7,7 @@ use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
+    sync::LazyLock,
 };
 
 /// One Rust file.
@@ -122,10 +123,11 @@ impl Source {
         }
     }
 
-    /// The module that the file is: `src/page/entry.rs` is `page::entry`.
+    /// The module that the file is: `src/page/entry.rs` is `page::entry`, and `src/page/lib.rs` is `page`.
     pub fn module(&self) -> Module {
         let path = self.path.strip_prefix("src/").unwrap_or(&self.path);
         let path = path.strip_suffix(".rs").unwrap_or(path);
+        let path = path.strip_suffix("/lib").unwrap_or(path);
         if path == "lib" { Vec::new() } else { path.split('/').map(str::to_owned).collect() }
     }
 
@@ -387,12 +389,23 @@ fn use_tree(
     at
 }
 
+/// Whether a module is in a crate below `src`. The rules see each such crate as a top-level module.
+pub fn is_in_member(module: &Module) -> bool {
+    static MANIFEST: LazyLock<String> = LazyLock::new(|| read("Cargo.toml"));
+    module.first().is_some_and(|top| MANIFEST.contains(&format!("path = \"src/{top}\"")))
+}
+
 /// Turns `self`, `super` and the names of child modules into paths from the crate's root.
 fn resolve(segments: &[String], here: &Module, modules: &BTreeSet<Module>) -> Vec<String> {
     let supers = segments.iter().take_while(|segment| *segment == "super").count();
     let child: Module = here.iter().chain(segments.first()).cloned().collect();
     let (base, rest) = match segments.first().map(String::as_str) {
+        Some("crate") if is_in_member(here) => (&here[..1], &segments[1..]),
         Some("crate" | "djdns") => (&here[..0], &segments[1..]),
+        Some(name) if let Some(member) = name.strip_prefix("djdns_") => {
+            let root = ["crate".to_owned(), member.to_owned()];
+            return [&root, &segments[1..]].concat();
+        }
         Some("self") => (&here[..], &segments[1..]),
         Some("super") => (&here[..here.len().saturating_sub(supers)], &segments[supers..]),
         _ if modules.contains(&child) => (&here[..], segments),

@@ -4,18 +4,16 @@
 
 use std::path::PathBuf;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{
+    entry::EntryRefusal,
+    name::{Name, Owner},
+    record::RecordType,
+};
+
 use super::client::ClientError;
-use crate::{
-    api::{
-        failure::Failure, petition::PetitionState, proposal::ProposalState, shares::PowerShares,
-    },
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::EntryRefusal,
-        name::{Name, Owner},
-        record::RecordType,
-    },
+use crate::api::{
+    failure::Failure, petition::PetitionState, proposal::ProposalState, shares::PowerShares,
 };
 
 /// Why an action failed. Programs see it as a [`ClientError`] of the fitting kind.

@@ -1,10 +1,9 @@
 //! Failures of claimed names.
 
-use crate::{
-    api::failure::Failure,
-    id::Id,
-    page::name::{Name, Owner},
-};
+use djdns_base::id::Id;
+use djdns_page::name::{Name, Owner};
+
+use crate::api::failure::Failure;
 
 /// Why a name cannot be claimed or changed.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -2,11 +2,10 @@
 
 use std::{fmt::Display, io, path::PathBuf};
 
+use djdns_base::id::Id;
+
 use super::successor::SuccessorError;
-use crate::{
-    api::failure::{Failure, FailureKind},
-    id::Id,
-};
+use crate::api::failure::{Failure, FailureKind};
 
 /// Why an action failed.
 ///

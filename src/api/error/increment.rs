@@ -1,11 +1,10 @@
 //! Failures to write or read an incremental bundle (S10).
 
-use crate::{
-    api::failure::Failure,
-    governance::increment::IncrementRefusal,
-    id::Id,
-    page::{bundle::BundleRefusal, name::Name},
-};
+use djdns_base::id::Id;
+use djdns_governance::increment::IncrementRefusal;
+use djdns_page::{bundle::BundleRefusal, name::Name};
+
+use crate::api::failure::Failure;
 
 /// Why an incremental bundle was not written, or not taken.
 #[derive(Clone, Debug, thiserror::Error)]

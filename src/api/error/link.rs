@@ -1,7 +1,10 @@
 //! Failures of linking a page.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use super::client::ClientError;
-use crate::{api::links::LinkDefect, id::Id, page::name::Name};
+use crate::api::links::LinkDefect;
 
 pub(crate) enum LinkError {
     /// The link can never work.

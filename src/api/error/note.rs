@@ -2,15 +2,13 @@
 //!
 //! A field `page` is the page as a command names it.
 
-use crate::{
-    api::shares::PowerShares,
-    id::Id,
-    key::PublicKey,
-    page::{
-        name::{Name, Owner},
-        outside_use::OutsideUse,
-    },
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{
+    name::{Name, Owner},
+    outside_use::OutsideUse,
 };
+
+use crate::api::shares::PowerShares;
 
 /// A remark on an action. People are keys, which the reader's names replace.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,14 +1,12 @@
 //! Failures and notes about the owners of names.
 
-use super::client::ClientError;
-use crate::{
-    governance::owners::{
-        direct::OwnerRecordChange, plan::RequestSkipReason, rule::ManualReviewReason,
-    },
-    id::Id,
-    key::PublicKey,
-    page::name::{Name, Owner},
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::owners::{
+    direct::OwnerRecordChange, plan::RequestSkipReason, rule::ManualReviewReason,
 };
+use djdns_page::name::{Name, Owner};
+
+use super::client::ClientError;
 
 pub(crate) enum OwnerError {
     /// A request is left out of a batch.

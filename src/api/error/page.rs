@@ -1,10 +1,9 @@
 //! Failures to find, follow or read a page.
 
-use crate::{
-    api::{failure::Failure, problem::FetchProgress},
-    id::Id,
-    page::name::Name,
-};
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
+use crate::api::{failure::Failure, problem::FetchProgress};
 
 /// Why a command cannot use a page.
 #[derive(Clone, Debug, thiserror::Error)]

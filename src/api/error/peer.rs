@@ -1,10 +1,9 @@
 //! Failures to reach other nodes.
 
-use crate::{
-    api::{failure::Failure, peers::DhtStatus},
-    beacon::Short,
-    key::PublicKey,
-};
+use djdns_base::key::PublicKey;
+use djdns_beacon::Short;
+
+use crate::api::{failure::Failure, peers::DhtStatus};
 
 /// Why another node or its data is not reached.
 #[derive(Clone, Debug, thiserror::Error)]

@@ -1,10 +1,9 @@
 //! Why a name cannot be changed.
 
+use djdns_page::{name::Name, record::RecordType, relations::NameReference};
+
 use super::client::ClientError;
-use crate::{
-    api::failure::Failure,
-    page::{name::Name, record::RecordType, relations::NameReference},
-};
+use crate::api::failure::Failure;
 
 #[derive(Debug)]
 pub(crate) enum PlanError {

@@ -1,10 +1,9 @@
 //! Failures of proposals and petitions on the node.
 
-use crate::{
-    api::failure::Failure,
-    id::Id,
-    page::name::{Name, Owner},
-};
+use djdns_base::id::Id;
+use djdns_page::name::{Name, Owner};
+
+use crate::api::failure::Failure;
 
 /// Why a proposal or a petition cannot be found, undone or taken.
 #[derive(Clone, Debug, thiserror::Error)]

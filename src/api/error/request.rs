@@ -1,7 +1,9 @@
 //! Failures and notes for the author of a request (G13).
 
+use djdns_base::id::Id;
+use djdns_page::name::Owner;
+
 use super::client::ClientError;
-use crate::{id::Id, page::name::Owner};
 
 pub(crate) enum RequestError {
     /// So many names would change.

@@ -1,11 +1,8 @@
 //! Why the node does not admit the statements of its user.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{Fault, Refusal};
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::{Fault, Refusal},
-    key::PublicKey,
-};
 
 /// A refusal that may name a person. It reaches the client as data, because only the client knows the user's names for keys.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,10 +1,7 @@
 //! Failures of a switch to a successor.
 
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::name::{Name, Owner},
-};
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::{Name, Owner};
 
 /// Why a user cannot switch to a successor, or back.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,11 +1,11 @@
 //! The marks by which moderators sort waiting requests (G15).
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::owners::AuthorRelation;
 use serde::{Deserialize, Serialize};
 
 use super::Petition;
-use crate::{
-    api::links::KnownSealChange, governance::owners::AuthorRelation, id::Id, key::PublicKey,
-};
+use crate::api::links::KnownSealChange;
 
 /// The kind of decision that a waiting request needs. Each request has one mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

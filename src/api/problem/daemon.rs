@@ -2,14 +2,11 @@
 
 use std::{io, net::SocketAddr};
 
+use djdns_base::time::Timestamp;
+pub use djdns_dns::transfer::secondary::{SecondaryFault, SecondaryProblem};
+use djdns_os::{port_owner, port_owner::Holder};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-pub use crate::dns::transfer::secondary::{SecondaryFault, SecondaryProblem};
-use crate::{
-    os::port_owner::{self, Holder},
-    page::name::Name,
-    time::Timestamp,
-};
 
 /// A part of the daemon that does not work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,15 +2,14 @@
 //!
 //! Programs see them as [`OtherProblem`] and [`OtherRemedy`], so a variant here is no promise to them.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{ConfigFault, FetchProgress};
 use crate::{
     api::{grants::GrantProblem, tree::TreeSummary},
     features::system::api::NameserverProblem,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
 };
 
 /// A problem whose data is private. The `Display` of its [`Problem`](super::Problem) describes it.

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::attestations::Stale;
+use djdns_page::name::Name;
+use djdns_sync::light_copy::Staleness;
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::attestations::Stale, id::Id, key::PublicKey, page::name::Name,
-    sync::light_copy::Staleness, time::Timestamp,
-};
 
 /// Why this node does not sign a seal that it could sign (S5, S6).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use djdns_base::key::PublicKey;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{key::PublicKey, page::name::Name};
 
 /// Why other nodes are not found or not reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,14 +1,12 @@
 //! What a member has to know or do about the successors of her page (G16).
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::{
-        shares::PowerShares,
-        successors::{Succession, Successor},
-    },
-    id::Id,
-    page::name::Name,
+use crate::api::{
+    shares::PowerShares,
+    successors::{Succession, Successor},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,12 +101,10 @@ impl RenewalProblem {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{id::Id, key::SecretKey};
+
     use super::*;
-    use crate::{
-        api::successors::{Successor, TruncatedList},
-        id::Id,
-        key::SecretKey,
-    };
+    use crate::api::successors::{Successor, TruncatedList};
 
     /// A member's view of missing successors with these powers. She has switched to the successor with the power `chosen`.
     fn succession(powers: &[u8], chosen: Option<u8>) -> Succession {
@@ -131,7 +127,7 @@ mod tests {
             track2_power: 9,
             hearing: crate::api::reader_news::MemberActivity::unknown(
                 12,
-                &crate::page::genesis::Parameters::default(),
+                &djdns_page::genesis::Parameters::default(),
             ),
             is_light: false,
             successors: TruncatedList::new(powers.iter().map(successor), 4),

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{api::quorum::SealProgress, id::Id, key::PublicKey, page::name::Name};
+use crate::api::quorum::SealProgress;
 
 /// How a page has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,12 +1,9 @@
 //! Problems of the data directory.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+use djdns_store::{LogFault, Notice, files::FileNotice};
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    id::Id,
-    page::name::Name,
-    store::{LogFault, Notice, files::FileNotice},
-};
 
 /// Something that the node has found in its data directory since the start. The node continues without it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

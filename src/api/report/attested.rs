@@ -1,11 +1,10 @@
 //! The report on which nodes attest which seal of a page (T6).
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::freshness::PageFreshness, id::Id, key::PublicKey, page::name::Name, time::Timestamp,
-    util::serde_text,
-};
+use crate::api::freshness::PageFreshness;
 
 /// The answer to `djdns attestations`: which newest seal the nodes of a page attest (T6).
 #[derive(Clone, Debug, Serialize, Deserialize)]

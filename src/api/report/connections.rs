@@ -1,8 +1,9 @@
 //! The report on connections: whose node each peer is, whether it is relayed, and whether this node can be reached.
 
+use djdns_base::key::PublicKey;
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct as _};
 
-use crate::{api::peers::Reachability, key::PublicKey};
+use crate::api::peers::Reachability;
 
 /// Participants that are named for one node (choice: fits into a table cell).
 const NAMES_PER_NODE_MAX: usize = 3;
@@ -92,8 +93,9 @@ impl PeerRoute {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(seed: u8) -> PublicKey {
         SecretKey::from_seed(&[seed; 32]).public()

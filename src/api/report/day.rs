@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::util::collect::CollectTree as _;
 use serde::{Deserialize, Serialize};
-
-use crate::util::collect::CollectTree as _;
 
 /// The counts of one hour. Hours in which the daemon did not run have no report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

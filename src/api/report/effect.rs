@@ -2,19 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::operation::Change,
+use djdns_base::{
     id::Id,
-    page::{
-        codec,
-        entry::{Rdata, RecordSet},
-        name::Owner,
-        record::RecordType,
-    },
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_governance::operation::Change;
+use djdns_page::{
+    codec,
+    entry::{Rdata, RecordSet},
+    name::Owner,
+    record::RecordType,
+};
+use serde::{Deserialize, Serialize};
 
 /// An entry that an operation has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,8 +117,10 @@ pub(crate) fn fingerprint(change: &Change) -> Id {
 
 #[cfg(test)]
 mod tests {
+    use djdns_governance::operation::SetEntry;
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{governance::operation::SetEntry, page::name::Name};
 
     #[test]
     fn a_fingerprint_ignores_only_the_version() {

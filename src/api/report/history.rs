@@ -1,8 +1,7 @@
 //! The audit log of a page, the kinds of its rows, and the operator's decisions on forks.
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
-
-use crate::id::Id;
 
 /// The kind of a row in the history of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,14 +1,14 @@
 //! The report on the people of pages: whose machine is on, and how far the next seal is.
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    api::{problem::Problem, quorum::QuorumObstacle, report::Member, shares::PowerShares},
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::name::Name,
     time::Timestamp,
 };
+use djdns_page::name::Name;
+use serde::{Deserialize, Serialize};
+
+use crate::api::{problem::Problem, quorum::QuorumObstacle, report::Member, shares::PowerShares};
 
 /// Which pages to report.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -4,12 +4,11 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
+use djdns_beacon::web_address::WebAddress;
+use djdns_page::name::Name;
+use djdns_sync::How;
 use serde::{Deserialize, Serialize, Serializer};
-
-use crate::{
-    beacon::web_address::WebAddress, id::Id, key::PublicKey, page::name::Name, sync::How,
-    time::Timestamp, util::serde_text,
-};
 
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
 pub(crate) const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\

@@ -1,8 +1,8 @@
 //! Notifies people of their removal.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{id::Id, key::PublicKey, page::name::Name, time::Timestamp};
 
 /// A page in which a key no longer takes part.
 #[derive(Clone, Debug, Serialize, Deserialize)]

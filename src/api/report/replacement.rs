@@ -1,8 +1,9 @@
 //! The comparison of a new page with the page whose name it would take (T2).
 
+use djdns_base::{id::Id, key::PublicKey};
 use serde::{Deserialize, Serialize};
 
-use crate::{api::page::JoinProgress, id::Id, key::PublicKey};
+use crate::api::page::JoinProgress;
 
 /// The page that a name comes from now, compared with a new page.
 #[derive(Clone, Debug, Serialize, Deserialize)]

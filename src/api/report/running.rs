@@ -4,15 +4,14 @@
 
 use std::{collections::BTreeMap, net::SocketAddr};
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    dns::transfer::secondary::SecondaryState,
+use djdns_base::{
     id::Id,
-    page::name::Name,
     time::Timestamp,
     util::{plural::to_strings, serde_text},
 };
+use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_page::name::Name;
+use serde::{Deserialize, Serialize};
 
 /// The upstream resolvers for a domain and all names below it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

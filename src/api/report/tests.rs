@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use djdns_base::key::SecretKey;
 use serde_json::json;
 
 use super::*;
-use crate::{api::freshness::FreshnessReason, key::SecretKey};
+use crate::api::freshness::FreshnessReason;
 
 impl PageSummary {
     /// A page without anything to report.
@@ -81,7 +82,7 @@ fn unusual_report() -> PageReport {
 fn a_page_report_crosses_the_socket_whole() {
     let report = unusual_report();
     let bytes = rmp_serde::to_vec_named(&report).unwrap();
-    let received: PageReport = crate::page::codec::reader::from_named_slice(&bytes).unwrap();
+    let received: PageReport = djdns_page::codec::reader::from_named_slice(&bytes).unwrap();
     assert_eq!(format!("{received:?}"), format!("{report:?}"));
 }
 

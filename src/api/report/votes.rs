@@ -1,8 +1,8 @@
 //! Voting power, and the delegates of an absent voter.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::limits::POWER_UNITS;
 use serde::{Deserialize, Serialize, Serializer};
-
-use crate::{key::PublicKey, limits::POWER_UNITS};
 
 /// Voting power in millionths. JSON has it as a number of whole powers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

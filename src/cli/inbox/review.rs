@@ -2,17 +2,19 @@
 
 use std::{collections::HashMap, slice};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::plural::format_count,
+};
+
 use super::InboxRenderer;
 use crate::{
     cli::{context::CommandContext, output, proposals::cards, propose, terminal},
     client::{
-        Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result,
-        keys::ring::Keyring,
-        signing::{self, KeyNames},
+        Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result, keys::ring::Keyring,
+        signing, signing::KeyNames,
     },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    util::plural::format_count,
 };
 
 /// A proposal, batch or petition that waits for a decision.

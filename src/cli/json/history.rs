@@ -1,15 +1,14 @@
 //! The history of a page in `--json`.
 
-use serde::Serialize;
-
-use crate::{
-    api::history::{HistoryRow, SealEffect, SealSignatures},
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    text::people::DisplayNames,
     time::Timestamp,
-    util::plural::to_strings,
+    util::{people::DisplayNames, plural::to_strings},
 };
+use serde::Serialize;
+
+use crate::api::history::{HistoryRow, SealEffect, SealSignatures};
 
 /// A [`HistoryRow`].
 #[derive(Serialize)]

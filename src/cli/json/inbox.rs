@@ -1,5 +1,7 @@
 //! The inbox of a key in `--json`.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::people::DisplayNames};
+use djdns_page::name::Name;
 use serde::Serialize;
 
 use super::{
@@ -12,11 +14,7 @@ use crate::{
         report::{RemovalReport, peers::OfferedPage},
     },
     cli::output::to_json_reports,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    text::{people::DisplayNames, quorum::describe_obstacle},
-    time::Timestamp,
+    text::quorum::describe_obstacle,
 };
 
 /// An [`Inbox`].

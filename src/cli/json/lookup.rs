@@ -1,5 +1,8 @@
 //! The JSON of `resolve` and `explain`.
 
+use djdns_base::{id::Id, util::people::DisplayNames};
+use djdns_dns::Source;
+use djdns_page::name::{Name, Owner};
 use serde::Serialize;
 
 use super::proposals::ProposalJson;
@@ -9,10 +12,6 @@ use crate::{
     },
     cli::output::print_json,
     client::Result,
-    dns::Source,
-    id::Id,
-    page::name::{Name, Owner},
-    text::people::DisplayNames,
 };
 
 #[derive(Serialize)]

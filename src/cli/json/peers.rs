@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{key::PublicKey, util::plural::to_strings};
 use serde::Serialize;
 
 use crate::{
@@ -14,8 +15,6 @@ use crate::{
     },
     cli::output::print_json,
     client::Result,
-    key::PublicKey,
-    util::plural::to_strings,
 };
 
 #[derive(Serialize)]

@@ -1,17 +1,12 @@
 //! Petitions in `--json`.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::plural::to_strings};
+use djdns_page::name::{Name, Owner};
 use serde::Serialize;
 
-use crate::{
-    api::{
-        petition::{Petition, PetitionOrigin},
-        proposal::ProposalState,
-    },
-    id::Id,
-    key::PublicKey,
-    page::name::{Name, Owner},
-    time::Timestamp,
-    util::plural::to_strings,
+use crate::api::{
+    petition::{Petition, PetitionOrigin},
+    proposal::ProposalState,
 };
 
 /// A [`Petition`] with its outcome.

@@ -1,5 +1,11 @@
 //! Proposals and batches in `--json`.
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{people::DisplayNames, plural::to_strings},
+};
 use serde::Serialize;
 
 use crate::{
@@ -8,11 +14,7 @@ use crate::{
         report::{Away, Power},
         status::{WAITING_PROPOSALS_MAX, WaitingProposal},
     },
-    id::Id,
-    key::PublicKey,
-    text::{people::DisplayNames, proposal::choice_label},
-    time::Timestamp,
-    util::plural::to_strings,
+    text::proposal::choice_label,
 };
 
 /// The `owner` of a change of participants or parameters.

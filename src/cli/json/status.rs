@@ -2,6 +2,9 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{id::Id, util::plural::to_strings};
+use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_page::{name::Name, outside_use::OutsideUse};
 use serde::Serialize;
 
 use super::{
@@ -22,11 +25,7 @@ use crate::{
     },
     cli::{output::print_json, retry::ReportWithSetbacks},
     client::{Result, UserStatus},
-    dns::transfer::secondary::SecondaryState,
-    id::Id,
-    page::{name::Name, outside_use::OutsideUse},
     text::problem::{problems_in_areas, summarize_health},
-    util::plural::to_strings,
 };
 
 #[derive(Serialize)]

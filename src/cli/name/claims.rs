@@ -3,11 +3,13 @@
 use std::net::IpAddr;
 
 use clap::Args;
+use djdns_base::util::people::DisplayNames;
 use serde::Serialize;
 
 use crate::{
     cli::{
-        args::{self, SignerArgs},
+        args,
+        args::SignerArgs,
         context::CommandContext,
         output, propose,
         table::{TextTable, text_cell},
@@ -16,7 +18,7 @@ use crate::{
         ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions,
         Result, Scope,
     },
-    text::{people::DisplayNames, shell_word::quote_page_name},
+    text::shell_word::quote_page_name,
 };
 
 /// Claim a name, so that this machine can change it without further votes.

@@ -1,16 +1,15 @@
 //! `djdns page accept`: a new participant's consent (G4).
 
 use clap::Args;
+use djdns_base::{key::Signature, util::pasted};
+use djdns_governance::operation;
 use serde::Serialize;
 
 use crate::{
     api::draft::PageSelector,
     cli::{args, args::SignerArgs, context::CommandContext, output},
     client::{Acceptance, Result},
-    governance::operation,
-    key::Signature,
     text::shell_word::shell_quote,
-    util::pasted,
 };
 
 /// Agree to become a member of a page.
@@ -72,7 +71,7 @@ mod tests {
     fn only_whole_codes_are_read() {
         let signature = Signature(std::array::from_fn(|n| n as u8));
         let code = operation::write_acceptance(&signature);
-        for text in pasted::tests::forms(&code) {
+        for text in pasted::example_forms(&code) {
             assert_eq!(parse_acceptance_code(&text).map(|read| read.0), Ok(signature.0), "{text}");
         }
         for wrong in ["", "accept:", &code[7..], &code[..code.len() - 2], &format!("{code}AA")] {

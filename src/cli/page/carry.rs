@@ -3,6 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_base::{id::Id, util::plural::format_count};
+use djdns_governance::increment::IncrementalBundle;
+use djdns_page::{bundle, name::Name};
 
 use super::visit;
 use crate::{
@@ -18,11 +21,7 @@ use crate::{
         petition::parse_page_id,
         tree_file,
     },
-    governance::increment::IncrementalBundle,
-    id::Id,
-    page::{bundle, name::Name},
     text::{display_domain_ascii, shell_word::shell_quote},
-    util::plural::format_count,
 };
 
 /// Import a bundle, a file with a signed copy of a page or of a whole tree.

@@ -1,6 +1,7 @@
 //! `djdns page choose`: the user decides between two histories of a forked page (T4).
 
 use clap::Args;
+use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 
 use crate::{
     api::{draft::PageSelector, report::ForkChoiceReport},
@@ -9,7 +10,6 @@ use crate::{
         HistoryOptions, Result, Risk,
         pages::{history::HistoryPager, known_seal},
     },
-    governance::known_seal::{KnownSeal, KnownSealAgreement},
     text::shell_word::shell_quote,
 };
 
@@ -176,11 +176,10 @@ fn suggest_next_step(ForkChoiceReport { page, at, .. }: &ForkChoiceReport) -> Op
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{
-        api::report::{PageSummary, SealChoice},
-        id::Id,
-    };
+    use crate::api::report::{PageSummary, SealChoice};
 
     #[test]
     fn the_result_of_a_choice_is_one_sentence() {

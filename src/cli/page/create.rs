@@ -6,6 +6,12 @@ use std::{
 };
 
 use clap::Args;
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::plural::{format_count, join_displayed, singular_or_plural},
+};
+use djdns_page::{genesis::Parameters, name::Name};
 use serde::Serialize;
 
 use crate::{
@@ -18,11 +24,7 @@ use crate::{
         participant, signing,
     },
     demo,
-    id::Id,
-    key::PublicKey,
-    page::{genesis::Parameters, name::Name},
     text::shell_word::{quote_page_name, shell_quote},
-    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use djdns_page::name::Name;
+use djdns_sync::Pace;
 
 use crate::{
     api::{draft::PageSelector, report::FollowReport},
     cli::{args, context::CommandContext, output},
     client::{FollowOptions, Result},
-    page::name::Name,
-    sync::Pace,
 };
 
 /// The options that apply to one page, and not to a tree.

@@ -82,8 +82,10 @@ fn describe_unresolvable_names(forgotten: &ForgetReport) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{id::Id, page::name::Name};
 
     #[test]
     fn deleting_a_used_page_gives_a_warning() {

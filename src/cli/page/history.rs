@@ -3,6 +3,14 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use clap::Args;
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{
+        collect::CollectTree as _,
+        plural::{format_count, join_displayed, singular_or_plural},
+    },
+};
 
 use crate::{
     api::{
@@ -28,13 +36,7 @@ use crate::{
         HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
         signing::KeyNames, timeline,
     },
-    id::Id,
-    key::PublicKey,
     text::{plain_text::join_lines, review::standing},
-    util::{
-        collect::CollectTree as _,
-        plural::{format_count, join_displayed, singular_or_plural},
-    },
 };
 
 /// Show the history of a page, newest first.

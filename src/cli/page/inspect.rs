@@ -3,6 +3,14 @@
 use std::{collections::HashSet, ops::RangeInclusive};
 
 use clap::Args;
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::since,
+    util::plural::{format_count, format_padded_percent, format_percent},
+};
+use djdns_governance::known_seal::KnownSeal;
+use djdns_page::name::Name;
 
 use super::{
     follow,
@@ -27,13 +35,7 @@ use crate::{
         signing::KeyNames,
     },
     clock,
-    governance::known_seal::KnownSeal,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
     text::{display_domain, pages as remarks, trust::format_height_ranges},
-    time::since,
-    util::plural::{format_count, format_padded_percent, format_percent},
 };
 
 /// List the pages on this machine.

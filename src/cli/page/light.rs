@@ -1,5 +1,6 @@
 //! How `page list`, `page show` and `status` present a light copy.
 
+use djdns_base::util::plural::{format_count, format_progress_percent};
 use serde::Serialize;
 
 use super::follow;
@@ -16,7 +17,6 @@ use crate::{
     },
     client::Result,
     text::{pages as remarks, shell_word::shell_quote},
-    util::plural::{format_count, format_progress_percent},
 };
 
 /// A row of `page list`.

@@ -1,6 +1,8 @@
 //! `djdns page renew`: founds a page again, after keys were lost, or a seal is overdue or was dated far ahead.
 
 use clap::Args;
+use djdns_base::util::plural::format_count;
+use djdns_page::name::Name;
 use serde::Serialize;
 
 use super::create;
@@ -8,9 +10,7 @@ use crate::{
     api::{draft::PageSelector, report::PageSummary, successors::SuccessorDetailLevel},
     cli::{args, args::SignerArgs, context::CommandContext, output},
     client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite},
-    page::name::Name,
     text::shell_word::quote_page_name,
-    util::plural::format_count,
 };
 
 /// Replace a locked page with a new page of its remaining members.

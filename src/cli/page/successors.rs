@@ -1,6 +1,7 @@
 //! `djdns page successors` and `djdns page switch`: compares the successors of a page, and changes to one of them.
 
 use clap::Args;
+use djdns_base::{id::Id, time::Timestamp, util::plural::format_count};
 use serde::Serialize;
 
 use crate::{
@@ -22,15 +23,12 @@ use crate::{
         signing,
     },
     clock,
-    id::Id,
     text::{
         absence::removal_command,
         display_domain,
         shell_word::quote_page_name,
         successors::{CardLine, CardWriter, SuccessorCard, switch_command},
     },
-    time::Timestamp,
-    util::plural::format_count,
 };
 
 mod json;

@@ -1,19 +1,19 @@
 //! `djdns page list --tree`, and `djdns page follow` with `--tree` or `--no-tree`.
 
+use djdns_base::{time::Timestamp, util::plural::size};
 use serde_json::{Value, json};
 
 use crate::{
     api::tree::{TreeRow, TreeSummary},
     cli::{
         context::CommandContext,
-        output::{self, TextColor},
+        output,
+        output::TextColor,
         table::{TextTable, number_cell, text_cell},
     },
     client::Result,
     clock,
     text::{display_domain, tree},
-    time::Timestamp,
-    util::plural::size,
 };
 
 pub(super) fn list(context: &mut CommandContext) -> Result<()> {

@@ -6,13 +6,13 @@
 
 use std::path::Path;
 
+use djdns_governance::route::BundleTask;
 use serde::Serialize;
 
 use crate::{
     api::increment::IncrementReport,
     cli::{context::CommandContext, output},
     client::Result,
-    governance::route::BundleTask,
     text::{increment as text, shell_word::shell_quote},
 };
 

@@ -1,5 +1,10 @@
 //! `djdns people lending`: who carries the votes of a club, and what became of the user's lent vote.
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::plural::{format_count, format_padded_percent},
+};
 use serde::Serialize;
 
 use crate::{
@@ -10,14 +15,12 @@ use crate::{
     },
     cli::{
         context::CommandContext,
-        output::{self, TerminalStyle, TextColor},
+        output,
+        output::{TerminalStyle, TextColor},
         table::{TextTable, number_cell, text_cell},
     },
     client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
-    id::Id,
-    key::PublicKey,
     text::{plain_text::format_list_item, sentence::ReaderContext, shell_word::quote_page_name},
-    util::plural::{format_count, format_padded_percent},
 };
 
 /// The JSON output. Shares are in basis points.

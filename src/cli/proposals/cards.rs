@@ -4,6 +4,11 @@
 
 use std::sync::LazyLock;
 
+use djdns_base::{
+    key::PublicKey,
+    time::{left, since},
+};
+
 use super::diff_line_color;
 use crate::{
     api::{
@@ -24,7 +29,6 @@ use crate::{
         review::ReviewsById, signing::KeyNames,
     },
     clock,
-    key::PublicKey,
     limits::REVIEW_PARTS_MAX,
     text::{
         change::{diff, own_proposal, quote_user_text},
@@ -35,7 +39,6 @@ use crate::{
         sentence::{ReaderContext, words},
         shell_word::quote_page_name,
     },
-    time::{left, since},
 };
 
 pub(crate) struct TerminalCardRenderer<'a> {

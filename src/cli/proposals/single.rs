@@ -1,5 +1,6 @@
 //! Shows one proposal, open or ended, for `inbox ID`, `proposals ID` and `page history ID`.
 
+use djdns_base::{id::Id, key::PublicKey};
 use serde::Serialize;
 
 use super::{
@@ -15,8 +16,6 @@ use crate::{
     },
     cli::{context::CommandContext, output},
     client::{ErrorKind, ProposalList, ProposalState, Result},
-    id::Id,
-    key::PublicKey,
     text::review::standing,
 };
 

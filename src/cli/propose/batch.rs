@@ -1,18 +1,16 @@
 //! Shows the result of proposing many changes together: `names import`, `propose revert` and `track add`.
 
+use djdns_base::{
+    id::Id,
+    util::plural::{join_displayed, singular_or_plural, to_strings},
+};
+use djdns_page::limits::OPEN_OPERATIONS_MAX;
 use serde::Serialize;
 
 use crate::{
-    cli::{
-        context::CommandContext,
-        output::{self, TextColor},
-        proposals::render_diff_line,
-    },
+    cli::{context::CommandContext, output, output::TextColor, proposals::render_diff_line},
     client::{ProposedBatch, Result, propose::batch::format_first_names},
-    id::Id,
-    limits::OPEN_OPERATIONS_MAX,
     text::shell_word::quote_page_name,
-    util::plural::{join_displayed, singular_or_plural, to_strings},
 };
 
 /// The JSON output. See [`ProposedBatch`].

@@ -1,5 +1,8 @@
 //! Deletes a whole name, and offers to delete the names below it too.
 
+use djdns_base::util::plural::{format_count, singular_or_plural, to_strings};
+use djdns_page::name::Owner;
+
 use crate::{
     api::plan::PageToChange,
     cli::{
@@ -10,8 +13,6 @@ use crate::{
         Change, ClientError, ProposeOptions, QuestionKind, Result,
         propose::batch::format_first_names,
     },
-    page::name::Owner,
-    util::plural::{format_count, singular_or_plural, to_strings},
 };
 
 /// `arguments` choose the same name in a command that is suggested.

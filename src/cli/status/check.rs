@@ -1,10 +1,11 @@
 //! `djdns status --check`, for monitors and containers.
 
+use djdns_base::util::plural::join_displayed;
+
 use crate::{
     cli::{context::CommandContext, output},
     client::{ClientError, Result},
     daemon::probe,
-    util::plural::join_displayed,
 };
 
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.

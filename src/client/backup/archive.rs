@@ -6,7 +6,7 @@
 //! settings/files/SETTING  the certificates and keys beside it
 //! people, notices/…, …    the user's files beside the keys (see [`UserFile`](crate::api::user_files::UserFile))
 //! keys/NAME.key           identity keys, as they are stored
-//! data/…                  files of the data directory (see [`SavedFile`](crate::store::backup::SavedFile))
+//! data/…                  files of the data directory (see [`SavedFile`](djdns_store::backup::SavedFile))
 //! music/HASH              whole contents, by the SHA-256 of their bytes
 //! checksum                SHA-256 over the name, size and SHA-256 of each file before it
 //! ```
@@ -17,15 +17,15 @@ use std::{
     path::Path,
 };
 
+use djdns_base::id::{Id, sha256::Hasher};
+use djdns_store::migrate::DATA_FORMAT;
 use serde::{Deserialize, Serialize};
 use tar::{Archive, EntryType, Header};
 use zeroize::Zeroizing;
 
 use crate::{
     client::{ClientError, Result},
-    id::{Id, sha256::Hasher},
     limits::{BACKUP_CHUNK_BYTES, BACKUP_HEAD_BYTES_MAX},
-    store::migrate::DATA_FORMAT,
 };
 
 pub(super) const HEADER_FILE: &str = "djdns-backup";

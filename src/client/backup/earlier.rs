@@ -6,6 +6,8 @@ use std::{
     path::Path,
 };
 
+use djdns_base::key::PublicKey;
+
 use super::archive::{self, ArchiveEntry};
 use crate::{
     api::missing_key::MissingKey,
@@ -17,7 +19,6 @@ use crate::{
             ring,
         },
     },
-    key::PublicKey,
 };
 
 /// The name and the file of an identity key in a backup. `None` for other files, and for a damaged key.

@@ -9,15 +9,15 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
+use djdns_os::{
+    pending_file::{PendingFile, parent_folder},
+    permissions, privileges,
+};
 use zeroize::Zeroizing;
 
 use crate::{
     client::{Client, ClientError, Result},
     config::{Config, file::read_text},
-    os::{
-        pending_file::{PendingFile, parent_folder},
-        permissions, privileges,
-    },
 };
 
 /// The settings that name a file.

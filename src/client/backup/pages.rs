@@ -6,20 +6,21 @@ use std::{
     io::{Read, Seek},
 };
 
-use crate::{
+use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    node::{
-        anchors,
-        log::{repair::RepairState, replay::REPAIR_RECORD_KIND, rewrite::height_after_record},
-        name_keys,
-    },
-    page::bundle,
-    store::{
-        Cursor, Store,
-        files::{ANCHORS, NAME_KEYS},
-    },
     util::collect::CollectTree as _,
+};
+use djdns_page::bundle;
+use djdns_store::{
+    Cursor, Store,
+    files::{ANCHORS, NAME_KEYS},
+};
+
+use crate::node::{
+    anchors,
+    log::{repair::RepairState, replay::REPAIR_RECORD_KIND, rewrite::height_after_record},
+    name_keys,
 };
 
 /// Returns how many of the first bytes of the open log to save, and what is wrong with the page. `node` is this node's key.

@@ -6,14 +6,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_os::{permissions, privileges, users};
+use djdns_store::backup::hand_over;
+
 use crate::{
     client::{
         Client, ClientError, Result, keys::ring::Keyring, location::LocationSource,
         session::read_env_var,
     },
     config,
-    os::{permissions, privileges, users},
-    store::backup::hand_over,
 };
 
 /// The user who has run `sudo`.

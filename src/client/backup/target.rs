@@ -6,14 +6,11 @@ use std::{
     path::{MAIN_SEPARATOR, Path, PathBuf, is_separator},
 };
 
+use djdns_os::{file_system, pending_file, pending_file::PendingFile, permissions};
+
 use crate::{
     client::{ClientError, Result},
     limits::BACKUP_CHUNK_BYTES,
-    os::{
-        file_system,
-        pending_file::{self, PendingFile},
-        permissions,
-    },
 };
 
 /// The most incomplete backups beside one backup (choice: each has a key that the later ones lack).

@@ -2,6 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::{advice::Advice, collect::CollectTree as _, folding::fold_lookalikes},
+};
+use djdns_governance::{
+    ballot::Choice,
+    operation::{Change, NewParticipant, Power, RosterChange, SetRoster},
+    petition::JoinPetition,
+    statement::Statement,
+};
+use djdns_page::{genesis::Parameters, name::Name};
+
 use crate::{
     api::{
         admissions::OpenAdmissions, error::action::ActionError, petition::PetitionOrigin,
@@ -18,17 +31,6 @@ use crate::{
         propose::members::MemberChange,
         signing,
     },
-    governance::{
-        ballot::Choice,
-        operation::{Change, NewParticipant, Power, RosterChange, SetRoster},
-        petition::JoinPetition,
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{genesis::Parameters, name::Name},
-    text::advice::Advice,
-    util::{collect::CollectTree as _, folding::fold_lookalikes},
 };
 
 /// A person who requested to join a page.

@@ -16,6 +16,13 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::collect::CollectTree as _,
+};
+use djdns_page::name::Name;
+
 use super::{newcomer::POLL_INTERVAL, reminders::UnfinishedAdmission};
 use crate::{
     api::news::{ClubNews, NewsKind, NewsSection},
@@ -25,11 +32,7 @@ use crate::{
     },
     clock,
     control::calls,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::name::Name,
     text::display_domain,
-    util::collect::CollectTree as _,
 };
 
 /// Checks for the end of the founding after the last friend is admitted. The founder proposes it a moment later (choice: 5 s).

@@ -2,6 +2,12 @@
 
 use std::time::Duration;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::{ballot::Choice, presence::is_name};
+
 use crate::{
     api::{admissions::OpenAdmissions, error::action::ActionError, report::PageReport},
     client::{
@@ -9,9 +15,6 @@ use crate::{
         Result, keys::copies, participant, signing,
     },
     clock,
-    governance::{ballot::Choice, presence::is_name},
-    id::Id,
-    key::{PublicKey, SecretKey},
     text::display_domain,
 };
 

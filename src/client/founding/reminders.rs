@@ -4,15 +4,17 @@
 //! and then the petition's id if the console is to host the page. The last word names the node on which the line was written,
 //! because a backup takes the file to other machines. Without the file, the user gets a notice and hosts the page herself.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::presence::Presence;
+use djdns_page::name::Name;
+
 use crate::{
     api::user_files::UserFile,
     client::{Client, Result, signing},
-    clock,
-    governance::presence::Presence,
-    id::Id,
-    key::{PublicKey, RawKey},
-    node,
-    page::name::Name,
+    clock, node,
 };
 
 /// The most requests that are remembered (choice).
@@ -220,8 +222,9 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     #[test]
     fn short_and_long_lines_are_read_back() {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey};
 
 /// The last word of a row whose member keeps her grants.
 const KEEP_WORD: &str = "keep";

@@ -5,6 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::advice::Advice,
+};
 use zeroize::Zeroizing;
 
 use super::{
@@ -15,9 +19,7 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Passphrase, Result, signing},
-    key::{PublicKey, SecretKey},
     random,
-    text::advice::Advice,
 };
 
 /// An identity key of this user, without its secret.

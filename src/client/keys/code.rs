@@ -5,16 +5,15 @@
 use std::sync::LazyLock;
 
 use data_encoding::{Encoding, Specification};
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::{advice::advice, sort::CompactSort as _},
+};
 use zeroize::Zeroizing;
 
 use super::{actions::SecretText, copies, ring::Keyring};
-use crate::{
-    client::{Client, Result, signing},
-    id::Id,
-    key::{PublicKey, SecretKey},
-    text::advice::advice,
-    util::sort::CompactSort as _,
-};
+use crate::client::{Client, Result, signing};
 
 const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const CHECKSUM_BYTES: usize = 5;

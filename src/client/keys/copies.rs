@@ -3,14 +3,13 @@
 //! The file `recovery` in the key directory has these lists. It has no secret. Without it, the user is reminded again, and
 //! completes a replacement with `djdns host`.
 
+use djdns_base::{id::Id, key::PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
 use crate::{
     api::user_files::UserFile,
     client::{Client, Result, user_files::lock::UserFilesLock},
-    id::Id,
-    key::PublicKey,
 };
 
 /// The contents of the file. All lists but the last name only keys that the user has.

@@ -18,13 +18,13 @@ use chacha20poly1305::{
     aead::{Aead, KeyInit, Payload},
 };
 use data_encoding::BASE64URL_NOPAD;
-use zeroize::Zeroizing;
-
-use crate::{
+use djdns_base::{
     key::{KeyRefusal, PublicKey, SecretKey},
-    text::error::client::WRONG_PASSPHRASE,
     util::{pasted, text_file},
 };
+use zeroize::Zeroizing;
+
+use crate::text::error::client::WRONG_PASSPHRASE;
 
 /// The largest key file, in bytes (choice: ten times the typical size).
 pub(crate) const TEXT_BYTES_MAX: u64 = 4096;
@@ -382,7 +382,7 @@ mod tests {
         for key in [KeyFile { secret: StoredSecret::Encrypted(encrypted), ..plain.clone() }, plain]
         {
             let text = key.to_text();
-            for form in pasted::tests::forms(&text) {
+            for form in pasted::example_forms(&text) {
                 let found = KeyFile::parse_lenient(&format!("My key:\n\n{form}\nAnn")).unwrap();
                 assert_eq!(found.to_text(), text, "{form}");
             }

@@ -9,6 +9,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::key::PublicKey;
+use djdns_os::file_system;
+
 use super::{
     file::{self, KeyFile},
     name::is_valid_key_name,
@@ -16,8 +19,6 @@ use super::{
 use crate::{
     api::{missing_key::MissingKey, user_files::UserFile},
     client::{ClientError, Result, user_files::lock::UserFilesLock},
-    key::PublicKey,
-    os::file_system,
 };
 
 /// The most rows (choice: they fit the file). The oldest rows of keys that are gone give way first.
@@ -219,8 +220,9 @@ fn read_key_file_state(path: &Path) -> Option<KeyFileState> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(number: u8) -> PublicKey {
         SecretKey::from_seed(&[number; 32]).public()

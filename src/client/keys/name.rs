@@ -1,6 +1,6 @@
 //! The names that keys can have.
 
-use crate::key::PublicKey;
+use djdns_base::key::PublicKey;
 
 /// The longest name of a key, in characters (choice).
 pub(super) const NAME_CHARS_MAX: usize = 64;

@@ -5,13 +5,16 @@
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
+use djdns_base::{
+    key::PublicKey,
+    util::{pasted, text_file},
+};
+
 use super::{copies, ring::check_name};
 use crate::{
     api::{error::action::ActionError, user_files::UserFile},
     client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
-    key::PublicKey,
     limits::PEOPLE_MAX,
-    util::{pasted, text_file},
 };
 
 /// The names, in the order of their keys.
@@ -195,7 +198,7 @@ mod tests {
 
     #[test]
     fn blanks_around_keys_and_names_do_not_count() {
-        let key = crate::key::SecretKey::from_seed(&[1; 32]).public();
+        let key = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
         let text = format!("\n  {key}\u{200b}\t ben  \r\nno key\n");
         assert_eq!(parse_rows(&text), [(key, "ben".to_owned())]);
     }

@@ -2,12 +2,13 @@
 
 use std::{fs::File, path::Path};
 
+use djdns_base::key::PublicKey;
+
 use crate::{
     api::report::{Member, PageSummary, StorageReason},
     client::{Client, ClientError, Result},
     control::calls,
     demo,
-    key::PublicKey,
 };
 
 /// An empty file in a data directory whose pages came from a backup.
@@ -67,8 +68,10 @@ fn is_hosted_without_key(participant: &Member, node: PublicKey, own: &[PublicKey
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{client::Options, key::SecretKey};
+    use crate::client::Options;
 
     fn client(home: &Path) -> Client {
         Client::new(Options::default().data_dir(home.join("data")).key_dir(home.join("keys")))

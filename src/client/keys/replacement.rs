@@ -4,6 +4,13 @@
 //! `djdns host CLUB --as NAME-new`. The old key's file is kept with the ending `.replaced`, to propose the replacement in a club that
 //! arrives later.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::{operation, operation::RosterChange, petition::is_namesake};
+use djdns_page::name::Name;
+
 use super::{
     actions::Identity,
     copies::{self, PendingReplacement},
@@ -24,10 +31,6 @@ use crate::{
     },
     client::{Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup, signing},
     control::calls,
-    governance::{operation, operation::RosterChange, petition::is_namesake},
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::name::Name,
 };
 
 /// Follows the name of the old key in the name of the new key, while both are in use.

@@ -11,6 +11,8 @@
 pub(crate) mod actions;
 pub(crate) mod review;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
@@ -18,10 +20,6 @@ use crate::{
     api::user_files::UserFile,
     client::{Client, Result, pages::lookup, signing, user_files::lock::UserFilesLock},
     clock,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    time::Timestamp,
 };
 
 /// The most old keys and lost machines that are remembered (choice: more than a person loses).

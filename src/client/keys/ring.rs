@@ -6,6 +6,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::key::PublicKey;
+use djdns_os::{
+    file_names, file_system, pending_file::PendingFile, permissions, platform::Platform,
+};
+use djdns_store::disk::sync_dir;
 use zeroize::Zeroizing;
 
 use super::{
@@ -16,9 +21,6 @@ use super::{
 };
 use crate::{
     client::{Client, ClientError, Result},
-    key::PublicKey,
-    os::{file_names, file_system, pending_file::PendingFile, permissions, platform::Platform},
-    store::disk::sync_dir,
     text::truncate_with_length,
 };
 
@@ -354,8 +356,9 @@ fn damaged_file_error(path: &Path, refusal: &KeyFileError) -> ClientError {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> KeyFile {
         KeyFile::plain(&SecretKey::from_seed(&[n; 32]))

@@ -1,7 +1,8 @@
 //! Keys have plain file names, such as `cleo-2`. People are shown by the name that they typed, such as `Cléo`.
 
+use djdns_base::{key::PublicKey, util::folding::fold};
+
 use super::ring::StoredKey;
-use crate::{key::PublicKey, util::folding::fold};
 
 /// The name of a first key, if the user's name gives none.
 pub(crate) const DEFAULT_KEY_NAME: &str = "me";

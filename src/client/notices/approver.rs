@@ -5,33 +5,31 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::SecretKey, time::Tick};
+use djdns_governance::{
+    operation::SetEntry,
+    owners::{
+        AuthorRelation, OwnerRegistry,
+        plan::VerifiedRequest,
+        rule,
+        rule::{AutoApprovalDecision, AutoApprovalLog, AutoApprovalRule, ManualReviewReason},
+    },
+    petition::{Petition, edit::Edit, request},
+    statement::Statement,
+};
+use djdns_page::{entry::Rdata, name::Name};
+use djdns_store::lock::{DataDirLock, LockError};
+
 use crate::{
     api::{error::owner::OwnerNote, owners::UndecidedOwnerPetitions, user_files::UserFile},
     client::{
         Client, ClientError, Result, participant,
-        propose::from_petition::{self, ApprovedRequest},
+        propose::{from_petition, from_petition::ApprovedRequest},
         signing,
     },
     clock,
     control::calls::{carry_over, owners},
-    governance::{
-        operation::SetEntry,
-        owners::{
-            AuthorRelation, OwnerRegistry,
-            plan::VerifiedRequest,
-            rule::{
-                self, AutoApprovalDecision, AutoApprovalLog, AutoApprovalRule, ManualReviewReason,
-            },
-        },
-        petition::{Petition, edit::Edit, request},
-        statement::Statement,
-    },
-    id::Id,
-    key::SecretKey,
-    page::{entry::Rdata, name::Name},
-    store::lock::{DataDirLock, LockError},
     text::error::action::WATCHER_LOCK_HOLDER,
-    time::Tick,
 };
 
 /// The pause after a failure, and while another watcher of the same user approves (choice).
@@ -289,13 +287,15 @@ fn verify_requests(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<VerifiedRequ
 
 #[cfg(test)]
 mod tests {
+    use djdns_governance::petition::request::RequestedEntry;
+    use djdns_page::name::Owner;
+
     use super::*;
-    use crate::{governance::petition::request::RequestedEntry, page::name::Owner};
 
     /// G15 refuses: a forged request, a request to another page, and a request with a missing part.
     #[test]
     fn the_rule_checks_signatures_itself() {
-        let sets = crate::governance::owners::OwnerRecord::from_key(
+        let sets = djdns_governance::owners::OwnerRecord::from_key(
             SecretKey::from_seed(&[1; 32]).public(),
         )
         .to_record_sets();

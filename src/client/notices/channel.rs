@@ -6,12 +6,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::{desktop, platform::Platform, process};
+
 use super::post::{self, NtfyTopic};
 use crate::{
     api::problem::notices::NoticeTarget,
     client::{ClientError, Result},
     clock,
-    os::{desktop, platform::Platform, process},
     text::news::Notice,
 };
 

@@ -12,13 +12,13 @@ use std::{
 };
 
 use anyhow::anyhow;
+use djdns_base::util::mutex::lock;
+use djdns_os::{autostart, desktop};
 
 use super::{channel::NoticeChannel, health};
 use crate::{
     client::{Client, Result, autostart::to_absolute_path},
-    os::{autostart, desktop},
     text::news::Notice,
-    util::mutex::lock,
 };
 
 /// The most notices that wait for a click (choice: a desktop can keep notices for ever, and each takes a process).

@@ -4,6 +4,9 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use djdns_base::util::version::compare_minor_versions;
+use djdns_os::{launcher, platform::Platform, process};
+use djdns_store::lock::{DataDirLock, LockError, LockHolder};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -13,10 +16,7 @@ use crate::{
     },
     client::{Client, ClientError, Result},
     clock,
-    os::{launcher, platform::Platform, process},
-    store::lock::{DataDirLock, LockError, LockHolder},
     text::error::action::WATCHER_LOCK_HOLDER,
-    util::version::compare_minor_versions,
 };
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{time::Tick, util::backoff::Backoff};
+use djdns_base::{time::Tick, util::backoff::Backoff};
 
 /// More new items than this are a flood (choice: a desktop shows about three notices at once).
 const INDIVIDUAL_NOTICES_MAX: usize = 3;

@@ -7,6 +7,7 @@ use std::{
 
 use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
+use djdns_dns::forward::secure::{CertificateDateCheck, Roots, UpstreamTlsClient};
 use http::{HeaderValue, Request, StatusCode, Uri, header};
 use http_body_util::Full;
 use hyper::client::conn::http1;
@@ -19,7 +20,6 @@ use tokio::{
 
 use crate::{
     client::{ClientError, Result},
-    dns::forward::secure::{CertificateDateCheck, Roots, UpstreamTlsClient},
     text::news::Notice,
 };
 

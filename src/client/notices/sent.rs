@@ -8,6 +8,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::id::Id;
+use djdns_store::lock::{DataDirLock, LockError};
+
 use super::flatten_news_items;
 use crate::{
     api::{
@@ -15,8 +18,6 @@ use crate::{
         user_files::UserFile,
     },
     client::user_files::{format_id_lines, parse_id_lines},
-    id::Id,
-    store::lock::{DataDirLock, LockError},
     text::error::action::WATCHER_LOCK_HOLDER,
 };
 
@@ -116,8 +117,9 @@ impl SentNoticeLog {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     fn votes(numbers: std::ops::Range<usize>) -> [ClubNews; 1] {
         let item =

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
+use djdns_os::permissions;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -12,7 +13,6 @@ use super::{
 use crate::{
     api::user_files::{NOTICES_DIR, UserFile},
     client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
-    os::permissions,
     random,
 };
 

@@ -7,6 +7,10 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::to_millis};
+use djdns_os::{desktop, process};
+use djdns_store::lock::LockError;
+
 use super::{
     approver::AutoApprover,
     channel::{NoticeChannel, ShowNoticeFn},
@@ -17,18 +21,16 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
-    api::news::NewsSection,
-    api::{news::ClubNews, problem::notices::NoticeProblem, user_files::UserFile},
+    api::{
+        news::{ClubNews, NewsSection},
+        problem::notices::NoticeProblem,
+        user_files::UserFile,
+    },
     client::{Client, ClientError, ErrorKind, Result, hooks::ClientHooks, petition::equal_grants},
     clock,
     control::calls,
     hooks::Features,
-    id::Id,
-    key::PublicKey,
-    os::{desktop, process},
-    store::lock::LockError,
     text::news::Notice,
-    time::to_millis,
 };
 
 /// The pause before the news is read again (choice: it bounds the daemon's work while changes do not stop).

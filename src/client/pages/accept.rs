@@ -1,12 +1,10 @@
 //! Signs a new participant's consent (G4).
 
-use crate::{
-    client::{Client, Result, demo_names, signing},
-    governance::operation,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-};
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::operation;
+use djdns_page::name::Name;
+
+use crate::client::{Client, Result, demo_names, signing};
 
 /// The consent of a key to become a participant of a page. It is not secret.
 #[derive(Clone, Debug)]

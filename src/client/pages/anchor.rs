@@ -7,6 +7,10 @@
 
 mod question;
 
+use djdns_base::id::Id;
+use djdns_discovery::limits::MEETING_PUNCH_DURATION;
+use djdns_page::name::Name;
+
 use crate::{
     api::{
         page::{FetchState, JoinProgress},
@@ -15,9 +19,7 @@ use crate::{
     client::{Client, ClientError, Result, Risk, dht_entry, participant, signing::KeyNames},
     clock,
     control::calls,
-    id::Id,
-    limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE, MEETING_PUNCH_DURATION},
-    page::name::Name,
+    limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE},
 };
 
 /// A page that a name and all names below it are to come from.

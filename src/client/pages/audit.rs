@@ -8,13 +8,13 @@ use std::{
     path::Path,
 };
 
+use djdns_base::{time, util::text_file};
+
 use crate::{
     api::report::history::AuditRow,
     client::{Client, ClientError, Result, input::InputLimit, json},
     control::calls,
     limits::AUDIT_EXCESS_BYTES_MAX,
-    time,
-    util::text_file,
 };
 
 /// The file format of an exported [`AuditLog`].

@@ -14,6 +14,12 @@
 
 use std::time::Duration;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::presence::Presence;
+
 use crate::{
     api::carry_over::{CarryOverReport, PageReplacement},
     client::{
@@ -23,9 +29,6 @@ use crate::{
     },
     clock,
     control::calls,
-    governance::presence::Presence,
-    id::Id,
-    key::{PublicKey, SecretKey},
     limits::JOIN_LOOKED_EVERY,
     text,
 };

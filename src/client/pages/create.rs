@@ -3,30 +3,26 @@
 //! The daemon founds and imports pages at a low priority, so that DNS responses stay fast. While other programs keep all processors busy,
 //! even a small page can take many seconds.
 
+use djdns_base::{id::Id, key::PublicKey, util::advice::advice};
+use djdns_dns::icann;
+use djdns_governance::founding;
+use djdns_page::{
+    entry::Rdata,
+    genesis::{Genesis, Parameters, RawGenesis},
+    name::Name,
+    roster_rows,
+};
+
 use crate::{
     api::error::note::ActionNote,
     client::{
         Client, ClientError, Page, Result, ZoneFile,
-        pages::{
-            lookup, stage,
-            survival::{self, Survival},
-            zone,
-        },
+        pages::{lookup, stage, survival, survival::Survival, zone},
     },
     clock,
     control::calls,
-    dns::icann,
-    governance::founding,
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::Rdata,
-        genesis::{Genesis, Parameters, RawGenesis},
-        name::Name,
-        roster_rows,
-    },
     random,
-    text::{advice::advice, root_names},
+    text::root_names,
 };
 
 /// A page to be founded.

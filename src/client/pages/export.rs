@@ -2,22 +2,22 @@
 
 use std::io::{self, Write};
 
+use djdns_base::id::Kind;
+use djdns_governance::{covered::is_covered, seal::SealRecord};
+use djdns_page::{
+    apex::Nameservers,
+    bundle,
+    entry::RecordSet,
+    name::{Name, Owner},
+    record::RecordType,
+    zonefile,
+};
 use serde::Serialize;
 
 use crate::{
     api::{draft::PageSelector, error::note::ActionNote, page::PageEntriesChunk},
     client::{Client, ClientError, Page, Result},
     control::calls,
-    governance::{covered::is_covered, seal::SealRecord},
-    id::Kind,
-    page::{
-        apex::Nameservers,
-        bundle,
-        entry::RecordSet,
-        name::{Name, Owner},
-        record::RecordType,
-        zonefile,
-    },
     text::change::diff::format_rdata,
 };
 
@@ -352,8 +352,9 @@ fn is_short_form(kind: u8, bytes: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::entry::Rdata;
+
     use super::*;
-    use crate::page::entry::Rdata;
 
     #[test]
     fn json_has_a_row_for_each_record() {

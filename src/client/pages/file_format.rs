@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::page::{name::Name, rdata, record::RecordType};
+use djdns_page::{name::Name, rdata, record::RecordType};
 
 /// The lines that show the format of a file (choice: a zone file may have millions).
 const SAMPLE_LINES: usize = 20;

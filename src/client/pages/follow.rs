@@ -1,5 +1,8 @@
 //! Sets how often and how much of a page is synchronized (N8).
 
+use djdns_base::id::Id;
+use djdns_sync::Pace;
+
 use crate::{
     api::{
         page::{PageCopyState, WishChange},
@@ -7,8 +10,6 @@ use crate::{
     },
     client::{Client, Result},
     control::calls,
-    id::Id,
-    sync::Pace,
 };
 
 /// Changes for [`Client::follow_page`]. `None` keeps a setting.

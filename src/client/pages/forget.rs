@@ -1,13 +1,13 @@
 //! Deletes a page from this machine, with consent if this may be the only copy.
 
+use djdns_base::{id::Id, util::plural::format_count};
+use djdns_page::name::Name;
+
 use crate::{
     api::report::{ForgetReport, PageSummary},
     client::{Client, ClientError, Result, Risk, pages::lookup},
     control::calls,
-    id::Id,
-    page::name::Name,
     text::error::action::suggest_exporting_copy,
-    util::plural::format_count,
 };
 
 /// Options for [`Client::forget_page`].

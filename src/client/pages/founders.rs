@@ -12,12 +12,15 @@
 
 use std::collections::HashMap;
 
+use djdns_base::{
+    key::PublicKey,
+    util::{pasted, plural::format_count, text_file},
+};
+use djdns_page::limits::TOTAL_POWER_MAX;
+
 use crate::{
     client::parse,
-    key::PublicKey,
-    limits::TOTAL_POWER_MAX,
     text::{plain_text::join_lines, truncate_with_length},
-    util::{pasted, plural::format_count, text_file},
 };
 
 /// The headers of the column of powers.
@@ -358,8 +361,9 @@ fn format_cell(cell: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

@@ -1,5 +1,7 @@
 //! Reads the history of a page, newest first.
 
+use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
+
 use crate::{
     api::{
         draft::PageSelector,
@@ -9,9 +11,7 @@ use crate::{
     },
     client::{Client, Result},
     control::calls,
-    id::Id,
-    key::PublicKey,
-    text::{change::diff::lines_to_strings, people::DisplayNames},
+    text::change::diff::lines_to_strings,
 };
 
 /// Options for [`Client::page_history`].

@@ -1,10 +1,11 @@
 //! Asks the node about one page.
 
+use djdns_base::id::Id;
+
 use crate::{
     api::report::{PageReport, PageSummary},
     client::{Client, Result},
     control::calls,
-    id::Id,
 };
 
 impl Client {

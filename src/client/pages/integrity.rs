@@ -5,6 +5,8 @@
 
 use std::ops::RangeInclusive;
 
+use djdns_base::id::Id;
+
 use crate::{
     api::{
         report::{FieldReport, ForkChoiceReport, VerifyReport},
@@ -12,7 +14,6 @@ use crate::{
     },
     client::{Client, Page, Result},
     control::calls,
-    id::Id,
 };
 
 /// The result of checking the stored copy of a page.

@@ -1,11 +1,12 @@
 //! Makes the line with which people join a page.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
     client::{Client, HostOptions, Result, dht_entry, participant},
     control::calls,
-    id::Id,
-    page::name::Name,
 };
 
 /// An invitation to a page. It is not secret, and gives no vote.

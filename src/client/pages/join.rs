@@ -1,10 +1,21 @@
 //! Accepts an invitation: trusts and fetches the page, and asks to become a participant.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_beacon::{
+    Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress,
+};
+use djdns_governance::{
+    known_seal::KnownSeal,
+    operation,
+    petition::{JoinPetition, Petition, is_namesake},
+};
+use djdns_page::{entry::Rdata, name::Name};
+
 use crate::{
     api::error::action::ActionError,
-    beacon::{
-        Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress,
-    },
     client::{
         Client, ClientError, NoteKind, Result, Silent, TrustedPage, demo_names, dht_entry,
         keys::{
@@ -22,14 +33,6 @@ use crate::{
     },
     clock,
     control::calls,
-    governance::{
-        known_seal::KnownSeal,
-        operation,
-        petition::{JoinPetition, Petition, is_namesake},
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{entry::Rdata, name::Name},
     random,
     text::{
         display_domain,
@@ -402,7 +405,7 @@ pub(crate) fn parse_invitation(words: &[String]) -> Result<Invitation> {
 
 /// The refusal of a text that belongs to another command.
 fn wrong_command_error(words: &[String], refusal: InvitationRefusal) -> ClientError {
-    let last = crate::util::pasted::code(words.last().map_or("", String::as_str)).to_string();
+    let last = djdns_base::util::pasted::code(words.last().map_or("", String::as_str)).to_string();
     let is_foreign = refusal == InvitationRefusal::Foreign;
     if is_foreign && Id::from_hex(&last).is_some() {
         let page = words.first().filter(|_| words.len() == 2).cloned();

@@ -1,11 +1,12 @@
 //! Gives the node the known seal of a page, and guards the stored history (T9).
 
+use djdns_base::id::Id;
+use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
+
 use crate::{
     api::trust::{KnownSealComparison, TrustFault, TrustProblem},
     client::{Client, ClientError, Result, Risk},
     control::calls::trust,
-    governance::known_seal::{KnownSeal, KnownSealAgreement},
-    id::Id,
     text::trust::warn_before_history_switch,
 };
 

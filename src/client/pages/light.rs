@@ -1,5 +1,8 @@
 //! Light copies: pages of which this node fetches only the parts that queries need.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use crate::{
     api::{light::LightCopyReport, page::PageCopyState},
     client::{
@@ -7,8 +10,6 @@ use crate::{
         participant,
     },
     control::calls,
-    id::Id,
-    page::name::Name,
 };
 
 /// A light copy of a page: its newest seal, and the buckets of names that queries needed.

@@ -2,14 +2,14 @@
 //!
 //! If a real page has the name of a demonstration page, the name means the real page. The demonstration page is then found by its id.
 
+use djdns_base::{id::Id, util::plural::join_displayed};
+use djdns_page::name::Name;
+
 use crate::{
     api::{error::action::ActionError, report::PageSummary},
     client::{Client, ClientError, Result},
     control::calls,
-    id::Id,
-    page::name::Name,
     text::display_domain,
-    util::plural::join_displayed,
 };
 
 /// The page whose id begins with these digits, which are in lower case.

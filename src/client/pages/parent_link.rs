@@ -7,6 +7,16 @@
 //! The request to link a successor is also sent if the name's owner is among the lost members. The parent's moderators then approve it in
 //! their inbox, because `requests --approve` skips it. The name keeps its owner. The new link has no known seal, so one is requested.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::{
+    known_seal::KnownSeal,
+    petition::{edit::Edit, request::RequestedEntry},
+};
+use djdns_page::{name::Name, record::PageLink};
+
 use crate::{
     api::{
         error::successor::SuccessorError,
@@ -22,13 +32,6 @@ use crate::{
         signing,
     },
     control::calls,
-    governance::{
-        known_seal::KnownSeal,
-        petition::{edit::Edit, request::RequestedEntry},
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{name::Name, record::PageLink},
     text::links::{describe_link_requested, describe_seal_requested, new_seal_question},
 };
 

@@ -1,5 +1,7 @@
 //! Tells a reader of a successor, and checks whether she may follow it in one step (G17).
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use crate::{
     api::{
         error::successor::SuccessorError,
@@ -10,8 +12,6 @@ use crate::{
     },
     client::{Client, Result},
     control::calls,
-    id::Id,
-    key::PublicKey,
 };
 
 impl Client {

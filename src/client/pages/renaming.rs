@@ -3,6 +3,13 @@
 //! If a renaming changes the records of an owned name, the owner's next request is not approved by rule (G15). Members are still asked to
 //! vote on the old page's proposals until the new page has its first seal.
 
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::{Entry, Rdata},
+    name::Name,
+    renaming,
+};
+
 use crate::{
     client::{
         Client, ClientError, Result, Risk,
@@ -12,13 +19,8 @@ use crate::{
         },
     },
     control::calls,
-    id::Id,
-    page::{
-        entry::{Entry, Rdata},
-        name::Name,
-        renaming,
-    },
-    text::{self, display_domain},
+    text,
+    text::display_domain,
 };
 
 /// Refuses a name that a page cannot change to.

@@ -2,6 +2,14 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{seal::quorum, sealing::is_far_ahead};
+use djdns_page::{entry::Rdata, name::Name};
+
 use crate::{
     api::{
         absence::LockRemedy,
@@ -17,19 +25,15 @@ use crate::{
             anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name,
             stage,
         },
-        signing::{self, KeyNames},
+        signing,
+        signing::KeyNames,
     },
     clock,
     control::calls,
-    governance::{seal::quorum, sealing::is_far_ahead},
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{entry::Rdata, name::Name},
     text::{
         display_domain,
         successors::{CardLine, CardWriter, warn_if_quorum_unreachable, warn_if_too_few_signers},
     },
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The members who are named as left out before a renewal (choice: as on the card of a successor).

@@ -1,5 +1,7 @@
 //! Tells a member about the successors of her pages, and offers the old page's later changes again (G16).
 
+use djdns_base::id::Id;
+
 use crate::{
     api::{
         absence::LockRemedy,
@@ -24,7 +26,6 @@ use crate::{
         },
     },
     control::calls,
-    id::Id,
 };
 
 impl Client {

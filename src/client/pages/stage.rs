@@ -1,11 +1,12 @@
 //! Sends a whole page to the node, in parts that fit a message.
 
+use djdns_page::entry::Rdata;
+
 use crate::{
     api::report::{ImportReport, PageSummary},
     client::{Client, Result},
     control::calls,
     limits::CONTROL_PART_BYTES,
-    page::entry::Rdata,
 };
 
 /// Sends a page with its history and has the node import it.

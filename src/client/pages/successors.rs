@@ -1,5 +1,11 @@
 //! Lists the successors of a page, and switches to one of them (G16).
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_page::name::Name;
+
 use crate::{
     api::{
         error::successor::SuccessorError,
@@ -14,9 +20,6 @@ use crate::{
         signing,
     },
     control::calls,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::name::Name,
 };
 
 /// Options for [`Client::switch_to_successor`].

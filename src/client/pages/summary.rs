@@ -1,5 +1,8 @@
 //! The pages on this machine and their participants, converted from the reports of the node.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{genesis::Parameters, name::Name};
+
 use crate::{
     api::{
         excerpt::{ExcerptQuery, PageExcerpt},
@@ -7,9 +10,6 @@ use crate::{
     },
     client::{Client, Result},
     control::calls,
-    id::Id,
-    key::PublicKey,
-    page::{genesis::Parameters, name::Name},
 };
 
 /// A page on this machine.
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn an_invalid_delegate_is_left_out() {
-        let key = crate::key::SecretKey::from_seed(&[1; 32]).public();
+        let key = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
         let delegates = vec![(None, 4000), (Some(key), 6000)];
 
         let participant = Participant::from_member(Member { delegates, ..Member::example(key) });

@@ -2,16 +2,15 @@
 //!
 //! Computed from the participants' powers and the thresholds, before a page is founded.
 
-use crate::{
-    governance::{certify::fits_record, seal::quorum, tally::voters_needed},
-    limits::SEAL_IDS_MAX,
-    page::genesis::{Parameters, reaches},
-    text::advice::{Advice, advice},
-    util::{
-        plural::{format_count, format_percent},
-        sort::CompactSort as _,
-    },
+use djdns_base::util::{
+    advice::{Advice, advice},
+    plural::{format_count, format_percent},
+    sort::CompactSort as _,
 };
+use djdns_governance::{
+    certify::fits_record, limits::SEAL_IDS_MAX, seal::quorum, tally::voters_needed,
+};
+use djdns_page::genesis::{Parameters, reaches};
 
 /// The losses that a page survives in the worst case, when the most powerful participants fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

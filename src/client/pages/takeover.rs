@@ -1,14 +1,15 @@
 //! Gets consent before a page takes over a name of the public DNS, or a special name (T2).
 
+use djdns_base::id::Id;
+use djdns_page::{
+    name::Name,
+    outside_use::{OutsideUse, is_reverse_zone},
+};
+
 use crate::{
     api::error::note::ActionNote,
     client::{Client, ClientError, QuestionKind, Result, Risk, signing},
     control::calls,
-    id::Id,
-    page::{
-        name::Name,
-        outside_use::{OutsideUse, is_reverse_zone},
-    },
     text::{founding::warn_if_https_impossible, root_names},
 };
 

@@ -5,14 +5,13 @@
 
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
+
 use crate::{
     api::{excerpt::HistoryQuery, report::history::RowKind},
     client::{Client, Proposal, ProposalState, Result},
     clock,
     control::calls,
-    id::Id,
-    key::PublicKey,
-    util::plural::format_count,
 };
 
 /// The pause between two polls of a daemon (choice: fast enough for a person who waits).

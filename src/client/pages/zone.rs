@@ -2,21 +2,21 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_base::{limits::PAGES_MEMORY_MAX, util::text_file};
+use djdns_page::{
+    entry::Rdata,
+    name::Name,
+    zonefile,
+    zonefile::{EntryCallback, ZoneContents, ZoneError},
+};
+use djdns_store::limits::TOO_LARGE_MESSAGE;
+
 use super::file_format::{FormatGuess, NameListFormat};
 use crate::{
-    client::{
-        Client, ClientError, Result,
-        input::{self, InputLimit},
-    },
-    limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX, PAGES_MEMORY_MAX, TOO_LARGE_MESSAGE},
-    node::memory::{self, MemoryBudget},
-    page::{
-        entry::Rdata,
-        name::Name,
-        zonefile::{self, EntryCallback, ZoneContents, ZoneError},
-    },
+    client::{Client, ClientError, Result, input, input::InputLimit},
+    limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX},
+    node::{memory, memory::MemoryBudget},
     text::name_lists,
-    util::text_file,
 };
 
 /// The text of a zone file (RFC 1035).
@@ -183,7 +183,7 @@ fn report_warnings_with_count(client: &Client, contents: &ZoneContents, entries:
         client.report_omission(format!(
             "left out {} of the zone file that the page cannot hold\n\
              The warnings of a run without --quiet have their numbers. Correct or remove these lines",
-            crate::util::plural::format_count(contents.left_out, "line")
+            djdns_base::util::plural::format_count(contents.left_out, "line")
         ));
     }
     if entries == 0 {

@@ -7,6 +7,17 @@ use std::{
     path::PathBuf,
 };
 
+use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{
+    owners::{OwnerRecord, owned_name_for_record, owner_record_name},
+    petition::{edit::Edit, request::RequestedEntry},
+};
+use djdns_page::{
+    entry::Rdata,
+    name::Owner,
+    record::{PageLink, RecordType},
+};
+
 use crate::{
     api::{
         error::{link::LinkError, owner::OwnerError},
@@ -15,23 +26,8 @@ use crate::{
     client::{
         Change, Client, ClientError, NewRecord, Result,
         pages::zone,
-        propose::{
-            entry::{self, EntryRecordSets},
-            plan::EditPlan,
-            typed,
-        },
+        propose::{entry, entry::EntryRecordSets, plan::EditPlan, typed},
     },
-    governance::{
-        owners::{OwnerRecord, owned_name_for_record, owner_record_name},
-        petition::{edit::Edit, request::RequestedEntry},
-    },
-    key::PublicKey,
-    page::{
-        entry::Rdata,
-        name::Owner,
-        record::{PageLink, RecordType},
-    },
-    util::sort::CompactSort as _,
 };
 
 /// One of the changes in a request.

@@ -3,12 +3,13 @@
 //! The daemon has no identity key. So the watcher, the console or `djdns inbox` signs, with keys that have no passphrase.
 //! Otherwise the equal proposal stays in the member's inbox.
 
+use djdns_base::key::SecretKey;
+use djdns_governance::{ballot::Choice, corrections::REPLACED_REASON};
+
 use crate::{
     api::{error::request::RequestNote, plan::DuplicateProposal},
     client::{Client, Result, keys::ring::Keyring, signing},
     control::calls,
-    governance::{ballot::Choice, corrections::REPLACED_REASON},
-    key::SecretKey,
 };
 
 /// Approves each proposal that equals the user's own grant of the same request. After a failure, the next call tries again.

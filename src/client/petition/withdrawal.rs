@@ -1,12 +1,13 @@
 //! Withdraws a request: its author signs a refusal of each part (G13).
 
+use djdns_base::key::SecretKey;
+use djdns_governance::petition::{Refusal, RefusalBody};
+use djdns_page::entry::Rdata;
+
 use crate::{
     api::petition::PetitionOrigin,
     client::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing},
     control::calls,
-    governance::petition::{Refusal, RefusalBody},
-    key::SecretKey,
-    page::entry::Rdata,
 };
 
 /// The words of a withdrawal, for readers that show it as a refusal.

@@ -2,6 +2,18 @@
 
 use std::path::Path;
 
+use djdns_base::key::SecretKey;
+use djdns_governance::{
+    ballot::Choice,
+    corrections::REPLACED_REASON,
+    petition::{
+        citation::RequestCitation,
+        edit::Edit,
+        request::{PARTS_MAX, RequestedEntry, ZONE_FILE_MARK, is_zone_file_message},
+    },
+};
+use djdns_page::name::Owner;
+
 use super::RequestOptions;
 use crate::{
     api::error::request::{Objector, RequestError},
@@ -12,17 +24,6 @@ use crate::{
     },
     clock,
     control::calls,
-    governance::{
-        ballot::Choice,
-        corrections::REPLACED_REASON,
-        petition::{
-            citation::RequestCitation,
-            edit::Edit,
-            request::{PARTS_MAX, RequestedEntry, ZONE_FILE_MARK, is_zone_file_message},
-        },
-    },
-    key::SecretKey,
-    page::name::Owner,
 };
 
 /// Returns `None` if the page equals the file. The request replaces the key's earlier requests of this kind.

@@ -8,6 +8,13 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{machines::MachineList, presence::Presence};
+use djdns_page::{codec, name::Name};
 use serde::{Deserialize, Serialize};
 
 use super::{assign_sealing_node, drop_departed_delegates, update_sealing_node};
@@ -15,11 +22,6 @@ use crate::{
     api::{draft::Draft, user_files::UserFile},
     client::{Client, Result, gone_machines, keys::ring::Keyring, signing},
     control::calls,
-    governance::{machines::MachineList, presence::Presence},
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::{codec, name::Name},
-    util::collect::CollectTree as _,
 };
 
 /// The most presences that are remembered (choice: people are in a few clubs).
@@ -206,10 +208,11 @@ fn defer_unsafe_node_change(draft: &Draft, newest: &Presence, merged: &mut Prese
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::speakers::OLD_NODE_LOST;
+
     use super::*;
-    use crate::{
-        client::machine_list::remove_machine, governance::speakers::OLD_NODE_LOST, key::SecretKey,
-    };
+    use crate::client::machine_list::remove_machine;
 
     /// S2: a merge lets no second node vote, unless the user has called the first node lost.
     #[test]

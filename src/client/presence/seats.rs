@@ -4,6 +4,9 @@ pub(crate) mod planned;
 
 use std::cmp::Reverse;
 
+use djdns_base::{key::PublicKey, util::advice::Advice};
+use djdns_governance::{limits::PRESENCE_BEACONS_MAX, presence::Presence};
+
 use super::assign_sealing_node;
 use crate::{
     api::{
@@ -21,10 +24,7 @@ use crate::{
         signing::KeyNames,
     },
     control::calls,
-    governance::presence::Presence,
-    key::PublicKey,
-    limits::PRESENCE_BEACONS_MAX,
-    text::{advice::Advice, capitalize, seats as text},
+    text::{capitalize, seats as text},
 };
 
 /// The loan of a seat, after its checks.
@@ -304,10 +304,11 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::speakers::OLD_NODE_LOST;
+
     use super::*;
-    use crate::{
-        client::signing::tests::draft, governance::speakers::OLD_NODE_LOST, key::SecretKey,
-    };
+    use crate::client::signing::tests::draft;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

@@ -8,6 +8,10 @@
 
 use std::path::Path;
 
+use djdns_base::util::plural::{singular_or_plural, to_strings};
+use djdns_governance::corrections::import_reason;
+use djdns_page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile};
+
 use super::{
     batch::{ProposedBatch, format_first_names},
     diff::{self, CurrentEntries, DeletionPolicy, EntryDiff, ZoneFileDiff},
@@ -25,10 +29,7 @@ use crate::{
         pages::{export, zone},
         timeline::PossiblyStaleInput,
     },
-    governance::corrections::import_reason,
-    page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile},
     text::change::undone_work,
-    util::plural::{singular_or_plural, to_strings},
 };
 
 /// Options of [`Client::apply_zone`].

@@ -3,18 +3,20 @@
 //! The command waits up to 5 s for that seal. If a correction needs a slot and no seal can be made yet, the earlier proposal is withdrawn
 //! anyway, and the command lists the changes that have to be repeated after the next seal.
 
+use djdns_base::key::SecretKey;
+use djdns_governance::{
+    limits::BASE_SEAL_AGE_MAX,
+    machines::{MachineLane, MachineList},
+    operation::Track,
+    statement::{Body, Statement},
+};
+
 use crate::{
     api::{draft::Draft, plan::NextSealEffects},
     client::{Client, Result, signing},
     clock,
     control::calls,
-    governance::{
-        machines::{MachineLane, MachineList},
-        operation::Track,
-        statement::{Body, Statement},
-    },
-    key::SecretKey,
-    limits::{BASE_SEAL_AGE_MAX, BASE_SEAL_POLL_INTERVAL, BASE_SEAL_TIMEOUT},
+    limits::{BASE_SEAL_POLL_INTERVAL, BASE_SEAL_TIMEOUT},
 };
 
 /// Causes a seal if the newest seal is old. Returns whether the draft is outdated now.

@@ -1,7 +1,10 @@
 //! The result of changing many names together (G5b).
 
+use djdns_base::{id::Id, util::plural::to_strings};
+use djdns_page::name::Name;
+
 use super::diff::EntryDiff;
-use crate::{api::change::DiffLine, id::Id, page::name::Name, util::plural::to_strings};
+use crate::api::change::DiffLine;
 
 /// Names that are listed in a message (choice: two lines).
 const LISTED_NAMES_MAX: usize = 10;

@@ -2,6 +2,9 @@
 //!
 //! The size of a batch is also limited because each seal counts the votes on the rest of the batch again.
 
+use djdns_base::{key::PublicKey, util::advice::Advice};
+use djdns_governance::{limits::ROSTER_BATCH_MAX, operation::RosterChange};
+
 use super::members::{roster_fingerprint, slots_for_batch};
 use crate::{
     api::problem::InternalProblem,
@@ -9,10 +12,7 @@ use crate::{
         Client, ClientError, ProposalState, Result, keys::ring::Keyring, participant, signing,
     },
     control::calls,
-    governance::operation::RosterChange,
-    key::PublicKey,
-    limits::ROSTER_BATCH_MAX,
-    text::{advice::Advice, member_batch},
+    text::member_batch,
 };
 
 /// How many people one vote covers.

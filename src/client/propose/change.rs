@@ -1,6 +1,8 @@
 //! The changes that a participant can propose.
 
-use crate::{client::KeyRef, page::record::RecordType};
+use djdns_page::record::RecordType;
+
+use crate::client::KeyRef;
 
 /// A change of a page.
 ///

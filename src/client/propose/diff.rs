@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::key::PublicKey;
+use djdns_governance::owners::{OwnerRecord, owned_name_for_record};
+use djdns_page::{
+    change::ChangeKind,
+    delta::find_record_set,
+    entry::{RecordSet, RecordSets},
+    name::{Name, Owner},
+    record::RecordType,
+};
+
 use super::entry;
 use crate::{
     api::{change::DiffLine, error::action::ActionError},
-    governance::owners::{OwnerRecord, owned_name_for_record},
-    key::PublicKey,
-    page::{
-        change::ChangeKind,
-        delta::find_record_set,
-        entry::{RecordSet, RecordSets},
-        name::{Name, Owner},
-        record::RecordType,
-    },
     text::change::diff::format_records,
 };
 
@@ -200,8 +201,10 @@ fn format_record_lines(owner: &Owner, sets: &[RecordSet]) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::zonefile;
+
     use super::*;
-    use crate::{id::Id, page::zonefile};
 
     fn compare(
         page: &Name,
@@ -233,7 +236,7 @@ mod tests {
 
     fn check(before: &str, after: &str, expect: &[&str]) {
         let difference = compare(&ct(), page(before), zone(after)).unwrap();
-        let lines = crate::util::plural::to_strings(
+        let lines = djdns_base::util::plural::to_strings(
             difference.entries.iter().flat_map(EntryDiff::to_diff_lines),
         );
         assert_eq!(lines, expect);

@@ -1,19 +1,20 @@
 //! Edits of one entry's record sets, for `set`, `add`, `delete` and `link`.
 
-pub(crate) use crate::governance::owners::plan::linked_page;
+use djdns_base::id::Id;
+use djdns_beacon::{Code, join_link_strings, texts_of_record, web_address::WebAddress};
+use djdns_governance::known_seal::KnownSeal;
+pub(crate) use djdns_governance::owners::plan::linked_page;
+use djdns_page::{
+    entry::{Rdata, RecordSet, RecordSets},
+    name::{Name, Owner, to_ascii},
+    rdata,
+    record::{PageLink, RecordType},
+    zonefile::TTL_DEFAULT,
+};
+
 use crate::{
     api::error::{action::ActionError, link::LinkError},
-    beacon::{Code, join_link_strings, texts_of_record, web_address::WebAddress},
     client::{Client, ClientError, Result},
-    governance::known_seal::KnownSeal,
-    id::Id,
-    page::{
-        entry::{Rdata, RecordSet, RecordSets},
-        name::{Name, Owner, to_ascii},
-        rdata,
-        record::{PageLink, RecordType},
-        zonefile::TTL_DEFAULT,
-    },
 };
 
 /// The record sets at one owner.

@@ -2,6 +2,13 @@
 
 use std::net::IpAddr;
 
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, Owner},
+    outside_use::is_reverse_zone,
+    record::RecordType,
+};
+
 use super::{
     entry,
     plan::{EditPlan, Submitted},
@@ -10,12 +17,6 @@ use super::{
 use crate::{
     api::plan::PageToChange,
     client::{Client, ClientError, ProposeOptions, Result},
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, Owner},
-        outside_use::is_reverse_zone,
-        record::RecordType,
-    },
     text::{change::diff::format_rdata, record_kinds::encode_txt_rdata},
 };
 

@@ -2,6 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    ballot::Choice,
+    corrections::REPLACED_REASON,
+    known_seal::find_seal_only_change,
+    operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
+    owners::{
+        AuthorRelation, OwnerRegistry, owned_name_for_record, plan,
+        plan::{GrantBatchPlan, RelinkRequest, RequestSkipReason, VerifiedRequest},
+    },
+    petition::{JoinPetition, Petition, citation::RequestCitation, edit::Edit},
+    statement::Statement,
+};
+use djdns_page::name::Owner;
+
 use super::{
     batch::{NameChange, ProposedBatch},
     diff::EntryDiff,
@@ -20,21 +35,6 @@ use crate::{
         Client, ClientError, ErrorKind, PetitionState, Proposal, ProposalState, Result, signing,
     },
     control::calls,
-    governance::{
-        ballot::Choice,
-        corrections::REPLACED_REASON,
-        known_seal::find_seal_only_change,
-        operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
-        owners::{
-            AuthorRelation, OwnerRegistry, owned_name_for_record, plan,
-            plan::{GrantBatchPlan, RelinkRequest, RequestSkipReason, VerifiedRequest},
-        },
-        petition::{JoinPetition, Petition, citation::RequestCitation, edit::Edit},
-        statement::Statement,
-    },
-    id::Id,
-    key::SecretKey,
-    page::name::Owner,
 };
 
 /// The result of granting requests together.

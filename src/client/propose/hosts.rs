@@ -5,6 +5,9 @@ mod lines;
 
 use std::{collections::BTreeSet, fmt::Write, path::Path};
 
+use djdns_base::util::{plural::format_count, text_file};
+use djdns_page::{limits::TTL_SECONDS_MAX, name::Name, zonefile, zonefile::TTL_DEFAULT};
+
 use self::{
     endings::{CommonSuffix, SuffixMapping},
     lines::{NameListRecord, ParsedNameList, RdataField},
@@ -12,13 +15,7 @@ use self::{
 use super::batch::format_first_names;
 use crate::{
     client::{Client, ClientError, QuestionKind, Result, pages::file_format::NameListFormat},
-    limits::TTL_SECONDS_MAX,
-    page::{
-        name::Name,
-        zonefile::{self, TTL_DEFAULT},
-    },
     text::name_lists as text,
-    util::{plural::format_count, text_file},
 };
 
 /// What happens to the names of a list that end in one public domain.

@@ -9,23 +9,26 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    ballot::Choice,
+    limits::{BALLOT_ROWS_MAX, ROSTER_BATCH_MAX},
+    operation::{Change, NewParticipant, RosterChange, SetRoster, Track},
+    petition::JoinPetition,
+    statement::Statement,
+};
+use djdns_page::name::Name;
+
 use super::proposer::Proposer;
 use crate::{
     api::{draft::Draft, error::action::SlotIncreaseProposal, report::effect::fingerprint},
     client::{Client, ClientError, ProposeOptions, Result, participant, signing},
     control::calls,
-    governance::{
-        ballot::Choice,
-        operation::{Change, NewParticipant, RosterChange, SetRoster, Track},
-        petition::JoinPetition,
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::{BALLOT_ROWS_MAX, ROSTER_BATCH_MAX},
-    page::name::Name,
     text::display_domain,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// One person's change.

@@ -1,15 +1,15 @@
 //! Approves an open proposal in place of an equal new proposal, since only one of them could take effect.
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    ballot::strip_reason_marks,
+    corrections::{addition_reason, coauthor_reason},
+};
+use djdns_page::record::RecordType;
+
 use crate::{
     api::error::note::{ActionNote, DuplicateApproval},
     client::{Client, Result},
-    governance::{
-        ballot::strip_reason_marks,
-        corrections::{addition_reason, coauthor_reason},
-    },
-    id::Id,
-    key::SecretKey,
-    page::record::RecordType,
 };
 
 /// Approves an open operation as its co-author, with the reason `approval`, and says that it was proposed already.

@@ -15,6 +15,19 @@ mod steps;
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::{plural::format_count, sort::CompactSort as _},
+};
+use djdns_governance::petition::request::{PARTS_MAX, RequestedEntry};
+use djdns_page::{
+    delta::{EntryDelta, find_record_set, revision::RevisionBasis},
+    name::{Name, Owner},
+    record::RecordType,
+    relations::find_occluding_type,
+    renaming::open::OpenRename,
+};
+
 use self::{proposal::SingleOrBatch, request::PendingRequests, steps::EntryPlanStep};
 pub(crate) use self::{proposal::count_free_slots, request::RequestEdit, steps::NameEdit};
 use super::{
@@ -31,16 +44,6 @@ use crate::{
         signing,
     },
     control::calls,
-    governance::petition::request::{PARTS_MAX, RequestedEntry},
-    key::{PublicKey, SecretKey},
-    page::{
-        delta::{EntryDelta, find_record_set, revision::RevisionBasis},
-        name::{Name, Owner},
-        record::RecordType,
-        relations::find_occluding_type,
-        renaming::open::OpenRename,
-    },
-    util::{plural::format_count, sort::CompactSort as _},
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).

@@ -1,5 +1,14 @@
 //! Signs and submits one change of participants, parameters or links (Track 2), with the proposer's approval.
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    ballot::Choice,
+    operation::{Change, RosterChange, Track},
+    owners::owner_record_name,
+    statement::Statement,
+};
+use djdns_page::name::{Name, Owner};
+
 use super::{base, entry, open_already, plan::EditPlan, track2};
 use crate::{
     api::{
@@ -8,15 +17,6 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, signing},
     control::{calls, calls::people},
-    governance::{
-        ballot::Choice,
-        operation::{Change, RosterChange, Track},
-        owners::owner_record_name,
-        statement::Statement,
-    },
-    id::Id,
-    key::SecretKey,
-    page::name::{Name, Owner},
 };
 
 /// A page and the identity that proposes there.

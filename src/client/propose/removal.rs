@@ -1,5 +1,7 @@
 //! Removes a name together with the names below it.
 
+use djdns_page::name::Owner;
+
 use super::{
     batch::ProposedBatch,
     entry,
@@ -9,7 +11,6 @@ use crate::{
     api::excerpt::{ExcerptQuery, ExcerptSubject},
     client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
-    page::name::Owner,
 };
 
 /// Names in one response (choice: few names have more below them).

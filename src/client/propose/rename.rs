@@ -2,6 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::util::{plural::to_strings, sort::CompactSort as _};
+use djdns_governance::owners::owned_name_for_record;
+use djdns_page::{
+    entry::RecordSet,
+    name::{Name, Owner},
+    rdata::ServiceRecord,
+    record::RecordType,
+    relations::find_targets_in_page,
+    renaming,
+};
+
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::{self, EntryRecordSets},
@@ -13,17 +24,7 @@ use crate::{
     api::error::plan::{PlanError, PlanNote},
     client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
-    governance::owners::owned_name_for_record,
-    page::{
-        entry::RecordSet,
-        name::{Name, Owner},
-        rdata::ServiceRecord,
-        record::RecordType,
-        relations::find_targets_in_page,
-        renaming,
-    },
     text::display_domain,
-    util::{plural::to_strings, sort::CompactSort as _},
 };
 
 /// The old and the new name of a rename, as whole names.

@@ -24,6 +24,16 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    operation::RosterChange, owners::owned_name_for_record, petition::JoinPetition,
+};
+use djdns_page::{
+    delta::{EntryDelta, find_record_set},
+    name::Owner,
+    record::RecordType,
+};
+
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::EntryRecordSets,
@@ -37,14 +47,7 @@ use crate::{
         people::{ProposalSetback, ProposalWithSetback, ProposedChange},
     },
     client::{Client, ClientError, Proposal, Result, Risk, keys::ring::Keyring, signing},
-    control::calls::{self, people},
-    governance::{operation::RosterChange, owners::owned_name_for_record, petition::JoinPetition},
-    key::PublicKey,
-    page::{
-        delta::{EntryDelta, find_record_set},
-        name::Owner,
-        record::RecordType,
-    },
+    control::{calls, calls::people},
     text::{
         change::{diff::format_rdata, format_key},
         truncate_with_length,
@@ -83,7 +86,7 @@ impl Client {
     /// [`Client::list_setbacks`] of these keys.
     pub(crate) fn list_setbacks_for_keys(
         &mut self,
-        authors: Vec<crate::key::RawKey>,
+        authors: Vec<djdns_base::key::RawKey>,
     ) -> Result<Vec<ProposalWithSetback>> {
         if authors.is_empty() {
             return Ok(Vec::new());
@@ -293,8 +296,9 @@ fn reapply_change(
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::{entry::RecordSets, name::Name};
+
     use super::*;
-    use crate::page::{entry::RecordSets, name::Name};
 
     #[test]
     fn a_change_is_redone_on_the_present_records() {

@@ -2,6 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::{RecordSet, RecordSets},
+    name::{Name, Owner},
+};
+
 use super::{
     batch::ProposedBatch,
     diff::EntryDiff,
@@ -18,12 +24,7 @@ use crate::{
     },
     client::{Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames},
     control::calls,
-    id::Id,
     limits::REVIEW_VALUES_MAX,
-    page::{
-        entry::{RecordSet, RecordSets},
-        name::{Name, Owner},
-    },
     text::{change::domain_name_part, plain_text::sanitize, sentence::words},
 };
 
@@ -296,8 +297,9 @@ impl OverwrittenRecords {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::{record::RecordType, zonefile};
+
     use super::*;
-    use crate::page::{record::RecordType, zonefile};
 
     fn ct() -> Name {
         Name::parse("ct").unwrap()

@@ -1,5 +1,8 @@
 //! Changes a name as a whole, from the state that its author has seen to the state that she wants.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{delta::revision::Revision, entry::RecordSets, name::Owner};
+
 use super::{
     entry::EntryRecordSets,
     plan::{EditPlan, NameEdit, NameState, RequestEdit, Submitted},
@@ -8,9 +11,6 @@ use super::{
 use crate::{
     api::error::plan::PlanError,
     client::{Client, ClientError, Petition, ProposalState, Result},
-    id::Id,
-    key::PublicKey,
-    page::{delta::revision::Revision, entry::RecordSets, name::Owner},
 };
 
 /// What a revision has become.

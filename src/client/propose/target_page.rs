@@ -2,16 +2,17 @@
 
 use std::path::Path;
 
+use djdns_page::{
+    name::{Name, Owner},
+    record::RecordType,
+    zonefile::DeclaredOrigin,
+};
+
 use crate::{
     api::{error::plan::PlanError, lookup::ResponseCode, plan::PageToChange},
     client::{Client, ClientError, ProposeOptions, Result},
     control::calls,
     demo,
-    page::{
-        name::{Name, Owner},
-        record::RecordType,
-        zonefile::DeclaredOrigin,
-    },
     text::{display_domain, record_kinds::explain_name_outside_pages},
 };
 

@@ -1,14 +1,13 @@
 //! Builds Track 2 operations: participants, parameters, and links of subpages (G4).
 
+use djdns_base::{id::Id, key::Signature, util::pasted};
+use djdns_governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance};
+use djdns_page::name::Owner;
+
 use super::entry;
 use crate::{
     api::{draft::Draft, error::action::ActionError},
     client::{ClientError, Result},
-    governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance},
-    id::Id,
-    key::Signature,
-    page::name::Owner,
-    util::pasted,
 };
 
 /// Parses an acceptance code. The node checks its key and page.
@@ -58,12 +57,11 @@ pub(crate) fn build_relink_change(draft: &Draft, owner: Owner, page: Vec<Id>) ->
 
 #[cfg(test)]
 mod tests {
+    use djdns_governance::operation::NewParticipant;
+    use djdns_page::{genesis::Parameters, name::Name};
+
     use super::*;
-    use crate::{
-        client::ErrorKind,
-        governance::operation::NewParticipant,
-        page::{genesis::Parameters, name::Name},
-    };
+    use crate::client::ErrorKind;
 
     fn draft() -> Draft {
         let mut sets = Vec::new();
@@ -100,8 +98,8 @@ mod tests {
 
     #[test]
     fn additions_build_on_each_other() {
-        let key = crate::key::SecretKey::from_seed(&[9; 32]);
-        let acceptance = crate::governance::operation::accept(&Id::ZERO, &key);
+        let key = djdns_base::key::SecretKey::from_seed(&[9; 32]);
+        let acceptance = djdns_governance::operation::accept(&Id::ZERO, &key);
         let new = NewParticipant { key: key.public().raw(), power: 1, acceptance };
         let parent = |draft: &Draft, change| build_roster_change(draft, change).parent();
         let add = || RosterChange::Add(new.clone());

@@ -17,19 +17,23 @@ pub(crate) mod text;
 
 use std::net::IpAddr;
 
+use djdns_base::util::{
+    advice::advice,
+    text_file::{LookAlike, look_alike},
+};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, NameRefusal, Owner, to_ascii},
+    rdata,
+    rdata::Token,
+    record::RecordType,
+};
+
 use self::text::TypedText;
 use super::{entry, plan::EditPlan};
 use crate::{
     api::links::NewLink,
     client::{Client, ClientError, Result, pages::file_format::is_reverse_zone},
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, NameRefusal, Owner, to_ascii},
-        rdata::{self, Token},
-        record::RecordType,
-    },
-    text::advice::advice,
-    util::text_file::{LookAlike, look_alike},
 };
 
 /// Reads a record for `owner`, and checks that it can answer.

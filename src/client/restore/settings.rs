@@ -1,9 +1,10 @@
 //! Adapts the settings in a backup to the system that restores them.
 
+use djdns_os::platform::Platform;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::{config::paths, os::platform::Platform};
+use crate::config::paths;
 
 /// The settings that are paths.
 #[derive(Default, Deserialize)]

@@ -6,11 +6,12 @@
 
 use std::time::Duration;
 
+use djdns_base::time::Tick;
+
 use crate::{
     api::failure::Failure,
     clock,
     control::{call::Call, client::Client as Connection, greeting::Greeting},
-    time::Tick,
 };
 
 /// The pause after which a connection is tested before it is used (choice: shorter than a restart of the daemon).

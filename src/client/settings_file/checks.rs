@@ -11,20 +11,24 @@ use std::{
     sync::Arc,
 };
 
+use djdns_os::{path_error, permissions, port_owner, systemd};
+use djdns_store::{Store, disk::RealDisk};
+
 use super::SettingChange;
 use crate::{
     client::{
         Client, ClientError, Result, location::service_dir, session::read_env_var,
         untouched::has_only_pristine_demo,
     },
-    clock,
-    config::{self, Config, ConfigError},
+    clock, config,
+    config::{Config, ConfigError},
     daemon::certificate,
     limits::CONFIG_BYTES_MAX,
     node,
-    os::{path_error, permissions, port_owner, systemd},
-    store::{Store, disk::RealDisk},
-    text::settings_file::{self as text, AbandonedDataDir, DirState},
+    text::{
+        settings_file as text,
+        settings_file::{AbandonedDataDir, DirState},
+    },
 };
 
 /// The next text of a configuration file.

@@ -6,12 +6,12 @@
 
 use std::{fs, path::Path};
 
+use djdns_base::{id::Id, util::plural::to_strings};
+use djdns_page::name::Name;
+
 use crate::{
     api::user_files::UserFile,
     client::{Client, Result, user_files::lock::UserFilesLock},
-    id::Id,
-    page::name::Name,
-    util::plural::to_strings,
 };
 
 /// The most folders that are kept (choice: far more sites than a person has).

@@ -3,11 +3,11 @@
 //! The file `seen` in the key directory has a page id, a key and a height on each line, newest first. It is a cache: without it,
 //! the inbox lists the changes since her admission again.
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use crate::{
     api::{timeline::SeenHeight, user_files::UserFile},
     client::{Client, Result, user_files::lock::UserFilesLock},
-    id::Id,
-    key::PublicKey,
 };
 
 /// The most marks that are kept (choice: far more clubs than a person has).

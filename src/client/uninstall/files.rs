@@ -5,17 +5,18 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::key::PublicKey;
+use djdns_os::file_system;
+use djdns_store::{
+    atomic_file::NEW_SUFFIX,
+    files::FileSpec,
+    lock::{DataDirLock, LockError},
+};
+
 use crate::{
     api::user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
     client::{ClientError, Result, session::LOCK_RETRY_DELAY},
     clock,
-    key::PublicKey,
-    os::file_system,
-    store::{
-        atomic_file::NEW_SUFFIX,
-        files::FileSpec,
-        lock::{DataDirLock, LockError},
-    },
     text::error::action::UNINSTALLER_LOCK_HOLDER,
 };
 
@@ -150,7 +151,7 @@ mod tests {
 
     #[test]
     fn a_replaced_key_is_deleted_with_the_keys() {
-        let key = crate::key::SecretKey::from_seed(&[1; 32]).public().short_form();
+        let key = djdns_base::key::SecretKey::from_seed(&[1; 32]).public().short_form();
         assert!(is_own_key_dir_file(Path::new("keys"), &format!("ann.{key}.replaced")));
         assert!(!is_own_key_dir_file(Path::new("keys"), "notes.txt.replaced"));
     }

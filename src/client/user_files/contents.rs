@@ -1,5 +1,8 @@
 //! Checks the contents of the user's files, and takes the files of a backup.
 
+use djdns_base::{id::Id, util::text_file};
+use djdns_governance::owners::rule::AutoApprovalLog;
+
 use super::lock::UserFilesLock;
 use crate::{
     api::user_files::UserFile,
@@ -7,20 +10,12 @@ use crate::{
         Client, Result,
         founding::reminders::JoinReminder,
         grants::pending::PendingRemoval,
-        keys::{
-            copies, known,
-            people::{self, AddressBook},
-            retired::RetiredKeys,
-            ring::Keyring,
-        },
+        keys::{copies, known, people, people::AddressBook, retired::RetiredKeys, ring::Keyring},
         notices::settings::NoticeSettings,
         presence::merge,
         seats::planned,
         timeline::{folders, seen},
     },
-    governance::owners::rule::AutoApprovalLog,
-    id::Id,
-    util::text_file,
 };
 
 impl UserFile {

@@ -8,12 +8,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::mutex;
+use djdns_os::{file_system, permissions};
+
 use crate::{
     api::user_files::LOCK_FILE,
     client::{Client, ClientError, Result},
     clock,
-    os::{file_system, permissions},
-    util::mutex,
 };
 
 /// Attempts to get the lock, and the pause between them (choice: 30 s, for many commands that each sync a slow disk).

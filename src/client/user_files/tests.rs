@@ -25,7 +25,7 @@ fn user(home: &Path) -> Client {
     client.save_planned_loan(Id::ZERO, old, choice).unwrap();
     let replacement = copies::PendingReplacement { page, old, new, name: None };
     copies::update_recovery_state(&client, |state| state.replacements.push(replacement));
-    let friend = crate::key::SecretKey::from_seed(&[1; 32]).public();
+    let friend = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
     client.remember_lost_machine(friend).unwrap();
     client.write_user_file(UserFile::People, format!("{friend} ben\n").as_bytes()).unwrap();
     client.write_user_file(UserFile::NoticeSettings, br#"{"club":"club"}"#).unwrap();

@@ -1,5 +1,6 @@
 //! The chart of who carries how much of a page's votes. It is a table with a bar in each row, so it needs no separate text.
 
+use djdns_base::util::plural::format_percent;
 use maud::{Html, html};
 
 use crate::{
@@ -9,7 +10,6 @@ use crate::{
         proposals::SentenceRenderer,
     },
     text::vote_flow::format_share,
-    util::plural::format_percent,
 };
 
 pub(crate) fn render_vote_weight_chart(

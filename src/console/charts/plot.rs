@@ -2,12 +2,10 @@
 //!
 //! Coordinates are percentages, so a chart fills any width while its text keeps its size. It needs no script.
 
+use djdns_base::time::date;
 use maud::{Html, html};
 
-use crate::{
-    console::{markup::format_number, ui},
-    time::date,
-};
+use crate::console::{markup::format_number, ui};
 
 /// Hours between two labels of the time axis.
 const HOURS_PER_LABEL: usize = 6;

@@ -3,6 +3,8 @@
 mod rows;
 mod ttls;
 
+use djdns_base::util::plural::to_strings;
+use djdns_page::{delta::find_record_set, name::Owner, record::RecordType};
 use maud::{Html, html};
 
 use self::rows::{FormRows, ROWS_SHOWN, RowRenderer};
@@ -24,18 +26,14 @@ use crate::{
             StatusTone, build_url, format_count, render_domain_name, render_untrusted_text,
             sanitize,
         },
-        name_form::{self, NameInput},
+        name_form,
+        name_form::NameInput,
         proposals::hidden_field,
-        ui::{self, Icon, equivalent_command, icon},
+        ui,
+        ui::{Icon, equivalent_command, icon},
     },
     hooks::Features,
-    page::{delta::find_record_set, name::Owner, record::RecordType},
-    text::{
-        change::full_name,
-        display_domain,
-        record_kinds::{self, RecordFormKind},
-    },
-    util::plural::to_strings,
+    text::{change::full_name, display_domain, record_kinds, record_kinds::RecordFormKind},
 };
 
 /// The name that a form edits.

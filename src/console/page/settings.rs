@@ -1,5 +1,6 @@
 //! The facts about a page, and the forms that leave it and that remove it from this machine.
 
+use djdns_base::{key::PublicKey, util::plural::join_displayed};
 use maud::{Html, html};
 
 use super::DisplayedPage;
@@ -12,10 +13,9 @@ use crate::{
             StatusTone, format_number, render_domain_name, render_timestamp, render_untrusted_text,
         },
         proposals::hidden_field,
-        ui::{self, Icon, equivalent_command, icon},
+        ui,
+        ui::{Icon, equivalent_command, icon},
     },
-    key::PublicKey,
-    util::plural::join_displayed,
 };
 
 /// `signers` are some of the `count` participants whose machines signed the newest seal.

@@ -1,5 +1,6 @@
 //! The table of a page's names, with its search.
 
+use djdns_page::{name::Owner, record::RecordType};
 use maud::{Html, html};
 
 use super::DisplayedPage;
@@ -14,10 +15,10 @@ use crate::{
             render_untrusted_text, sanitize,
         },
         proposals::hidden_field,
-        ui::{self, Icon, equivalent_command, icon},
+        ui,
+        ui::{Icon, equivalent_command, icon},
     },
     hooks::Features,
-    page::{name::Owner, record::RecordType},
     text::change::full_name,
 };
 

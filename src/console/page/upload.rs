@@ -1,5 +1,6 @@
 //! The forms that add a site or music from a folder. `assets/upload.js` sends the files.
 
+use djdns_page::name::Owner;
 use maud::{Html, html};
 
 use super::{DisplayedPage, editor};
@@ -10,9 +11,9 @@ use crate::{
         form::FormState,
         markup::{StatusTone, render_sentence, sanitize},
         proposals::hidden_field,
-        ui::{self, Icon, equivalent_command},
+        ui,
+        ui::{Icon, equivalent_command},
     },
-    page::name::Owner,
 };
 
 pub(super) fn site_view(

@@ -4,6 +4,9 @@
 //! votes, the missing votes depend on who votes, so the card has a range or an estimate. A requested album or site can be previewed only
 //! once a member has proposed it.
 
+use djdns_base::{key::PublicKey, time::left};
+use djdns_governance::owners::owned_name_for_record;
+use djdns_page::name::Owner;
 use maud::{Html, html};
 
 use super::{
@@ -23,12 +26,12 @@ use crate::{
         requests::render_request_badge,
         ui::{avatar, collapsible, equivalent_command, notice},
     },
-    governance::owners::owned_name_for_record,
     hooks::Features,
-    key::PublicKey,
-    page::name::Owner,
-    text::{request, review::standing, sentence::words},
-    time::left,
+    text::{
+        request,
+        review::standing,
+        sentence::{ReaderContext, words},
+    },
 };
 
 /// The data that the cards of one page share.
@@ -183,7 +186,7 @@ impl CardRenderer<'_, '_> {
     fn render_warnings(&self, operation: &Proposal) -> Html {
         use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
         let state = operation.state;
-        let reader = self.console.people.reader();
+        let reader = ReaderContext::new(self.console.people);
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
             @if let Some(warning) = &operation.quorum_warning { (render_advice(StatusTone::Notice, &standing::describe_quorum_warning(warning, reader))) }

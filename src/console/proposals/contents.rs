@@ -1,5 +1,7 @@
 //! The contents of a proposal besides its sentence: its parts and consequences, and records.
 
+use djdns_base::id::Id;
+use djdns_page::change::ChangeKind;
 use maud::{Html, html};
 
 use super::SentenceRenderer;
@@ -13,8 +15,6 @@ use crate::{
         markup::{StatusTone, render_untrusted_text},
         ui::{Icon, icon, notice},
     },
-    id::Id,
-    page::change::ChangeKind,
     text::change::diff,
 };
 

@@ -1,5 +1,7 @@
 //! The forms that vote on a proposal and decide a request, and the fields that every signed form has.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::ballot::Choice;
 use maud::{Html, html};
 
 use super::SentenceRenderer;
@@ -11,8 +13,6 @@ use crate::{
         markup::{StatusTone, render_untrusted_text},
         ui::{Icon, icon, labelled_field},
     },
-    governance::ballot::Choice,
-    key::PublicKey,
 };
 
 /// A field that is not shown.

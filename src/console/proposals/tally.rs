@@ -1,5 +1,6 @@
 //! The votes on a proposal as people: who agreed, who is against, who is missing, and how many more are needed.
 
+use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
 use super::{SentenceRenderer, contents::render_voter_reasons};
@@ -9,7 +10,6 @@ use crate::{
         markup::render_untrusted_text,
         ui::{Icon, icon, progress_bar},
     },
-    key::PublicKey,
     text::sentence::{format_number, format_number_with_noun},
 };
 

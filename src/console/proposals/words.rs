@@ -1,5 +1,9 @@
 //! Renders the daemon's sentences with the names that the user knows.
 
+use djdns_base::{
+    key::PublicKey,
+    util::{advice::Advice, people::DisplayNames},
+};
 use maud::{Html, html};
 
 use crate::{
@@ -9,8 +13,7 @@ use crate::{
         markup::{StatusTone, render_sentence, sentence_case},
         ui::{collapsible, notice},
     },
-    key::PublicKey,
-    text::{advice::Advice, people::DisplayNames, sentence::ReaderContext},
+    text::sentence::ReaderContext,
 };
 
 /// The names by which the console calls people. A user with one key is "you".
@@ -97,7 +100,7 @@ mod tests {
         let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
         let text = words![SentencePart::Person(ann), " adds ", quoted];
         assert_eq!(
-            SentenceRenderer(people.reader()).render_text(&text).into_string(),
+            SentenceRenderer(ReaderContext::new(&people)).render_text(&text).into_string(),
             "<bdi>ann</bdi> adds <bdi class=\"named\">“&lt;b&gt;did:key:z1\u{fffd}”</bdi>"
         );
     }

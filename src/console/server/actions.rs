@@ -75,15 +75,19 @@ pub(crate) fn parse(
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use djdns_base::id::Id;
+    use djdns_beacon::Invitation;
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{beacon::Invitation, console::FormFields, id::Id, page::name::Name};
+    use crate::console::FormFields;
 
     /// The equivalent command of a form.
     pub(crate) fn parsed(form: &str) -> Result<String, FormRefusal> {
         let keys = [("ann", false), ("safe", true)].map(|(name, locked)| {
             OwnKey::new(
                 name.to_owned(),
-                crate::key::SecretKey::from_seed(&[1; 32]).public(),
+                djdns_base::key::SecretKey::from_seed(&[1; 32]).public(),
                 locked,
             )
         });

@@ -2,12 +2,12 @@
 
 use std::sync::{Arc, Mutex};
 
+use djdns_base::util::{advice::Advice, mutex::lock};
+
 use super::uploads::Upload;
 use crate::{
     client::{ClientError, HASHING_TASK, NoteKind, Passphrase, Result, Ui},
     console::ActionNotes,
-    text::advice::Advice,
-    util::mutex::lock,
 };
 
 /// Supplies the form's passphrase and collects notes. It cannot wait for a reply, so consent is deferred.

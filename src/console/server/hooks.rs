@@ -1,5 +1,6 @@
 //! What the console's server needs from features.
 
+use djdns_page::name::Name;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
@@ -7,7 +8,6 @@ use super::submission::FormSubmission;
 use crate::{
     client::{Client, Result},
     console::{FormFields, MachineDnsSetup, server::submission::FormParseResult},
-    page::name::Name,
 };
 
 /// Implemented by [`crate::hooks::Features`].

@@ -9,6 +9,8 @@ use std::{
     thread,
 };
 
+use djdns_base::util::mutex::lock;
+
 use crate::{
     client::{
         Client, ClientError, ErrorKind, Id, JoinRequest, Options, Result, dht_entry,
@@ -16,7 +18,6 @@ use crate::{
     },
     clock,
     console::PendingJoin,
-    util::mutex::lock,
 };
 
 /// The requests that are in progress. Clones share their state.

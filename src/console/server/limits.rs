@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::limits::MIB;
+use djdns_base::limits::MIB;
 
 /// Bytes of a form (choice: the largest entry, as it is served, as it is shown, and as it is typed with escapes).
 pub(crate) const FORM_BYTES_MAX: usize = 2 * MIB;

@@ -1,5 +1,7 @@
 //! The console at the daemon's own address: it shows, and signs nothing.
 
+use djdns_base::time::Timestamp;
+use djdns_http::PageRequest;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
@@ -7,8 +9,6 @@ use crate::{
     client::{Client, signing::KeyNames},
     console::{Console, FormFields, response},
     daemon::handlers::session::NodeSession,
-    http::PageRequest,
-    time::Timestamp,
 };
 
 /// The page or file at a path, made with a session of the daemon. `None` if the console has none.

@@ -6,6 +6,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::{Tick, Timestamp},
+    util::mutex::lock,
+};
+use djdns_http::{
+    SiteHandler, limits::HTTP_BODY_BYTES_MAX, plain_text_response, refuse_bad_host_or_prefetch,
+    request_host,
+};
 use http_body_util::Full;
 use hyper::{
     Method, Request as HttpRequest, Response, StatusCode,
@@ -33,10 +41,6 @@ use crate::{
         recovery, response, uninstall,
     },
     hooks::Features,
-    http::{SiteHandler, plain_text_response, refuse_bad_host_or_prefetch, request_host},
-    limits::HTTP_BODY_BYTES_MAX,
-    time::{Tick, Timestamp},
-    util::mutex::lock,
 };
 
 /// The console of one user.

@@ -5,6 +5,8 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::util::advice::Advice;
+
 use super::{
     command_line::{CommandLine, abbreviate_if_id},
     uploads::Upload,
@@ -15,7 +17,6 @@ use crate::{
         SignOptions, parse,
     },
     console::{FormFields, build_url},
-    text::advice::Advice,
 };
 
 /// The action of a valid form. It returns the result in plain sentences, one on each line.

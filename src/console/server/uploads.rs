@@ -20,14 +20,14 @@ use std::{
     },
 };
 
+use djdns_base::{time::Tick, util::mutex::lock};
+use djdns_http::plain_text_response;
 use folder::UploadFolder;
 use http_body_util::Full;
 use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
 use super::limits::{UPLOAD_IDLE_TIMEOUT, UPLOADS_MAX};
-use crate::{
-    console::FormFields, http::plain_text_response, random, time::Tick, util::mutex::lock,
-};
+use crate::{console::FormFields, random};
 
 /// The uploads of one console.
 pub(crate) struct Uploads {

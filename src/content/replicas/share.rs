@@ -12,16 +12,18 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use crate::{content::claims::FileClaim, id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+
+use crate::claims::FileClaim;
 
 /// The files that are fetched before the peers are asked again (choice: a few albums).
-pub(crate) const COPIES_PER_CHECK: usize = 64;
+pub const COPIES_PER_CHECK: usize = 64;
 /// A file with fewer copies is rare: the loss of one machine would lose the file.
 const RARE_COPIES_THRESHOLD: usize = 2;
 
 /// A file that the page lists.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ListedFile {
+pub struct ListedFile {
     pub root: Id,
     pub size: u64,
     pub is_cover: bool,
@@ -31,7 +33,7 @@ pub(crate) struct ListedFile {
 
 /// This node or a peer, with its claims about the page's files.
 #[derive(Clone, Debug)]
-pub(crate) struct ReplicaHolder {
+pub struct ReplicaHolder {
     pub key: PublicKey,
     /// The number of copies that it aims at. 0 if it keeps none.
     pub copies: usize,
@@ -47,7 +49,7 @@ pub(crate) struct ReplicaHolder {
 
 /// How many bytes this node's copies of the page may take in all.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ReplicaCapacity {
+pub struct ReplicaCapacity {
     /// The user's limit.
     pub limit: u64,
     /// What the disk allows if caches give way.
@@ -58,7 +60,7 @@ pub(crate) struct ReplicaCapacity {
 
 /// What a keeper does next. Files are named by their roots.
 #[derive(Debug, Default)]
-pub(crate) struct ReplicationPlan {
+pub struct ReplicationPlan {
     /// The copies to delete, before any file is taken.
     pub drop: Vec<Id>,
     /// The files to keep from now on, with the rarest first.
@@ -73,7 +75,7 @@ pub(crate) struct ReplicationPlan {
 
 /// The copies that exceed a limit which the user has just lowered.
 #[derive(Debug, Default)]
-pub(crate) struct ExcessCopies {
+pub struct ExcessCopies {
     /// The copies of files that a member keeps too.
     pub replicated: Vec<Id>,
     /// The copies that may be the last.
@@ -103,7 +105,7 @@ struct SpareCopy {
 
 impl ReplicaHolder {
     /// An online node without files and without free space.
-    pub(crate) fn new(key: PublicKey, copies: usize) -> ReplicaHolder {
+    pub fn new(key: PublicKey, copies: usize) -> ReplicaHolder {
         ReplicaHolder {
             key,
             copies,
@@ -114,12 +116,12 @@ impl ReplicaHolder {
         }
     }
 
-    pub(crate) fn claim_for(&self, root: &Id) -> FileClaim {
+    pub fn claim_for(&self, root: &Id) -> FileClaim {
         self.claims.get(root).copied().unwrap_or(FileClaim::Absent)
     }
 
     /// The bytes of its copies. Pinned files do not count.
-    pub(crate) fn replica_bytes(&self, files: &[ListedFile]) -> u64 {
+    pub fn replica_bytes(&self, files: &[ListedFile]) -> u64 {
         let kept = files.iter().filter(|file| self.claim_for(&file.root) == FileClaim::Copy);
         kept.fold(0, |sum, file| sum.saturating_add(file.size))
     }
@@ -134,18 +136,18 @@ impl ReplicaHolder {
 }
 
 /// The copies of a file on these nodes, as users are told. A file on an older node counts, because most such files are kept.
-pub(crate) fn count_known_copies(root: &Id, nodes: &[ReplicaHolder]) -> usize {
+pub fn count_known_copies(root: &Id, nodes: &[ReplicaHolder]) -> usize {
     let claims = nodes.iter().map(|node| node.claim_for(root));
     claims.filter(|claim| claim.is_promise() || *claim == FileClaim::Unspecified).count()
 }
 
 /// The copies of a file that members have promised to keep. Only these allow a deletion without a question.
-pub(crate) fn count_member_copies(root: &Id, peers: &[ReplicaHolder]) -> usize {
+pub fn count_member_copies(root: &Id, peers: &[ReplicaHolder]) -> usize {
     peers.iter().filter(|peer| peer.is_member && peer.claim_for(root).is_promise()).count()
 }
 
 /// Decides what this node does next.
-pub(crate) fn plan_replication(
+pub fn plan_replication(
     me: &ReplicaHolder,
     capacity: ReplicaCapacity,
     files: &[ListedFile],
@@ -222,7 +224,7 @@ pub(crate) fn plan_replication(
 }
 
 /// Selects the copies to delete so that the rest fits in `limit` bytes. The most common files go first.
-pub(crate) fn select_excess_copies(
+pub fn select_excess_copies(
     me: &ReplicaHolder,
     limit: u64,
     files: &[ListedFile],

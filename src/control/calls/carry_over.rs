@@ -1,10 +1,10 @@
 //! The calls that move this machine's settings to a page's successor.
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use crate::{
     api::carry_over::{CarryOverReport, PredecessorAndSuccessor, PredecessorPresence},
     control::call::declare_calls,
-    id::Id,
-    key::PublicKey,
 };
 
 declare_calls! {

@@ -1,11 +1,11 @@
 //! The calls about light copies (N12).
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_page::name::Name;
+
 use crate::{
     api::{light::LightCopyReport, page::PageCopyState},
     control::call::declare_calls,
-    id::Id,
-    key::RawKey,
-    page::name::Name,
 };
 
 declare_calls! {

@@ -1,10 +1,10 @@
 //! The calls about the rights that people and machines hold.
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use crate::{
     api::grants::{GrantFilter, GrantList, MemberGrants, RemovedMemberGrants},
     control::call::declare_calls,
-    id::Id,
-    key::PublicKey,
 };
 
 declare_calls! {

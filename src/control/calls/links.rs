@@ -1,10 +1,11 @@
 //! The calls about the links between pages.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use crate::{
     api::links::{CheckedLink, NewLink, ParentPage},
     control::call::declare_calls,
-    id::Id,
-    page::name::Name,
 };
 
 declare_calls! {

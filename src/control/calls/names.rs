@@ -1,9 +1,10 @@
 //! The calls about claimed names.
 
+use djdns_page::name::Name;
+
 use crate::{
     api::names::{ClaimReport, Scope},
     control::call::declare_calls,
-    page::name::Name,
 };
 
 declare_calls! {

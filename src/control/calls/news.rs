@@ -1,9 +1,10 @@
 //! The calls about news for members.
 
+use djdns_base::key::PublicKey;
+
 use crate::{
     api::news::{ClubNews, NewsSection},
     control::call::declare_calls,
-    key::PublicKey,
 };
 
 declare_calls! {

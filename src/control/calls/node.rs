@@ -1,5 +1,8 @@
 //! The calls about the node, its daemon and its peers.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{name::Name, record::RecordType};
+
 use crate::{
     api::{
         copied_home::{CopiedHomeAnswer, CopiedHomeStage},
@@ -20,9 +23,6 @@ use crate::{
         trace::WebTarget,
     },
     control::call::declare_calls,
-    id::Id,
-    key::PublicKey,
-    page::{name::Name, record::RecordType},
 };
 
 declare_calls! {

@@ -1,12 +1,10 @@
 //! The calls about the owners of names (G15).
 
-use crate::{
-    api::owners::UndecidedOwnerPetitions,
-    control::call::declare_calls,
-    governance::owners::{OwnerRegistry, direct::OwnerRecordChange},
-    id::Id,
-    page::name::Owner,
-};
+use djdns_base::id::Id;
+use djdns_governance::owners::{OwnerRegistry, direct::OwnerRecordChange};
+use djdns_page::name::Owner;
+
+use crate::{api::owners::UndecidedOwnerPetitions, control::call::declare_calls};
 
 declare_calls! {
     /// The owners of these names of a page.

@@ -1,5 +1,14 @@
 //! The calls that read, add, follow and remove pages.
 
+use djdns_base::{
+    id::Id,
+    key::{RawKey, Signature},
+};
+use djdns_page::{
+    entry::Rdata,
+    name::{Name, Owner},
+};
+
 use crate::{
     api::{
         excerpt::{ExcerptQuery, HistoryQuery, PageExcerpt},
@@ -12,12 +21,6 @@ use crate::{
         },
     },
     control::call::declare_calls,
-    id::Id,
-    key::{RawKey, Signature},
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-    },
 };
 
 declare_calls! {

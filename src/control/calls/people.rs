@@ -1,11 +1,11 @@
 //! The calls about changes of people and a participant's own proposals.
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_governance::operation::RosterChange;
+
 use crate::{
     api::people::{ProposalWithSetback, ProposedChange},
     control::call::declare_calls,
-    governance::operation::RosterChange,
-    id::Id,
-    key::RawKey,
 };
 
 declare_calls! {

@@ -1,17 +1,17 @@
 //! The calls of a change of names.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{
+    delta::EntryDelta,
+    name::{Name, Owner},
+    record::RecordType,
+    relations::NameReference,
+    renaming::open::OpenRename,
+};
+
 use crate::{
     api::plan::{DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RetainedOperation},
     control::call::declare_calls,
-    id::Id,
-    key::PublicKey,
-    page::{
-        delta::EntryDelta,
-        name::{Name, Owner},
-        record::RecordType,
-        relations::NameReference,
-        renaming::open::OpenRename,
-    },
 };
 
 declare_calls! {

@@ -1,5 +1,14 @@
 //! The calls about proposals and petitions. Statements arrive signed, because a node never sees an identity key (P4).
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+use djdns_page::{
+    entry::Rdata,
+    name::{Name, Owner},
+};
+
 use crate::{
     api::{
         admissions::OpenAdmissions,
@@ -15,12 +24,6 @@ use crate::{
         undo::UndoCandidate,
     },
     control::call::declare_calls,
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-    },
 };
 
 declare_calls! {

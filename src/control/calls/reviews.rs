@@ -1,14 +1,14 @@
 //! The calls about proposals as people read them. `viewers` are the reader's keys.
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_governance::petition::edit::Edit;
+
 use crate::{
     api::{
         proposal::VotedProposals,
         sentence::{ReviewPayload, TimelinePayload},
     },
     control::call::declare_calls,
-    governance::petition::edit::Edit,
-    id::Id,
-    key::RawKey,
 };
 
 declare_calls! {

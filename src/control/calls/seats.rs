@@ -1,9 +1,10 @@
 //! The calls about lent seats (G6).
 
+use djdns_base::key::PublicKey;
+
 use crate::{
     api::seats::{DepartureForecast, DepartureKind, SeatLoanPreview, SeatOverview},
     control::call::declare_calls,
-    key::PublicKey,
 };
 
 declare_calls! {

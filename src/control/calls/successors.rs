@@ -1,14 +1,13 @@
 //! The calls about the successors of pages (G16).
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+
 use crate::{
     api::{
         reader_news::SuccessorNews,
         successors::{RecordDifference, Succession, SuccessorDetailLevel, TruncatedList},
     },
     control::call::declare_calls,
-    id::Id,
-    key::PublicKey,
-    time::Timestamp,
 };
 
 declare_calls! {

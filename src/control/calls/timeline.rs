@@ -1,5 +1,8 @@
 //! The calls for parts of a page's timeline.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::Owner;
+
 use crate::{
     api::{
         change::{ChangeDetails, UndoneWork},
@@ -9,9 +12,6 @@ use crate::{
         },
     },
     control::call::declare_calls,
-    id::Id,
-    key::PublicKey,
-    page::name::Owner,
 };
 
 declare_calls! {

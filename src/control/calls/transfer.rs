@@ -1,10 +1,11 @@
 //! The calls about the ways on which pages leave a machine.
 
+use djdns_base::id::Id;
+use djdns_page::{entry::Rdata, name::Name};
+
 use crate::{
     api::{increment::IncrementReport, problem::PeerProblem},
     control::call::declare_calls,
-    id::Id,
-    page::{entry::Rdata, name::Name},
 };
 
 declare_calls! {

@@ -1,9 +1,10 @@
 //! The calls about the hierarchy of pages (N14).
 
+use djdns_base::id::Id;
+
 use crate::{
     api::tree::{PageHierarchy, UnservedRootNames},
     control::call::declare_calls,
-    id::Id,
 };
 
 declare_calls! {

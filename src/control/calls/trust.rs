@@ -1,13 +1,14 @@
 //! The calls about known seals and holes in a history.
 
+use djdns_base::id::Id;
+use djdns_governance::known_seal::KnownSeal;
+
 use crate::{
     api::{
         links::NewLink,
         trust::{HistoryGap, KnownSealComparison},
     },
     control::call::declare_calls,
-    governance::known_seal::KnownSeal,
-    id::Id,
 };
 
 declare_calls! {

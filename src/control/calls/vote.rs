@@ -1,13 +1,14 @@
 //! The calls of a vote.
 
+use djdns_base::key::RawKey;
+use djdns_page::entry::Rdata;
+
 use crate::{
     api::{
         error::submit::SubmitError,
         vote::{BallotDraft, NotVotableReason, TallyReport, TallyRequest},
     },
     control::call::declare_calls,
-    key::RawKey,
-    page::entry::Rdata,
 };
 
 declare_calls! {

@@ -1,9 +1,10 @@
 //! The calls about lent votes and long absences.
 
+use djdns_base::key::PublicKey;
+
 use crate::{
     api::vote_flow::{LoanSummary, VoteDistribution},
     control::call::declare_calls,
-    key::PublicKey,
 };
 
 declare_calls! {

@@ -1,14 +1,15 @@
 //! Reports the part of the network's own resolver and of DNS64, for `status` and `explain`.
 
+use djdns_base::util::plural::to_strings;
+use djdns_dns::{forward::dns64::Dns64Use, query_name::QueryName};
+
 use super::DaemonHandle;
 use crate::{
     api::{
         lookup::AnswerReason,
         problem::{InternalProblem, Problem, home_network::HomeNetworkProblem},
     },
-    dns::{forward::dns64::Dns64Use, query_name::QueryName},
     text::answer_source,
-    util::plural::to_strings,
 };
 
 impl DaemonHandle {

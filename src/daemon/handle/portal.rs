@@ -4,18 +4,19 @@
 
 use std::time::Duration;
 
+use djdns_base::{time::Tick, util::plural::to_strings};
+use djdns_dns::{Forward, forward::PortalUnavailable};
+use djdns_os::{
+    interfaces::{DefaultRoute, default_routes},
+    runtime::spawn_blocking,
+};
 use tokio::time::sleep;
 
 use super::DaemonHandle;
 use crate::{
     api::public_names::{PortalChange, PortalError, PortalMode},
     clock,
-    dns::{Forward, forward::PortalUnavailable},
     limits::{PORTAL_CHECK_INTERVAL, PORTAL_DURATION_MAX},
-    os::interfaces::{DefaultRoute, default_routes},
-    runtime::spawn_blocking,
-    time::Tick,
-    util::plural::to_strings,
 };
 
 const PORTAL_ENDED_MESSAGE: &str = "portal mode has ended";

@@ -2,18 +2,17 @@
 
 use std::sync::Arc;
 
-use super::{ClockReading, DaemonHandle, UpstreamSettings};
-use crate::{
-    api::{
-        problem::{Problem, ProblemKind},
-        public_names::PublicNamesProblem,
-    },
-    dns::{
-        Rcode, Upstream,
-        forward::{ValidationFaults, pool::Server},
-    },
+use djdns_dns::{
+    Rcode, Upstream,
+    forward::{ValidationFaults, pool::Server},
     limits::FORWARD_FAILURES_OUTAGE,
-    os::interfaces::default_routes,
+};
+use djdns_os::interfaces::default_routes;
+
+use super::{ClockReading, DaemonHandle, UpstreamSettings};
+use crate::api::{
+    problem::{Problem, ProblemKind},
+    public_names::PublicNamesProblem,
 };
 
 impl DaemonHandle {
@@ -154,17 +153,18 @@ fn is_down(problem: &Problem) -> bool {
 mod tests {
     use std::time::Duration;
 
-    use super::*;
-    use crate::{
-        dns::forward::{
-            dnssec::{BogusError, ValidationFault},
-            pool::Pool,
-        },
-        page::{name::Name, record::RecordType},
-        text::problem::summarize_health,
+    use djdns_base::{
         time::{Tick, Timestamp},
         util::plural::join_displayed,
     };
+    use djdns_dns::forward::{
+        dnssec::{BogusError, ValidationFault},
+        pool::Pool,
+    };
+    use djdns_page::{name::Name, record::RecordType};
+
+    use super::*;
+    use crate::text::problem::summarize_health;
 
     const CUT_OFF: &str = "page names resolve, but other names do not";
 

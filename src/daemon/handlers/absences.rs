@@ -17,6 +17,21 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance, Proposal,
+    ballot::Choice,
+    lent_seats::SeatRow,
+    limits::{BASIS_POINTS, NODE_LOST_AFTER},
+    operation::Track,
+    seal::quorum,
+    tally::voters_needed,
+};
+
 use super::{
     Api,
     quorum::{NodeAttendance, SeatAvailability},
@@ -27,14 +42,7 @@ use crate::{
         absence::{LockRemedy, LockRisk, LockWarning},
         problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
     },
-    governance::{
-        Governance, Proposal, ballot::Choice, lent_seats::SeatRow, operation::Track, seal::quorum,
-        tally::voters_needed,
-    },
-    key::{PublicKey, RawKey},
-    limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX, BASIS_POINTS, NODE_LOST_AFTER},
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
+    limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX},
 };
 
 /// A member who is away, or whose seat does not sign.
@@ -495,14 +503,13 @@ fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        daemon::handlers::quorum::tests::{NOW, key, page},
-        governance::{
-            presence::Presence,
-            statement::{Body, Statement},
-        },
+    use djdns_governance::{
+        presence::Presence,
+        statement::{Body, Statement},
     };
+
+    use super::*;
+    use crate::daemon::handlers::quorum::tests::{NOW, key, page};
 
     const DAY: u64 = 86_400;
 

@@ -1,17 +1,19 @@
 //! Reports the open operations that admit participants or end the founding of a page (G14).
 
+use djdns_governance::{
+    Governance, Proposal, State,
+    ballot::Choice,
+    limits::ROSTER_CHAIN_MAX,
+    operation::{Change, RosterChange, SetRoster},
+};
+
 use super::survey::NodeSurvey;
 use crate::{
     api::{
         admissions::{DelayedAdmissions, OpenAddition, OpenAdmissions},
         problem::{InternalProblem, Problem},
     },
-    governance::{
-        Governance, Proposal, State,
-        ballot::Choice,
-        operation::{Change, RosterChange, SetRoster},
-    },
-    limits::{REVIEW_PEOPLE_MAX, ROSTER_CHAIN_MAX},
+    limits::REVIEW_PEOPLE_MAX,
 };
 
 /// The open additions and the founder's handover.

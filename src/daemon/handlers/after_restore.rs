@@ -5,6 +5,10 @@
 //! A backup from before a switch to a successor opens the services to the members who were left out. They close when this node gets the
 //! old page from a member who knows of the switch.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{Governance, machines::MachineList};
+use djdns_store::files::{FileSpec, OLD_MACHINE};
+
 use super::{Api, grants, hooks::HandlerHooks, survey::NodeSurvey};
 use crate::{
     api::{
@@ -14,12 +18,9 @@ use crate::{
         seats::SeatProblem,
     },
     daemon::handle::ListenerHooks,
-    governance::{Governance, machines::MachineList},
     hooks::Features,
-    key::PublicKey,
     node::Node,
     peers::PeersService,
-    store::files::{FileSpec, OLD_MACHINE},
 };
 
 /// The steps that are left. The old machine is forgotten when none is left.

@@ -2,6 +2,16 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    Governance,
+    attest::Attestation,
+    attestations,
+    attestations::{Candidate, Picture, Stale, Voice},
+    limits::{BASIS_POINTS, SEAL_AHEAD},
+};
+use djdns_page::Head;
+
 use super::{Api, survey::NodeSurvey};
 use crate::{
     api::{
@@ -9,16 +19,8 @@ use crate::{
         problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
         report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     },
-    governance::{
-        Governance,
-        attest::Attestation,
-        attestations::{self, Candidate, Picture, Stale, Voice},
-    },
-    key::PublicKey,
-    limits::{BASIS_POINTS, FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX, SEAL_AHEAD},
+    limits::{FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX},
     node::Node,
-    page::Head,
-    time::Timestamp,
 };
 
 /// The answer to `djdns attestations`.

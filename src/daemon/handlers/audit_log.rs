@@ -5,6 +5,24 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    time::Timestamp,
+};
+use djdns_governance::{
+    forks::Decision,
+    operation::{Change, Operation},
+    seal::SealRecord,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    bundle,
+    entry::{Rdata, RecordSet},
+    genesis::Genesis,
+};
+use djdns_store::Cursor;
+
 use super::sealed_nodes::SealedNodeTracker;
 use crate::{
     api::{
@@ -13,14 +31,6 @@ use crate::{
         history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
         report::history::RowKind,
     },
-    governance::{
-        forks::Decision,
-        operation::{Change, Operation},
-        seal::SealRecord,
-        statement::{Body, Statement},
-    },
-    id::{Id, Kind},
-    key::PublicKey,
     limits::LOG_LOOKUP_BYTES,
     node::{
         Node,
@@ -31,14 +41,7 @@ use crate::{
         },
         sentence,
     },
-    page::{
-        bundle,
-        entry::{Rdata, RecordSet},
-        genesis::Genesis,
-    },
-    store::Cursor,
     text::{change::diff::format_rdata, truncate_with_length},
-    time::Timestamp,
 };
 
 /// All rows of a page's log, oldest first.

@@ -2,17 +2,18 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    Governance, agenda::AgendaItem, limits::OPERATION_LIFE, statement::Statement, tally::Tally,
+};
+
 use super::{operations, quorum::SeatAvailability};
 use crate::{
     api::{
         proposal::{Batch, Proposal, ProposalState, RivalProposal},
         report::Power,
     },
-    governance::{Governance, agenda::AgendaItem, statement::Statement, tally::Tally},
-    id::Id,
-    limits::OPERATION_LIFE,
     node::Node,
-    time::Timestamp,
 };
 
 /// The number of operations that are listed with a batch (choice: a few lines).

@@ -3,6 +3,11 @@
 //! It also reminds of published beacons that expire. `crate::peers` finds the addresses; this
 //! module only signs them.
 
+use djdns_base::time::Timestamp;
+use djdns_beacon::{Beacon, Short, beacons_of_node, limits::BEACON_LIFE};
+use djdns_governance::Governance;
+use djdns_page::record::RecordType;
+
 use super::Api;
 use crate::{
     api::{
@@ -11,13 +16,9 @@ use crate::{
         problem::{Problem, ProblemKind, Remedy},
         report::BeaconReport,
     },
-    beacon::{Beacon, Short, beacons_of_node},
     daemon::handle::DaemonHandle,
-    governance::Governance,
-    limits::{BEACON_LIFE, BEACON_REMINDED},
+    limits::BEACON_REMINDED,
     node::Node,
-    page::record::RecordType,
-    time::Timestamp,
 };
 
 impl Api<'_> {

@@ -2,6 +2,9 @@
 //!
 //! Every step can be repeated, and the successor is noted last. So a call that was interrupted is completed by the next call.
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{Governance, machines::MachineList, presence::Presence};
+
 use super::{Api, grants, light, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
@@ -15,12 +18,8 @@ use crate::{
     },
     control::calls::carry_over as calls,
     demo,
-    governance::{Governance, machines::MachineList, presence::Presence},
     hooks::Features,
-    id::Id,
-    key::PublicKey,
     node::{Node, Progress, light::state::CopyChoice, petitions::inbox, select::stored_name},
-    util::sort::CompactSort as _,
 };
 
 /// Implemented by [`Features`].

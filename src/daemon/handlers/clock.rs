@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use djdns_base::time::Timestamp;
+use djdns_governance::{Governance, sealing::is_far_ahead};
+
 use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy},
-    governance::{Governance, sealing::is_far_ahead},
     peers::PeersService,
-    time::Timestamp,
 };
 
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {

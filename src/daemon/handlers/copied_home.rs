@@ -1,12 +1,11 @@
 //! Asks whether the machine that this data directory was copied from is gone (S5).
 
+use djdns_governance::Governance;
+
 use super::survey::NodeSurvey;
-use crate::{
-    api::{
-        copied_home::CopiedHomeStage,
-        problem::{InternalProblem, Problem},
-    },
-    governance::Governance,
+use crate::api::{
+    copied_home::CopiedHomeStage,
+    problem::{InternalProblem, Problem},
 };
 
 /// The question, or the step that is left after the answer.

@@ -2,6 +2,15 @@
 
 mod site_version;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    Governance,
+    history::Outcome,
+    operation::{Change, Register, RosterChange},
+    statement::Statement,
+};
+use djdns_page::{Page, entry::RecordSets};
+
 use self::site_version::SiteVersionMatch;
 use super::operations;
 use crate::{
@@ -12,17 +21,8 @@ use crate::{
         failure::Failure,
         report::effect::{ChangedEntry, changed_types, undo_entry_change},
     },
-    governance::{
-        Governance,
-        history::Outcome,
-        operation::{Change, Register, RosterChange},
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
     limits::CONTROL_PART_BYTES,
     node::{Node, Progress, log::versions::EntryVersionLog, sentence},
-    page::{Page, entry::RecordSets},
 };
 
 /// Later changes of an entry that are searched for the one that blocks an undo (choice: few names change more often).

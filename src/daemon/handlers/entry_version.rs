@@ -1,10 +1,8 @@
 //! Finds the records of an entry in one of its versions.
 
-use crate::{
-    governance::{Governance, Proposal},
-    id::Id,
-    page::{entry::RecordSets, name::Owner},
-};
+use djdns_base::id::Id;
+use djdns_governance::{Governance, Proposal};
+use djdns_page::{entry::RecordSets, name::Owner};
 
 /// The record sets in a version of an entry.
 pub(crate) fn find_records_at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {

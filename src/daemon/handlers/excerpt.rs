@@ -1,5 +1,15 @@
 //! Reads a bounded part of a page, in a time that hardly grows with it.
 
+use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{Governance, RatifiedSets};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, Owner},
+    rdata::Album,
+    record::RecordType,
+    zonefile::canonical,
+};
+
 use super::{keys, registry::Handlers};
 use crate::{
     api::{
@@ -7,18 +17,8 @@ use crate::{
         people::ChosenNames,
     },
     control::calls::ReadExcerpt,
-    governance::{Governance, RatifiedSets},
-    key::PublicKey,
     node::Node,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::{Name, Owner},
-        rdata::Album,
-        record::RecordType,
-        zonefile::canonical,
-    },
     text::change::diff::format_rdata,
-    util::sort::CompactSort as _,
 };
 
 /// Participants that are listed as signers of the newest seal (choice: a line).

@@ -1,5 +1,21 @@
 //! Finds why a name has its answer, and what is missing until that is final.
 
+use djdns_dns::{
+    Answer, MissingPage, OutsideQuery, Rcode, Source,
+    answer::NOT_ASKED,
+    forward::{dnssec, dnssec::TrustChain},
+    query_name::QueryName,
+    referral::extract_delegation,
+    suffix,
+};
+use djdns_governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register};
+use djdns_page::{
+    name::{Name, Owner},
+    origin_version,
+    record::RecordType,
+};
+use djdns_sync::error::SyncError;
+
 use super::{
     Api,
     hooks::ReviewHooks,
@@ -19,23 +35,8 @@ use crate::{
         proposal::{Proposal as Reported, ProposalState},
     },
     daemon::handle::DaemonHandle,
-    dns::{
-        Answer, MissingPage, OutsideQuery, Rcode, Source,
-        answer::NOT_ASKED,
-        forward::dnssec::{self, TrustChain},
-        query_name::QueryName,
-        referral::extract_delegation,
-        suffix,
-    },
-    governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register},
     hooks::Features,
     node::{Node, recovery::forks, root_names, select::find_answering_page},
-    page::{
-        name::{Name, Owner},
-        origin_version,
-        record::RecordType,
-    },
-    sync::error::SyncError,
     text::answer_source,
 };
 

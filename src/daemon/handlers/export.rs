@@ -1,10 +1,13 @@
 //! Sends the contents, the bundle or the snapshot of a page in parts.
 
+use djdns_governance::Governance;
+use djdns_page::entry::Rdata;
+use djdns_store::Cursor;
+
 use super::{reading::PageContentsCursor, registry::Handlers, session_state::Transfer};
 use crate::{
     api::{failure::Failure, page::BundlePart},
     control::calls::{ExportBundle, ExportSnapshot, ReadContents},
-    governance::Governance,
     limits::CONTROL_PART_BYTES,
     node::{
         Node,
@@ -12,8 +15,6 @@ use crate::{
         log::{replay, snapshot::to_bundle_record},
         sentence,
     },
-    page::entry::Rdata,
-    store::Cursor,
 };
 
 /// Bits of a log position that number the records of one change.

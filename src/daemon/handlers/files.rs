@@ -1,7 +1,9 @@
 //! Handles requests about the stored files.
 
+use djdns_store::files::OLD_MACHINE;
+
 use super::{Api, after_restore, registry::Handlers};
-use crate::{api::files::FilesReport, control::calls, node::sentence, store::files::OLD_MACHINE};
+use crate::{api::files::FilesReport, control::calls, node::sentence};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::CheckFiles| {

@@ -1,12 +1,13 @@
 //! The answer to `djdns page forget`: removes a page, and with `--untrust` its trust anchor.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+use djdns_store::StoreError;
+
 use super::Api;
 use crate::{
     api::{draft::PageSelector, error::claim::ClaimError, failure::Failure, report::ForgetReport},
-    id::Id,
     node::{known_seals, sentence},
-    page::name::Name,
-    store::StoreError,
 };
 
 /// Removes a page. With `untrust` its trust anchor is removed too, and the page may be missing.

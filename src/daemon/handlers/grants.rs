@@ -20,27 +20,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance,
+    machines::MachineList,
+    operation::{Register, RosterChange},
+    owners::{OwnerRecord, nearest_owner_key, owned_name_for_record},
+    presence::Presence,
+    statement::Statement,
+};
+use djdns_page::{Page, entry::RecordSets, name::Owner, origin_version, record::RecordType};
+
 use super::Api;
 use crate::{
     api::grants::{
         AccessGrant, GRANTS_MAX, GrantFilter, GrantHolder, GrantList, GrantPage, GrantedRight,
         SEARCHED_PAGE_SIZE_MAX,
     },
-    governance::{
-        Governance,
-        machines::MachineList,
-        operation::{Register, RosterChange},
-        owners::{OwnerRecord, nearest_owner_key, owned_name_for_record},
-        presence::Presence,
-        statement::Statement,
-    },
     hooks::Features,
-    id::Id,
-    key::PublicKey,
     limits::{FOLLOW_TTL_SECONDS, NAME_SEAL_INTERVAL_SECONDS},
     node::{Node, predecessors::CHAIN_MAX},
-    page::{Page, entry::RecordSets, name::Owner, origin_version, record::RecordType},
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// Implemented by [`Features`].

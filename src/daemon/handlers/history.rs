@@ -5,6 +5,14 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{collect::CollectTree as _, people::DisplayNames, plural::to_strings},
+};
+use djdns_governance::{Governance, forks::Decision};
+use djdns_store::Cursor;
+
 use super::{audit_log, registry::Handlers};
 use crate::{
     api::{
@@ -18,18 +26,13 @@ use crate::{
         },
     },
     control::calls::{CountOwnStatements, ReadAuditLog, ReadHistory},
-    governance::{Governance, forks::Decision},
-    id::Id,
-    key::PublicKey,
     limits::CONTROL_PART_BYTES,
     node::{
         Node,
         log::{replay::Cause, versions::EntryVersionLog},
         sentence,
     },
-    store::Cursor,
-    text::{change::diff, people::DisplayNames},
-    util::{collect::CollectTree as _, plural::to_strings},
+    text::change::diff,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

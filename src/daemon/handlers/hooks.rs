@@ -1,5 +1,9 @@
 //! What calls and reports need from features.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::Governance;
+use djdns_page::{entry::RecordSet, name::Name};
+
 use super::{Api, registry::Handlers};
 use crate::{
     api::{
@@ -10,11 +14,7 @@ use crate::{
         timeline::ProposedEntry,
         trace::WebTarget,
     },
-    governance::Governance,
-    id::Id,
-    key::PublicKey,
     node::Node,
-    page::{entry::RecordSet, name::Name},
 };
 
 /// Implemented by [`crate::hooks::Features`].

@@ -1,9 +1,10 @@
 //! Finds the pages in which this host's addresses differ from its settings (D6).
 
+use djdns_governance::{machines::MachineList, presence::Presence, statement::Statement};
+
 use super::survey::NodeSurvey;
 use crate::{
     api::problem::{PeerProblem, Problem, Remedy},
-    governance::{machines::MachineList, presence::Presence, statement::Statement},
     node::Node,
     peers::PeersService,
     text::display_domain_ascii,

@@ -1,12 +1,12 @@
 //! Makes and accepts invitations, and permits entering the public DHT (D3, D8).
 
+use djdns_base::{id::Id, limits::PRESENCE_BEACON_BYTES_MAX};
+use djdns_beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress};
+
 use super::{Api, registry::Handlers};
 use crate::{
     api::failure::Failure,
-    beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress},
     control::calls,
-    id::Id,
-    limits::PRESENCE_BEACON_BYTES_MAX,
     node::{dht_memory::PublicDhtPermission, known_seals},
 };
 

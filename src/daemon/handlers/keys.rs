@@ -4,13 +4,11 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use djdns_base::{key::PublicKey, util::folding::fold_lookalikes};
+use djdns_governance::Governance;
+
 use super::{Api, newcomers};
-use crate::{
-    governance::Governance,
-    key::PublicKey,
-    node::{Node, petitions::inbox},
-    util::folding::fold_lookalikes,
-};
+use crate::node::{Node, petitions::inbox};
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
 const MATCHES_MAX: usize = 6;

@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    governance::{
-        ballot::{Ballot, Choice},
-        corrections::LastVote,
-        statement::Statement,
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    node::Node,
-    store::Cursor,
     util::collect::CollectTree as _,
 };
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    corrections::LastVote,
+    statement::Statement,
+};
+use djdns_store::Cursor;
+
+use crate::node::Node;
 
 /// A voter's last choices on these operations with their sequences, individually or in a batch. Reads the whole log.
 pub(super) fn read_last_choices(

@@ -1,5 +1,11 @@
 //! Reports light copies, and changes pages between light and whole (N12).
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_dns::MissingPage;
+use djdns_governance::{Governance, limits::BASIS_POINTS};
+use djdns_page::{Page, entry::Entry, name::Name};
+use djdns_sync::light_copy::LightCopy;
+
 use super::{Api, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
@@ -13,14 +19,7 @@ use crate::{
         report::{FollowReport, PageSummary},
     },
     control::calls,
-    dns::MissingPage,
-    governance::Governance,
-    id::Id,
-    limits::BASIS_POINTS,
     node::{Progress, follow_policy},
-    page::{Page, entry::Entry, name::Name},
-    sync::light_copy::LightCopy,
-    time::Timestamp,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

@@ -4,6 +4,10 @@
 //! of the successor. While nodes with over 30 % of the power still attest the old page, a light copy reports a split where a whole copy
 //! offers the switch.
 
+use djdns_base::id::Id;
+use djdns_governance::{seal::quorum, successors::EndorsedPage};
+use djdns_sync::{endorsements::EndorsementReport, light_copy::LightCopy};
+
 use super::{
     Api, petitions,
     successor_summary::{
@@ -19,10 +23,7 @@ use crate::{
         shares::PowerShares,
         successors::{StoredSuccessor, Succession, Successor, TruncatedList},
     },
-    governance::{seal::quorum, successors::EndorsedPage},
-    id::Id,
     node::{Node, select::stored_name, successors::SUCCESSORS_MAX},
-    sync::{endorsements::EndorsementReport, light_copy::LightCopy},
 };
 
 /// The successors of a light copy's page, after a request for their endorsements.

@@ -1,5 +1,8 @@
 //! Finds the new links to subpages in proposals and requests, and checks them (P6).
 
+use djdns_governance::{Governance, Proposal, State, known_seal::KnownSeal, operation::Change};
+use djdns_page::{entry::RecordSet, name::Owner, record::PageLink};
+
 use super::{Api, link_endorsements, link_seals, link_standing, petition_changes};
 use crate::{
     api::{
@@ -7,9 +10,7 @@ use crate::{
         petition::{Petition, PetitionState},
     },
     demo,
-    governance::{Governance, Proposal, State, known_seal::KnownSeal, operation::Change},
     node::select,
-    page::{entry::RecordSet, name::Owner, record::PageLink},
     peers::genesis_lookup::LookupPurpose,
 };
 

@@ -1,5 +1,9 @@
 //! Shows the voters of a parent page who endorses the page of a new link in place of the linked page (G17).
 
+use djdns_base::id::Id;
+use djdns_dns::MissingPage;
+use djdns_governance::Governance;
+
 use super::{
     Api,
     successor_summary::{summarize_full_page, summarize_light_copy},
@@ -9,9 +13,6 @@ use crate::{
         links::{CheckedLink, LinkCheck},
         reader_news::{ReplacedPage, SuccessorCandidate, SuccessorNews},
     },
-    dns::MissingPage,
-    governance::Governance,
-    id::Id,
     node::successors::SUCCESSORS_MAX,
 };
 

@@ -1,5 +1,9 @@
 //! Decides for which links a member's client requests a newer known seal by itself (T9).
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, known_seal::KnownSeal};
+use djdns_store::page_files::PageFile;
+
 use super::{link_checks::proposed_link, link_seals, petitions};
 use crate::{
     api::{
@@ -7,10 +11,7 @@ use crate::{
         links::NewLink,
         petition::{Petition, PetitionState},
     },
-    governance::{Governance, known_seal::KnownSeal},
-    id::Id,
     node::{Node, sentence},
-    store::page_files::PageFile,
 };
 
 /// The links that are to be requested now, each with its parent.

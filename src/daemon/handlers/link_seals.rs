@@ -2,20 +2,21 @@
 
 use std::time::Duration;
 
+use djdns_base::id::Id;
+use djdns_dns::MissingPage;
+use djdns_governance::{
+    Governance,
+    known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
+};
+use djdns_page::{Roll, record::PageLink};
+
 use super::Api;
 use crate::{
     api::{
         links::{KnownSealChange, NewLink, ParentPage},
         trust::LinkWeakness,
     },
-    dns::MissingPage,
-    governance::{
-        Governance,
-        known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
-    },
-    id::Id,
     node::{Node, history::holes::last_snapshot_seal, known_seals},
-    page::{Roll, record::PageLink},
 };
 
 /// How long a list of proposals waits for one peer (choice: a few round trips).

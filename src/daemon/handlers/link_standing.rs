@@ -5,6 +5,16 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_dns::MissingPage;
+use djdns_governance::{
+    Governance,
+    known_seal::{KnownSeal, find_link, find_seal_only_change},
+    operation::RosterChange,
+    owners::{AuthorRelation, owned_name_for_record},
+};
+use djdns_page::{name::Owner, record::PageLink};
+
 use super::{Api, petition_changes};
 use crate::{
     api::{
@@ -14,18 +24,7 @@ use crate::{
             mark::{LinkRequestStatus, TriageMark},
         },
     },
-    dns::MissingPage,
-    governance::{
-        Governance,
-        known_seal::{KnownSeal, find_link, find_seal_only_change},
-        operation::RosterChange,
-        owners::{AuthorRelation, owned_name_for_record},
-    },
-    id::Id,
-    key::PublicKey,
     node::{Node, known_seals},
-    page::{name::Owner, record::PageLink},
-    util::sort::CompactSort as _,
 };
 
 /// A request that changes only the known seal of a link.

@@ -1,16 +1,17 @@
 //! Fetches the linked page that a command names, by the lookup that queries use (N2).
 
+use djdns_dns::{Answer, MissingPage, View, query_name::QueryName};
+use djdns_governance::Governance;
+use djdns_page::{
+    name::{Name, to_ascii},
+    record::RecordType,
+};
+
 use super::Api;
 use crate::{
     api::{error::page::PageError, failure::Failure},
     demo,
-    dns::{Answer, MissingPage, View, query_name::QueryName},
-    governance::Governance,
     limits::JOIN_PATIENCE,
-    page::{
-        name::{Name, to_ascii},
-        record::RecordType,
-    },
 };
 
 impl Api<'_> {

@@ -1,5 +1,17 @@
 //! Handles the requests about links to subpages (P6).
 
+use djdns_base::id::Id;
+use djdns_beacon::{
+    Invitation, beacons_among,
+    hints::ConnectionHints,
+    limits::{BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX},
+    split_into_link_strings,
+};
+use djdns_dns::query_name::QueryName;
+use djdns_governance::{Governance, known_seal::KnownSeal, statement::Statement};
+use djdns_page::{name::Name, record::RecordType};
+use djdns_sync::limits::PEERS_PORT;
+
 use super::{
     Api,
     link_checks::{check_links, look_up_linked_pages, proposed_link},
@@ -8,17 +20,10 @@ use super::{
 };
 use crate::{
     api::{failure::Failure, links::ParentPage},
-    beacon::{Invitation, beacons_among, hints::ConnectionHints, split_into_link_strings},
     clock,
     control::calls::links as calls,
-    dns::query_name::QueryName,
-    governance::{Governance, known_seal::KnownSeal, statement::Statement},
-    id::Id,
-    limits::{
-        BEACON_RECORD_LETTERS, BEACON_TEXTS_READ_MAX, JOIN_LOOKED_EVERY, JOIN_PATIENCE, PEERS_PORT,
-    },
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     node::{Progress, known_seals, select},
-    page::{name::Name, record::RecordType},
     peers::genesis_lookup::LookupPurpose,
 };
 

@@ -2,6 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{Governance, State, rounds::progress::AwaitedEvent};
+
 use super::{
     Api, operations,
     quorum::{NodeAttendance, SeatAvailability},
@@ -13,11 +20,7 @@ use crate::{
         report::machines::{MachinesQuery, MachinesReport, NextSealStatus, PageMachines},
         shares::PowerShares,
     },
-    governance::{Governance, State, rounds::progress::AwaitedEvent},
-    key::{PublicKey, RawKey},
     limits::REVIEW_PEOPLE_MAX,
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 /// The pages, and the participants of each, that are listed (choice: a few screens).

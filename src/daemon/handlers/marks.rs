@@ -2,25 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use djdns_base::{
+    id::Id,
+    time::Timestamp,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance,
+    owners::{OwnerRegistry, owned_name_for_record},
+    petition,
+    petition::request::PetitionText,
+};
+use djdns_page::name::Owner;
+
 use crate::{
     api::{
         failure::Failure,
         petition::{Petition, PetitionState, mark::RelatedRequest},
     },
-    governance::{
-        Governance,
-        owners::{OwnerRegistry, owned_name_for_record},
-        petition,
-        petition::request::PetitionText,
-    },
-    id::Id,
     node::{
         Node,
         petitions::{inbox, zone_sender},
     },
-    page::name::Owner,
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The related requests that are named with a request (choice: a line).
@@ -121,8 +124,10 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_governance::owners::AuthorRelation;
+
     use super::*;
-    use crate::{api::petition::mark::TriageMark, governance::owners::AuthorRelation};
+    use crate::api::petition::mark::TriageMark;
 
     fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<TriageMark>)> {
         let request = |((author, name), id): (&(u8, &str), u8)| {

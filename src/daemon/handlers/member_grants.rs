@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_governance::{Governance, presence::Presence};
+
 use super::{Api, grants, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
@@ -12,8 +15,6 @@ use crate::{
         problem::{InternalProblem, InternalRemedy, Problem},
     },
     control::calls::grants as calls,
-    governance::{Governance, presence::Presence},
-    key::{PublicKey, RawKey},
     node::state::FormerMember,
 };
 

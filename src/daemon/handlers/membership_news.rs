@@ -1,13 +1,16 @@
 //! Finds the recent admissions and removals of the user's keys. They are read from the pages, so nothing is stored for them.
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_governance::{Governance, operation::RosterChange};
+
 use super::survey;
 use crate::{
     api::news::{ClubNews, MembershipEvent, NewsItem, NewsKind},
-    governance::{Governance, operation::RosterChange},
-    key::{PublicKey, RawKey},
     limits::SUPERSEDED_TOLD,
     node::Node,
-    time::Timestamp,
 };
 
 /// The pages that are searched (choice: a person is in a few clubs).

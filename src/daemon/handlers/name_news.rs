@@ -7,27 +7,26 @@ mod owned;
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{Governance, history::Outcome};
+use djdns_page::{
+    entry::Entry,
+    entry_key,
+    name::{Name, Owner},
+};
+use djdns_sync::light_copy::LightCopy;
+
 use super::{petitions, survey};
 use crate::{
     api::{
         failure::Failure,
         news::{ClubNews, NameEvent, NewsItem, NewsKind},
     },
-    governance::{Governance, history::Outcome},
-    id::Id,
-    key::PublicKey,
     limits::SUPERSEDED_TOLD,
     node::{
         Node,
         petitions::{hosts, requested},
     },
-    page::{
-        entry::Entry,
-        entry_key,
-        name::{Name, Owner},
-    },
-    sync::light_copy::LightCopy,
-    time::Timestamp,
 };
 
 /// How long a lost link or name is news (choice: longer than a holiday).

@@ -1,5 +1,16 @@
 //! The responses to `djdns name`, and what the status says about names and addresses (U1).
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, State};
+use djdns_page::{
+    change::RecordUpdate,
+    entry::RecordSets,
+    limits::OPEN_OPERATIONS_DEFAULT,
+    name::{Name, Owner},
+    record::RecordType,
+};
+use djdns_store::files;
+
 use super::{Api, registry::Handlers};
 use crate::{
     api::{
@@ -11,10 +22,7 @@ use crate::{
     },
     control::calls,
     daemon::follower::collect_address_evidence,
-    governance::{Governance, State},
     hooks::Features,
-    id::Id,
-    limits::OPEN_OPERATIONS_DEFAULT,
     node::{
         Node, addresses,
         addresses::OutdatedName,
@@ -23,13 +31,6 @@ use crate::{
         name_keys::{NameKey, sealing_node},
         sentence,
     },
-    page::{
-        change::RecordUpdate,
-        entry::RecordSets,
-        name::{Name, Owner},
-        record::RecordType,
-    },
-    store::files,
     text::shell_word::quote_page_name,
 };
 

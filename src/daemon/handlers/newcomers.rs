@@ -2,20 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    governance::{
-        Governance,
-        ballot::strip_reason_marks,
-        operation::{Register, RosterChange},
-        petition::{JoinPetition, inbox::Fate},
-        statement::Statement,
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    node::{Node, log::rewrite::decode_seal_record, petitions::inbox},
-    store::Cursor,
     util::collect::CollectTree as _,
 };
+use djdns_governance::{
+    Governance,
+    ballot::strip_reason_marks,
+    operation::{Register, RosterChange},
+    petition::{JoinPetition, inbox::Fate},
+    statement::Statement,
+};
+use djdns_store::Cursor;
+
+use crate::node::{Node, log::rewrite::decode_seal_record, petitions::inbox};
 
 /// The newest changes of the roster in which names are looked for, and the ballots of each (choice: a newcomer has a
 /// presence within days, and a club has few voters).

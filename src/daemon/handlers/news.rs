@@ -7,6 +7,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    Governance, Proposal, State, agenda,
+    agenda::AgendaItem,
+    history::{EndedOperation, Outcome},
+    operation::Track,
+    statement::Statement,
+    tally::Tally,
+};
+
 use super::{
     Api, absences, membership_news, name_news, objections, overridden_votes,
     people::own_proposals,
@@ -26,18 +36,7 @@ use crate::{
         proposal::ProposalState,
     },
     control::calls,
-    governance::{
-        Governance, Proposal, State, agenda,
-        agenda::AgendaItem,
-        history::{EndedOperation, Outcome},
-        operation::Track,
-        statement::Statement,
-        tally::Tally,
-    },
-    id::Id,
-    key::PublicKey,
     node::Node,
-    time::Timestamp,
 };
 
 /// The longest wait for a change (choice). Expiry raises no event, and the session of a client that has left must end.

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::web_address::WebAddress;
+
 use super::{explain, hooks::HandlerHooks, keys, machines, registry::Handlers, resolve, stats};
 use crate::{
     api::{
@@ -9,12 +12,10 @@ use crate::{
         people::ChosenNames,
         report::{connections::ConnectionsReport, machines::MachinesQuery},
     },
-    beacon::web_address::WebAddress,
     config::peers::Contact,
     control::calls,
     daemon::{handle::DaemonHandle, hours},
     hooks::Features,
-    key::PublicKey,
     limits::LOG_WAIT,
 };
 

@@ -8,18 +8,18 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,
+    petition::citation::RequestCitation, statement::Statement,
+};
+
 use super::{review::past::proposal::outvoted_ballots, survey};
 use crate::{
     api::{
         failure::Failure,
         news::{ClubNews, NewsItem, NewsKind},
     },
-    governance::{
-        Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,
-        petition::citation::RequestCitation, statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
     node::Node,
 };
 

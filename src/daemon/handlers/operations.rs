@@ -2,6 +2,21 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    Cast, Governance, Proposal as Open, State, agenda,
+    agenda::AgendaItem,
+    ballot::{Choice, strip_reason_marks},
+    history::Outcome,
+    limits::{OPERATION_LIFE, POWER_UNITS},
+    operation::{Change, Operation, Register},
+    owners::owned_name_for_record,
+    statement::Statement,
+    tally,
+    tally::Tally,
+};
+use djdns_page::entry::RecordSets;
+
 use super::{Api, entry_version::find_records_at_version, quorum::SeatAvailability, undone};
 use crate::{
     api::{
@@ -14,23 +29,8 @@ use crate::{
         quorum::QuorumWarning,
         report::{Away, Power},
     },
-    governance::{
-        Cast, Governance, Proposal as Open, State,
-        agenda::{self, AgendaItem},
-        ballot::{Choice, strip_reason_marks},
-        history::Outcome,
-        operation::{Change, Operation, Register},
-        owners::owned_name_for_record,
-        statement::Statement,
-        tally::{self, Tally},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::{OPERATION_LIFE, POWER_UNITS},
     node::{Node, recovery::forks, sealing::decision::SealWaitReason},
-    page::entry::RecordSets,
     text::change::diff::all_diff_lines,
-    time::Timestamp,
 };
 
 pub(super) fn report_open_or_ended(

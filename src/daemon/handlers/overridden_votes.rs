@@ -11,21 +11,19 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_governance::{
+    Governance,
+    ballot::Choice,
+    history::Outcome,
+    operation::{Change, Register, Track},
+    seal::SealRecord,
+};
+
 use super::{last_votes::read_last_choices, survey};
 use crate::{
     api::news::{ClubNews, NewsItem, NewsKind},
-    governance::{
-        Governance,
-        ballot::Choice,
-        history::Outcome,
-        operation::{Change, Register, Track},
-        seal::SealRecord,
-    },
-    id::Id,
-    key::PublicKey,
     node::{Node, log::rewrite::decode_seal_record},
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 /// How long an overridden withdrawal is news (choice: longer than a holiday).

@@ -2,25 +2,25 @@
 
 use std::collections::HashSet;
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    Governance, State,
+    owners::{OwnerRegistry, direct, nearest_owner_key, nearest_record, owned_name_for_record},
+    petition::{
+        Refusal,
+        inbox::{Fate, Row},
+    },
+};
+use djdns_page::{entry::Rdata, name::Owner};
+
 use super::registry::Handlers;
 use crate::{
     api::{failure::Failure, owners::UndecidedOwnerPetitions},
     control::calls::owners as calls,
-    governance::{
-        Governance, State,
-        owners::{OwnerRegistry, direct, nearest_owner_key, nearest_record, owned_name_for_record},
-        petition::{
-            Refusal,
-            inbox::{Fate, Row},
-        },
-    },
-    id::Id,
     node::{
         Node,
         petitions::{hosts, inbox, inbox::objections, requested},
     },
-    page::{entry::Rdata, name::Owner},
-    time::Timestamp,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

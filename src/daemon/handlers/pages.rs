@@ -1,13 +1,14 @@
 //! Handles the calls that report on stored pages, and that change how they are kept.
 
+use djdns_base::key::PublicKey;
+
 use super::{Api, attestations, forget, history, proofs, registry::Handlers};
 use crate::{
     api::{draft::PageSelector, failure::Failure, report::ForkChoiceReport},
     control::calls,
-    key::PublicKey,
     node::{
         follow_policy,
-        recovery::resolve_fork::{self, ForkResolution},
+        recovery::{resolve_fork, resolve_fork::ForkResolution},
         verify,
     },
 };

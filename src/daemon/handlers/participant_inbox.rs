@@ -1,5 +1,11 @@
 //! Collects what waits for one participant, on all pages.
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_governance::agenda;
+
 use super::{
     Api, absences, batch, link_checks,
     marks::annotate_requests,
@@ -13,10 +19,7 @@ use crate::{
         failure::Failure,
         inbox::{Inbox, PageInbox},
     },
-    governance::agenda,
-    key::{PublicKey, RawKey},
     limits::INBOX_OPERATIONS_MAX,
-    time::Timestamp,
 };
 
 impl Api<'_> {
@@ -45,7 +48,7 @@ impl Api<'_> {
             let authors = waiting.iter().map(|item| {
                 item.votable_operations().next().map(|proposal| proposal.statement().author())
             });
-            let listed = crate::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
+            let listed = djdns_base::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
             let (batches, proposals) = batch::report_agenda_items(node, &page, &seats, listed);
             let missing = survey::find_seal_obstacle(&page, &attendance);

@@ -1,28 +1,29 @@
 //! The records that a petition changes (G13).
 
+use djdns_base::id::Id;
+use djdns_governance::{
+    Governance,
+    operation::Register,
+    petition::{Petition, PetitionBody, edit::Edit, inbox::Fate, request::RequestKey},
+};
+use djdns_page::{
+    delta::find_record_set,
+    entry::{RecordSet, RecordSets},
+    name::Name,
+    origin_version,
+};
+use djdns_sync::outbox::SentFate;
+
 use super::{entry_version, operations};
 use crate::{
     api::{
         change::{ChangeDiff, EntryChange},
         failure::Failure,
     },
-    governance::{
-        Governance,
-        operation::Register,
-        petition::{Petition, PetitionBody, edit::Edit, inbox::Fate, request::RequestKey},
-    },
-    id::Id,
     node::{
         Node,
         petitions::{inbox, outbox, requested},
     },
-    page::{
-        delta::find_record_set,
-        entry::{RecordSet, RecordSets},
-        name::Name,
-        origin_version,
-    },
-    sync::outbox::SentFate,
 };
 
 /// The entry before and after a petition, as people are shown it.

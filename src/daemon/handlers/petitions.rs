@@ -6,6 +6,32 @@ pub(super) mod light;
 
 use std::cmp::Reverse;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_governance::{
+    Governance, State,
+    agenda::AgendaItem,
+    history::Outcome,
+    owners::nearest_record,
+    petition::{
+        Petition, Refusal,
+        edit::Edit,
+        inbox::{Fate, Row, Source},
+        request,
+        request::{PetitionGroup, PetitionText},
+    },
+    seal::quorum,
+};
+use djdns_page::{entry::Rdata, name::Owner, record::RecordType};
+use djdns_sync::{
+    message::PetitionAnswer,
+    outbox::{SentFate, SentPetition},
+    petition_stages::PetitionStage,
+};
+
 use super::{Api, marks::annotate_requests, operations, petition_changes, survey};
 use crate::{
     api::{
@@ -18,22 +44,6 @@ use crate::{
         },
         proposal::ProposalState,
     },
-    governance::{
-        Governance, State,
-        agenda::AgendaItem,
-        history::Outcome,
-        owners::nearest_record,
-        petition::{
-            Petition, Refusal,
-            edit::Edit,
-            inbox::{Fate, Row, Source},
-            request,
-            request::{PetitionGroup, PetitionText},
-        },
-        seal::quorum,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
     node::{
         Node,
         petitions::{
@@ -45,14 +55,7 @@ use crate::{
             outbox, requested, taken_up,
         },
     },
-    page::{entry::Rdata, name::Owner, record::RecordType},
-    sync::{
-        message::PetitionAnswer,
-        outbox::{SentFate, SentPetition},
-        petition_stages::PetitionStage,
-    },
     text::change::diff::all_diff_lines,
-    time::Timestamp,
 };
 
 /// What a person needs to sign a request to a page, which may be a light copy.

@@ -13,28 +13,28 @@ mod equal_grants;
 mod next_seal;
 mod renames;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    Governance, State, agenda,
+    operation::Register,
+    owners::{nearest_owner_key, owned_name_for_record},
+};
+use djdns_page::{
+    change::RecordUpdate,
+    delta::{EntryDelta, find_record_set},
+    name::{Name, Owner},
+    outside_use::is_reverse_zone,
+    relations::NameReference,
+};
+
 use super::{Api, references::NameReferences, registry::Handlers};
 use crate::{
     api::{error::plan::PlanError, failure::Failure, plan::PageToChange},
     control::calls::plan as calls,
-    governance::{
-        Governance, State, agenda,
-        operation::Register,
-        owners::{nearest_owner_key, owned_name_for_record},
-    },
     hooks::Features,
-    id::Id,
-    key::PublicKey,
     node::{
         Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant,
         select::find_answering_page,
-    },
-    page::{
-        change::RecordUpdate,
-        delta::{EntryDelta, find_record_set},
-        name::{Name, Owner},
-        outside_use::is_reverse_zone,
-        relations::NameReference,
     },
 };
 

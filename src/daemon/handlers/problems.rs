@@ -3,6 +3,9 @@
 //! No problem names a queried domain. Missing music files are found at the daemon's start. A damaged music file is noticed only when it
 //! is played, or by `djdns track verify`.
 
+use djdns_governance::{Governance, agenda, agenda::AgendaItem};
+use djdns_page::name::Name;
+
 use super::{
     Api, after_restore, attestations, beacon, clock,
     hooks::HandlerHooks,
@@ -15,13 +18,8 @@ use super::{
 use crate::{
     api::problem::{InternalProblem, Problem, ProblemKind, Remedy},
     daemon::handle::DaemonHandle,
-    governance::{
-        Governance,
-        agenda::{self, AgendaItem},
-    },
     hooks::Features,
     node::{Node, petitions::inbox, recovery::forks},
-    page::name::Name,
 };
 
 /// The functions that find problems. Within an area, problems are listed in this order.

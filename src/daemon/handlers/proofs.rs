@@ -2,6 +2,15 @@
 
 use std::time::Duration;
 
+use djdns_base::id::Id;
+use djdns_dns::MissingPage;
+use djdns_governance::{
+    Governance,
+    known_seal::{KnownSeal, KnownSealAgreement},
+};
+use djdns_page::name::Name;
+use djdns_sync::limits::ASK_PATIENCE;
+
 use super::{Api, link_requests, link_seals, registry::Handlers, survey::NodeSurvey};
 use crate::{
     api::{
@@ -13,13 +22,7 @@ use crate::{
     },
     clock,
     control::calls::trust as calls,
-    dns::MissingPage,
-    governance::{
-        Governance,
-        known_seal::{KnownSeal, KnownSealAgreement},
-    },
-    id::Id,
-    limits::{ASK_PATIENCE, JOIN_PATIENCE},
+    limits::JOIN_PATIENCE,
     node::{
         Node, Progress,
         history::{backfill, holes::LogHoles},
@@ -29,7 +32,6 @@ use crate::{
         select::stored_name,
         sentence,
     },
-    page::name::Name,
 };
 
 /// The pause between two comparisons while a person waits (choice: the inviting node may still be connecting).

@@ -2,6 +2,13 @@
 
 use std::collections::HashSet;
 
+use djdns_base::id::Id;
+use djdns_governance::{
+    Governance, Proposal as Open, State, agenda, agenda::AgendaItem, operation::Register,
+    owners::owned_name_for_record,
+};
+use djdns_page::name::Owner;
+
 use super::{
     Api, batch,
     operations::{
@@ -9,18 +16,10 @@ use super::{
     },
     quorum::{NodeAttendance, SeatAvailability},
 };
-use crate::{
-    api::{
-        error::proposal::ProposalError,
-        failure::Failure,
-        proposal::{Proposal, ProposalList},
-    },
-    governance::{
-        Governance, Proposal as Open, State, agenda, agenda::AgendaItem, operation::Register,
-        owners::owned_name_for_record,
-    },
-    id::Id,
-    page::name::Owner,
+use crate::api::{
+    error::proposal::ProposalError,
+    failure::Failure,
+    proposal::{Proposal, ProposalList},
 };
 
 /// Operations in one response (choice: a few megabytes), and in the response for a batch that is not

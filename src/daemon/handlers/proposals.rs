@@ -1,5 +1,8 @@
 //! Handles the requests about proposals, petitions and the inbox.
 
+use djdns_base::id::Id;
+use djdns_governance::Governance;
+
 use super::{
     Api, admissions, effect, hooks::ReviewHooks, link_checks, open_already, petitions,
     proposal_list, registry::Handlers, statements, undo,
@@ -12,9 +15,7 @@ use crate::{
         proposal::{Proposal, ProposalList, all_proposals_mut},
     },
     control::calls,
-    governance::Governance,
     hooks::Features,
-    id::Id,
     node::petitions::{early, inbox},
     text::change::diff,
 };

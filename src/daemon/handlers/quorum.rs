@@ -2,6 +2,19 @@
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{
+    Governance, limits::NODE_LOST_AFTER, operation::RosterChange, presence::Presence,
+    rounds::waiting::OnlineNodes, seal::quorum, statement::Statement,
+};
+use djdns_page::genesis::Roster;
+use djdns_store::Cursor;
+use djdns_sync::last_heard::LastSeenTable;
 use imbl::OrdSet;
 
 use super::{Api, seal_progress::SealStatus};
@@ -10,20 +23,9 @@ use crate::{
         quorum::{ParticipantSample, QuorumObstacle, QuorumShortfall, QuorumWarning, SealProgress},
         shares::PowerShares,
     },
-    governance::{
-        Governance, operation::RosterChange, presence::Presence, rounds::waiting::OnlineNodes,
-        seal::quorum, statement::Statement,
-    },
-    id::{Id, Kind},
-    key::PublicKey,
-    limits::{ABSENCE_LONG_AFTER, NODE_LOST_AFTER},
+    limits::ABSENCE_LONG_AFTER,
     node::{Node, liveness::NodeLiveness},
-    page::genesis::Roster,
     peers::PeersService,
-    store::Cursor,
-    sync::last_heard::LastSeenTable,
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
@@ -494,18 +496,16 @@ pub(crate) fn find_unsealed_signing_node(
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::*;
-    use crate::{
-        governance::{operation::Power, statement::Body},
-        id::Id,
-        key::SecretKey,
-        page::{
-            Page,
-            genesis::{Parameters, RawGenesis},
-            name::Name,
-            roster_rows,
-        },
+    use djdns_base::{id::Id, key::SecretKey};
+    use djdns_governance::{operation::Power, statement::Body};
+    use djdns_page::{
+        Page,
+        genesis::{Parameters, RawGenesis},
+        name::Name,
+        roster_rows,
     };
+
+    use super::*;
 
     pub(crate) const NOW: u64 = 1_800_000_000;
     const DAY: u64 = 86_400;
@@ -568,7 +568,7 @@ pub(super) mod tests {
             let said = (!seats.can_reach_quorum()).then(|| {
                 crate::text::quorum::describe_obstacle(
                     &seats.list_unable_signers(page),
-                    &crate::text::people::DisplayNames::unnamed(),
+                    &djdns_base::util::people::DisplayNames::unnamed(),
                 )
                 .to_string()
             });
@@ -644,7 +644,7 @@ pub(super) mod tests {
         let obstacle = SeatAvailability::new(&page, &attendance).list_unable_signers(&page);
         let said = crate::text::quorum::describe_obstacle(
             &obstacle,
-            &crate::text::people::DisplayNames::unnamed(),
+            &djdns_base::util::people::DisplayNames::unnamed(),
         )
         .to_string();
         assert!(
@@ -664,7 +664,7 @@ pub(super) mod tests {
             let said = said.map(|warning| {
                 crate::text::quorum::describe_quorum_warning(
                     &warning,
-                    &crate::text::people::DisplayNames::unnamed(),
+                    &djdns_base::util::people::DisplayNames::unnamed(),
                 )
                 .to_string()
             });

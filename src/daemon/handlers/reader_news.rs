@@ -1,5 +1,8 @@
 //! Tells readers of the successors of their trusted pages, and members of a parent that has not followed (G17).
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{Governance, successors::EndorsedPage};
+
 use super::{
     Api, light_successors, link_checks::proposed_link, petitions,
     successor_summary::summarize_full_page, survey::NodeSurvey,
@@ -10,8 +13,6 @@ use crate::{
         problem::{InternalProblem, InternalRemedy, Problem},
         reader_news::{OutdatedLink, SuccessorNews, SuccessorSupport},
     },
-    governance::{Governance, successors::EndorsedPage},
-    key::PublicKey,
     node::Node,
 };
 

@@ -1,13 +1,14 @@
 //! Reads the contents of a page in parts.
 
+use djdns_governance::{Governance, RatifiedSets};
+use djdns_page::{
+    name::{Name, Owner},
+    zonefile::{Neighbours, servers_of},
+};
+
 use crate::{
     api::{draft::PageSelector, page::PageEntriesChunk},
-    governance::{Governance, RatifiedSets},
     limits::CONTROL_PART_BYTES,
-    page::{
-        name::{Name, Owner},
-        zonefile::{Neighbours, servers_of},
-    },
 };
 
 /// A page as it was when a client began to read it. Its records are decoded part by part.
@@ -77,6 +78,6 @@ impl PageContentsCursor {
 
     /// Whether there is no further part.
     pub(crate) fn is_done(&self) -> bool {
-        self.next >= self.names.len()
+        self.next >= self.names.name_count()
     }
 }

@@ -2,13 +2,11 @@
 
 use std::collections::HashMap;
 
-use crate::{
-    governance::Governance,
-    page::{
-        name::Owner,
-        rdata::has_target,
-        relations::{NameReference, find_references},
-    },
+use djdns_governance::Governance;
+use djdns_page::{
+    name::Owner,
+    rdata::has_target,
+    relations::{NameReference, find_references},
 };
 
 /// The most names of a page that is searched (choice: a few milliseconds). In a larger page, no reference is found.

@@ -2,23 +2,26 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{
+    Governance,
+    ballot::strip_reason_marks,
+    history::Outcome,
+    operation::{Change, RosterChange, SetRoster},
+    statement::Statement,
+};
+use djdns_store::Cursor;
+
 use super::operations::read_statement;
 use crate::{
     api::report::RemovalReport,
-    governance::{
-        Governance,
-        ballot::strip_reason_marks,
-        history::Outcome,
-        operation::{Change, RosterChange, SetRoster},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    key::PublicKey,
     limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
     node::Node,
-    store::Cursor,
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 /// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
@@ -86,14 +89,13 @@ fn find_author_reason(node: &Node, page: &Governance, operation: &Statement) -> 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        governance::{
-            operation::{Operation, Replacement, accept},
-            statement::Body,
-        },
-        key::SecretKey,
+    use djdns_base::key::SecretKey;
+    use djdns_governance::{
+        operation::{Operation, Replacement, accept},
+        statement::Body,
     };
+
+    use super::*;
 
     #[test]
     fn a_replaced_key_is_removed_by_its_successor() {

@@ -1,26 +1,28 @@
 //! The answer to `djdns resolve`, with the pages that led to it and their proofs.
 
+use djdns_dns::{
+    Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
+    answer::{ExtendedError, NOT_ASKED, Part},
+    follow,
+    follow::ServerPageFetcher,
+    limits::MISS_PATIENCE,
+    query_name::QueryName,
+    service::OutsideQuery,
+};
+use djdns_governance::{Governance, operation::Register};
+use djdns_page::{
+    entry_key,
+    name::{Name, Owner},
+    record::RecordType,
+};
+
 use super::{Api, attestations, light};
 use crate::{
     api::lookup::{
         AnswerNote, AnswerOrigin, AnswerRecord, AnswerStatus, ForwardTrace, LinkProofResult,
         LookupPathPage, LookupResult, ResponseCode,
     },
-    dns::{
-        Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
-        answer::{ExtendedError, NOT_ASKED, Part},
-        follow::{self, ServerPageFetcher},
-        query_name::QueryName,
-        service::OutsideQuery,
-    },
-    governance::{Governance, operation::Register},
-    limits::MISS_PATIENCE,
     node::select::find_answering_page,
-    page::{
-        entry_key,
-        name::{Name, Owner},
-        record::RecordType,
-    },
     text::change::diff::format_rdata,
 };
 

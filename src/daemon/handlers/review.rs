@@ -21,6 +21,21 @@ use std::{
     collections::BTreeMap,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::{people::ReplacedKey, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance, Proposal, State, agenda,
+    agenda::AgendaItem,
+    ballot::{Ballot, Choice},
+    history::Outcome,
+    operation,
+    petition::citation::RequestCitation,
+    statement::Statement,
+};
+use power::PowerHistogram;
 use serde::Serialize;
 
 use super::{
@@ -44,22 +59,10 @@ use crate::{
         },
         failure::Failure,
         links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
-        review::ReplacedKey,
         sentence::{ChangeReview, ReviewPayload, TimelinePayload},
     },
     control::calls,
-    governance::{
-        Governance, Proposal, State, agenda,
-        agenda::AgendaItem,
-        ballot::{Ballot, Choice},
-        history::Outcome,
-        operation,
-        petition::citation::RequestCitation,
-        statement::Statement,
-    },
     hooks::Features,
-    id::Id,
-    key::{PublicKey, RawKey},
     limits::{
         CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX,
     },
@@ -69,9 +72,7 @@ use crate::{
         petitions::{inbox, requested},
     },
     peers::genesis_lookup::LookupPurpose,
-    util::sort::CompactSort as _,
 };
-use power::PowerHistogram;
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReviewChanges { page, ids, viewers }| {

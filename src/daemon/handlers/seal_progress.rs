@@ -2,19 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    api::quorum::{AlternativeSigners, NextSigner, SealProgress},
-    governance::{
-        Governance,
-        rounds::{
-            progress::{AwaitedEvent, RoundProgress},
-            waiting::OnlineNodes,
-        },
+use djdns_base::{key::RawKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_governance::{
+    Governance,
+    rounds::{
+        progress::{AwaitedEvent, RoundProgress},
+        waiting::OnlineNodes,
     },
-    key::RawKey,
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
+
+use crate::api::quorum::{AlternativeSigners, NextSigner, SealProgress};
 
 /// Participants that are listed by name (choice: one line).
 const NAMED_PARTICIPANTS_MAX: usize = 3;
@@ -89,11 +86,10 @@ fn find_node_owners(page: &Governance, nodes: &[RawKey]) -> Option<AlternativeSi
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::time::date;
+
     use super::*;
-    use crate::{
-        daemon::handlers::quorum::tests::{NOW, key, page},
-        time::date,
-    };
+    use crate::daemon::handlers::quorum::tests::{NOW, key, page};
 
     fn node(n: u8) -> RawKey {
         key(100 + n).public().raw()
@@ -113,7 +109,7 @@ mod tests {
                 .report(&page(9, &[]));
         let said = crate::text::quorum::describe_seal_progress(
             &report,
-            &crate::text::people::DisplayNames::unnamed(),
+            &djdns_base::util::people::DisplayNames::unnamed(),
         );
         (0..9).fold(said, |said, n| said.replace(&key(n).public().to_string(), &n.to_string()))
     }

@@ -4,17 +4,17 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::{
-    governance::{
-        operation::{Change, RosterChange},
-        seal::{Certificate, Contents},
-        statement::{Body, Statement},
-    },
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::Page,
     util::sort::CompactSort as _,
 };
+use djdns_governance::{
+    operation::{Change, RosterChange},
+    seal::{Certificate, Contents},
+    statement::{Body, Statement},
+};
+use djdns_page::Page;
 
 /// The participants' nodes under the last seal.
 #[derive(Default)]
@@ -92,11 +92,10 @@ impl SealedNodeTracker {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::{presence::Presence, seal::Commit};
+
     use super::*;
-    use crate::{
-        governance::{presence::Presence, seal::Commit},
-        key::SecretKey,
-    };
 
     #[test]
     fn short_certificates_are_for_the_sealed_seats() {
@@ -111,7 +110,7 @@ mod tests {
         };
         let said = [presence(1, &node), presence(2, &other), presence(3, &node)];
         said.iter().for_each(|statement| nodes.on_statement(statement));
-        let signature = node.sign(crate::id::Kind::Vote, &Id::ZERO, b"vote");
+        let signature = node.sign(djdns_base::id::Kind::Vote, &Id::ZERO, b"vote");
         let commits = vec![Commit { node: node.public().raw(), seats: Vec::new(), signature }];
         let certificate = Certificate { commits, ..Certificate::default() };
         assert_eq!(nodes.signers(&certificate), []);

@@ -4,6 +4,19 @@ pub(super) mod departure;
 
 use std::cmp::Reverse;
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance,
+    lent_seats::{NodeSeats, SeatRow, SingleNodeRisk},
+    limits::BASIS_POINTS,
+    presence::Presence,
+    statement::Statement,
+};
+
 use super::{
     Api,
     grants::presence_of,
@@ -20,16 +33,6 @@ use crate::{
         },
     },
     control::calls::seats as calls,
-    governance::{
-        Governance,
-        lent_seats::{NodeSeats, SeatRow, SingleNodeRisk},
-        presence::Presence,
-        statement::Statement,
-    },
-    key::{PublicKey, RawKey},
-    limits::BASIS_POINTS,
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// Up to this number of members, every seal needs every member by default, so a powerful node is no news.

@@ -1,6 +1,8 @@
 //! The session of one client: it passes each call to its handler, and keeps what lasts from one call to the next.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+
+use djdns_os::{control_socket, users};
 
 use super::{
     Api,
@@ -18,9 +20,7 @@ use crate::{
     daemon::handle::DaemonHandle,
     hooks::Features,
     node::{Node, Progress},
-    os::{control_socket, users},
 };
-use std::sync::LazyLock;
 
 /// The handlers of the core and of all features.
 pub(super) static HANDLERS: LazyLock<Handlers> = LazyLock::new(|| {

@@ -6,20 +6,24 @@
 //! If the others have less than 70 %, a removal passes only after some of these members, or of their lenders, vote. The page can then be
 //! renewed. Removing a delegate strands her lenders: their votes abstain, and their seats stay on her machine, until they lend again.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    Governance,
+    limits::{BASIS_POINTS, POWER_UNITS},
+    operation::Change,
+    seal::SealRecord,
+    statement::Statement,
+    turnout::Turnout,
+};
+
 use super::{absences::Absences, survey::NodeSurvey};
 use crate::{
     api::{
         absence::{LockRisk, SilentVoter, SilentVoters},
         problem::{InternalProblem, Problem},
     },
-    governance::{
-        Governance, operation::Change, seal::SealRecord, statement::Statement, turnout::Turnout,
-    },
-    id::Id,
-    key::PublicKey,
-    limits::{BASIS_POINTS, LOAN_NAMES_MAX, POWER_UNITS},
+    limits::LOAN_NAMES_MAX,
     node::Node,
-    time::Timestamp,
 };
 
 /// [`Governance::turnout`] by this node's log.

@@ -2,6 +2,16 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    Governance, Refusal, State, limits::BATCH_ROWS_MAX, operation::Register, presence::Presence,
+    statement::Statement,
+};
+use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
+
 use super::{Api, operations, quorum};
 use crate::{
     api::{
@@ -9,14 +19,7 @@ use crate::{
         failure::Failure,
         proposal::ProposalState,
     },
-    governance::{
-        Governance, Refusal, State, operation::Register, presence::Presence, statement::Statement,
-    },
-    id::{Id, Kind},
-    key::{PublicKey, RawKey},
-    limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
     node::{Node, log::verify_parallel::admit_all},
-    page::{entry::Rdata, name::Owner},
 };
 
 /// A draft without names and slots for each page and author.

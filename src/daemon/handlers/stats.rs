@@ -2,19 +2,23 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use djdns_base::util::collect::CollectTree as _;
+use djdns_dns::{
+    counters,
+    counters::{BOUNDS, CounterSnapshot},
+};
+use djdns_governance::Governance;
+use djdns_os::process;
+
 use super::{hooks::HandlerHooks, status::in_order};
 use crate::{
     api::report::running::{
         Bucket, ContentStats, ForwardingCounts, HourStats, PageStats, Queries, Stats, Times,
     },
     daemon::{handle::DaemonHandle, hours},
-    dns::counters::{self, BOUNDS, CounterSnapshot},
-    governance::Governance,
     hooks::Features,
     node::Node,
-    os::process,
     peers::{PeersService, content::TransferCounters},
-    util::collect::CollectTree as _,
 };
 
 /// Collects all counters.

@@ -2,6 +2,12 @@
 
 use std::cmp::Reverse;
 
+use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
+use djdns_governance::{
+    Governance, limits::LARGE_PAGE_MEMBERS, presence::Presence, statement::Statement,
+};
+use djdns_page::name::Name;
+
 pub(crate) use super::survey::in_order;
 use super::{
     Api, attestations, history, operations,
@@ -20,14 +26,8 @@ use crate::{
         status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     },
     daemon::handle::DaemonHandle,
-    governance::{Governance, presence::Presence, statement::Statement},
-    key::PublicKey,
-    limits::LARGE_PAGE_MEMBERS,
     node::recovery::damage::DamagedPage,
-    page::name::Name,
     peers::PeersService,
-    time::Timestamp,
-    util::sort::CompactSort as _,
 };
 
 impl Api<'_> {

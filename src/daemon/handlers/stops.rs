@@ -7,16 +7,16 @@
 
 use std::time::Duration;
 
+use djdns_base::time::Timestamp;
+use djdns_governance::{Governance, limits::ROUND_NO_QUORUM_TIMEOUT};
+use djdns_page::name::Name;
+use djdns_sync::Stall;
+
 use super::{quorum::SeatAvailability, survey::NodeSurvey};
 use crate::{
     api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall},
-    governance::Governance,
-    limits::ROUND_NO_QUORUM_TIMEOUT,
     node::Node,
-    page::name::Name,
     peers::PeersService,
-    sync::Stall,
-    time::Timestamp,
 };
 
 /// Adds a problem for each page that has stopped, unless `problems` has the cause.

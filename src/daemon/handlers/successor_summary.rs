@@ -1,15 +1,16 @@
 //! Summarizes the successors of a whole page or a light copy, for readers and for the voters of its parent (G17).
 
+use djdns_governance::{Governance, successors::EndorsedPage};
+use djdns_page::genesis::Genesis;
+use djdns_sync::{endorsements::EndorsementReport, light_copy::LightCopy};
+
 use crate::{
     api::{
         reader_news::{DifferenceCounts, SuccessorCandidate, SuccessorNews},
         shares::PowerShares,
         successors::{SuccessorComparison, TruncatedList},
     },
-    governance::{Governance, successors::EndorsedPage},
     node::{Node, successors::SUCCESSORS_MAX},
-    page::genesis::Genesis,
-    sync::{endorsements::EndorsementReport, light_copy::LightCopy},
 };
 
 /// The members in each list of a light copy's card (choice: a screen).

@@ -9,6 +9,18 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance, limits::NODE_LOST_AFTER, machines::MachineList, seal::quorum, statement::Statement,
+    successors::EndorsedPage,
+};
+use djdns_page::{Page, codec, genesis::RawGenesis};
+
 use super::{
     Api, light_successors, quorum::NodeAttendance, reader_news, registry::Handlers, silent_voters,
     stops,
@@ -24,17 +36,7 @@ use crate::{
         },
     },
     control::calls::successors as calls,
-    governance::{
-        Governance, machines::MachineList, seal::quorum, statement::Statement,
-        successors::EndorsedPage,
-    },
-    id::Id,
-    key::PublicKey,
-    limits::NODE_LOST_AFTER,
     node::{Node, successors::SUCCESSORS_MAX},
-    page::{Page, codec, genesis::RawGenesis},
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The items of each list on a card, and in a full comparison (choice: a screen, and a file that a person can search).

@@ -1,15 +1,16 @@
 //! Reads the pages of a node once for a report, and selects the pages that concern its user.
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, State};
+use djdns_page::name::Name;
+
 use super::{
     Api,
     quorum::{NodeAttendance, SeatAvailability},
 };
 use crate::{
     api::{peers::PeerSummary, problem::Problem, quorum::QuorumObstacle},
-    governance::{Governance, State},
-    id::Id,
     node::{Node, retention::choice::PageChooser},
-    page::name::Name,
     peers::PeersService,
 };
 
@@ -77,7 +78,7 @@ pub(super) fn find_seal_obstacle(
 
 pub(super) fn waits_for_a_seal(page: &Governance) -> bool {
     let is_held = page.holds_back_addition();
-    let has_passed = |proposal: &crate::governance::Proposal| {
+    let has_passed = |proposal: &djdns_governance::Proposal| {
         page.state(proposal) == State::Passed && !(is_held && proposal.roster_change().is_some())
     };
     page.soft_owners().next().is_some() || page.proposals().any(has_passed)

@@ -11,21 +11,26 @@ mod scripted_page;
 mod signing;
 mod snapshot;
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    ballot::Choice::{Approve, Reject, Withdraw},
+    limits::SOFT_CHAIN_MAX,
+};
+use djdns_page::{Page, RawPage};
+
 use self::home::{Home, found, key, name};
 use crate::{
     api::{
         failure::{Failure, FailureKind},
-        lookup::AnswerStatus::{self, Contested, Final, NotFinal, NotFound},
+        lookup::{
+            AnswerStatus,
+            AnswerStatus::{Contested, Final, NotFinal, NotFound},
+        },
         page::ImportOutcome,
         proposal::ProposalState,
     },
     control::calls,
     demo,
-    governance::ballot::Choice::{Approve, Reject, Withdraw},
-    id::Id,
-    key::SecretKey,
-    limits::SOFT_CHAIN_MAX,
-    page::{Page, RawPage},
 };
 
 const ZONE: &str = "\

@@ -1,15 +1,16 @@
 //! Reports whether statements can leave this machine, and serves the export and import of trees and incremental bundles.
 
+use djdns_base::id::Id;
+use djdns_page::entry::Rdata;
+use djdns_sync::Replica as _;
+
 use super::registry::Handlers;
 use crate::{
     api::tree::PageStorageState,
     control::calls::transfer as calls,
     daemon::handlers::Api,
-    id::Id,
     node::{known_seals, links::scan_linked_pages, visit},
-    page::entry::Rdata,
     peers::PeersService,
-    sync::Replica as _,
 };
 
 /// The attestations of one page in a file (choice: they fit in one message).

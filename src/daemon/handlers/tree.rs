@@ -1,5 +1,8 @@
 //! Lists the hierarchy of pages, and sets which trees are followed (N14).
 
+use djdns_base::time::Timestamp;
+use djdns_page::name::Name;
+
 use super::{Api, attestations, registry::Handlers};
 use crate::{
     api::{
@@ -15,8 +18,6 @@ use crate::{
         retention::trees::{TreePlan, selection::PageSubtree},
         root_names,
     },
-    page::name::Name,
-    time::Timestamp,
 };
 
 /// One problem for each hosted page whose subpages do not all fit (U1).

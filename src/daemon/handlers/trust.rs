@@ -2,6 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+};
+use djdns_dns::{MissingPage, query_name::QueryName};
+use djdns_governance::{
+    Governance,
+    operation::{Change, RosterChange, SetRoster},
+    statement::Statement,
+};
+use djdns_page::{Page, name::Name, record::RecordType};
+use djdns_store::Cursor;
+
 use super::{Api, registry::Handlers, resolve};
 use crate::{
     api::{
@@ -13,18 +26,8 @@ use crate::{
     },
     control::calls,
     daemon::handle::DaemonHandle,
-    dns::{MissingPage, query_name::QueryName},
-    governance::{
-        Governance,
-        operation::{Change, RosterChange, SetRoster},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    key::PublicKey,
     node::{Node, Progress, log::replay, sentence},
-    page::{Page, name::Name, record::RecordType},
     peers::PeersService,
-    store::Cursor,
 };
 
 /// Keys that a comparison lists as signers, and as participants without a signature (choice: a line or two).
@@ -246,15 +249,14 @@ fn compare_rosters(old: &Page, new: &Page, signers: &BTreeSet<PublicKey>) -> Ros
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        governance::{presence::Presence, statement::Body},
-        key::SecretKey,
-        page::{
-            genesis::{Parameters, RawGenesis},
-            roster_rows,
-        },
+    use djdns_base::key::SecretKey;
+    use djdns_governance::{presence::Presence, statement::Body};
+    use djdns_page::{
+        genesis::{Parameters, RawGenesis},
+        roster_rows,
     };
+
+    use super::*;
 
     fn key(n: u8) -> SecretKey {
         SecretKey::from_seed(&[n; 32])

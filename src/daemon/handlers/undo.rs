@@ -2,6 +2,20 @@
 
 use std::collections::HashSet;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    Governance, Proposal, State,
+    ballot::Choice,
+    history::Outcome,
+    operation::{Change, RosterChange},
+    statement::Statement,
+};
+use djdns_page::entry::RecordSet;
+use djdns_store::Cursor;
+
 use super::{Api, effect, review};
 use crate::{
     api::{
@@ -9,23 +23,12 @@ use crate::{
         report::effect::{ChangedEntry, undo_entry_change},
         undo::{UNDO_BALLOT_REASON, UndoBlocker, UndoCandidate, UndoStep},
     },
-    governance::{
-        Governance, Proposal, State,
-        ballot::Choice,
-        history::Outcome,
-        operation::{Change, RosterChange},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    key::{PublicKey, RawKey},
     limits::REVIEW_RECENT_BYTES,
     node::{
         Node, Progress,
         log::{replay, replay::Note},
         sentence,
     },
-    page::entry::RecordSet,
-    store::Cursor,
 };
 
 /// Reads from the end of a log that are searched for a proposal (choice: 64 MB, years of a club).
@@ -219,7 +222,7 @@ fn plan_undo_step(
 }
 
 fn is_link(set: &RecordSet) -> bool {
-    set.rtype == crate::page::record::RecordType::PAGE
+    set.rtype == djdns_page::record::RecordType::PAGE
 }
 
 fn plan_revert_step(

@@ -1,11 +1,10 @@
 //! Finds changes of names that were undone by a later one before both became final.
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, Proposal, operation::Register};
+use djdns_page::{entry::RecordSets, record::RecordType};
+
 use super::entry_version::find_records_at_version;
-use crate::{
-    governance::{Governance, Proposal, operation::Register},
-    id::Id,
-    page::{entry::RecordSets, record::RecordType},
-};
 
 /// The newest change of a name, if it undid this earlier one.
 ///
@@ -31,11 +30,12 @@ fn is_undone(before: &RecordSets, after: &RecordSets, served: &RecordSets) -> bo
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::page::{
+    use djdns_page::{
         name::{Name, Owner},
         rdata,
     };
+
+    use super::*;
 
     /// Types and data of records.
     type Rows<'a> = &'a [(&'a str, &'a str)];

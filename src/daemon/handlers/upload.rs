@@ -2,6 +2,9 @@
 
 use std::mem;
 
+use djdns_base::id::Kind;
+use djdns_page::{bundle, limits::FOUNDING_ENTRIES_MAX};
+
 use super::{Api, registry::Handlers, session_state::Transfer};
 use crate::{
     api::{failure::Failure, report::ImportReport},
@@ -9,15 +12,12 @@ use crate::{
         calls::{FoundStagedPage, ImportStagedPage, StagePage},
         server,
     },
-    id::Kind,
-    limits::FOUNDING_ENTRIES_MAX,
     node::{
-        Node, Progress,
-        import::{self, BundleImportResult},
-        log::replay::{self, PageLog},
+        Node, Progress, import,
+        import::BundleImportResult,
+        log::{replay, replay::PageLog},
         memory,
     },
-    page::bundle,
 };
 
 /// The page that a client is uploading.

@@ -15,6 +15,9 @@
 
 mod coverage;
 
+use djdns_base::key::RawKey;
+use djdns_governance::{Governance, agenda, limits::BALLOT_ROWS_MAX, owners::direct};
+
 use self::coverage::VoteCoverage;
 use super::{
     Api, keys, machines, petitions, problems, proposal_list, proposals,
@@ -35,9 +38,6 @@ use crate::{
         },
     },
     control::calls::vote as calls,
-    governance::{Governance, agenda, owners::direct},
-    key::RawKey,
-    limits::BALLOT_ROWS_MAX,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

@@ -6,6 +6,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    Governance, Proposal,
+    limits::{BASIS_POINTS, POWER_UNITS},
+};
+
 use super::{
     Api, absences::Absences, problems::proposals_awaiting_votes, quorum::NodeAttendance,
     registry::Handlers, silent_voters, survey,
@@ -16,14 +26,7 @@ use crate::{
         VoteHolder,
     },
     control::calls::vote_flow as calls,
-    governance::{Governance, Proposal},
-    key::{PublicKey, RawKey},
-    limits::{
-        BASIS_POINTS, CARRIERS_SHOWN_MAX, DELEGATE_SILENT_AFTER, LOAN_NAMES_MAX, LOAN_NEWS_MAX,
-        POWER_UNITS,
-    },
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
+    limits::{CARRIERS_SHOWN_MAX, DELEGATE_SILENT_AFTER, LOAN_NAMES_MAX, LOAN_NEWS_MAX},
 };
 
 /// The pages that are searched (choice: a person is in a few clubs).

@@ -10,12 +10,11 @@ use std::{
     path::Path,
 };
 
-use crate::{
-    api::files::SERVICE_DATA_DIR,
-    dns::{ListenError, Listeners},
-    os::platform::Platform,
-    store::{Store, files::PORT_53},
-};
+use djdns_dns::{ListenError, Listeners};
+use djdns_os::platform::Platform;
+use djdns_store::{Store, files::PORT_53};
+
+use crate::api::files::SERVICE_DATA_DIR;
 
 /// The service's address beside a resolver that has only 127.0.0.1.
 pub(crate) const SECOND_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 153);

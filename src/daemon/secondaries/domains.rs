@@ -4,23 +4,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::limits::NOTE_BYTES_MAX;
+use djdns_dns::{
+    Fetch, MissingPage,
+    transfer::{
+        Rules, SealedZone,
+        public_serial::PublishedSerial,
+        public_zone,
+        public_zone::{PublicZone, SubpageAbsenceReason},
+    },
+};
+use djdns_page::{apex::Nameservers, codec, entry::Rdata, name::Name};
+use djdns_store::{files, files::FileSpec};
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{Notifier, PageChanges};
 use crate::{
     api::problem::DaemonProblem,
-    dns::{
-        Fetch, MissingPage,
-        transfer::{
-            Rules, SealedZone,
-            public_serial::PublishedSerial,
-            public_zone::{self, PublicZone, SubpageAbsenceReason},
-        },
-    },
-    limits::{NOTE_BYTES_MAX, PUBLIC_SAVED_NAMES_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX},
+    limits::{PUBLIC_SAVED_NAMES_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX},
     node::{Node, sentence, transferred::IntendedPage},
-    page::{apex::Nameservers, codec, entry::Rdata, name::Name},
-    store::files::{self, FileSpec},
 };
 
 /// The public domains that the transfer key covers.

@@ -10,21 +10,20 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::{collect::CollectTree as _, mutex::lock};
+use djdns_dns::transfer::{
+    Moment, Rules, Secondaries, Transfers,
+    metrics::TransferEvent,
+    secondary::{SecondaryFault, SecondaryReport, SecondaryState},
+    serial_checks::{SerialCheckResult, SerialChecks},
+};
+use djdns_page::name::Name;
 use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 
 use super::PendingZoneWork;
 use crate::{
     api::{problem::DaemonProblem, report::running::MirrorStats},
-    clock,
-    dns::transfer::{
-        Moment, Rules, Secondaries, Transfers,
-        metrics::TransferEvent,
-        secondary::{SecondaryFault, SecondaryReport, SecondaryState},
-        serial_checks::{SerialCheckResult, SerialChecks},
-    },
-    page::name::Name,
-    random,
-    util::{collect::CollectTree as _, mutex::lock},
+    clock, random,
 };
 
 /// Sends NOTIFY, and tracks the state of each secondary.

@@ -11,14 +11,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_dns::is_present;
+use djdns_os::service_manager;
 use tokio::{net::UdpSocket, time};
 
 use crate::{
     clock,
     daemon::output_queue::OutputQueue,
-    dns::is_present,
     limits::{OUTPUT_FLUSH_TIMEOUT, OUTPUT_QUEUE_BYTES_MAX},
-    os::service_manager,
 };
 
 /// The states on their way to systemd, whose socket blocks while it is full. `None` without systemd.
@@ -142,8 +142,9 @@ pub(crate) fn probe_address(address: SocketAddr) -> SocketAddr {
 mod tests {
     use std::sync::Arc;
 
+    use djdns_dns::{Listeners, Service};
+
     use super::*;
-    use crate::dns::{Listeners, Service};
 
     #[tokio::test]
     async fn only_a_socket_that_answers_counts_as_alive() {

@@ -2,7 +2,7 @@
 //!
 //! [`super::super::intake`] verifies the beacon.
 
-use crate::limits::BEACON_BYTES_MAX;
+use djdns_beacon::limits::BEACON_BYTES_MAX;
 
 /// The first octets of every datagram. The next one is 1 for a question, else 0.
 const MAGIC: [u8; 7] = *b"djdns/1";

@@ -6,12 +6,13 @@
 
 use std::{net::IpAddr, time::Duration};
 
+use djdns_base::time::{Tick, Timestamp, to_millis};
+use djdns_beacon::Beacon;
+
 use super::packet::Packet;
 use crate::{
-    beacon::Beacon,
-    discovery::intake::{BeaconIntake, IntakeOutcome},
+    intake::{BeaconIntake, IntakeOutcome},
     limits::*,
-    time::{Tick, Timestamp, to_millis},
 };
 
 /// The state of one node. Times are ticks, in milliseconds.
@@ -118,8 +119,9 @@ impl BroadcastSchedule {
 #[cfg(test)]
 mod tests {
 
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn beacon(n: u8) -> Beacon {
         let key = SecretKey::from_seed(&[n; 32]);

@@ -5,23 +5,24 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::topic::Topic;
-use crate::{
-    beacon::Short,
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
-    sync::Moment,
     time::Tick,
     util::{backoff::Backoff, collect::CollectTree as _},
 };
+use djdns_beacon::{Short, limits::*};
+use djdns_sync::Moment;
+
+use super::topic::Topic;
+use crate::limits::*;
 
 /// The quick rounds that are left out of a search for a peer that has left (choice: the first pause is 48 s).
 const SKIPPED_ROUNDS: u32 = 4;
 
 /// The facts on which an [`Agenda`] decides.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Facts {
+pub struct Facts {
     /// The port at which peers reach this node from outside.
     pub port: u16,
     /// When the node's beacon expires. A new one expires later.
@@ -33,7 +34,7 @@ pub(crate) struct Facts {
 
 /// The facts about one page that a person uses.
 #[derive(Clone, Debug)]
-pub(crate) struct PageFacts {
+pub struct PageFacts {
     pub page: Id,
     pub is_announced: bool,
     pub lacks_peers: bool,
@@ -43,7 +44,7 @@ pub(crate) struct PageFacts {
 
 /// Something to do in the DHT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Task {
+pub enum Task {
     /// Announce that this node can be reached for a topic.
     Announce(Topic, u16),
     /// Publish the signed beacon of this node.
@@ -56,7 +57,7 @@ pub(crate) enum Task {
 
 /// Remembers what was done.
 #[derive(Debug)]
-pub(crate) struct Agenda {
+pub struct Agenda {
     id: [u8; 4],
     /// Seconds from the beginning of a slot to this node's phase.
     phase: u64,
@@ -93,7 +94,7 @@ struct SearchSchedule {
 
 impl Agenda {
     /// The agenda of the node with this short beacon, which starts now.
-    pub(crate) fn new(short: &Short, now: Moment) -> Agenda {
+    pub fn new(short: &Short, now: Moment) -> Agenda {
         let phase = u64::from(short.phase()) * DHT_SLOT.as_secs() / u64::from(BEACON_PHASES);
         let announced = Default::default();
         let published = Default::default();
@@ -117,7 +118,7 @@ impl Agenda {
     }
 
     /// The work that is due now: about `capacity` tasks at most. They count as done.
-    pub(crate) fn next(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
+    pub fn next(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         for (task, _) in self.retries.extract_if(.., |(_, at)| *at <= now.tick()) {
             match task {
                 Task::Announce(topic, _) => _ = self.announced.remove(&topic),
@@ -152,13 +153,13 @@ impl Agenda {
     }
 
     /// Schedules the retry of an announcement that no node has stored.
-    pub(crate) fn on_announce_failed(&mut self, task: Task, now: Moment) {
+    pub fn on_announce_failed(&mut self, task: Task, now: Moment) {
         self.retries.retain(|(known, _)| *known != task);
         self.retries.push((task, now.tick() + DHT_ANNOUNCE_RETRY_DELAY));
     }
 
     /// Repeats all announcements and searches now, because this node has moved or was offline.
-    pub(crate) fn restart(&mut self, now: Moment) {
+    pub fn restart(&mut self, now: Moment) {
         self.moved_at = now.tick();
         self.announced.clear();
         self.searches.clear();
@@ -166,17 +167,17 @@ impl Agenda {
     }
 
     /// Publishes the node's items again now.
-    pub(crate) fn republish(&mut self) {
+    pub fn republish(&mut self) {
         self.published = None;
     }
 
     /// Sets whether this node appears in slots (D4).
-    pub(crate) fn set_reachable(&mut self, is_reachable: bool) {
+    pub fn set_reachable(&mut self, is_reachable: bool) {
         self.is_reachable = is_reachable;
     }
 
     /// The time until [`Agenda::next`] has something to do, if the facts stay the same.
-    pub(crate) fn wait(&self, now: Moment) -> Duration {
+    pub fn wait(&self, now: Moment) -> Duration {
         let slot = DHT_SLOT.as_secs();
         let to_phase = Duration::from_secs(slot - (now.unix + slot - self.phase) % slot);
         let searches = self.searches.values().map(|search| search.next.min(search.checks_at));
@@ -186,14 +187,14 @@ impl Agenda {
     }
 
     /// Lets the next search for a page begin at once, because a person wants it now.
-    pub(crate) fn hurry(&mut self, page: &Id) {
+    pub fn hurry(&mut self, page: &Id) {
         self.searches.remove(&SearchTopic::Page(*page));
     }
 
     /// Searches for a page at once, because a peer has left and may have moved.
     ///
     /// A peer that returns finds an announced node by itself. So only a node that is hidden, or has just moved, retries quickly.
-    pub(crate) fn on_peer_lost(&mut self, page: &PageFacts, now: Moment) {
+    pub fn on_peer_lost(&mut self, page: &PageFacts, now: Moment) {
         let is_findable = page.is_announced && now.tick() >= self.moved_at + DOORBELL_EAGER_TIME;
         let rounds = if is_findable { SKIPPED_ROUNDS } else { 0 };
         self.searches.insert(
@@ -267,8 +268,9 @@ impl Agenda {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     const SLOT: u64 = DHT_SLOT.as_secs();
 

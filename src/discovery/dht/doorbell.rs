@@ -2,18 +2,17 @@
 
 use std::net::Ipv4Addr;
 
+use djdns_base::id::Id;
+
 use super::routing::DhtKey;
-use crate::{
-    id::Id,
-    limits::{DOORBELL_RING_FUTURE_MARGIN, DOORBELL_RING_PAST_MARGIN, DOORBELL_WINDOW},
-};
+use crate::limits::{DOORBELL_RING_FUTURE_MARGIN, DOORBELL_RING_PAST_MARGIN, DOORBELL_WINDOW};
 
 const WINDOWS_PER_HOUR: u64 = 3600 / DOORBELL_WINDOW.as_secs();
 
 /// The key that nodes at this public address poll at this time, in seconds since 1970.
 ///
 /// Only its last octet changes within an hour, so that the same DHT nodes store it and polling needs no lookup.
-pub(crate) fn key_to_poll(ip: Ipv4Addr, unix: u64) -> DhtKey {
+pub fn key_to_poll(ip: Ipv4Addr, unix: u64) -> DhtKey {
     let window = unix / DOORBELL_WINDOW.as_secs();
     let hour = window / WINDOWS_PER_HOUR;
     let hash = Id::hash(&[b"djdns/1/dht/call/", &ip.octets(), &hour.to_be_bytes()]);
@@ -23,7 +22,7 @@ pub(crate) fn key_to_poll(ip: Ipv4Addr, unix: u64) -> DhtKey {
 }
 
 /// The one or two keys under which a caller announces itself at this time.
-pub(crate) fn keys_to_announce(ip: Ipv4Addr, unix: u64) -> Vec<DhtKey> {
+pub fn keys_to_announce(ip: Ipv4Addr, unix: u64) -> Vec<DhtKey> {
     let times = [
         unix.saturating_sub(DOORBELL_RING_PAST_MARGIN.as_secs()),
         unix + DOORBELL_RING_FUTURE_MARGIN.as_secs(),

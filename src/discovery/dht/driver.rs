@@ -8,20 +8,20 @@ use std::{
     thread,
 };
 
+use djdns_base::{
+    time::{MonotonicClock, Tick},
+    util::mutex::lock,
+};
+use djdns_os::{
+    udp, waker,
+    waker::{Waiter, Waker},
+};
 use tokio::sync::mpsc;
 
 use super::{
     engine::{DhtEngine, DhtOutput, JobId},
     krpc::KrpcBody,
     lookup::RespondingNode,
-};
-use crate::{
-    os::{
-        udp,
-        waker::{self, Waiter, Waker},
-    },
-    time::{MonotonicClock, Tick},
-    util::mutex::lock,
 };
 
 /// Bytes of a datagram that are read (choice: an item of 1000 bytes, with nodes and signature).

@@ -10,6 +10,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    time::Tick,
+    util::{
+        rate_limiter::{Rate, RateLimiter},
+        sort::CompactSort as _,
+    },
+};
 use lru::LruCache;
 
 use super::{
@@ -19,15 +27,7 @@ use super::{
     routing::{DhtContact, DhtKey, RoutingTable, derive_bep42_id},
     server::DhtServer,
 };
-use crate::{
-    id::Id,
-    limits::*,
-    time::Tick,
-    util::{
-        rate_limiter::{Rate, RateLimiter},
-        sort::CompactSort as _,
-    },
-};
+use crate::limits::*;
 
 /// A node's role towards other nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub enum DhtRole {
 
 /// Which job is served first when a node's rate limit is near.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum JobPriority {
+pub enum JobPriority {
     /// A connection waits for it.
     Urgent,
     Routine,

@@ -2,14 +2,15 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{id::Id, time::Tick};
+
 use super::{
     engine::{DhtEngine, DhtOutput, DhtRole, JobPriority},
     krpc::{KrpcMessage, KrpcQuery, MutableItem},
 };
-use crate::{id::Id, time::Tick};
 
 /// A datagram is ignored, or is handled as a query and as the response to a lookup. A node sends only valid messages.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let from = SocketAddr::from(([192, 0, 2, 7], 6881));
     let sent = |engine: &mut DhtEngine, now| -> Vec<KrpcMessage> {
         let datagrams = engine.advance(now).into_iter().filter_map(|output| match output {
@@ -41,12 +42,13 @@ pub(crate) fn run(bytes: &[u8]) {
     sent(&mut engine, Tick(3));
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
+    use djdns_base::util::octets;
+
     use super::krpc::KrpcBody;
-    use crate::util::octets;
     let from = SocketAddr::from(([198, 51, 100, 7], 6881));
-    let item = MutableItem::sign(&crate::key::SecretKey::from_seed(&[1; 32]), b"salt", 1, b"value");
+    let item =
+        MutableItem::sign(&djdns_base::key::SecretKey::from_seed(&[1; 32]), b"salt", 1, b"value");
     let body = item.add_to_body(KrpcBody {
         id: Some([2; 20].into()),
         nodes: Some([vec![3; 20], octets::from_socket(from)].concat().into()),

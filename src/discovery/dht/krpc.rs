@@ -2,13 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_base::{key::SecretKey, util::octets};
 use ed25519_dalek::{Signature, VerifyingKey};
 use serde::{Deserialize, Serialize};
 use serde_bencode::value::Value;
 use serde_bytes::{ByteArray, ByteBuf};
 
 use super::routing::{DhtContact, DhtKey};
-use crate::{key::SecretKey, util::octets};
 
 /// Nested lists and dictionaries in a message (choice: the deepest known message has 3).
 const NESTING_DEPTH_MAX: usize = 8;
@@ -16,7 +16,7 @@ const NESTING_DEPTH_MAX: usize = 8;
 /// A query, a response or an error. The fields have the names of the BEPs.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct KrpcMessage {
+pub struct KrpcMessage {
     /// The transaction id, of any length.
     pub t: ByteBuf,
     /// `q`, `r` or `e`.
@@ -34,7 +34,7 @@ pub(crate) struct KrpcMessage {
 /// The arguments of a query, or the values of a response.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct KrpcBody {
+pub struct KrpcBody {
     pub id: Option<ByteArray<20>>,
     pub target: Option<ByteArray<20>>,
     pub info_hash: Option<ByteArray<20>>,
@@ -54,7 +54,7 @@ pub(crate) struct KrpcBody {
 
 /// A query that this node sends.
 #[derive(Clone, Debug)]
-pub(crate) enum KrpcQuery {
+pub enum KrpcQuery {
     Ping,
     FindNode(DhtKey),
     GetPeers(DhtKey),
@@ -65,7 +65,7 @@ pub(crate) enum KrpcQuery {
 
 /// A mutable item with a valid signature (BEP 44).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MutableItem {
+pub struct MutableItem {
     pub signer: [u8; 32],
     pub salt: Vec<u8>,
     pub sequence: i64,
@@ -75,11 +75,11 @@ pub(crate) struct MutableItem {
 
 impl KrpcMessage {
     /// Parses a datagram. `None` if it is malformed.
-    pub(crate) fn decode(datagram: &[u8]) -> Option<KrpcMessage> {
+    pub fn decode(datagram: &[u8]) -> Option<KrpcMessage> {
         is_within_depth_limit(datagram).then(|| serde_bencode::from_bytes(datagram).ok())?
     }
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         // Only floats and maps with other keys than strings fail.
         serde_bencode::to_bytes(self).unwrap_or_default()
     }
@@ -102,13 +102,13 @@ impl KrpcMessage {
     }
 
     /// The address at which the responder saw this node.
-    pub(crate) fn observed_address(&self) -> Option<SocketAddr> {
+    pub fn observed_address(&self) -> Option<SocketAddr> {
         parse_compact_address(self.ip.as_ref()?)
     }
 }
 
 impl KrpcQuery {
-    pub(crate) fn encode(&self, transaction: &[u8], sender: DhtKey, is_read_only: bool) -> Vec<u8> {
+    pub fn encode(&self, transaction: &[u8], sender: DhtKey, is_read_only: bool) -> Vec<u8> {
         let own = KrpcBody { id: Some(sender.into()), ..KrpcBody::default() };
         let (name, body) = match self.clone() {
             KrpcQuery::Ping => ("ping", own),
@@ -140,7 +140,7 @@ impl KrpcQuery {
 
 impl KrpcBody {
     /// The nodes of a response, without impossible addresses.
-    pub(crate) fn contacts(&self) -> impl Iterator<Item = DhtContact> {
+    pub fn contacts(&self) -> impl Iterator<Item = DhtContact> {
         let rows =
             self.nodes.iter().flat_map(|nodes| nodes.as_chunks::<26>().0).map(|row| &row[..]);
         let rows6 =
@@ -152,18 +152,13 @@ impl KrpcBody {
     }
 
     /// The announced addresses of a response, without impossible addresses.
-    pub(crate) fn peer_addresses(&self) -> impl Iterator<Item = SocketAddr> {
+    pub fn peer_addresses(&self) -> impl Iterator<Item = SocketAddr> {
         self.values.iter().flatten().filter_map(|value| parse_compact_address(value))
     }
 }
 
 impl MutableItem {
-    pub(crate) fn sign(
-        signer: &SecretKey,
-        salt: &[u8],
-        sequence: i64,
-        value: &[u8],
-    ) -> MutableItem {
+    pub fn sign(signer: &SecretKey, salt: &[u8], sequence: i64, value: &[u8]) -> MutableItem {
         let signature = signer.sign_item(salt, sequence, value).0;
         let signer = *signer.public().as_bytes();
         let salt = salt.to_vec();
@@ -172,7 +167,7 @@ impl MutableItem {
     }
 
     /// The key under which the item of a signer is stored.
-    pub(crate) fn storage_key(signer: &[u8; 32], salt: &[u8]) -> DhtKey {
+    pub fn storage_key(signer: &[u8; 32], salt: &[u8]) -> DhtKey {
         sha1_smol::Sha1::from([signer, salt].concat()).digest().bytes()
     }
 

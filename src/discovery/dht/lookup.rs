@@ -2,14 +2,12 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{time::Tick, util::sort::CompactSort as _};
+
 use super::routing::{DhtContact, DhtKey, xor_distance};
-use crate::{
-    limits::{
-        DHT_BUCKET_SIZE, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
-        DHT_NODES_PER_IP,
-    },
-    time::Tick,
-    util::sort::CompactSort as _,
+use crate::limits::{
+    DHT_BUCKET_SIZE, DHT_LOOKUP_CANDIDATES_MAX, DHT_LOOKUP_PARALLEL, DHT_LOOKUP_QUERIES_MAX,
+    DHT_NODES_PER_IP,
 };
 
 /// A lookup in progress.

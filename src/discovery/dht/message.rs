@@ -1,22 +1,19 @@
 //! The request by which a peer is asked for nodes of the DHT (D3).
 //!
-//! Its tag continues those of [`crate::sync::message::Request`]. One contact of any kind is enough to join the DHT, and no
+//! Its tag continues those of [`djdns_sync::message::Request`]. One contact of any kind is enough to join the DHT, and no
 //! public host is needed.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
 
-use crate::{
-    limits::{DHT_HANDED_MAX, REQUEST_BYTES_MAX},
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
-};
+use djdns_base::limits::REQUEST_BYTES_MAX;
+use djdns_page::{codec, codec::tagged, entry::Rdata};
+
+use crate::limits::DHT_HANDED_MAX;
 
 tagged! {
-/// A request about the DHT.
+    /// A request about the DHT.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub(crate) enum Request {
+    pub enum Request {
 /// At most so many nodes of the DHT.
         19 => Nodes(u8),
     }
@@ -24,18 +21,18 @@ tagged! {
 
 impl Request {
     /// Encodes the message.
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Reads a request. `None` if it is malformed.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Request> {
+    pub fn decode(bytes: &[u8]) -> Option<Request> {
         codec::decode(bytes, REQUEST_BYTES_MAX).ok()
     }
 }
 
 /// Encodes the answer: 4 octets of address and 2 of port for each node. The answering node itself has the address 0.0.0.0.
-pub(crate) fn write_nodes(nodes: &[SocketAddrV4]) -> Vec<u8> {
+pub fn write_nodes(nodes: &[SocketAddrV4]) -> Vec<u8> {
     let octets = |node: &SocketAddrV4| {
         let octets = [&node.ip().octets()[..], &node.port().to_be_bytes()].concat();
         Rdata(octets.into())
@@ -44,7 +41,7 @@ pub(crate) fn write_nodes(nodes: &[SocketAddrV4]) -> Vec<u8> {
 }
 
 /// Reads the answer of a peer at this address. Impossible addresses are left out.
-pub(crate) fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
+pub fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
     let rows: Vec<Rdata> = codec::decode(answer, answer.len()).unwrap_or_default();
     let node = |row: &Rdata| {
         let [a, b, c, d, high, low] = <[u8; 6]>::try_from(&*row.0).ok()?;
@@ -62,8 +59,9 @@ pub(crate) fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_sync::request_kind::RequestKind;
+
     use super::*;
-    use crate::sync::request_kind::RequestKind;
 
     #[test]
     fn nodes_are_read_as_written() {

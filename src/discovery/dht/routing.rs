@@ -2,18 +2,16 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use crate::{
-    limits::{DHT_BUCKET_SIZE, DHT_NODES_PER_IP},
-    time::Tick,
-    util::sort::CompactSort as _,
-};
+use djdns_base::{time::Tick, util::sort::CompactSort as _};
+
+use crate::limits::{DHT_BUCKET_SIZE, DHT_NODES_PER_IP};
 
 /// A node id, or a key under which something is stored.
-pub(crate) type DhtKey = [u8; 20];
+pub type DhtKey = [u8; 20];
 
 /// A node of the DHT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct DhtContact {
+pub struct DhtContact {
     pub id: DhtKey,
     pub address: SocketAddr,
 }

@@ -2,21 +2,21 @@
 
 use std::{net::SocketAddr, num::NonZeroUsize};
 
-use lru::LruCache;
-
-use super::{
-    krpc::{KrpcBody, MutableItem},
-    routing::{DhtKey, RoutingTable},
-};
-use crate::{
+use djdns_base::{
     id::Id,
-    limits::*,
     time::{Tick, to_millis},
     util::{
         octets,
         rate_limiter::{Rate, RateLimiter},
     },
 };
+use lru::LruCache;
+
+use super::{
+    krpc::{KrpcBody, MutableItem},
+    routing::{DhtKey, RoutingTable},
+};
+use crate::limits::*;
 
 /// A KRPC error code and its text.
 type KrpcError = (i64, &'static str);

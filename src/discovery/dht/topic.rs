@@ -1,6 +1,8 @@
 //! Keys under which nodes announce themselves in the DHT (D3, D4).
 
-use crate::{id::Id, limits::DHT_SLOT};
+use djdns_base::id::Id;
+
+use crate::limits::DHT_SLOT;
 
 /// A topic that nodes announce in the DHT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,18 +2,18 @@
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use crate::{
-    beacon::ticket::TicketProof,
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey, Signature},
     time::Timestamp,
 };
+use djdns_beacon::ticket::TicketProof;
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+#[doc(hidden)]
+pub mod fuzz;
 
 /// The salt of the item that holds a note (BEP 44).
-pub(crate) const SALT: &[u8] = b"djdns/1/search";
+pub const SALT: &[u8] = b"djdns/1/search";
 
 const SYMMETRIC_FLAG: u8 = 1;
 const OPEN_FLAG: u8 = 2;
@@ -23,13 +23,13 @@ pub(crate) type Nonce = [u8; 16];
 
 /// A node as DHT nodes see it (D9).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct NatEndpoint {
+pub struct NatEndpoint {
     pub address: SocketAddrV4,
     pub is_symmetric: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct SearchNote {
+pub struct SearchNote {
     pub place: NatEndpoint,
     /// Whether the sender has opened its router for the probes.
     pub is_open: bool,
@@ -42,19 +42,19 @@ pub(crate) struct SearchNote {
 
 /// A note for this node, with a valid signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct VerifiedNote {
+pub struct VerifiedNote {
     pub(super) sender: PublicKey,
     pub(super) note: SearchNote,
 }
 
 /// The key of the item in which nodes at an IP address leave their note for a node. Anyone can derive it.
-pub(crate) fn derive_item_key(from: Ipv4Addr, to: &PublicKey) -> SecretKey {
+pub fn derive_item_key(from: Ipv4Addr, to: &PublicKey) -> SecretKey {
     let seed = Id::hash(&[b"djdns/1/dht/search/", &from.octets(), to.as_bytes()]);
     SecretKey::from_seed(seed.as_bytes())
 }
 
 impl SearchNote {
-    pub(crate) fn sign(&self, sender: &SecretKey, to: &PublicKey) -> Vec<u8> {
+    pub fn sign(&self, sender: &SecretKey, to: &PublicKey) -> Vec<u8> {
         let NatEndpoint { address, is_symmetric } = self.place;
         let flags = u8::from(is_symmetric) * SYMMETRIC_FLAG + u8::from(self.is_open) * OPEN_FLAG;
         let body = [
@@ -74,11 +74,7 @@ impl SearchNote {
 
 impl VerifiedNote {
     /// Reads the item of the nodes at `from`. `None` unless its note is signed for `own`, and names that IP address.
-    pub(crate) fn parse_and_verify(
-        item: &[u8],
-        from: Ipv4Addr,
-        own: &PublicKey,
-    ) -> Option<VerifiedNote> {
+    pub fn parse_and_verify(item: &[u8], from: Ipv4Addr, own: &PublicKey) -> Option<VerifiedNote> {
         let (body, signature) = item.split_last_chunk()?;
         let rest = &mut &*body;
         let sender = PublicKey::admit(RawKey(take_bytes(rest)?)).ok()?;
@@ -97,7 +93,7 @@ impl VerifiedNote {
         (ip == from && sender != *own).then_some(VerifiedNote { sender, note })
     }
 
-    pub(crate) fn sender(&self) -> PublicKey {
+    pub fn sender(&self) -> PublicKey {
         self.sender
     }
 }

@@ -9,12 +9,12 @@ use std::{
     task::{Context, Poll, ready},
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_os::sockets;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
 };
-
-use crate::{os::sockets, util::mutex::lock};
 
 /// Bytes that wait at most (choice: the longest TLS record; a slow client then blocks further answers).
 const BUFFERED_BYTES_MAX: usize = 16 * 1024;

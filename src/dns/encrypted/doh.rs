@@ -26,15 +26,15 @@ use super::{
     write_timeout::WriteTimeout,
 };
 use crate::{
-    dns::wire::smallest_ttl,
     limits::{
         DNS_HTTP_REFUSED_BYTES_MAX, DNS_HTTP_TURNS, DNS_STREAM_QUERY_BYTES_MAX, DNS_STREAMS_MAX,
         DNS_TCP_IDLE, DNS_TCP_MESSAGE, SECURE_HEADERS_BYTES_MAX,
     },
+    wire::smallest_ttl,
 };
 
 /// The path that accepts queries.
-pub(crate) const PATH: &str = "/dns-query";
+pub const PATH: &str = "/dns-query";
 
 /// The content type of a DNS message (RFC 8484 section 6).
 const DNS_MESSAGE_CONTENT_TYPE: &str = "application/dns-message";
@@ -42,7 +42,7 @@ const DNS_MESSAGE_CONTENT_TYPE: &str = "application/dns-message";
 type Http2Connection = Connection<WriteTimeout<TlsStream<CorkedStream>>, Bytes>;
 
 /// Serves a connection until the client closes it, it is evicted, or the server shuts down.
-pub(in crate::dns) async fn serve_connection(
+pub(crate) async fn serve_connection(
     mut session: ClientSession,
     stream: TcpStream,
     handshaker: Handshaker,

@@ -6,6 +6,7 @@
 
 use std::{io, net::UdpSocket, sync::Arc};
 
+use djdns_os::quic_socket;
 use quinn::{
     Connection, Endpoint, EndpointConfig, IdleTimeout, Incoming, RecvStream, SendStream,
     ServerConfig, TokioRuntime, TransportConfig, VarInt,
@@ -18,16 +19,15 @@ use tokio::{
 
 use super::{AnswerWithPermit, ClientSession, Handshaker, StreamContext};
 use crate::{
-    dns::{
-        Service, Transport, connection_limit::ConnectionLimit, options::Client,
-        shutdown::ShutdownSignal,
-    },
+    Service, Transport,
+    connection_limit::ConnectionLimit,
     limits::{
         DNS_FAREWELL, DNS_FAREWELL_SENDING, DNS_QUIC_IDLE, DNS_QUIC_TURNS, DNS_QUIC_UNREAD_BYTES,
         DNS_STREAM_QUERY_BYTES_MAX, DNS_STREAMS_MAX, DNS_TCP_IDLE, DNS_TCP_MESSAGE,
         DNS_TLS_HANDSHAKE, DNS_TLS_HANDSHAKES_MAX,
     },
-    os::quic_socket,
+    options::Client,
+    shutdown::ShutdownSignal,
 };
 
 /// Error codes of RFC 9250 section 4.3.
@@ -39,7 +39,7 @@ const EXCESSIVE_LOAD: VarInt = VarInt::from_u32(4);
 const LENGTH_PREFIX_BYTES: usize = 2;
 
 /// A UDP socket that serves DNS over QUIC.
-pub(in crate::dns) struct QuicListener {
+pub(crate) struct QuicListener {
     endpoint: Endpoint,
     handshaker: Handshaker,
     service: Service,
@@ -52,7 +52,7 @@ impl QuicListener {
     ///
     /// # Errors
     /// When the system refuses it.
-    pub(in crate::dns) fn open(
+    pub(crate) fn open(
         socket: UdpSocket,
         handshaker: Handshaker,
         service: Service,
@@ -68,7 +68,7 @@ impl QuicListener {
     }
 
     /// Accepts connections until the server shuts down, then finishes open queries.
-    pub(in crate::dns) async fn accept_connections(self, mut shutdown: ShutdownSignal) {
+    pub(crate) async fn accept_connections(self, mut shutdown: ShutdownSignal) {
         let mut connections = JoinSet::new();
         let signal = shutdown.clone();
         loop {

@@ -5,14 +5,13 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use djdns_base::util::crypto_provider::crypto_provider;
 use quinn::crypto::rustls::QuicServerConfig;
 use tokio_rustls::rustls::{
     self, ServerConfig,
     pki_types::{CertificateDer, PrivateKeyDer},
     version::TLS13,
 };
-
-use crate::util::crypto_provider::crypto_provider;
 
 /// The certificate of the encrypted listeners. It can be replaced while they serve, and all clones share it.
 #[derive(Clone, Debug)]
@@ -74,7 +73,7 @@ impl Tls {
     }
 
     /// Configuration for DNS over TLS (RFC 7858).
-    pub(in crate::dns) fn dot_config(&self) -> Arc<ServerConfig> {
+    pub(crate) fn dot_config(&self) -> Arc<ServerConfig> {
         self.current_configs().dot.clone()
     }
 }

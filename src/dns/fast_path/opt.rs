@@ -1,17 +1,12 @@
 //! The OPT record of common queries and of their answers (RFC 6891), with at most a cookie (RFC 7873).
 
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+
 use super::{AnswerWriter, EDE_STALE, EDE_STALE_NXDOMAIN, STALE_PAGE_TEXT};
-use crate::{
-    dns::{
-        Rcode,
-        cookie::{self, Cookie},
-        wire::EDE_OPTION,
-    },
-    limits::UDP_ANSWER_BYTES_MAX,
-};
+use crate::{Rcode, cookie, cookie::Cookie, wire::EDE_OPTION};
 
 /// Octets of an OPT without options.
-pub(in crate::dns) const EMPTY_OPT_BYTES: usize = 11;
+pub(crate) const EMPTY_OPT_BYTES: usize = 11;
 /// Octets of an extended error before its text.
 const EDE_HEADER_BYTES: usize = 6;
 /// Octets of an option before its data.
@@ -19,15 +14,15 @@ const OPTION_HEADER_BYTES: usize = 4;
 const FLAG_DO: u8 = 0x80;
 
 /// The COOKIE option of a response.
-pub(in crate::dns) type CookieOption = [u8; OPTION_HEADER_BYTES + cookie::ANSWER];
+pub(crate) type CookieOption = [u8; OPTION_HEADER_BYTES + cookie::ANSWER];
 
 /// The OPT of a query, and the cookie for its response.
 #[derive(Clone, Copy)]
-pub(in crate::dns) struct QueryOpt {
+pub(crate) struct QueryOpt {
     pub(super) payload: u16,
-    pub(in crate::dns) dnssec_ok: bool,
+    pub dnssec_ok: bool,
     /// The client's cookie.
-    pub(in crate::dns) cookie: Option<Cookie>,
+    pub cookie: Option<Cookie>,
     given: Option<CookieOption>,
 }
 
@@ -50,7 +45,7 @@ impl QueryOpt {
     }
 
     /// Sets the cookie for the response.
-    pub(in crate::dns) fn set_response_cookie(&mut self, data: &[u8; cookie::ANSWER]) {
+    pub(crate) fn set_response_cookie(&mut self, data: &[u8; cookie::ANSWER]) {
         let mut option = [0; size_of::<CookieOption>()];
         option[..OPTION_HEADER_BYTES].copy_from_slice(&COOKIE_OPTION_HEADER);
         option[OPTION_HEADER_BYTES..].copy_from_slice(data);
@@ -58,7 +53,7 @@ impl QueryOpt {
     }
 
     /// The cookie for the response.
-    pub(in crate::dns) fn response_cookie(&self) -> Option<&CookieOption> {
+    pub(crate) fn response_cookie(&self) -> Option<&CookieOption> {
         self.given.as_ref()
     }
 
@@ -93,7 +88,7 @@ const fn encode_option_header(code: u16, len: u16) -> [u8; OPTION_HEADER_BYTES] 
 }
 
 /// Whether the options of a response begin with a cookie.
-pub(in crate::dns) fn begins_with_cookie(options: &[u8]) -> bool {
+pub(crate) fn begins_with_cookie(options: &[u8]) -> bool {
     options.len() >= size_of::<CookieOption>() && options.starts_with(&COOKIE_OPTION_HEADER)
 }
 

@@ -22,12 +22,10 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::follow_aliases_within_limits;
 use crate::{
-    dns::{
-        Answer, Fetch, OutsideQuery, Rcode, Resolver, Source, View,
-        referral::{NameServerTarget, Referral, extract_addresses, is_host_or_link_local},
-        zone_resolver::AttemptBudget,
-    },
+    Answer, Fetch, OutsideQuery, Rcode, Resolver, Source, View,
     limits::*,
+    referral::{NameServerTarget, Referral, extract_addresses, is_host_or_link_local},
+    zone_resolver::AttemptBudget,
 };
 
 mod error;
@@ -40,7 +38,7 @@ const DELEGATION_TIMEOUT: Duration = DELEGATION_TOTAL_TIMEOUT.saturating_sub(FOR
 
 /// Fetches the pages that have the names of servers.
 #[derive(Clone, Copy)]
-pub(crate) struct ServerPageFetcher<'a> {
+pub struct ServerPageFetcher<'a> {
     pub fetch: &'a dyn Fetch,
     /// Where fetched pages appear.
     pub views: &'a ArcSwap<View>,

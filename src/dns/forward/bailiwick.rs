@@ -2,14 +2,16 @@
 
 use std::sync::Mutex;
 
+use djdns_base::util::mutex::lock;
+use djdns_page::{name::Name, record::RecordType};
+
 use super::reply::{
     self, Fault, KeptResponse, Record, Response, SentQuestion, UncheckedSections, is_below,
 };
 use crate::{
-    dns::{Rcode, query_name::QueryName},
+    Rcode,
     limits::{ZONE_ADDRESSES_MAX, ZONE_SERVERS_MAX},
-    page::{name::Name, record::RecordType},
-    util::mutex::lock,
+    query_name::QueryName,
 };
 
 /// The zone that a server is asked about.
@@ -115,13 +117,13 @@ impl Bailiwick {
     }
 }
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz {
+#[doc(hidden)]
+pub mod fuzz {
     use super::*;
 
     const FUZZ_QUESTION: &[u8] = b"\x03www\x03sub\x03lab\0\0\x01\0\x01";
 
-    pub(crate) fn run(bytes: &[u8]) {
+    pub fn run(bytes: &[u8]) {
         let bailiwick = Bailiwick::new(Name::parse("lab").expect("a valid name"));
         let asked = SentQuestion { id: 7, question: FUZZ_QUESTION.to_vec() };
 
@@ -132,8 +134,7 @@ pub(crate) mod fuzz {
     }
 
     /// An answer, and a referral with glue.
-    #[cfg(test)]
-    pub(crate) fn seeds() -> Vec<Vec<u8>> {
+    pub fn seeds() -> Vec<Vec<u8>> {
         let address = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 192, 0, 2, 1];
         let server = [0xc0, 16, 0, 2, 0, 1, 0, 0, 0, 60, 0, 2, 0xc0, 12];
         vec![

@@ -5,16 +5,12 @@
 
 use std::{num::NonZeroUsize, sync::Arc, time::Duration};
 
+use djdns_base::{id::Id, time::Tick};
 use foldhash::quality::RandomState;
 use lru::LruCache;
 
 use super::reply::{KeptResponse, allocated};
-use crate::{
-    dns::{answer::ExtendedError, query_name::name_len},
-    id::Id,
-    limits::*,
-    time::Tick,
-};
+use crate::{answer::ExtendedError, limits::*, query_name::name_len};
 
 /// The parts of a question that its answer depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -217,9 +213,9 @@ fn estimate_entry_size(key: &Key, kept: &KeptResponse) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::super::reply::Record;
-    use super::*;
-    use crate::page::record::RecordType;
+    use djdns_page::record::RecordType;
+
+    use super::{super::reply::Record, *};
 
     fn key(n: u8) -> Key {
         let name = Box::from([1, n, 0]);

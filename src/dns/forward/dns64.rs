@@ -15,6 +15,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::Tick,
+    util::{mutex::lock, plural::to_strings},
+};
+use djdns_page::record::RecordType;
 use tokio::time::timeout;
 
 use super::{
@@ -24,16 +29,12 @@ use super::{
     reply::KeptResponse,
 };
 use crate::{
-    dns::{
-        Answer, OutsideQuery, Rcode, Resolver, Source, Upstream,
-        answer::EDE_NO_REACHABLE_AUTHORITY, query_name::QueryName,
-    },
+    Answer, OutsideQuery, Rcode, Resolver, Source, Upstream,
+    answer::EDE_NO_REACHABLE_AUTHORITY,
     limits::{
         DNS64_REFRESH_MAX, DNS64_REFRESH_MIN, DNS64_REFRESH_WITHOUT_PREFIX, FORWARD_STALE_AFTER,
     },
-    page::record::RecordType,
-    time::Tick,
-    util::{mutex::lock, plural::to_strings},
+    query_name::QueryName,
 };
 
 mod synthesis;
@@ -57,7 +58,7 @@ pub(super) struct Dns64State {
 
 /// The prefixes of a network. There are none without NAT64.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Nat64Prefixes {
+pub struct Nat64Prefixes {
     pub prefixes: Vec<Nat64Prefix>,
     /// The resolver that has named them.
     pub from: Option<Arc<str>>,
@@ -72,7 +73,7 @@ struct DiscoveredPrefixes {
 }
 
 /// What DNS64 does for a name that has only IPv4 addresses.
-pub(crate) enum Dns64Use {
+pub enum Dns64Use {
     Synthesized(Arc<Nat64Prefixes>),
     /// No prefix is known, and these resolvers may not be asked yet.
     AwaitingConsent(Vec<Upstream>),
@@ -94,7 +95,7 @@ impl Dns64State {
 
 impl Forward {
     /// Records that this machine's routes or addresses have changed. The prefix is discovered again.
-    pub(crate) fn on_routes_changed(&self, has_ipv4_route: bool) {
+    pub fn on_routes_changed(&self, has_ipv4_route: bool) {
         self.0.dns64.lacks_ipv4_route.store(!has_ipv4_route, Ordering::Relaxed);
         self.0.changes.fetch_add(1, Ordering::Relaxed);
     }
@@ -174,7 +175,7 @@ impl Forward {
     }
 
     /// Resolves the IPv6 addresses of a name, and returns the part that DNS64 has in them.
-    pub(crate) async fn check_dns64_use(&self, name: &QueryName) -> Option<Dns64Use> {
+    pub async fn check_dns64_use(&self, name: &QueryName) -> Option<Dns64Use> {
         let qtype = RecordType::AAAA;
         let wanted =
             OutsideQuery { name: *name, qtype, dnssec_ok: false, checking_disabled: false };
@@ -202,7 +203,7 @@ impl Forward {
     }
 
     /// The resolvers of an IPv6-only network that may not be asked yet, unless an upstream has named a prefix.
-    pub(crate) fn dns64_resolvers_needing_consent(&self) -> Vec<Upstream> {
+    pub fn dns64_resolvers_needing_consent(&self) -> Vec<Upstream> {
         let has_prefix =
             self.last_discovered_nat64().is_some_and(|nat64| !nat64.prefixes.is_empty());
         if has_prefix || !self.0.dns64.is_needed() {

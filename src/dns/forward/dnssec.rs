@@ -11,12 +11,10 @@
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-use crate::{
-    dns::{Special, answer::ExtendedError, icann, query_name::QueryName, special::HOME_DOMAINS},
-    page::{name::Name, record::RecordType},
-    time::Timestamp,
-    util::collect::CollectTree as _,
-};
+use djdns_base::{time::Timestamp, util::collect::CollectTree as _};
+use djdns_page::{name::Name, record::RecordType};
+
+use crate::{Special, answer::ExtendedError, icann, query_name::QueryName, special::HOME_DOMAINS};
 
 mod absence;
 mod anchors;
@@ -42,7 +40,7 @@ pub(super) use validator::Validator;
 
 /// The settings of validation.
 #[derive(Clone)]
-pub(crate) struct ValidationSettings {
+pub struct ValidationSettings {
     /// By the wire form of a domain. The root has an entry.
     domains: Arc<BTreeMap<Box<[u8]>, DomainTrust>>,
     clock: fn() -> Timestamp,
@@ -58,7 +56,7 @@ enum DomainTrust {
 
 impl ValidationSettings {
     /// Trusts the anchors in `text`. The root has the built-in keys unless the text has others.
-    pub(crate) fn new(
+    pub fn new(
         text: Option<&str>,
         clock: fn() -> Timestamp,
     ) -> Result<ValidationSettings, AnchorError> {
@@ -74,7 +72,7 @@ impl ValidationSettings {
     }
 
     /// Accepts the names of a domain without signatures, unless they have a deeper trust anchor (RFC 7646).
-    pub(crate) fn exempt_domain(&mut self, domain: &Name) {
+    pub fn exempt_domain(&mut self, domain: &Name) {
         Arc::make_mut(&mut self.domains).insert(domain.wire().into(), DomainTrust::Exempt);
     }
 
@@ -101,7 +99,7 @@ impl fmt::Debug for ValidationSettings {
 
 /// Why the records of a name and type are not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct BogusError {
+pub struct BogusError {
     pub name: Name,
     pub rtype: RecordType,
     pub fault: ValidationFault,
@@ -109,7 +107,7 @@ pub(crate) struct BogusError {
 
 /// What is wrong with a record set.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ValidationFault {
+pub enum ValidationFault {
     /// The zone is signed, and the records are not.
     Unsigned,
     Expired,
@@ -135,7 +133,7 @@ impl BogusError {
     }
 
     /// Whether a wrong clock can cause the fault.
-    pub(crate) fn may_be_clock_error(&self) -> bool {
+    pub fn may_be_clock_error(&self) -> bool {
         matches!(self.fault, ValidationFault::Expired | ValidationFault::NotYetValid)
     }
 
@@ -191,7 +189,7 @@ impl fmt::Display for BogusError {
 
 /// The chain of trust of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TrustChain {
+pub struct TrustChain {
     /// The verified zones, from the trust anchor down.
     pub links: Vec<TrustChainLink>,
     pub verdict: ValidationVerdict,
@@ -199,7 +197,7 @@ pub(crate) struct TrustChain {
 
 /// A zone in a chain of trust.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TrustChainLink {
+pub struct TrustChainLink {
     pub zone: Name,
     /// The tags of its keys. Without keys, it is proved to count as unsigned.
     pub keys: Vec<u16>,
@@ -207,7 +205,7 @@ pub(crate) struct TrustChainLink {
 
 /// The result of validating an answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ValidationVerdict {
+pub enum ValidationVerdict {
     Secure,
     /// The answer is given without AD.
     Insecure,

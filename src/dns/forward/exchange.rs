@@ -2,16 +2,17 @@
 
 use std::io;
 
+use djdns_os::{limits::UDP_ANSWER_BYTES_MAX, sockets};
+use djdns_page::record::RecordType;
+
 use super::{
     bailiwick::Bailiwick,
     reply::{self, Fault, KeptResponse, Response, SentQuestion},
     secure::Trouble,
 };
 use crate::{
-    dns::Rcode,
-    limits::{SECURE_PADDING_BYTES, UDP_ANSWER_BYTES_MAX, UDP_ANSWER_BYTES_PLAIN},
-    os::sockets,
-    page::record::RecordType,
+    Rcode,
+    limits::{SECURE_PADDING_BYTES, UDP_ANSWER_BYTES_PLAIN},
 };
 
 mod plain;

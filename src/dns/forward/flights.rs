@@ -5,6 +5,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::util::mutex::lock;
 use foldhash::quality::RandomState;
 use tokio::sync::{oneshot, watch};
 
@@ -12,7 +13,6 @@ use super::{
     cache::{FailureReason, Key},
     reply::KeptResponse,
 };
-use crate::util::mutex::lock;
 
 /// The running questions of one network.
 pub(crate) struct InFlightQueries {

@@ -9,16 +9,14 @@
 
 use std::{collections::HashSet, sync::LazyLock};
 
+use djdns_page::name::Name;
 use foldhash::quality::RandomState;
 
 use crate::{
-    dns::{
-        Upstream, Upstreams, icann,
-        query_name::QueryName,
-        special,
-        upstream::{Transport, home_network::HomeNetwork},
-    },
-    page::name::Name,
+    Upstream, Upstreams, icann,
+    query_name::QueryName,
+    special,
+    upstream::{Transport, home_network::HomeNetwork},
 };
 
 /// Domains below a public top-level domain that belong to the home if the network announces them: the domain of FRITZ!Box
@@ -40,7 +38,7 @@ impl HomeNetwork {
 }
 
 /// Whether a search domain may give its names to the network's resolver.
-pub(crate) fn is_home_domain(domain: &Name) -> bool {
+pub fn is_home_domain(domain: &Name) -> bool {
     let Some(top) = domain.labels().next_back() else { return false };
     if !icann::is_delegated(top) {
         return !NEVER_HOME_TLDS.iter().any(|label| label.as_bytes() == top);
@@ -98,12 +96,12 @@ impl Upstreams {
         resolvers.filter(|resolver| !self.usual().contains(resolver)).cloned().collect()
     }
 
-    pub(crate) fn is_any_default_encrypted(&self) -> bool {
+    pub fn is_any_default_encrypted(&self) -> bool {
         self.usual().iter().any(|upstream| upstream.transport != Transport::Plain)
     }
 
     /// The setting `network-resolver`, or its default.
-    pub(crate) fn may_use_network_resolver(&self) -> bool {
+    pub fn may_use_network_resolver(&self) -> bool {
         self.home.consent.unwrap_or(!self.is_any_default_encrypted())
     }
 
@@ -134,7 +132,7 @@ impl Upstreams {
     }
 
     /// The zones whose names are forwarded although they are special. Empty if no resolver of this network may be asked.
-    pub(crate) fn network_zones(&self) -> Vec<Name> {
+    pub fn network_zones(&self) -> Vec<Name> {
         if !self.home_resolvers().has_any() {
             return Vec::new();
         }

@@ -5,10 +5,7 @@
 //! Only the overrides can have wildcards. An exact name in the hosts file wins over a wildcard, and a reverse lookup finds no
 //! wildcards.
 
-use crate::{
-    dns::{Answer, Overrides, Source, answer::Part, service::OutsideQuery},
-    limits::OWN_NAME_TTL,
-};
+use crate::{Answer, Overrides, Source, answer::Part, limits::OWN_NAME_TTL, service::OutsideQuery};
 
 /// Answers from the overrides, or returns `None` if they do not decide about records of this type.
 pub(crate) fn answer_from_overrides(
@@ -22,11 +19,10 @@ pub(crate) fn answer_from_overrides(
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::{name::Name, record::RecordType};
+
     use super::*;
-    use crate::{
-        dns::query_name::QueryName,
-        page::{name::Name, record::RecordType},
-    };
+    use crate::query_name::QueryName;
 
     #[test]
     fn hosts_file_names_are_answered() {

@@ -9,7 +9,7 @@
 //! servers, including djdns, which would hide a loop through two of them. Pages cannot contain these names,
 //! so another djdns in the loop passes them on as well.
 
-use crate::dns::query_name::QueryName;
+use crate::query_name::QueryName;
 
 /// The domain of all probes, in wire form.
 pub(crate) const ZONE: &[u8] = b"\x0adjdns-loop\x07example\0";
@@ -53,8 +53,9 @@ pub(crate) fn is_probe(name: &QueryName) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     fn path(name: &str) -> QueryName {
         QueryName::from(&Name::parse(name).unwrap())

@@ -14,6 +14,13 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::{
+    id::Id,
+    time::{MonotonicClock, Tick},
+    util::mutex::lock,
+};
+use djdns_os::{limits::*, open_files};
+use djdns_page::record::RecordType;
 use lru::LruCache;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, oneshot},
@@ -38,20 +45,11 @@ use super::{
     signals::ResendSignals,
 };
 use crate::{
-    dns::{
-        Answer, OutsideQuery, Overrides, Rcode, Source, Upstreams,
-        answer::{
-            CLASS_IN, EDE_CACHED_ERROR, EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, ExtendedError,
-        },
-        query_name::QueryName,
-        upstream::Upstream,
-    },
-    id::Id,
+    Answer, OutsideQuery, Overrides, Rcode, Source, Upstreams,
+    answer::{CLASS_IN, EDE_CACHED_ERROR, EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, ExtendedError},
     limits::*,
-    os::open_files,
-    page::record::RecordType,
-    time::{MonotonicClock, Tick},
-    util::mutex::lock,
+    query_name::QueryName,
+    upstream::Upstream,
 };
 
 mod home;

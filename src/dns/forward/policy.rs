@@ -22,17 +22,15 @@
 
 use std::{mem, time::Duration};
 
+use djdns_base::time::Tick;
+
 use super::{
     exchange::{ExchangeError, Question},
     flights::NoAnswerReason,
     pool::{Pool, UpstreamFailureKind},
     secure::Trouble,
 };
-use crate::{
-    dns::{Rcode, zone_resolver::AttemptBudget},
-    limits::*,
-    time::Tick,
-};
+use crate::{Rcode, limits::*, zone_resolver::AttemptBudget};
 
 pub(super) mod connections;
 mod delivery;

@@ -4,12 +4,10 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use djdns_base::time::Tick;
+
 use super::policy::ServerHealth;
-use crate::{
-    dns::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder},
-    limits::*,
-    time::Tick,
-};
+use crate::{Rcode, Upstream, Upstreams, limits::*, upstream::UpstreamOrder};
 
 mod domains;
 mod listed;
@@ -58,14 +56,14 @@ pub struct Server {
 
 /// All upstreams in the order of the configuration.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Pool {
+pub struct Pool {
     servers: Vec<Server>,
     order: UpstreamOrder,
 }
 
 impl Pool {
     /// Creates a pool without statistics. Methods refer to upstreams by index.
-    pub(crate) fn new(upstreams: impl IntoIterator<Item = Upstream>) -> Pool {
+    pub fn new(upstreams: impl IntoIterator<Item = Upstream>) -> Pool {
         let server = |upstream: Upstream| Server {
             address: upstream.address,
             upstream,
@@ -97,7 +95,7 @@ impl Pool {
     }
 
     /// All upstreams with their statistics.
-    pub(crate) fn servers(&self) -> &[Server] {
+    pub fn servers(&self) -> &[Server] {
         &self.servers
     }
 
@@ -106,7 +104,7 @@ impl Pool {
     /// Failed upstreams come last for a time that grows with each failure. An upstream that was not measured
     /// during [`FORWARD_UNMEASURED_MAX`] answers of others comes first once, since it may have become the
     /// fastest.
-    pub(crate) fn order(&mut self, candidates: &[Upstream], now: u64) -> Vec<usize> {
+    pub fn order(&mut self, candidates: &[Upstream], now: u64) -> Vec<usize> {
         if self.order == UpstreamOrder::Listed {
             return self.failover_order(candidates);
         }
@@ -160,7 +158,7 @@ impl Pool {
 
     /// Records an answer and its duration. `delay` is the part of the time that was not spent on lost sends.
     /// Returns true if the upstream was reported as silent before.
-    pub(crate) fn record_answer(&mut self, n: usize, took: Duration, delay: Duration) -> bool {
+    pub fn record_answer(&mut self, n: usize, took: Duration, delay: Duration) -> bool {
         for other in &mut self.servers {
             other.unmeasured = other.unmeasured.saturating_add(1);
         }
@@ -189,7 +187,7 @@ impl Pool {
     }
 
     /// Records a failure. Returns true if it should be reported.
-    pub(crate) fn failed(&mut self, n: usize, why: String, now: u64) -> bool {
+    pub fn failed(&mut self, n: usize, why: String, now: u64) -> bool {
         let Some(server) = self.servers.get_mut(n) else { return false };
         if server.failures == 0 {
             server.failing_since = now;
@@ -203,14 +201,13 @@ impl Pool {
         server.failures == FORWARD_FAILURES_TOLD
     }
 
-    /// Makes the last failure an error response.
-    #[cfg(test)]
-    pub(crate) fn set_refusal(&mut self, n: usize, rcode: Rcode) {
+    /// Makes the last failure an error response, for the tests of reports.
+    pub fn set_refusal(&mut self, n: usize, rcode: Rcode) {
         self.servers[n].refusal = Some(rcode);
     }
 
     /// Records a loop. Returns the upstream if this is new.
-    pub(crate) fn loops(&mut self, n: usize) -> Option<&Upstream> {
+    pub fn loops(&mut self, n: usize) -> Option<&Upstream> {
         let server = self.servers.get_mut(n).filter(|server| !server.looped)?;
         server.looped = true;
         Some(&server.upstream)

@@ -11,16 +11,14 @@ use std::{
     thread::{self, ThreadId},
 };
 
-use tokio::net::UdpSocket;
-
-use crate::{
-    limits::{
-        FORWARD_PORT_QUESTIONS_MAX, FORWARD_PORT_TIME, FORWARD_PORTS_KEPT, UDP_ANSWER_BYTES_MAX,
-    },
-    os::udp,
+use djdns_base::{
     time::{MonotonicClock, Tick},
     util::mutex::lock,
 };
+use djdns_os::{limits::UDP_ANSWER_BYTES_MAX, udp};
+use tokio::net::UdpSocket;
+
+use crate::limits::{FORWARD_PORT_QUESTIONS_MAX, FORWARD_PORT_TIME, FORWARD_PORTS_KEPT};
 
 /// Size of a receive buffer. It exceeds what upstreams may send ([`UDP_ANSWER_BYTES_MAX`]). A datagram that fills it may be
 /// cut, and is requested again over TCP.

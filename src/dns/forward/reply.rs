@@ -7,16 +7,15 @@
 
 use std::sync::Arc;
 
+use djdns_page::{limits::NAME_BYTES_MAX, record::RecordType};
+
 use crate::{
-    dns::{
-        answer::{Answer, Part, Rcode},
-        layout::skip_name,
-        packed_name::push_record,
-        query_name::{QueryName, name_len},
-        source::UpstreamOrigin,
-    },
-    limits::{FORWARD_TTL_MAX, NAME_BYTES_MAX},
-    page::record::RecordType,
+    answer::{Answer, Part, Rcode},
+    layout::skip_name,
+    limits::FORWARD_TTL_MAX,
+    packed_name::push_record,
+    query_name::{QueryName, name_len},
+    source::UpstreamOrigin,
 };
 
 mod errors;

@@ -11,11 +11,9 @@ use tokio_rustls::client::TlsStream;
 
 use super::{Ambient, exchange::Question, reply::KeptResponse, signals::ResendSignals};
 use crate::{
-    dns::{
-        query_name::QueryName,
-        upstream::{Transport, Upstream, Upstreams},
-    },
     limits::TIME_SERVER_TTL_MAX,
+    query_name::QueryName,
+    upstream::{Transport, Upstream, Upstreams},
 };
 
 mod activity;
@@ -23,7 +21,7 @@ mod bootstrap;
 mod channel;
 mod connection;
 mod doh;
-pub(crate) mod dot;
+pub mod dot;
 mod http1;
 mod tls;
 mod trouble;
@@ -33,7 +31,7 @@ pub(crate) use activity::Activity;
 use bootstrap::HostnameConnector;
 use channel::UpstreamConnectionPool;
 pub use tls::Roots;
-pub(crate) use tls::{CertificateDateCheck, UpstreamTlsClient};
+pub use tls::{CertificateDateCheck, UpstreamTlsClient};
 pub(crate) use trouble::Trouble;
 
 /// An upstream with its connections.

@@ -11,6 +11,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{time::MonotonicClock, util::mutex::lock};
+use djdns_page::name::Name;
 use tokio::time::timeout;
 
 use super::{
@@ -24,15 +26,10 @@ use super::{
     signals::{ExchangeNews, ResendSignals},
 };
 use crate::{
-    dns::{
-        Rcode,
-        query_name::QueryName,
-        upstream::{Transport, Upstream, Upstreams},
-    },
+    Rcode,
     limits::{RETRY_PAUSE_MAX, SPARE_UPSTREAM_TTL_MAX},
-    page::name::Name,
-    time::MonotonicClock,
-    util::mutex::lock,
+    query_name::QueryName,
+    upstream::{Transport, Upstream, Upstreams},
 };
 
 /// Servers whose errors are reported (choice: no more fit in an extended error).

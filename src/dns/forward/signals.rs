@@ -8,10 +8,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::mutex::lock;
 use tokio::{sync::Notify, time::sleep};
 
 use super::policy::{AnsweredSend, SendParams};
-use crate::{limits::RETRY_PAUSE_MAX, util::mutex::lock};
+use crate::limits::RETRY_PAUSE_MAX;
 
 /// The link between one exchange and its driver.
 pub(super) struct ResendSignals {

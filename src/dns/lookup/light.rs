@@ -8,22 +8,21 @@
 //! name that has an entry. An empty non-terminal on the way would hide that wildcard (RFC 4592 section 2.2.2), and only the whole page
 //! shows one. So the query waits for the whole page, unless the user has chosen the light copy or the page is too large.
 
+use djdns_base::id::Id;
+use djdns_page::{name::Name, record::RecordType, trie::partial::StoredBuckets};
+
 use super::{LookupState, PagePosition};
 use crate::{
-    dns::{
-        answer::{Answer, EDE_NOT_READY, MissingPage, Rcode},
-        packed_name::PackedName,
-        query_name::QueryName,
-        source::Source,
-        view::{PageView, View},
-    },
-    id::Id,
-    page::{name::Name, record::RecordType, trie::partial::StoredBuckets},
+    answer::{Answer, EDE_NOT_READY, MissingPage, Rcode},
+    packed_name::PackedName,
+    query_name::QueryName,
+    source::Source,
+    view::{PageView, View},
 };
 
 impl Answer<'_> {
     /// SERVFAIL, because a light copy is missing the bucket of this name.
-    pub(crate) fn for_missing_bucket(page: Id, name: Name) -> Answer<'static> {
+    pub fn for_missing_bucket(page: Id, name: Name) -> Answer<'static> {
         let text = format!("the light copy of its page has not fetched the part with {name} yet");
         let failed = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
         Answer { source: Source::Page, lacking: Some(MissingPage { page, name }), ..failed }
@@ -41,7 +40,7 @@ impl Answer<'_> {
 
 impl View {
     /// Whether a lookup has ended at a wildcard that a light copy does not answer from.
-    pub(crate) fn needs_whole_page(&self, lacking: &MissingPage) -> bool {
+    pub fn needs_whole_page(&self, lacking: &MissingPage) -> bool {
         let Some(page) = self.page(&lacking.page) else { return false };
         let Ok(owner) = lacking.name.relative_to(&page.meta().name) else { return false };
         page.withholds_wildcards()

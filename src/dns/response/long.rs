@@ -15,7 +15,7 @@ use hickory_proto::{
 };
 
 /// Names after the question that hickory compresses.
-pub(in crate::dns) const COMPRESSED_NAMES_MAX: usize = 119;
+pub(crate) const COMPRESSED_NAMES_MAX: usize = 119;
 /// Most records that hickory surely compresses: each has up to two names, and the one SOA has three.
 pub(super) const SHORT_RECORDS_MAX: usize = COMPRESSED_NAMES_MAX / 2;
 

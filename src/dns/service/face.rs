@@ -6,6 +6,7 @@
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
+use djdns_base::util::mutex::lock;
 use futures_util::FutureExt;
 use hickory_proto::{
     op::{Header, HeaderCounts, Metadata},
@@ -22,10 +23,7 @@ use hickory_server::{
 };
 
 use super::Service;
-use crate::{
-    dns::{Client, Query, Source, Transport, response},
-    util::mutex::lock,
-};
+use crate::{Client, Query, Source, Transport, response};
 
 /// Answers hickory's requests from the newest view of a service.
 #[derive(Clone)]

@@ -5,27 +5,23 @@
 
 use std::sync::{Arc, OnceLock};
 
+use djdns_os::limits::DNS_UDP_QUERY_BYTES_MAX;
+use djdns_page::{credential::Credential, entry::RecordSets, limits::TTL_SECONDS_MAX, name::Owner};
 use hickory_proto::rr::RData;
 use hickory_server::server::Request;
 
 use super::{MessageDispatch, RequestContext, Service, TransportKind, waiting::PendingWork};
 use crate::{
-    dns::{
-        Answer, Client, Query, Rcode, View,
-        answer::EDE_NOT_SUPPORTED,
-        hooks::DnsHooks,
-        transfer::{
-            Transfer, TransferAction, Transfers,
-            tsig::{self, MalformedTsig, ResponseSigner, TsigMessage},
-        },
+    Answer, Client, Query, Rcode, View,
+    answer::{EDE_NOT_SUPPORTED, EDE_PROHIBITED},
+    transfer::{
+        Transfer, TransferAction, Transfers, tsig,
+        tsig::{MalformedTsig, ResponseSigner, TsigMessage},
     },
-    hooks::Features,
-    limits::{DNS_UDP_QUERY_BYTES_MAX, TTL_SECONDS_MAX},
-    page::{credential::Credential, entry::RecordSets, name::Owner},
 };
 
 /// The way in which a message is handled.
-pub(crate) enum MessageRoute {
+pub enum MessageRoute {
     /// It is answered like any query.
     Query,
     Answer(Box<Answer<'static>>),
@@ -36,7 +32,7 @@ pub(crate) enum MessageRoute {
 }
 
 /// A credential that queries one of its names.
-pub(crate) struct QueryingCredential {
+pub struct QueryingCredential {
     pub credential: Arc<Credential>,
     /// The unsealed entries that may answer the query. The view has them only with shortened TTLs (G9).
     pub unsealed: OnceLock<Vec<(Owner, RecordSets)>>,
@@ -44,7 +40,7 @@ pub(crate) struct QueryingCredential {
 
 /// A parsed message. `request` is `None` if hickory could not parse all of it.
 #[derive(Clone, Copy)]
-pub(crate) struct ParsedMessage<'m> {
+pub struct ParsedMessage<'m> {
     pub request: Option<&'m Request>,
     pub query: &'m Query<'m>,
     pub via: TransportKind,
@@ -54,7 +50,7 @@ pub(crate) struct ParsedMessage<'m> {
 }
 
 /// The signature of a message, if it has one.
-pub(crate) type TsigParseResult = Result<Option<TsigMessage>, MalformedTsig>;
+pub type TsigParseResult = Result<Option<TsigMessage>, MalformedTsig>;
 
 impl Service {
     /// Checks the signature of a message, and notes in `exchange` how the response is signed.
@@ -89,7 +85,7 @@ impl Service {
             transfers.filter(|transfers| self.is_from_secondary(transfers, &taken, query, client));
         match (transfers, &self.0.signed_handler) {
             (Some(transfers), _) => self.route_from_secondary(transfers, taken, parsed, exchange),
-            (None, Some(handler)) => handler.handle(taken, parsed, exchange),
+            (None, Some(handler)) => handler.clone().handle(taken, parsed, exchange),
             (None, None) => MessageRoute::Query,
         }
     }
@@ -149,7 +145,11 @@ impl Service {
                 }
                 let refusal = match &self.0.signed_handler {
                     Some(handler) => handler.refuse_update(parsed, exchange.client),
-                    None => Features::refuse_update(query, request),
+                    None => Answer::failed(
+                        Rcode::REFUSED,
+                        EDE_PROHIBITED,
+                        "this server takes no updates",
+                    ),
                 };
                 MessageRoute::Answer(Box::new(refusal))
             }
@@ -170,7 +170,7 @@ impl Service {
 
 impl MessageRoute {
     /// Refuses a zone transfer on a transport that cannot carry it.
-    pub(crate) fn refuse_transfer_without_tcp() -> MessageRoute {
+    pub fn refuse_transfer_without_tcp() -> MessageRoute {
         let answer = Answer::failed(Rcode::REFUSED, EDE_NOT_SUPPORTED, "zone transfers need TCP");
         MessageRoute::Answer(Box::new(answer))
     }
@@ -210,11 +210,8 @@ fn ixfr_client_serial(request: &Request) -> Option<u32> {
     }
 }
 
-#[cfg(test)]
-mod tests;
-
 /// Handles the signed messages that do not come from a secondary, such as updates.
-pub(crate) trait SignedMessageHandler: Send + Sync {
+pub trait SignedMessageHandler: Send + Sync {
     /// Whether a signature names one of this handler's keys.
     fn knows_key(&self, signed: &TsigMessage) -> bool;
 
@@ -223,7 +220,7 @@ pub(crate) trait SignedMessageHandler: Send + Sync {
 
     /// Routes a message that has or needs a signature.
     fn handle(
-        &self,
+        self: Arc<Self>,
         taken: TsigParseResult,
         parsed: ParsedMessage<'_>,
         exchange: &mut RequestContext,

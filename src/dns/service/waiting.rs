@@ -14,17 +14,15 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::{OVERLOADED_TEXT, RequestContext, STOPPING_TEXT, Service};
 use crate::{
-    dns::{
-        Answer, Client, Query, QueryObserver, Source,
-        answer::{EDE_NOT_READY, EDE_OTHER},
-        shutdown::ShutdownSignal,
-        transfer::{Transfer, tsig::ResponseSigner},
-    },
+    Answer, Client, Query, QueryObserver, Source,
+    answer::{EDE_NOT_READY, EDE_OTHER},
     limits::PAGE_QUERIES_RESERVED,
+    shutdown::ShutdownSignal,
+    transfer::{Transfer, tsig::ResponseSigner},
 };
 
 /// A message whose response is not known yet.
-pub(in crate::dns) struct PendingQuery {
+pub struct PendingQuery {
     service: Service,
     /// The query without the octets of its question, which are in `question`.
     query: Query<'static>,
@@ -34,19 +32,19 @@ pub(in crate::dns) struct PendingQuery {
 }
 
 /// The work that a message waits for.
-pub(crate) enum PendingWork {
+pub enum PendingWork {
     /// The hosts file, a missing page, or an upstream resolver.
     Query,
     Job(Box<dyn SignedMessageJob>),
 }
 
 /// A feature's work on a signed message.
-pub(crate) trait SignedMessageJob: Send + Sync {
+pub trait SignedMessageJob: Send + Sync {
     fn run<'q>(self: Box<Self>, query: &'q Query<'_>, client: Client) -> BoxFuture<'q, JobResult>;
 }
 
 /// The result of a [`SignedMessageJob`].
-pub(crate) enum JobResult {
+pub enum JobResult {
     /// The answer, and how it is signed if that has changed since the message was routed.
     Answer(Box<Answer<'static>>, Option<ResponseSigner>),
     Transfer(Box<Transfer>),
@@ -55,18 +53,17 @@ pub(crate) enum JobResult {
 }
 
 /// The response to a message that has waited.
-pub(in crate::dns) enum CompletedResponse {
+pub enum CompletedResponse {
     Response(Vec<u8>, Source),
     /// Only for [`TransportKind::Stream`](super::TransportKind::Stream).
     Transfer(Box<Transfer>),
 }
 
 /// A response that takes time.
-pub(in crate::dns) type PendingResponseFuture =
-    Pin<Box<dyn Future<Output = CompletedResponse> + Send>>;
+pub(crate) type PendingResponseFuture = Pin<Box<dyn Future<Output = CompletedResponse> + Send>>;
 
 /// The result of [`PendingQuery::start`].
-pub(in crate::dns) enum QueryStartOutcome {
+pub enum QueryStartOutcome {
     Now(CompletedResponse),
     /// The transport runs this as a task.
     Later(PendingResponseFuture),
@@ -74,7 +71,7 @@ pub(in crate::dns) enum QueryStartOutcome {
 
 impl CompletedResponse {
     /// The response and its source, for transports that carry no zone transfers.
-    pub(in crate::dns) fn into_response(self) -> (Vec<u8>, Source) {
+    pub fn into_response(self) -> (Vec<u8>, Source) {
         match self {
             CompletedResponse::Response(bytes, source) => (bytes, source),
             CompletedResponse::Transfer(_) => Default::default(),
@@ -101,7 +98,7 @@ impl PendingQuery {
 
     /// Starts the work, which holds the permit until it ends. Without a permit the response is SERVFAIL, and so it is
     /// when the shutdown's deadline passes.
-    pub(in crate::dns) fn start(
+    pub fn start(
         mut self: Box<Self>,
         permit: Option<OwnedSemaphorePermit>,
         shutdown: &ShutdownSignal,

@@ -3,11 +3,13 @@
 //! Names wait in heaps, each for a few hundred buckets that fit into a processor's cache together. A heap is freed once
 //! its buckets are built, so that a large page is never in memory twice.
 
+use djdns_base::util::chunks::RecordArena;
+
 use super::{
     INITIAL_NAMES_PER_BUCKET, NameBucket, PackedNameTable, RadixVec, TableHasher, bucket_index,
     hash_tag,
 };
-use crate::{dns::packed_name::PackedName, util::chunks::RecordArena};
+use crate::packed_name::PackedName;
 
 /// Buckets for each heap (choice: 4096 names, some 200 kB).
 const BUCKETS_PER_PARTITION: usize = 256;

@@ -6,12 +6,11 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+use djdns_page::{Page, name::Name, trie::Trie};
+
 use super::secondary::is_newer_serial;
-use crate::{
-    id::Id,
-    limits::{TRANSFER_PAST_BYTES_MAX, TRANSFER_PAST_MAX, TRANSFER_PATH_BYTES},
-    page::{Page, name::Name, trie::Trie},
-};
+use crate::limits::{TRANSFER_PAST_BYTES_MAX, TRANSFER_PAST_MAX, TRANSFER_PATH_BYTES};
 
 /// The newest sealed state of a page, and earlier ones within limits.
 #[derive(Clone)]
@@ -132,11 +131,12 @@ impl ZoneHistory {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::page::{
+    use djdns_page::{
         entry::{Entry, RecordSets},
         name::Owner,
     };
+
+    use super::*;
 
     /// Builds a state with one address per entry.
     fn state(rows: &[(&str, u8)]) -> Trie {
@@ -144,11 +144,11 @@ mod tests {
         Trie::from_pairs(rows.iter().map(|(label, octet)| {
             let owner = Owner::parse(label, &page).unwrap();
             let data = vec![192, 0, 2, *octet];
-            let loose = [(crate::page::record::RecordType::A, 60, data)];
+            let loose = [(djdns_page::record::RecordType::A, 60, data)];
             let sets = RecordSets::gather(loose, &owner, &page).unwrap();
             let entry = Entry::initial(owner.clone(), sets);
             let leaf: Box<[u8]> = [&[0][..], &entry].concat().into();
-            (crate::page::entry_key(&owner), leaf)
+            (djdns_page::entry_key(&owner), leaf)
         }))
     }
 

@@ -10,14 +10,12 @@ use std::{
     },
 };
 
+use djdns_base::util::{mutex::lock, plural::size};
+use djdns_page::name::Name;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::refusal::{RecentRefusals, Refusal};
-use crate::{
-    dns::{Transport, options::Client},
-    page::name::Name,
-    util::{mutex::lock, plural::size},
-};
+use crate::{Transport, options::Client};
 
 /// Receives the outcome of transfer requests, on the thread that answers DNS. Refusals over UDP are not reported, because their
 /// source address may be forged.
@@ -25,7 +23,7 @@ type TransferObserver = Box<dyn Fn(IpAddr, &Name, TransferEvent<'_>) + Send + Sy
 
 /// A request of a client for a page.
 #[derive(Clone, Copy)]
-pub(crate) enum TransferEvent<'r> {
+pub enum TransferEvent<'r> {
     /// It is accepted, and the page has this serial.
     Asked(u32),
     /// The last message of a transfer with this serial is built.
@@ -45,7 +43,7 @@ pub struct TransferMetrics {
 
 /// How an accepted request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum End {
+pub enum End {
     /// AXFR: the whole page.
     Whole,
     /// IXFR: the changes.
@@ -60,7 +58,7 @@ pub(crate) enum End {
 
 impl End {
     /// Names of the outcomes in metrics, in their order.
-    pub(crate) const WORDS: [&str; 5] = ["axfr", "ixfr", "ixfr-whole", "soa", "broken-off"];
+    pub const WORDS: [&str; 5] = ["axfr", "ixfr", "ixfr-whole", "soa", "broken-off"];
 
     fn label(self) -> &'static str {
         match self {
@@ -86,7 +84,7 @@ pub struct TransferCounts {
 
 impl TransferMetrics {
     /// Sets the observer. Returns false if there is one already.
-    pub(crate) fn set_observer(&self, observer: TransferObserver) -> bool {
+    pub fn set_observer(&self, observer: TransferObserver) -> bool {
         self.observer.set(observer).is_ok()
     }
 
@@ -123,7 +121,7 @@ impl TransferMetrics {
 }
 
 /// A running transfer, which holds one of the limited slots until it ends.
-pub(crate) struct RunningTransfer {
+pub struct RunningTransfer {
     seen: Arc<TransferMetrics>,
     to: IpAddr,
     /// Page, serial and kind of the transfer, once it has begun.

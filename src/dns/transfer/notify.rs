@@ -5,6 +5,8 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 
+use djdns_base::util::backoff::Backoff;
+use djdns_page::{apex::Nameservers, name::Name, record::RecordType};
 use hickory_proto::op::{MessageType, Metadata, OpCode};
 
 use super::{
@@ -12,10 +14,9 @@ use super::{
     tsig::{self, Key, Signer},
 };
 use crate::{
-    dns::{Rcode, convert, response},
+    Rcode, convert,
     limits::{NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, NOTIFY_PENDING_MAX, NOTIFY_TRIES_MAX},
-    page::{apex::Nameservers, name::Name, record::RecordType},
-    util::backoff::Backoff,
+    response,
 };
 
 /// Notifications that are not sent or not answered yet.

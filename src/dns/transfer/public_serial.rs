@@ -3,12 +3,13 @@
 //! A page's height falls when the page is renewed or restored, and a subpage's seal does not change it. So the serial
 //! follows the clock, and a serial from an old backup catches up at its next step.
 
+use djdns_base::time::Timestamp;
+
 use super::secondary::is_newer_serial;
-use crate::time::Timestamp;
 
 /// The serial that was published last. Serials have 32 bits and wrap around (RFC 1982).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PublishedSerial {
+pub struct PublishedSerial {
     pub number: u32,
     /// Added to the clock, since a secondary had a higher serial.
     pub lead: u32,
@@ -16,12 +17,12 @@ pub(crate) struct PublishedSerial {
 
 impl PublishedSerial {
     /// The serial of a domain that has had none.
-    pub(crate) fn initial(now: Timestamp) -> PublishedSerial {
+    pub fn initial(now: Timestamp) -> PublishedSerial {
         PublishedSerial { number: now.0 as u32, lead: 0 }
     }
 
     /// The serial after a change.
-    pub(crate) fn next(self, now: Timestamp) -> PublishedSerial {
+    pub fn next(self, now: Timestamp) -> PublishedSerial {
         let by_clock = (now.0 as u32).wrapping_add(self.lead);
         let step = self.number.wrapping_add(1);
         PublishedSerial {
@@ -31,7 +32,7 @@ impl PublishedSerial {
     }
 
     /// The serial after a secondary has shown that it has `theirs`, if that is higher.
-    pub(crate) fn raise_above(self, theirs: u32, now: Timestamp) -> Option<PublishedSerial> {
+    pub fn raise_above(self, theirs: u32, now: Timestamp) -> Option<PublishedSerial> {
         let number = theirs.wrapping_add(1);
         let lead = number.wrapping_sub(now.0 as u32);
         (is_newer_serial(theirs, self.number) && is_newer_serial(number, self.number))

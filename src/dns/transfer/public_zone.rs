@@ -6,20 +6,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    dns::MissingPage,
-    id::Id,
-    limits::PUBLIC_SUBPAGES_BYTES_MAX,
-    page::{
-        Page, apex, codec,
-        entry::{Entry, Rdata, RecordSet},
-        name::Name,
-        owner_key,
-        record::RecordType,
-        trie::Trie,
-    },
-    util::sort::CompactSort as _,
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_page::{
+    Page, apex, codec,
+    entry::{Entry, Rdata, RecordSet},
+    name::Name,
+    owner_key,
+    record::RecordType,
+    trie::Trie,
 };
+
+use crate::{MissingPage, limits::PUBLIC_SUBPAGES_BYTES_MAX};
 
 #[cfg(test)]
 mod tests;
@@ -28,7 +25,7 @@ mod tests;
 type SubpageLabels = Box<[u8]>;
 
 /// A public domain as secondaries get it.
-pub(crate) struct PublicZone {
+pub struct PublicZone {
     name: Name,
     /// Owners are relative to the domain.
     state: Trie,
@@ -52,7 +49,7 @@ struct SubpageCopy {
 
 /// Why the newest names of a subpage are not in the zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SubpageAbsenceReason {
+pub enum SubpageAbsenceReason {
     Missing,
     /// The subpages exceed [`PUBLIC_SUBPAGES_BYTES_MAX`].
     TooLarge,
@@ -60,7 +57,7 @@ pub(crate) enum SubpageAbsenceReason {
 
 /// The result of [`PublicZone::update`], in rising order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ZoneChangeScope {
+pub enum ZoneChangeScope {
     Nothing,
     /// Only the domain's own page has a new seal.
     Page,
@@ -69,7 +66,7 @@ pub(crate) enum ZoneChangeScope {
 
 impl PublicZone {
     /// Starts with the [`PublicZone::subpage_entries`] of an earlier run. Invalid entries are left out.
-    pub(crate) fn new(name: Name, entries: &[Rdata]) -> PublicZone {
+    pub fn new(name: Name, entries: &[Rdata]) -> PublicZone {
         let mut state = Trie::default();
         for entry in entries.iter().filter_map(|entry| Entry::decode(&entry.0, &name).ok()) {
             put_entry(&mut state, entry.owner.wire(), &entry.version, entry.sets.as_slice());
@@ -77,12 +74,12 @@ impl PublicZone {
         PublicZone { name, state, pages: BTreeMap::new() }
     }
 
-    pub(crate) fn state(&self) -> &Trie {
+    pub fn state(&self) -> &Trie {
         &self.state
     }
 
     /// The encoded entries that do not come from the domain's own page.
-    pub(crate) fn subpage_entries(&self) -> impl Iterator<Item = &[u8]> {
+    pub fn subpage_entries(&self) -> impl Iterator<Item = &[u8]> {
         let leaves = (self.pages.len() != 1).then(|| self.state.iter()).into_iter().flatten();
         let is_below = |leaf: &&[u8]| {
             let page = leaf_owner(leaf).and_then(|owner| find_enclosing_page(&self.pages, owner));
@@ -92,9 +89,7 @@ impl PublicZone {
     }
 
     /// The linked subpages whose newest names are not in the zone.
-    pub(crate) fn missing_subpages(
-        &self,
-    ) -> impl Iterator<Item = (MissingPage, SubpageAbsenceReason)> {
+    pub fn missing_subpages(&self) -> impl Iterator<Item = (MissingPage, SubpageAbsenceReason)> {
         self.pages.iter().filter_map(|(labels, linked)| {
             let absence = *linked.copy.as_ref().err()?;
             Some((MissingPage { page: linked.id, name: self.name_at(labels)? }, absence))
@@ -102,11 +97,7 @@ impl PublicZone {
     }
 
     /// Takes the newest seals of the domain's page, and of the subpages that `find` has.
-    pub(crate) fn update(
-        &mut self,
-        top: &Page,
-        find: &dyn Fn(&Id) -> Option<Page>,
-    ) -> ZoneChangeScope {
+    pub fn update(&mut self, top: &Page, find: &dyn Fn(&Id) -> Option<Page>) -> ZoneChangeScope {
         let pages = self.follow_links(top, find);
         let before = std::mem::replace(&mut self.pages, pages);
         let changed = if link_availability(&before).eq(link_availability(&self.pages)) {

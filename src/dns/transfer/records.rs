@@ -9,20 +9,19 @@
 //! RRSIG and NSEC are among the omitted records, while DNSKEY, CDS and CDNSKEY are sent. The types of djdns are sent as unknown types
 //! (RFC 3597).
 
-use super::ixfr::ZoneHistory;
-use crate::{
-    id::Id,
-    page::{
-        Page,
-        apex::{self, Nameservers},
-        entry::{Entry, Rdata, RecordSets},
-        entry_key,
-        name::{Name, Owner},
-        record::RecordType,
-        trie::Trie,
-        zonefile,
-    },
+use djdns_base::id::Id;
+use djdns_page::{
+    Page, apex,
+    apex::Nameservers,
+    entry::{Entry, Rdata, RecordSets},
+    entry_key,
+    name::{Name, Owner},
+    record::RecordType,
+    trie::Trie,
+    zonefile,
 };
+
+use super::ixfr::ZoneHistory;
 
 /// A record relative to the zone's name.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,9 +4,10 @@
 
 use std::net::IpAddr;
 
-pub(crate) use super::secondary::Refusal;
+pub use super::secondary::Refusal;
 use super::tsig::{Fault, Key, TsigMessage};
-use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX};
+use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX, TRANSFERS_MAX};
+use std::fmt;
 
 impl Refusal {
     /// Names of the refusals in metrics.
@@ -64,17 +65,17 @@ impl Refusal {
 
 /// Recently logged refusals: address, reason and time. Limits the size of the log.
 #[derive(Debug, Default)]
-pub(crate) struct RecentRefusals(Vec<(IpAddr, usize, u64)>);
+pub struct RecentRefusals(Vec<(IpAddr, usize, u64)>);
 
 impl RecentRefusals {
     /// Whether a refusal should be logged. It should not if the same address had the same reason within
     /// [`REFUSAL_SAID_EVERY`], for any page, or if [`REFUSALS_SAID_MAX`] others were logged in that time.
-    pub(crate) fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
+    pub fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
         self.should_log_reason(from, refusal.index(), now)
     }
 
     /// Does the same for a reason that the caller has numbered.
-    pub(crate) fn should_log_reason(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
+    pub fn should_log_reason(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
         // A clock that was set back must not suppress messages for longer.
         self.0.retain(|(.., at)| now.abs_diff(*at) < REFUSAL_SAID_EVERY.as_secs());
         let is_it = |logged: &(IpAddr, usize, u64)| (logged.0, logged.1) == (from, reason);
@@ -83,6 +84,49 @@ impl RecentRefusals {
         }
         self.0.push((from, reason, now));
         true
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use Refusal::*;
+        match self {
+            NotAllowed => write!(f, "its address is not in `allow` of [transfer]"),
+            Unsigned { key, algorithm } => {
+                write!(f, "its request has no TSIG signature. Use the key {key} ({algorithm})")
+            }
+            OtherSecret(key) => write!(
+                f,
+                "its secret for the key {key} differs (BADSIG). Both servers need the secret from `secret-file`"
+            ),
+            UnknownKey { came, key } => write!(
+                f,
+                "it signed with the unknown key {came} (BADKEY). The key of [transfer] is {key}"
+            ),
+            OtherAlgorithm { came, key, algorithm } => write!(
+                f,
+                "it signed with {came}, but the key {key} is for {algorithm} (BADKEY). Set the same algorithm on \
+                 both sides"
+            ),
+            OtherTime(seconds) => write!(
+                f,
+                "its clock is {} s {} this machine's clock (BADTIME). Correct the clock that is wrong",
+                seconds.unsigned_abs(),
+                if *seconds < 0 { "behind" } else { "ahead of" }
+            ),
+            Shortened => {
+                write!(f, "its MAC is truncated (BADTRUNC). Configure it to send the full MAC")
+            }
+            Malformed => write!(f, "its request or signature is malformed (FORMERR)"),
+            NoPage => write!(
+                f,
+                "no page of that name is stored here, or `pages` in [transfer] leaves it out. See `djdns page list`"
+            ),
+            Busy => write!(
+                f,
+                "{TRANSFERS_MAX} transfers are running, which is the limit. The client must retry later"
+            ),
+        }
     }
 }
 

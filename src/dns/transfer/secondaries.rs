@@ -14,22 +14,25 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{
+    time::{Tick, Timestamp},
+    util::collect::CollectTree as _,
+};
+use djdns_page::name::Name;
+
 use super::{
     notify::{Messages, Notifier, NotifyOutcome, UnsignedAnswer},
     secondary::{SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState},
     tsig::Key,
 };
 use crate::{
-    dns::Rcode,
+    Rcode,
     limits::{MIRROR_REFUSED_TOLD, NOTIFY_CALM, NOTIFY_SILENCE, NOTIFY_UNSIGNED_TAKEN},
-    page::name::Name,
-    time::{Tick, Timestamp},
-    util::collect::CollectTree as _,
 };
 
 /// A point in time on both clocks.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Moment {
+pub struct Moment {
     /// Milliseconds on a monotonic clock.
     pub ticks: u64,
     /// Seconds since 1970 (UTC).
@@ -56,7 +59,7 @@ impl Moment {
 
 /// The configured secondaries and the notifications that they have not answered.
 #[derive(Default)]
-pub(crate) struct Secondaries {
+pub struct Secondaries {
     notifier: Notifier,
     secondaries: BTreeMap<SocketAddr, SecondaryTracker>,
 }
@@ -134,14 +137,14 @@ fn counts_as_decline(unsigned: UnsignedAnswer) -> bool {
 
 impl Secondaries {
     /// Starts with these secondaries in unknown state.
-    pub(crate) fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
+    pub fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
         let secondaries =
             secondaries.into_iter().map(|secondary| (secondary, SecondaryTracker::default()));
         Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect_tree() }
     }
 
     /// Notifies the secondaries of a page's new seal.
-    pub(crate) fn begin(&mut self, page: &Name, serial: u32, now: u64) {
+    pub fn begin(&mut self, page: &Name, serial: u32, now: u64) {
         for (address, secondary) in &mut self.secondaries {
             let answer = secondary.pages.get(page);
             if answer.is_none_or(|answer| !answer.is_declined() || answer.requested)
@@ -153,7 +156,7 @@ impl Secondaries {
     }
 
     /// Drops a page that is no longer stored.
-    pub(crate) fn forget(&mut self, page: &Name) {
+    pub fn forget(&mut self, page: &Name) {
         self.notifier.forget(page);
         for (address, secondary) in &mut self.secondaries {
             secondary.pages.remove(page);
@@ -166,13 +169,13 @@ impl Secondaries {
     }
 
     /// Cancels all notifications.
-    pub(crate) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.notifier.clear();
     }
 
     /// Records an authenticated request for a page. A silent secondary at that address is back, and is
     /// notified of the page.
-    pub(crate) fn asked(&mut self, from: IpAddr, page: &Name, serial: u32, now: u64) {
+    pub fn asked(&mut self, from: IpAddr, page: &Name, serial: u32, now: u64) {
         for (address, secondary) in
             self.secondaries.iter_mut().filter(|(address, _)| address.ip() == from)
         {
@@ -186,7 +189,7 @@ impl Secondaries {
     }
 
     /// Records a refused request, with the index of the reason.
-    pub(crate) fn record_refusal(
+    pub fn record_refusal(
         &mut self,
         from: IpAddr,
         page: &Name,
@@ -203,7 +206,7 @@ impl Secondaries {
     }
 
     /// Handles a message that was received from an address. Returns the page whose NOTIFY the message accepts.
-    pub(crate) fn on_notify_response(
+    pub fn on_notify_response(
         &mut self,
         from: SocketAddr,
         message: &[u8],
@@ -237,12 +240,12 @@ impl Secondaries {
     }
 
     /// Returns the notifications that are due, signed.
-    pub(crate) fn due(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
+    pub fn due(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
         self.notifier.due(now.ticks, now.seconds, key, id)
     }
 
     /// Reports the secondaries whose state has changed since it was last reported.
-    pub(crate) fn take_state_changes(&mut self, now: Moment, key: &Key) -> Vec<SecondaryReport> {
+    pub fn take_state_changes(&mut self, now: Moment, key: &Key) -> Vec<SecondaryReport> {
         let mut reports = Vec::new();
         for (address, secondary) in &mut self.secondaries {
             let is_busy = self.notifier.waits_for(*address);
@@ -268,7 +271,7 @@ impl Secondaries {
     }
 
     /// Ticks at which the next message or log line is due, if any.
-    pub(crate) fn next(&self) -> Option<u64> {
+    pub fn next(&self) -> Option<u64> {
         let is_busy = |address: &SocketAddr| self.notifier.waits_for(*address);
         let lines = self
             .secondaries
@@ -278,7 +281,7 @@ impl Secondaries {
     }
 
     /// The state of each secondary.
-    pub(crate) fn all_states(&self, now: Moment, key: &Key) -> Vec<(SocketAddr, SecondaryState)> {
+    pub fn all_states(&self, now: Moment, key: &Key) -> Vec<(SocketAddr, SecondaryState)> {
         let state = |(address, secondary): (&SocketAddr, &SecondaryTracker)| {
             let reported =
                 secondary.reported_fault(key).map(|fault| (fault, secondary.reported_since));

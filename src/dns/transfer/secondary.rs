@@ -1,10 +1,12 @@
 //! The state of secondaries, as plain data. `dns::transfer` finds it, and `text` describes it.
 
+pub(crate) mod sentences;
+
 use std::net::IpAddr;
 
+use djdns_base::{time::Timestamp, util::serde_text};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{page::name::Name, time::Timestamp, util::serde_text};
 
 /// A secondary that gets NOTIFY.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,7 +54,7 @@ pub enum SecondaryFault {
 
 /// A change of a secondary's state, for the log.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum SecondaryReport {
+pub enum SecondaryReport {
     /// It accepts NOTIFY for `pages` of the `notified` pages.
     Accepts {
         address: String,

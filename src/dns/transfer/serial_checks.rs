@@ -10,6 +10,12 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::Tick,
+    util::{backoff::Backoff, collect::CollectTree as _},
+};
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+use djdns_page::{name::Name, record::RecordType};
 use hickory_proto::{
     op::Message,
     rr::{RData, Record},
@@ -22,14 +28,8 @@ use super::{
     tsig::{self, Key, Signer},
 };
 use crate::{
-    dns::Rcode,
-    limits::{
-        NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, SECONDARY_LAG_MAX, SERIAL_CHECK_INTERVAL,
-        UDP_ANSWER_BYTES_MAX,
-    },
-    page::{name::Name, record::RecordType},
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _},
+    Rcode,
+    limits::{NOTIFY_FIRST_WAIT, NOTIFY_LATER_WAIT, SECONDARY_LAG_MAX, SERIAL_CHECK_INTERVAL},
 };
 
 #[cfg(test)]
@@ -37,7 +37,7 @@ mod tests;
 
 /// The serials of each page, here and at the secondaries.
 #[derive(Default)]
-pub(crate) struct SerialChecks {
+pub struct SerialChecks {
     secondaries: BTreeSet<SocketAddr>,
     newest: BTreeMap<Name, u32>,
     checks: BTreeMap<(Name, SocketAddr), SerialCheckState>,
@@ -64,7 +64,7 @@ struct SerialCheckState {
 
 /// The meaning of an answer.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum SerialCheckResult {
+pub enum SerialCheckResult {
     /// The secondary has proved a higher serial of this page.
     Ahead(Name, u32),
     /// A new problem.
@@ -73,13 +73,13 @@ pub(crate) enum SerialCheckResult {
 
 impl SerialChecks {
     /// Sets the secondaries. Each may raise a serial again.
-    pub(crate) fn set_secondaries(&mut self, secondaries: &[SocketAddr]) {
+    pub fn set_secondaries(&mut self, secondaries: &[SocketAddr]) {
         self.secondaries = secondaries.iter().copied().collect_tree();
         self.checks.retain(|(_, address), _| secondaries.contains(address));
         self.checks.values_mut().for_each(|check| check.has_raised = false);
     }
 
-    pub(crate) fn set_newest_serial(&mut self, page: &Name, serial: u32) {
+    pub fn set_newest_serial(&mut self, page: &Name, serial: u32) {
         self.newest.insert(page.clone(), serial);
         for address in &self.secondaries {
             if let Some(check) = self.checks.get_mut(&(page.clone(), *address)) {
@@ -88,25 +88,19 @@ impl SerialChecks {
         }
     }
 
-    pub(crate) fn forget_page(&mut self, page: &Name) {
+    pub fn forget_page(&mut self, page: &Name) {
         self.newest.remove(page);
         self.checks.retain(|(name, _), _| name != page);
     }
 
     /// Notes that a secondary has accepted the NOTIFY of a page.
-    pub(crate) fn on_notify_accepted(&mut self, secondary: SocketAddr, page: Name, now: Tick) {
+    pub fn on_notify_accepted(&mut self, secondary: SocketAddr, page: Name, now: Tick) {
         if self.newest.contains_key(&page) {
             self.checks.entry((page, secondary)).or_default().schedule_query_soon(now);
         }
     }
 
-    pub(crate) fn on_transfer_completed(
-        &mut self,
-        to: IpAddr,
-        page: &Name,
-        serial: u32,
-        now: Tick,
-    ) {
+    pub fn on_transfer_completed(&mut self, to: IpAddr, page: &Name, serial: u32, now: Tick) {
         let is_known = self.newest.contains_key(page);
         for address in self.secondaries.iter().filter(|address| is_known && address.ip() == to) {
             let check = self.checks.entry((page.clone(), *address)).or_default();
@@ -118,17 +112,12 @@ impl SerialChecks {
     }
 
     /// When the next query is due.
-    pub(crate) fn next_query_at(&self) -> Option<Tick> {
+    pub fn next_query_at(&self) -> Option<Tick> {
         self.checks.values().filter_map(|check| Some(check.due?.0)).min()
     }
 
     /// Returns the queries that are due, signed.
-    pub(crate) fn take_due_queries(
-        &mut self,
-        now: Moment,
-        key: &Arc<Key>,
-        id: fn() -> u16,
-    ) -> Messages {
+    pub fn take_due_queries(&mut self, now: Moment, key: &Arc<Key>, id: fn() -> u16) -> Messages {
         let mut messages = Vec::new();
         for ((page, address), check) in &mut self.checks {
             let Some((_, pause)) = check.due.filter(|(due, _)| due.0 <= now.ticks) else {
@@ -148,7 +137,7 @@ impl SerialChecks {
     }
 
     /// Handles a message that was received from an address. Anyone may have forged an unsigned answer, so it raises no serial.
-    pub(crate) fn on_soa_response(
+    pub fn on_soa_response(
         &mut self,
         from: SocketAddr,
         bytes: &[u8],
@@ -209,11 +198,7 @@ impl SerialChecks {
     }
 
     /// The problem of a secondary that does not take the newest serials.
-    pub(crate) fn find_lag_problem(
-        &self,
-        secondary: SocketAddr,
-        now: Moment,
-    ) -> Option<SecondaryProblem> {
+    pub fn find_lag_problem(&self, secondary: SocketAddr, now: Moment) -> Option<SecondaryProblem> {
         let checks = self.checks.iter();
         let mut lagging =
             checks.filter(|((_, address), check)| *address == secondary && check.is_reported);

@@ -7,6 +7,9 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
+use djdns_base::id::Id;
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
+use djdns_page::{apex::Nameservers, credential::Credential, name::Name, record::RecordType};
 use hickory_proto::{
     op::{Edns, MessageType, Metadata, OpCode},
     rr::{RData, Record},
@@ -18,15 +21,7 @@ use super::{
     records::{PageAsZone, TransferRecord, build_ns_records, build_soa},
     tsig::Signer,
 };
-use crate::{
-    dns::{
-        Query, convert,
-        response::{self, COMPRESSED_NAMES_MAX},
-    },
-    id::Id,
-    limits::{TRANSFER_BATCH, UDP_ANSWER_BYTES_MAX},
-    page::{apex::Nameservers, credential::Credential, name::Name, record::RecordType},
-};
+use crate::{Query, convert, limits::TRANSFER_BATCH, response, response::COMPRESSED_NAMES_MAX};
 
 /// A zone transfer in progress.
 pub struct Transfer {
@@ -147,7 +142,7 @@ impl Transfer {
     }
 
     /// Signs a response that is sent in place of the transfer.
-    pub(in crate::dns) fn into_signer(self) -> Signer {
+    pub(crate) fn into_signer(self) -> Signer {
         self.signer
     }
 

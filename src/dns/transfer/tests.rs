@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{tsig::Signer, *};
-use crate::{
-    limits::TRANSFERS_MAX,
-    page::{
-        entry::{Entry, RecordSets},
-        entry_key,
-        name::Owner,
-        rdata,
-        trie::Trie,
-    },
+use djdns_page::{
+    entry::{Entry, RecordSets},
+    entry_key,
+    name::Owner,
+    rdata,
+    trie::Trie,
 };
+
+use super::{tsig::Signer, *};
+use crate::limits::TRANSFERS_MAX;
 
 const NOW: u64 = 1_700_000_000;
 

@@ -6,6 +6,7 @@
 
 use std::{fmt, str::FromStr, sync::Arc};
 
+use djdns_page::name::Name;
 use hickory_proto::{
     rr::{
         self, DNSClass, RecordData,
@@ -16,9 +17,9 @@ use hickory_proto::{
 use zeroize::Zeroizing;
 
 use crate::{
-    dns::{convert, wire},
+    convert,
     limits::{TSIG_FUDGE, TSIG_SECRET_BYTES_MAX, TSIG_SECRET_BYTES_MIN},
-    page::name::Name,
+    wire,
 };
 
 /// MAC algorithms (RFC 8945 section 6). MD5 and SHA-1 are not supported, because they are considered weak.
@@ -205,7 +206,7 @@ pub fn take(message: &[u8]) -> Result<Option<TsigMessage>, MalformedTsig> {
 }
 
 /// Does the same as [`take`], with the TSIG record that hickory has parsed already.
-pub(in crate::dns) fn split_off_parsed_tsig(
+pub(crate) fn split_off_parsed_tsig(
     message: &[u8],
     record: &rr::Record<TSIG>,
 ) -> Result<TsigMessage, MalformedTsig> {
@@ -339,22 +340,22 @@ impl TsigMessage {
     }
 
     /// The name of the key that the record claims.
-    pub(crate) fn key_name(&self) -> &Name {
+    pub fn key_name(&self) -> &Name {
         &self.record.key
     }
 
     /// The algorithm of the record, if it is supported.
-    pub(crate) fn supported_algorithm(&self) -> Option<Algorithm> {
+    pub fn supported_algorithm(&self) -> Option<Algorithm> {
         let row = Algorithm::ALL.iter().find(|(.., wire)| *wire == self.record.algorithm.wire());
         row.map(|(algorithm, ..)| *algorithm)
     }
 
     /// The time of signing, in seconds since 1970.
-    pub(crate) fn time_signed(&self) -> u64 {
+    pub fn time_signed(&self) -> u64 {
         self.record.time
     }
 
-    pub(crate) fn mac(&self) -> &[u8] {
+    pub fn mac(&self) -> &[u8] {
         &self.record.mac
     }
 
@@ -386,7 +387,7 @@ impl TsigMessage {
 
     /// Adds the TSIG error for the request's signature to the answer. The answer is signed if both sides have
     /// the key (RFC 8945 section 5.3.2). `key` is `None` if this server does not have the key.
-    pub(in crate::dns) fn append_tsig_error(
+    pub(crate) fn append_tsig_error(
         &self,
         fault: Fault,
         key: Option<&Key>,
@@ -465,7 +466,7 @@ impl Signer {
 
 /// How a response is signed.
 #[derive(Clone)]
-pub(crate) enum ResponseSigner {
+pub enum ResponseSigner {
     None,
     Signer(Signer),
     /// The request's signature was invalid. The response carries a TSIG error.
@@ -474,7 +475,7 @@ pub(crate) enum ResponseSigner {
 
 impl ResponseSigner {
     /// Upper bound of the octets that signing adds to a response.
-    pub(in crate::dns) fn max_overhead_bytes(&self) -> usize {
+    pub(crate) fn max_overhead_bytes(&self) -> usize {
         match self {
             ResponseSigner::None => 0,
             ResponseSigner::Signer(signer) => signer.octets(),
@@ -483,7 +484,7 @@ impl ResponseSigner {
     }
 
     /// Signs a response, or adds the TSIG error for the request's signature.
-    pub(in crate::dns) fn sign_response(&self, response: &mut Vec<u8>, now: u64) {
+    pub(crate) fn sign_response(&self, response: &mut Vec<u8>, now: u64) {
         match self {
             ResponseSigner::None => {}
             ResponseSigner::Signer(signer) => {

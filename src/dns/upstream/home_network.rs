@@ -1,11 +1,12 @@
 //! The resolvers and search domains of the current network. `forward::home` decides what they are used for.
 
+use djdns_page::name::Name;
+
 use super::Upstream;
-use crate::page::name::Name;
 
 /// What the current network announces.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct HomeNetwork {
+pub struct HomeNetwork {
     /// Its resolvers, whether or not they are upstreams or may be asked. None has a loopback address.
     pub resolvers: Vec<Upstream>,
     /// The resolvers and default upstreams that are part of this network, and so may know its names.

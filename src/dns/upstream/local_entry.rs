@@ -2,12 +2,13 @@
 
 use std::net::IpAddr;
 
+use djdns_page::name::Name;
+
 use super::Overrides;
-use crate::page::name::Name;
 
 /// An entry that this machine has for a name.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct LocalEntry {
+pub struct LocalEntry {
     /// The name itself, or a wildcard above it.
     pub owner: Name,
     /// Whether it is in `[overrides]`. Otherwise it is in the hosts file.
@@ -17,7 +18,7 @@ pub(crate) struct LocalEntry {
 
 /// What a [`LocalEntry`] says.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum LocalEntryData {
+pub enum LocalEntryData {
     Blocked,
     Addresses(Vec<IpAddr>),
     /// The host names of a reverse name.
@@ -26,7 +27,7 @@ pub(crate) enum LocalEntryData {
 
 impl Overrides {
     /// The entry that answers a name.
-    pub(crate) fn find_entry(&self, name: &Name) -> Option<LocalEntry> {
+    pub fn find_entry(&self, name: &Name) -> Option<LocalEntry> {
         let owner = self.find_matching_owner(name.wire());
         let data = match self.addresses(owner) {
             Some(addresses) if addresses.iter().any(IpAddr::is_unspecified) => {

@@ -3,13 +3,14 @@
 //! A page arrives as of its newest seal, and its open statements follow. Until then it would deny a name that is ratified but
 //! not sealed. Its links are followed at once.
 
+use djdns_base::id::Id;
+
 use super::{Authority, View};
-use crate::id::Id;
 
 impl View {
     /// Sets whether a page counts as missing, even once it is stored.
     #[must_use]
-    pub(crate) fn with_page_held_back(&self, page: &Id, is_arriving: bool) -> View {
+    pub fn with_page_held_back(&self, page: &Id, is_arriving: bool) -> View {
         let mut view = self.clone();
         match is_arriving {
             true => view.arriving.insert(*page, ()),
@@ -18,7 +19,7 @@ impl View {
         view
     }
 
-    pub(crate) fn is_page_held_back(&self, page: &Id) -> bool {
+    pub fn is_page_held_back(&self, page: &Id) -> bool {
         self.arriving.contains_key(page)
     }
 

@@ -2,16 +2,19 @@
 //!
 //! Every page and link from the anchor on has to be real, fresh and sealed, and no soft change may bear on the name.
 
+use djdns_base::id::Id;
+use djdns_page::limits::NAME_BYTES_MAX;
+
 use super::{HashMap, PageView, View, child_counts::parent_owner};
-use crate::{dns::query_name::QueryName, id::Id, limits::NAME_BYTES_MAX};
+use crate::query_name::QueryName;
 
 /// The TTL limit of a way through a page that is stale or not real. It limits no TTL, but only a way without any limit is
 /// authentic.
-pub(in crate::dns) const UNTRUSTED_PATH_TTL: u32 = u32::MAX - 1;
+pub(crate) const UNTRUSTED_PATH_TTL: u32 = u32::MAX - 1;
 
 /// What is known about the origin of a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum PageProvenance {
+pub enum PageProvenance {
     /// Its log or its freshness is not checked yet, or it is built in.
     #[default]
     Unverified,
@@ -65,13 +68,13 @@ impl PageTrustState {
 impl View {
     /// Records the origin of a page whose log is verified.
     #[must_use]
-    pub(crate) fn with_page_provenance(&self, page: &Id, kind: PageProvenance) -> View {
+    pub fn with_page_provenance(&self, page: &Id, kind: PageProvenance) -> View {
         self.with_page_modified(page, |page| page.trust.kind = kind)
     }
 }
 
 impl PageView {
-    pub(crate) fn provenance(&self) -> PageProvenance {
+    pub fn provenance(&self) -> PageProvenance {
         self.trust.kind
     }
 
@@ -82,12 +85,7 @@ impl PageView {
 
     /// Whether the page's answer for a name is authentic. `cut` and `ttl_max` come from the walk to the page.
     #[inline]
-    pub(in crate::dns) fn is_answer_authentic(
-        &self,
-        name: &QueryName,
-        cut: usize,
-        ttl_max: u32,
-    ) -> bool {
+    pub(crate) fn is_answer_authentic(&self, name: &QueryName, cut: usize, ttl_max: u32) -> bool {
         if !self.is_trusted() || ttl_max != u32::MAX {
             return false;
         }
@@ -127,15 +125,14 @@ impl PageView {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        dns::{Answer, PageMeta, Transport, fast_path, query_name::QueryName, respond},
-        page::{
-            entry::RecordSets,
-            name::{Name, Owner},
-            record::RecordType,
-        },
+    use djdns_page::{
+        entry::RecordSets,
+        name::{Name, Owner},
+        record::RecordType,
     };
+
+    use super::*;
+    use crate::{Answer, PageMeta, Transport, fast_path, query_name::QueryName, respond};
 
     fn name(text: &str) -> Name {
         Name::parse(text).unwrap()

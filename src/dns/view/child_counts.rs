@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_page::entry::RecordSets;
+
 use super::PageView;
-use crate::{dns::packed_name::PackedName, page::entry::RecordSets};
+use crate::packed_name::PackedName;
 
 impl PageView {
     /// Stores the number of children of each parent, and creates empty non-terminals.

@@ -4,15 +4,14 @@
 //! next one, so that the processor waits for all of them together (group prefetching). Names in the page of an earlier
 //! name also skip the walk from the anchor.
 
+use djdns_base::util::octets;
+use djdns_page::record::RecordType;
+
 use super::{AuthoritativePage, Authority, PageView, View};
-use crate::{
-    dns::{query_name::QueryName, suffix, table::StagedLookup},
-    page::record::RecordType,
-    util::octets,
-};
+use crate::{query_name::QueryName, suffix, table::StagedLookup};
 
 /// Lookups in one view. [`BatchLookup::start_lookup`] is called for each name, then [`BatchLookup::prefetch_names`], then [`BatchLookup::finish_lookup`].
-pub(in crate::dns) struct BatchLookup<'v> {
+pub(crate) struct BatchLookup<'v> {
     view: &'v View,
     /// The page that the last walk ended in, if the walk of every name below it passes it.
     last: Option<ReachedPage<'v>>,
@@ -39,15 +38,15 @@ struct PartialLookup<'v> {
 
 impl<'v> BatchLookup<'v> {
     /// Names in a group (choice: about the loads that a processor has under way).
-    pub(in crate::dns) const NAMES_MAX: usize = 16;
+    pub(crate) const NAMES_MAX: usize = 16;
 
-    pub(in crate::dns) fn new(view: &'v View) -> BatchLookup<'v> {
+    pub(crate) fn new(view: &'v View) -> BatchLookup<'v> {
         BatchLookup { view, last: None, begun: [None; BatchLookup::NAMES_MAX] }
     }
 
     /// Begins the lookup of name number `n`, if its page is known.
     #[inline]
-    pub(in crate::dns) fn start_lookup(&mut self, n: usize, path: &QueryName) {
+    pub(crate) fn start_lookup(&mut self, n: usize, path: &QueryName) {
         let Some(ReachedPage { page, name, labels, ttl_max }) = self.last else { return };
         let cut = path.labels().saturating_sub(labels);
         if cut > 0 && octets::bytes_equal(path.suffix(cut), name) {
@@ -59,7 +58,7 @@ impl<'v> BatchLookup<'v> {
 
     /// Loads the names of all lookups that have begun.
     #[inline]
-    pub(in crate::dns) fn prefetch_names(&mut self) {
+    pub(crate) fn prefetch_names(&mut self) {
         for begun in &mut self.begun {
             let Some(PartialLookup { probe, .. }) = begun else { continue };
             probe.choose_candidate();
@@ -69,7 +68,7 @@ impl<'v> BatchLookup<'v> {
 
     /// Ends the lookup of name number `n`, with the result of [`View::find_authority`].
     #[inline]
-    pub(in crate::dns) fn finish_lookup(
+    pub(crate) fn finish_lookup(
         &mut self,
         n: usize,
         path: &QueryName,
@@ -109,18 +108,16 @@ impl<'v> BatchLookup<'v> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::{
+        entry::RecordSets,
+        name::{Name, Owner},
+        record::PageLink,
+    };
     use proptest::{collection::vec, prelude::*, sample::select};
 
     use super::*;
-    use crate::{
-        dns::view::PageMeta,
-        id::Id,
-        page::{
-            entry::RecordSets,
-            name::{Name, Owner},
-            record::PageLink,
-        },
-    };
+    use crate::view::PageMeta;
 
     const PAGES: [&str; 8] =
         ["", "ct.", "a.ct.", "a.a.ct.", "com.", "a.com.", "alt.", "djdns.alt."];

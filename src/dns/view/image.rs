@@ -11,21 +11,19 @@
 //! makes this panic. Names hash differently on 32 and 64 bits, so a move between them invalidates an image.
 
 use bytes::Bytes;
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::{EntryRef, RecordSets, Records},
+    name::{Name, Owner},
+};
 
 use super::{
     PageMeta, PageView,
     child_counts::{ChildCounts, count_at_parent, visit_parents_bottom_up},
 };
 use crate::{
-    dns::{
-        packed_name::PackedName,
-        table::{HasherSeeds, PackedNameTable},
-    },
-    id::Id,
-    page::{
-        entry::{EntryRef, RecordSets, Records},
-        name::{Name, Owner},
-    },
+    packed_name::PackedName,
+    table::{HasherSeeds, PackedNameTable},
 };
 
 const VERSION: u8 = 1;
@@ -107,7 +105,7 @@ impl PageView {
     }
 
     /// Whether the page is exactly what these entries build. The encoded entries have no TTL cap. Owners must be unique.
-    pub(crate) fn holds_encoded<'e>(
+    pub fn holds_encoded<'e>(
         &self,
         encoded: impl Iterator<Item = EntryRef<'e>>,
         entries: impl IntoIterator<Item = (Owner, RecordSets, Option<u32>)>,
@@ -174,16 +172,14 @@ fn take_bytes<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
 mod tests {
     use std::collections::BTreeMap;
 
+    use djdns_page::{
+        entry::{Rdata, RecordSet},
+        record::RecordType,
+    };
     use proptest::prelude::*;
 
     use super::*;
-    use crate::{
-        dns::View,
-        page::{
-            entry::{Rdata, RecordSet},
-            record::RecordType,
-        },
-    };
+    use crate::View;
 
     fn name() -> Name {
         Name::parse("ct").unwrap()

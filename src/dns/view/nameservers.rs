@@ -4,34 +4,24 @@
 
 use std::sync::Arc;
 
+use djdns_page::{apex, apex::Nameservers, limits::NEGATIVE_TTL, name::Name, record::RecordType};
+
 use super::{Authority, View};
 use crate::{
-    dns::{
-        answer::{Answer, Part},
-        query_name::QueryName,
-        source::Source,
-    },
-    limits::NEGATIVE_TTL,
-    page::{
-        apex::{self, Nameservers},
-        name::Name,
-        record::RecordType,
-    },
+    answer::{Answer, Part},
+    query_name::QueryName,
+    source::Source,
 };
 
 impl View {
     #[must_use]
-    pub(crate) fn with_nameservers(&self, nameservers: Arc<[(Name, Nameservers)]>) -> View {
+    pub fn with_nameservers(&self, nameservers: Arc<[(Name, Nameservers)]>) -> View {
         View { nameservers, ..self.clone() }
     }
 
     /// Replaces the generated NS record of an answer by the page's public nameservers. Without any, the resolver gets no NS
     /// record, and keeps the parent's delegation.
-    pub(in crate::dns) fn substitute_public_nameservers(
-        &self,
-        answer: &mut Answer<'_>,
-        name: &QueryName,
-    ) {
+    pub(crate) fn substitute_public_nameservers(&self, answer: &mut Answer<'_>, name: &QueryName) {
         let is_page = answer.source == Source::Page;
         let Some(made) =
             answer.answer.last().filter(|part| is_page && part.rtype == RecordType::NS)

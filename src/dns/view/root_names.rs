@@ -4,21 +4,15 @@
 
 use std::{collections::HashSet, sync::Arc};
 
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_page::{icann, name::Name, reverse_name, reverse_name::AddressPrefix};
+
 use super::View;
-use crate::{
-    dns::query_name::QueryName,
-    id::Id,
-    page::{
-        icann,
-        name::Name,
-        reverse_name::{self, AddressPrefix},
-    },
-    util::sort::CompactSort as _,
-};
+use crate::query_name::QueryName;
 
 /// The user's consent to the reverse names of a root page.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct ReverseConsent {
+pub struct ReverseConsent {
     pub root: Id,
     /// The networks of this machine, which the consent does not cover.
     pub own_networks: Vec<AddressPrefix>,
@@ -26,11 +20,11 @@ pub(crate) struct ReverseConsent {
 
 impl View {
     #[must_use]
-    pub(crate) fn with_reverse_consent(&self, reverse: Option<Arc<ReverseConsent>>) -> View {
+    pub fn with_reverse_consent(&self, reverse: Option<Arc<ReverseConsent>>) -> View {
         View { reverse, ..self.clone() }
     }
 
-    pub(crate) fn reverse_consent(&self) -> Option<&ReverseConsent> {
+    pub fn reverse_consent(&self) -> Option<&ReverseConsent> {
         self.reverse.as_deref()
     }
 
@@ -67,7 +61,7 @@ impl View {
     }
 
     /// The highest entries of a root page below public top-level domains, sorted.
-    pub(crate) fn entries_in_public_domains(&self, root: &Id) -> Vec<Name> {
+    pub fn entries_in_public_domains(&self, root: &Id) -> Vec<Name> {
         let Some(root) = self.page(root) else { return Vec::new() };
         // The root may have far more names than the public DNS has top-level domains.
         let has =
@@ -98,7 +92,7 @@ impl View {
     }
 
     /// Whether the root page answers at an entry, or by its wildcard.
-    pub(crate) fn serves_entry(&self, entry: &Name) -> bool {
+    pub fn serves_entry(&self, entry: &Name) -> bool {
         let wildcard = Name::from_wire(&[b"\x01*", entry.wire()].concat());
         !self.collides(entry) || wildcard.is_ok_and(|name| !self.collides(&name))
     }

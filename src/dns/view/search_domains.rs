@@ -5,18 +5,16 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use djdns_page::{name::Name, outside_use::OutsideUse, record::RecordType};
+
 use super::{Authority, View};
 use crate::{
-    dns::{
-        forward::home::HomeZones, query_name::QueryName, suffix,
-        upstream::home_network::HomeNetwork,
-    },
-    page::{name::Name, outside_use::OutsideUse, record::RecordType},
+    forward::home::HomeZones, query_name::QueryName, suffix, upstream::home_network::HomeNetwork,
 };
 
 /// The domains that clients may append to a name, and whose names may reach the network's resolver.
 #[derive(Default)]
-pub(crate) struct SearchDomains {
+pub struct SearchDomains {
     home: HomeZones,
     /// Only names below a page's name count, because `berlin.example.net` may exist beside a page `berlin`. Public suffixes are left
     /// out, or a network could block `www.berlin.com`.
@@ -26,7 +24,7 @@ pub(crate) struct SearchDomains {
 }
 
 impl SearchDomains {
-    pub(crate) fn new(network: &HomeNetwork, is_portal_on: Arc<AtomicBool>) -> SearchDomains {
+    pub fn new(network: &HomeNetwork, is_portal_on: Arc<AtomicBool>) -> SearchDomains {
         let public =
             network.public_domains.iter().filter(|it| !is_public_suffix(it)).cloned().collect();
         SearchDomains { home: HomeZones::new(network), public, is_portal_on }
@@ -48,17 +46,13 @@ fn is_public_suffix(domain: &Name) -> bool {
 
 impl View {
     #[must_use]
-    pub(crate) fn with_search_domains(&self, search_domains: Arc<SearchDomains>) -> View {
+    pub fn with_search_domains(&self, search_domains: Arc<SearchDomains>) -> View {
         View { search_domains, ..self.clone() }
     }
 
     /// Whether a query is for a page's name with a search domain appended, as `www.ourclub.lan`. The network
     /// would learn the name, and could answer in place of the page.
-    pub(crate) fn is_page_name_with_search_domain(
-        &self,
-        name: &QueryName,
-        qtype: RecordType,
-    ) -> bool {
+    pub fn is_page_name_with_search_domain(&self, name: &QueryName, qtype: RecordType) -> bool {
         let mut cuts =
             (1..name.labels()).filter(|cut| self.search_domains.may_begin_at(name, *cut));
         let follows_page_name = |cut: usize| {
@@ -85,18 +79,17 @@ impl View {
     }
 
     /// Whether a name belongs to this network and is reserved for such use. Any other search domain may be a page's name.
-    pub(in crate::dns) fn is_reserved_for_network(&self, name: &QueryName) -> bool {
+    pub(crate) fn is_reserved_for_network(&self, name: &QueryName) -> bool {
         self.is_in_network_zone(name) && OutsideUse::for_name(&name.to_name()).is_some()
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{
-        dns::{Answer, Rcode, Special},
-        id::Id,
-    };
+    use crate::{Answer, Rcode, Special};
 
     fn name(text: &str) -> Name {
         Name::parse(text).unwrap()

@@ -2,13 +2,14 @@
 
 mod reports;
 
+use djdns_base::key::RawKey;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 pub use self::reports::{
     Agent, AgentMessage, AgentOffer, Delivery, DeliveryState, Mailbox, Task, TaskStatus,
 };
 use super::{Attachment, policy::Policy};
-use crate::{key::RawKey, page::name::Name};
 
 /// Why a request about agents has failed.
 #[derive(Debug)]

@@ -5,6 +5,12 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+
 use super::{
     Agents,
     attachment::{Attachment, SealedContent},
@@ -13,11 +19,6 @@ use super::{
     message::Body,
     rows::{AgentRefusal, Attempt, Change, Recipient, RequestedTask, Row},
     task::{Order, Report, TaskState},
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    time::Timestamp,
 };
 
 /// A result that is content, and not on this machine yet.

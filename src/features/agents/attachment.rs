@@ -7,13 +7,11 @@ use chacha20poly1305::{
     ChaCha20Poly1305,
     aead::{Aead, KeyInit},
 };
+use djdns_base::id::Id;
+use djdns_page::{codec::tagged, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::limits::{ATTACHMENT_BYTES_MAX, ATTACHMENT_CHUNK_BYTES, ATTACHMENT_INLINE_BYTES_MAX};
-use crate::{
-    id::Id,
-    page::{codec::tagged, entry::Rdata},
-};
 
 /// Bytes that the encryption adds to each chunk.
 const TAG_BYTES: usize = 16;

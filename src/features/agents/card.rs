@@ -2,23 +2,19 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey, SecretKey},
+    time::Timestamp,
+};
+use djdns_beacon::Beacon;
+use djdns_governance::{envelope, envelope::Envelope, limits::*};
+use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::limits::{
     CAPABILITIES_MAX, CAPABILITY_BYTES_MAX, CAPABILITY_WORDS_BYTES_MAX, CARD_BYTES_MAX,
     CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_AHEAD_MAX, MESSAGE_LIFE,
-};
-use crate::{
-    beacon::Beacon,
-    governance::envelope::{self, Envelope},
-    id::{Id, Kind},
-    key::{PublicKey, RawKey, SecretKey},
-    limits::*,
-    page::{
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
-    time::Timestamp,
 };
 
 /// A node, and its addresses if they are known.

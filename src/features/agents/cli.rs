@@ -8,6 +8,14 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_base::{
+    time::date,
+    util::{
+        people::DisplayNames,
+        plural::{format_count, singular_or_plural},
+    },
+};
+use djdns_os::stdio;
 use serde::Serialize;
 
 use self::json::TaskJson;
@@ -41,10 +49,7 @@ use crate::{
         input::{InputLimit, InputSource},
         propose::plan::EditPlan,
     },
-    os::stdio,
-    text::{people::DisplayNames, shell_word::shell_quote, truncate_with_length},
-    time::date,
-    util::plural::{format_count, singular_or_plural},
+    text::{shell_word::shell_quote, truncate_with_length},
 };
 
 pub(crate) mod confine;
@@ -711,7 +716,7 @@ mod tests {
     #[test]
     fn a_message_is_one_of_three_states() {
         let sent = |state, stored_by, refusal: Option<&str>| {
-            let id = crate::id::Id::ZERO;
+            let id = djdns_base::id::Id::ZERO;
             let to = "a.ct".to_owned();
             let refusal = refusal.map(str::to_owned);
             describe_delivery(&Delivery { id, to, state, stored_by, refusal }, "it")

@@ -2,20 +2,19 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use djdns_os::file_names;
+use djdns_page::rdata::AgentEntry;
+
 pub use super::api::{Agent, AgentOffer};
 use super::{
     api::{NewAgent, NewProgram},
     limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME},
     policy::PolicyChange,
 };
-use crate::{
-    client::{
-        Risk,
-        error::{ClientError, Result},
-        session::Client,
-    },
-    os::file_names,
-    page::rdata::AgentEntry,
+use crate::client::{
+    Risk,
+    error::{ClientError, Result},
+    session::Client,
 };
 
 mod attachment;

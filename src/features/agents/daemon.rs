@@ -12,6 +12,13 @@ use std::{
     thread,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
+use djdns_content::limits::*;
+use djdns_os::{
+    confinement, confinement::ConfinementSupport, permissions, runtime::spawn_blocking,
+};
+use djdns_page::entry::Rdata;
+use djdns_store::content::Pin;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
@@ -23,21 +30,10 @@ use super::{
     limits::{ATTACHMENT_INLINE_BYTES_MAX, JOBS_AT_ONCE, REPORT_WORDS_BYTES_MAX},
 };
 use crate::{
-    id::Id,
-    key::PublicKey,
     limits::*,
     node::Node,
-    os::{
-        confinement::{self, ConfinementSupport},
-        permissions,
-    },
-    page::entry::Rdata,
     peers::{content::download::DownloadError, handle::PeersHandle},
-    runtime::spawn_blocking,
-    store::content::Pin,
     text::plain_text::sanitize,
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 pub(crate) mod confine;

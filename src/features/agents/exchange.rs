@@ -1,20 +1,14 @@
 //! Requests about cards and messages between nodes, and their answers (A3).
 //!
-//! They continue the tags of [`crate::sync::message::Request`]. Nodes that do not know them say so, and are not asked again
+//! They continue the tags of [`djdns_sync::message::Request`]. Nodes that do not know them say so, and are not asked again
 //! on that connection.
 
+use djdns_base::{id::Id, key::RawKey, limits::REQUEST_BYTES_MAX};
+use djdns_governance::limits::ENVELOPE_BYTES;
+use djdns_page::{codec, codec::tagged, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::limits::{CARD_BYTES_MAX, MESSAGES_ANSWER_BYTES_MAX};
-use crate::{
-    id::Id,
-    key::RawKey,
-    limits::{ENVELOPE_BYTES, REQUEST_BYTES_MAX},
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
-};
 
 tagged! {
     /// A request about cards or messages.
@@ -139,7 +133,7 @@ mod tests {
             Request::Fetch(fetch),
         ] {
             let bytes = request.encode();
-            assert!(crate::sync::request_kind::RequestKind::Agents.matches(&bytes));
+            assert!(djdns_sync::request_kind::RequestKind::Agents.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
         }
         assert_eq!(Request::decode(&[0x92, 21, 1]), None);

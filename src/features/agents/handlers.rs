@@ -2,6 +2,17 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+use djdns_governance::Governance;
+use djdns_os::{confinement, control_socket, permissions, users};
+use djdns_page::name::{Name, Owner, to_ascii};
+use djdns_store::content::Pin;
+
 use super::{
     Agents, Attempt, Body, Capability, Job, OutgoingMessage, OwnAgent, ReceivedText, Recipient,
     RequestedTask, TaskState,
@@ -20,15 +31,7 @@ use super::{
 use crate::{
     api::failure::Failure,
     daemon::handlers::{Api, registry::Handlers},
-    governance::Governance,
-    id::Id,
-    key::{PublicKey, RawKey},
     node::Node,
-    os::{confinement, control_socket, permissions, users},
-    page::name::{Name, Owner, to_ascii},
-    store::content::Pin,
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 pub(crate) mod grants;

@@ -2,6 +2,14 @@
 
 use std::{net::IpAddr, ops::Bound, sync::Arc};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::quota::{SenderQuotas, Source},
+};
+use djdns_page::{codec, entry::Rdata};
+
 use super::{
     Agents,
     card::Card,
@@ -12,13 +20,6 @@ use super::{
     },
     message::SealedMessage,
     rows::{Change, HeldMessage, RemoteAgentCard, Row, agent_row_id, bytes_to_quota_units},
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::{codec, entry::Rdata},
-    time::Timestamp,
-    util::quota::{SenderQuotas, Source},
 };
 
 /// The node that asks, and where.

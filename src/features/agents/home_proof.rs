@@ -6,12 +6,12 @@
 //! An agent with more than 14 capabilities has no space for them. `--only-from` then admits it only by its own key.
 
 use data_encoding::BASE64URL_NOPAD;
-
-use super::card::{Capability, Card};
-use crate::{
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, SecretKey, Signature},
 };
+
+use super::card::{Capability, Card};
 
 const CAPABILITY_PREFIXES: [&str; 2] = ["node-signature.1:", "node-signature.2:"];
 const SIGNED_BODY: &[u8] = b"djdns/1/agent-home";

@@ -2,6 +2,13 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_page::entry::Rdata;
+
 use super::{
     Agents,
     attachment::Attachment,
@@ -11,12 +18,6 @@ use super::{
     own::{OwnAgent, Program},
     rows::{Change, Job, Recipient, Row},
     task::{Order, Report, TaskState},
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::entry::Rdata,
-    time::Timestamp,
 };
 
 /// A task that a program works on.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::limits::{KIB, MIB, REQUEST_BYTES_MAX};
+use djdns_base::limits::{KIB, MIB, REQUEST_BYTES_MAX};
 
 /// Agents of one node (choice: far more than a person runs).
 pub(crate) const AGENTS_MAX: usize = 64;

@@ -11,6 +11,7 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use djdns_base::{time::date, util::mutex::lock};
 use serde_json::{Value, json};
 
 use super::{
@@ -28,8 +29,6 @@ use crate::{
         Tool, ToolCall, ToolEffect, ToolParameter, ToolParameterType, optional_parameter,
         required_parameter,
     },
-    time::date,
-    util::mutex::lock,
 };
 
 const TASK_ID_PARAMETER: ToolParameter =

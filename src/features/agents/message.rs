@@ -3,6 +3,16 @@
 //! A message is signed by its sender and names its receiver. It travels sealed to the receiver's current X25519 key, by HPKE
 //! (RFC 9180) in base mode: nodes on its way see the receiver, its size and its times.
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey, SecretKey},
+};
+use djdns_governance::{envelope, envelope::Envelope};
+use djdns_page::{
+    codec,
+    codec::{CodecRefusal, tagged},
+    entry::Rdata,
+};
 use hpke::{
     Deserializable, Kem, OpModeR, Serializable, aead::ChaCha20Poly1305, kdf::HkdfSha256,
     kem::X25519HkdfSha256,
@@ -17,15 +27,6 @@ use super::{
         MESSAGE_TEXT_BYTES_MAX, REPORT_WORDS_BYTES_MAX,
     },
     task::{Order, Report},
-};
-use crate::{
-    governance::envelope::{self, Envelope},
-    id::{Id, Kind},
-    key::{PublicKey, RawKey, SecretKey},
-    page::{
-        codec::{self, CodecRefusal, tagged},
-        entry::Rdata,
-    },
 };
 
 /// The suite of HPKE.

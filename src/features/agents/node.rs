@@ -13,6 +13,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
+use djdns_beacon::{Beacon, Code, beacons_of};
+use djdns_governance::Governance;
+use djdns_page::{name::Owner, rdata::AgentEntry};
+use djdns_store::{
+    Record, StoreError,
+    content::Pin,
+    files::{AGENTS, MAIL},
+    mail::MailLog,
+};
 use tokio::sync::Notify;
 
 use super::{
@@ -21,20 +31,11 @@ use super::{
     holding::Client,
     limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_PER_PAGE, MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM},
     outgoing::Errand,
-    store::{AGENTS, MAIL, MailLog},
 };
 use crate::{
     api::{carry_over::PageBoundItem, failure::Failure, problem::StorageProblem},
-    beacon::{Beacon, Code, beacons_of},
-    governance::Governance,
-    id::Id,
-    key::PublicKey,
     limits::IDLE_POLL_INTERVAL,
     node::{Node, petitions::hosts, select::is_shadowed, sentence},
-    page::{name::Owner, rdata::AgentEntry},
-    store::{Record, StoreError, content::Pin},
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 mod seal;
@@ -168,10 +169,8 @@ impl Node {
         log: &mut MailLog,
         changes: &[Change],
     ) -> Result<(), Failure> {
-        if changes.contains(&Change::Restriction) {
+        if changes.contains(&Change::Restriction) || changes.contains(&Change::Own) {
             self.store.save_restriction(AGENTS, &after.encode_own()).map_err(sentence)?;
-        } else if changes.contains(&Change::Own) {
-            self.store.set_agents(&after.encode_own()).map_err(sentence)?;
         }
         let records = changes.iter().filter_map(|change| match change {
             Change::Put(row, id, bytes) => Some(row_to_log_record(*row, *id, bytes.clone())),

@@ -12,6 +12,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    limits::*,
+    time::Timestamp,
+    util::{backoff::Backoff, collect::CollectTree as _, quota::Source},
+};
+use djdns_page::{codec, entry::Rdata};
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{
@@ -29,14 +37,6 @@ use super::{
         AgentRefusal, Change, EncryptedCopy, OutgoingMessage, Recipient, RelayState, Row,
         bytes_to_quota_units,
     },
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::*,
-    page::{codec, entry::Rdata},
-    time::Timestamp,
-    util::{backoff::Backoff, collect::CollectTree as _, quota::Source},
 };
 
 mod handover;

@@ -2,6 +2,11 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey, Signature},
+    time::Timestamp,
+};
 use serde::{Deserialize, Serialize};
 use zeroize::{Zeroize, ZeroizeOnDrop};
 
@@ -10,11 +15,6 @@ use super::{
     home_proof,
     limits::{CAPABILITIES_MAX, CARD_LIFETIME, CARD_NODES_MAX, MAIL_KEY_LIFE, MESSAGE_LIFE},
     message::mail_key,
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, SecretKey, Signature},
-    time::Timestamp,
 };
 
 /// 32 random octets that keys are made of.

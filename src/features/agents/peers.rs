@@ -4,6 +4,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::{codec, entry::Rdata};
+use djdns_sync::Input;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{
@@ -13,11 +17,7 @@ use super::{
 };
 use crate::{
     features::agents::{card::Card, exchange::Request, rows::Recipient},
-    key::{PublicKey, RawKey},
-    page::{codec, entry::Rdata},
     peers::{PeersContext, PeersService, ability::RequestFamily, petition_delivery::HostTasks},
-    runtime::spawn_blocking,
-    sync::Input,
 };
 
 impl PeersService {

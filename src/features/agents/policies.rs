@@ -2,17 +2,18 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_governance::Governance;
+
 use super::{
     Agents,
     own::OwnAgent,
     policy::{Policy, PolicyChange, Sender, find_node_owners},
     rows::{Change, Job, SenderRefusal},
-};
-use crate::{
-    governance::Governance,
-    id::Id,
-    key::{PublicKey, RawKey},
-    time::Timestamp,
 };
 
 impl Agents {

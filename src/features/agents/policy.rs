@@ -2,13 +2,12 @@
 
 use std::path::PathBuf;
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::Governance,
+use djdns_base::{
     key::{PublicKey, RawKey},
     util::sort::CompactSort as _,
 };
+use djdns_governance::Governance;
+use serde::{Deserialize, Serialize};
 
 /// The choices of an agent's owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

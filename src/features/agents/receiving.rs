@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{
+        quota::{SenderQuotas, Source},
+        sort::CompactSort as _,
+    },
+};
+use djdns_page::entry::Rdata;
+
 use super::{
     Agents,
     exchange::Verdict,
     limits::{MAIL_PLACES_MAX, MESSAGE_AHEAD_MAX, MESSAGE_LIFE, SEEN_MESSAGES_MAX},
     message::{Body, Message, SealedMessage},
     rows::{Change, OutgoingMessage, ReceivedText, Row, bytes_to_quota_units},
-};
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::entry::Rdata,
-    time::Timestamp,
-    util::{
-        quota::{SenderQuotas, Source},
-        sort::CompactSort as _,
-    },
 };
 
 /// The reason that the sender of a message to a removed agent gets.

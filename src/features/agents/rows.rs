@@ -2,6 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::quota::Source,
+};
+use djdns_page::{codec, entry::Rdata};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
@@ -10,13 +17,6 @@ use super::{
     limits::{MAIL_PLACE_BYTES, TASK_ACCEPT_PATIENCE, TASK_AWAY_PATIENCE},
     message::{Body, SealedMessage},
     task::{Order, TaskState},
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::{codec, entry::Rdata},
-    time::Timestamp,
-    util::quota::Source,
 };
 
 /// The kinds of stored rows.

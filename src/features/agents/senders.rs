@@ -4,18 +4,19 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey, SecretKey},
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+
 use super::{
     Agents,
     card::Card,
     home_proof,
     own::OwnAgent,
     rows::{AgentRefusal, Change, Row, agent_row_id},
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey, SecretKey},
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 impl Agents {
@@ -73,17 +74,16 @@ impl Agents {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::util::quota::Source;
+    use djdns_page::entry::Rdata;
+
     use super::*;
-    use crate::{
-        features::agents::{
-            Attachment, Body, Capability, NodeContact, TaskState,
-            message::Message,
-            own::Program,
-            policy::{Policy, Sender},
-            task::Order,
-        },
-        page::entry::Rdata,
-        util::quota::Source,
+    use crate::features::agents::{
+        Attachment, Body, Capability, NodeContact, TaskState,
+        message::Message,
+        own::Program,
+        policy::{Policy, Sender},
+        task::Order,
     };
 
     const NOW: u64 = 1_000_000;

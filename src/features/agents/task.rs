@@ -2,10 +2,10 @@
 
 use std::fmt;
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
 
 use super::attachment::Attachment;
-use crate::id::Id;
 
 /// A task as its giver describes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,14 +7,7 @@ use super::{
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
     rows::{AgentRefusal, SenderRefusal},
 };
-use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
-
-#[rustfmt::skip]
-pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
-    (&["agents"], "No agent runs. Without their keys, create the agents again with `djdns agent new`"),
-    (&["mail"], "Messages and tasks that were not delivered or not read are gone"),
-    (&["tasks/**"], "The task fails"),
-];
+use crate::text::shell_word::shell_quote;
 
 impl Display for AgentError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

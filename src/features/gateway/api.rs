@@ -2,9 +2,9 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{id::Id, page::name::Name};
 
 pub(crate) mod https;
 pub(crate) mod public;

@@ -5,6 +5,8 @@ pub(super) mod passes;
 
 use std::net::SocketAddr;
 
+use djdns_page::name::Name;
+
 use super::{
     api::{WebLink, https::HttpsReport},
     notice::OpenNameError,
@@ -15,7 +17,6 @@ use crate::{
         session::Client,
     },
     features::web::host,
-    page::name::Name,
 };
 
 impl Client {

@@ -1,5 +1,6 @@
 //! The links by which the console opens sites and services.
 
+use djdns_page::{name::Name, record::RecordType};
 use maud::{Html, html};
 
 use super::api::WebLink;
@@ -13,10 +14,10 @@ use crate::{
         Console, OwnKey,
         hooks::NameButtons,
         markup::{StatusTone, badge, build_url, render_untrusted_text, sanitize},
-        ui::{self, Icon, equivalent_command, icon},
+        ui,
+        ui::{Icon, equivalent_command, icon},
     },
     features::{sites::console::render_versions_link, web::host},
-    page::{name::Name, record::RecordType},
 };
 
 pub(crate) mod passes;

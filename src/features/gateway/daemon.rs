@@ -10,6 +10,15 @@ use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytes::Bytes;
+use djdns_base::id::Id;
+use djdns_dns::{Access, Fetch, MissingPage};
+use djdns_http::RunningServer;
+use djdns_os::{runtime::spawn_blocking, sockets::is_address_missing};
+use djdns_page::{
+    name::Name,
+    rdata::{ServiceRecord, SiteRecord},
+};
+use djdns_store::files::VISITED;
 use hyper::{Response, StatusCode};
 
 use super::{
@@ -18,15 +27,14 @@ use super::{
         SiteFiles, Visitor, error_page,
     },
     notice::GatewayNotice,
-    store::VISITED,
 };
 use crate::{
     api::problem::{BindFailure, Problem, ProblemKind},
     daemon::{handle::DaemonHandle, handlers::Api},
-    dns::{Access, Fetch, MissingPage},
     features::{
+        services,
         services::{
-            self, CallerKind, ServiceTarget,
+            CallerKind, ServiceTarget,
             visitor_address::{address_at_gateway, visitor_address},
         },
         sites::{
@@ -34,15 +42,7 @@ use crate::{
         },
         web::{WebDestination, WebLookupResult, WebName},
     },
-    http::RunningServer,
-    id::Id,
     node::Node,
-    os::sockets::is_address_missing,
-    page::{
-        name::Name,
-        rdata::{ServiceRecord, SiteRecord},
-    },
-    runtime::spawn_blocking,
 };
 
 mod guesses;

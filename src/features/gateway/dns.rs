@@ -4,21 +4,20 @@ pub(crate) mod public;
 
 use std::net::IpAddr;
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_dns::{
+    Answer, Query, Source, View,
+    answer::Part,
+    packed_name::PackedName,
+    query_name::QueryName,
+    view::{Authority, PageView},
+};
+use djdns_page::{apex, record::RecordType};
+
 use super::limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES_SEARCHED_MAX};
-use crate::{
-    dns::{
-        Answer, Query, Source, View,
-        answer::Part,
-        packed_name::PackedName,
-        query_name::QueryName,
-        view::{Authority, PageView},
-    },
-    features::web::{
-        WebLookupResult, WebName,
-        dns::{HTTPS_TLSA_PREFIX, look_up_query_name},
-    },
-    page::{apex, name::Name, record::RecordType},
-    util::sort::CompactSort as _,
+use crate::features::web::{
+    WebLookupResult, WebName,
+    dns::{HTTPS_TLSA_PREFIX, look_up_query_name},
 };
 
 /// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.
@@ -56,30 +55,6 @@ fn web_name_candidate(node: PackedName<'_>) -> Option<&[u8]> {
     (!owner.starts_with(b"\x01*")).then_some(owner)
 }
 
-/// Whether the answer to this query may be the gateway's, so that the fast path has to leave it to [`gateway_answer`].
-#[inline]
-pub(crate) fn may_need_gateway_answer(
-    view: &View,
-    name: &QueryName,
-    qtype: RecordType,
-    client: IpAddr,
-) -> bool {
-    view.gateway()
-        .is_some_and(|(_, labels)| is_local_https_address_query(labels, name, qtype, client))
-}
-
-#[inline(never)]
-fn is_local_https_address_query(
-    labels: &[Name],
-    name: &QueryName,
-    qtype: RecordType,
-    client: IpAddr,
-) -> bool {
-    matches!(qtype, RecordType::A | RecordType::AAAA | RecordType::HTTPS)
-        && client.to_canonical().is_loopback()
-        && labels.iter().any(|label| name.cut_at(label.wire()).is_some())
-}
-
 /// The answer for a program on this machine that asks for the address of a web name below an enabled label: the
 /// gateway's address, and no other address or HTTPS record. `None` for every other query.
 pub(crate) fn gateway_answer(
@@ -87,11 +62,11 @@ pub(crate) fn gateway_answer(
     query: &Query<'_>,
     client: IpAddr,
 ) -> Option<Answer<'static>> {
-    let (gateway, labels) = view.gateway()?;
+    let (gateway, _) = view.gateway()?;
     let question = query.question.as_ref().filter(|_| query.fault.is_none())?;
     let name = &question.path;
     let qtype = question.qtype;
-    if !question.includes_class_in() || !is_local_https_address_query(labels, name, qtype, client) {
+    if !question.includes_class_in() || !view.may_answer_with_gateway(name, qtype, client) {
         return None;
     }
     match look_up_query_name(view, name) {

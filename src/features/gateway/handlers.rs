@@ -4,6 +4,8 @@ pub(crate) mod grants;
 pub(crate) mod public;
 pub(super) mod votes;
 
+use djdns_page::name::Name;
+
 use super::{
     api::{GatewayReport, WebLink},
     calls,
@@ -23,7 +25,6 @@ use crate::{
         sites::SitePart,
         web::{WebDestination, WebLookupResult, WebName, host},
     },
-    page::name::Name,
 };
 
 pub(crate) fn register(handlers: &mut Handlers) {

@@ -5,9 +5,10 @@ mod passes;
 use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwapOption;
+use djdns_page::Page;
 
 use super::public::PublicSettings;
-use crate::{node::Node, page::Page};
+use crate::node::Node;
 
 /// The state that the gateway keeps in a node.
 #[derive(Default)]

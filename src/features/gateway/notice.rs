@@ -2,8 +2,10 @@
 
 use std::net::IpAddr;
 
+use djdns_page::name::Name;
+
 use super::public::PublicSettings;
-use crate::{features::services::ServiceError, page::name::Name};
+use crate::features::services::ServiceError;
 
 /// Why a name has no address for a browser.
 #[derive(Debug)]

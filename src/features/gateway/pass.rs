@@ -6,6 +6,13 @@
 use std::{collections::BTreeMap, fmt};
 
 use data_encoding::BASE32_NOPAD;
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey, SecretKey, Signature},
+    time::Timestamp,
+    util::collect::CollectTree as _,
+};
+use djdns_page::name::Name;
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
@@ -14,13 +21,6 @@ use zeroize::Zeroizing;
 use super::{
     limits::passes::{PASS_CLOCK_SKEW_MAX, PASS_LIFETIME, PASS_MEMBERS_MAX, PASSES_TRIED_MAX},
     public::{PASS_COOKIE, start_page_url},
-};
-use crate::{
-    id::Id,
-    key::{PublicKey, RawKey, SecretKey, Signature},
-    page::name::Name,
-    time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 #[cfg(any(test, feature = "fuzzing"))]

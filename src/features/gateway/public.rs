@@ -2,9 +2,10 @@
 
 use std::net::SocketAddr;
 
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{features::web::host::is_certifiable, page::name::Name};
+use crate::features::web::host::is_certifiable;
 
 /// The cookie that carries a member's pass. No site or service gets it.
 pub(crate) const PASS_COOKIE: &str = "__Secure-djdns-pass";

@@ -8,25 +8,17 @@ use std::{
     net::SocketAddr,
 };
 
+use djdns_base::{
+    time::date,
+    util::advice::{Advice, advice, display_advice},
+};
+use djdns_os::platform::Platform;
+
 use super::{
     api::https::{HttpsProblem, HttpsReport},
     notice::{GatewayNotice, OpenNameError},
 };
-use crate::{
-    features::{services::ServiceError, web::host::introduction_url},
-    os::platform::Platform,
-    text::{
-        advice::{Advice, advice, display_advice},
-        hooks::FileLossConsequences,
-    },
-    time::date,
-};
-
-#[rustfmt::skip]
-pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
-    (&["passes"], "The public gateway refuses all passes. After a reset, a replaced pass works again until a newer pass is used"),
-    (&["visited"], "A page that has taken a visited name gets the data that browsers stored for the previous page"),
-];
+use crate::features::{services::ServiceError, web::host::introduction_url};
 
 /// `djdns system https` with these words, as it is run with privileges on this system.
 pub(crate) fn https_command(words: &str) -> String {

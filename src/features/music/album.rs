@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_page::{
+    entry::{RecordSet, rdata_for_type},
+    name::Owner,
+    rdata::{Album, TagsRecord, Track},
+    record::RecordType,
+};
+
 use super::{
     details::{self, TagPair, TrackDetails},
     limits::MUSIC_ENTRY_COPIES_BYTES_MAX,
-};
-use crate::{
-    id::Id,
-    page::{
-        entry::{RecordSet, rdata_for_type},
-        name::Owner,
-        rdata::{Album, TagsRecord, Track},
-        record::RecordType,
-    },
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The key that names the first entry of an album that has several entries.

@@ -8,17 +8,14 @@ pub(crate) mod review;
 
 use std::net::SocketAddr;
 
+use djdns_base::id::Id;
+use djdns_page::{entry::RecordSet, name::Owner};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::error::{MusicError, MusicNote};
 pub use self::{
     catalog::{Album, Catalog, Track, TrackState},
     problem::MusicProblem,
-};
-
-use crate::{
-    id::Id,
-    page::{entry::RecordSet, name::Owner},
 };
 
 /// A part of the entries whose music open proposals would change.

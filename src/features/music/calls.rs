@@ -1,15 +1,13 @@
 //! The calls about stored content: music, and the attachments of tasks.
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_page::{entry::Rdata, name::Owner};
+
 use super::api::{
     copies::{ForgetResult, KeepResult, LastCopyPolicy},
     *,
 };
-use crate::{
-    control::call::declare_calls,
-    id::Id,
-    key::RawKey,
-    page::{entry::Rdata, name::Owner},
-};
+use crate::control::call::declare_calls;
 
 declare_calls! {
     /// The albums of a page or of all pages.

@@ -6,6 +6,7 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_base::util::plural::{singular_or_plural, size};
 use serde::Serialize;
 
 use super::{
@@ -24,7 +25,6 @@ use crate::{
     daemon::certificate::machine_addresses,
     features::music::correction::AlbumCorrection,
     hooks::Features,
-    util::plural::{singular_or_plural, size},
 };
 
 mod get;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::{collect::CollectTree as _, folding::fold};
+
 use super::{
     album::{AlbumTrack, ListedAlbum},
     details::{TrackDetails, TrackPosition},
     identity,
 };
-use crate::util::{collect::CollectTree as _, folding::fold};
 
 /// The fewest digits of a hash that name a track.
 const HASH_DIGITS_MIN: usize = 6;
@@ -142,10 +143,11 @@ fn rename_album(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionEr
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::rdata::Track;
     use proptest::{collection::vec, prelude::*};
 
     use super::*;
-    use crate::{id::Id, page::rdata::Track};
 
     /// Six songs with three titles. Without a tag they are listed as by 0.5, and without details as by 0.2.
     fn album(tag: Option<&str>) -> ListedAlbum {

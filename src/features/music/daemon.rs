@@ -9,12 +9,20 @@ use std::{
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_dns::Access;
+use djdns_http::{Http, RunningServer};
+use djdns_os::runtime::{spawn_blocking, spawn_blocking_with_permit};
+use djdns_page::rdata::Track;
+use djdns_store::content::Pin;
 use tokio::sync::Semaphore;
 
 use super::{
     api::MusicProblem,
     http::{
         gateway::{Library, PeerRow, PeersFuture, ReadFuture, Source},
+        server::serve_music,
         subsonic::{SubsonicEnvironment, read_only::ReadOnlySubsonicApi},
     },
     library::{ListedTrack, Shelf, is_audio},
@@ -24,18 +32,10 @@ use crate::{
     api::problem::{BindFailure, Problem},
     config::{content::USUAL, door::HttpListen},
     daemon::handle::DaemonHandle,
-    dns::Access,
-    http::{Http, RunningServer},
-    id::Id,
-    key::PublicKey,
-    limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
+    limits::CONTENT_SOURCE_PATIENCE,
     node::Node,
-    page::rdata::Track,
     peers::content::download::DownloadHandle,
     random,
-    runtime::{spawn_blocking, spawn_blocking_with_permit},
-    store::content::Pin,
-    util::mutex::lock,
 };
 
 /// How long a player waits for a machine that has a song (choice: enough to call a machine that is not connected).
@@ -234,7 +234,7 @@ pub(crate) fn serve_players(
     let library =
         Arc::new(NodeLibrary { node: node.clone(), daemon: daemon.clone(), selection: None });
     let serving =
-        http.serve_music(daemon.runtime(), library.clone(), Some(library), Arc::new(admits))?;
+        serve_music(http, daemon.runtime(), library.clone(), Some(library), Arc::new(admits))?;
     daemon.set_content(serving.address());
     Ok(serving)
 }

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
-
-use super::limits::MUSIC_TAG_VALUES_MAX;
-use crate::{
+use djdns_base::{
     id::Id,
-    page::rdata::TagsRecord,
     util::{collect::CollectTree as _, folding::fold},
 };
+use djdns_page::rdata::TagsRecord;
+
+use super::limits::MUSIC_TAG_VALUES_MAX;
 
 /// The artist of an album by several artists, in the spelling of MusicBrainz.
 pub(crate) const VARIOUS_ARTISTS: &str = "Various Artists";

@@ -2,22 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_page::{
+    entry::{RecordSet, rdata_for_type},
+    name::{Name, Owner},
+    rdata::{Album, Track},
+    record::RecordType,
+};
+
 use super::{
     album::{self, AlbumTrack, ListedAlbum},
     grouping::{AlbumFile, AlbumSummary},
     layout,
     library::is_audio,
     merge::MergedAlbum,
-};
-use crate::{
-    id::Id,
-    page::{
-        entry::{RecordSet, rdata_for_type},
-        name::{Name, Owner},
-        rdata::{Album, Track},
-        record::RecordType,
-    },
-    util::collect::CollectTree as _,
 };
 
 /// The records at each name of a page.

@@ -13,14 +13,13 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_base::util::{collect::CollectTree as _, folding::fold};
+use djdns_page::rdata::Track;
+
 use super::{
     album::AlbumTrack,
     details::{self, TrackDetails, TrackPosition, VARIOUS_ARTISTS},
     discs,
-};
-use crate::{
-    page::rdata::Track,
-    util::{collect::CollectTree as _, folding::fold},
 };
 
 /// A file in the folder of an album.

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_page::{entry::Rdata, rdata::Track};
+use djdns_store::content::Pin;
+
 use super::{
     api::{Catalog, Download, MusicError, MusicProblem, PlayerLogin, TrackState},
     calls,
@@ -18,13 +23,9 @@ use crate::{
         handle::DaemonHandle,
         handlers::{Api, registry::Handlers},
     },
-    id::Id,
-    limits::{CONTENT_PIECE_BYTES, CONTENT_SOURCE_PATIENCE},
+    limits::CONTENT_SOURCE_PATIENCE,
     node::{Node, Progress},
-    page::{entry::Rdata, rdata::Track},
     peers::{PeersService, content::download::DownloadError},
-    store::content::Pin,
-    util::collect::CollectTree as _,
 };
 
 pub(crate) mod albums;

@@ -2,5 +2,5 @@
 
 pub(crate) mod gateway;
 mod playlist;
-mod server;
+pub(crate) mod server;
 pub(crate) mod subsonic;

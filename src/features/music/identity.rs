@@ -5,8 +5,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_base::{id::Id, util::folding::fold};
+
 use super::album::{AlbumTrack, ListedAlbum};
-use crate::{id::Id, util::folding::fold};
 
 const BY_TITLE_TAG_VALUE: &str = "title";
 

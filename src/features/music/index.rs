@@ -9,10 +9,10 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use djdns_base::{id::Id, util::folding::fold};
 use unicode_normalization::UnicodeNormalization;
 
 use super::library::{AlbumRelease, Shelf, Song};
-use crate::{id::Id, util::folding::fold};
 
 /// The item that an id names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

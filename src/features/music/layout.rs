@@ -5,21 +5,22 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    id::Id,
+    util::{folding::fold, sort::CompactSort as _},
+};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    limits::ENTRY_BYTES_MAX,
+    name::Owner,
+    rdata::{Album, Track},
+    record::RecordType,
+    zonefile::TTL_DEFAULT,
+};
+
 use super::{
     album::{AlbumTrack, FIRST_ENTRY_TAG, ListedAlbum, TITLE_TAG},
     details::{self, TagMap},
-};
-use crate::{
-    id::Id,
-    limits::ENTRY_BYTES_MAX,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::Owner,
-        rdata::{Album, Track},
-        record::RecordType,
-        zonefile::TTL_DEFAULT,
-    },
-    util::{folding::fold, sort::CompactSort as _},
 };
 
 /// Bytes of the tracks in one entry (choice: other records fit in the same entry).

@@ -7,17 +7,15 @@ use std::{
     sync::OnceLock,
 };
 
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    rdata::Track,
+};
 pub(crate) use release::{AlbumRelease, Song};
 
 use super::album::{self, AlbumTrack, DecodedEntry, ListedAlbum};
-use crate::{
-    id::Id,
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        rdata::Track,
-    },
-};
 
 /// A track, and where a page lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -176,15 +174,14 @@ pub(crate) fn is_audio(media_type: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        features::music::details,
-        page::{
-            entry::{Rdata, RecordSet},
-            rdata::{Album, TagsRecord},
-            record::RecordType,
-        },
+    use djdns_page::{
+        entry::{Rdata, RecordSet},
+        rdata::{Album, TagsRecord},
+        record::RecordType,
     };
+
+    use super::*;
+    use crate::features::music::details;
 
     fn track(title: &str, album: &str, media_type: &str) -> Track {
         Track {

@@ -4,7 +4,10 @@
 
 use std::time::Duration;
 
-use crate::limits::{CONTENT_PICTURE_BYTES_MAX, ENTRY_BYTES_MAX, MIB};
+use djdns_base::limits::MIB;
+use djdns_page::limits::ENTRY_BYTES_MAX;
+
+use crate::limits::CONTENT_PICTURE_BYTES_MAX;
 
 /// Items in a list of albums or of random songs (the Subsonic API's own limit).
 pub(crate) const PLAYER_LIST_ITEMS_MAX: usize = 500;

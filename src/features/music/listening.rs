@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{id::Id, time::Timestamp};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
@@ -15,7 +16,6 @@ use super::{
         PLAYER_STARS_MAX,
     },
 };
-use crate::{id::Id, time::Timestamp};
 
 /// A file in the data directory. They are separate so that saving a playback position does not rewrite all playlists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -237,8 +237,9 @@ impl PlayerFileContent for QueueAndBookmarks {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::limits::NOTE_BYTES_MAX;
+
     use super::*;
-    use crate::limits::NOTE_BYTES_MAX;
 
     const NOW: Timestamp = Timestamp(4_000_000_000);
 

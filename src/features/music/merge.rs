@@ -9,13 +9,14 @@ mod tests;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+
 use self::pairing::TrackMatcher;
 use super::{
     album::{AlbumTrack, ListedAlbum},
     discs,
     grouping::{self, AlbumFile, AlbumSummary, normalize_title},
 };
-use crate::{id::Id, util::collect::CollectTree as _};
 
 /// An album that files were added to.
 #[derive(Debug, Default)]

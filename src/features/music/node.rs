@@ -9,6 +9,24 @@ use std::{
 };
 
 use data_encoding::BASE32_NOPAD;
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_governance::{Governance, operation::Register};
+use djdns_os::{file_system, permissions};
+use djdns_page::{
+    Page,
+    entry::RecordSets,
+    name::{Name, Owner},
+    rdata::{AgentEntry, Track},
+    record::RecordType,
+    trie::Trie,
+};
+use djdns_store::{
+    StoreError,
+    files::{FileSpec, PLAYER_PASSWORD},
+};
 
 use super::{
     library::{ListedTrack, Shelf},
@@ -16,21 +34,8 @@ use super::{
 };
 use crate::{
     api::{failure::Failure, grants::StoredAccess},
-    features::music::{album, library::is_audio, store::PLAYER_PASSWORD},
-    governance::{Governance, operation::Register},
-    id::Id,
+    features::music::{album, library::is_audio},
     node::{Node, hooks::AccessFile},
-    os::{file_system, permissions},
-    page::{
-        Page,
-        entry::RecordSets,
-        name::{Name, Owner},
-        rdata::{AgentEntry, Track},
-        record::RecordType,
-        trie::Trie,
-    },
-    store::{StoreError, files::FileSpec},
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The types of records that are found in all pages at once.

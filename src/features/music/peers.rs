@@ -12,6 +12,24 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Tick,
+    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
+};
+use djdns_content::{
+    claims,
+    claims::{ClaimsResponse, FileClaim},
+    limits::*,
+    message::{Inventory, InventoryOf, Request},
+    pieces::Pieces,
+    replicas::share::{COPIES_PER_CHECK, ReplicaHolder},
+};
+use djdns_network::PeerLook;
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::{codec, entry::Rdata, rdata::Track};
+use djdns_store::content::Pin;
 use futures_util::{StreamExt, stream};
 use tokio::{
     task::JoinSet,
@@ -20,25 +38,11 @@ use tokio::{
 
 use crate::{
     clock,
-    content::{
-        claims::{self, ClaimsResponse, FileClaim},
-        message::{Inventory, InventoryOf, Request},
-        pieces::Pieces,
-        replicas::share::{COPIES_PER_CHECK, ReplicaHolder},
-    },
     features::music::{library::Shelf, node::copies::PageMusicReplicas},
-    id::Id,
-    key::PublicKey,
     limits::*,
-    network::PeerLook,
-    page::{codec, entry::Rdata, rdata::Track},
     peers::{
         PeersContext, PeersService, ability::RequestFamily, content::download::DownloadHandle,
     },
-    runtime::spawn_blocking,
-    store::content::Pin,
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// The peers that are asked for their claims at a time (choice: the hosts of a large club).

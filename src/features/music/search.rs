@@ -1,7 +1,8 @@
 //! Finds text as people type it: in any case, with or without accents and punctuation, and as several words in any order.
 
+use djdns_base::util::folding::{fold, is_letter};
+
 use super::limits::MUSIC_SEARCH_WORDS_MAX;
-use crate::util::folding::{fold, is_letter};
 
 /// The text that a person typed into a search field.
 #[derive(Clone, Debug)]

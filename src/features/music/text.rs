@@ -2,6 +2,12 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::{
+    advice::{Advice, advice, display_advice},
+    plural::{format_count, singular_or_plural},
+};
+use djdns_page::name::Name;
+
 use super::api::{
     Album, MusicError, MusicNote, MusicProblem,
     review::{AlbumAction, AlbumChange, AlbumEdit, MusicChange, ProposedAlbum},
@@ -13,28 +19,13 @@ use crate::{
         totals::ChangeCounts,
     },
     limits::WISHES_MAX,
-    page::name::Name,
     text::{
-        advice::{Advice, advice, display_advice},
         change::{domain_name_part, quote_user_text},
-        hooks::FileLossConsequences,
         plain_text::sanitize,
         sentence::{format_number_with_noun, words},
         shell_word::{quote_page_name, shell_quote},
     },
-    util::plural::{format_count, singular_or_plural},
 };
-
-#[rustfmt::skip]
-pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
-    (&["player-password"], "Players cannot log in with the earlier password. `djdns track player` shows the password"),
-    (&["keeps"], "No further music is copied for other nodes, until you run `djdns track keep` again"),
-    (&["unlisted-copies"], "These files stay for another 30 days"),
-    (&["player-stars"], "Music players show no earlier stars and ratings"),
-    (&["player-history"], "Music players show no earlier play counts"),
-    (&["player-playlists"], "Music players show no earlier playlists"),
-    (&["player-queue"], "Music players show no earlier queue and bookmarks"),
-];
 
 pub(crate) fn describe_music_change(page: &Name, music: &MusicChange) -> ChangeDescription {
     let ChangeCounts { added, changed, removed } = music.totals;

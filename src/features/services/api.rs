@@ -2,17 +2,15 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::key::RawKey;
+use djdns_os::{interfaces, tcp_owner, tcp_owner::ListenerId};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::{
     share::Share,
     url::UrlHost,
     visit::{ServiceFault, Visit},
-};
-use crate::{
-    key::RawKey,
-    os::{interfaces, tcp_owner, tcp_owner::ListenerId},
-    page::name::Name,
 };
 
 /// Why a request about services fails.

@@ -1,7 +1,10 @@
 //! The calls about shared services.
 
+use djdns_base::key::PublicKey;
+use djdns_page::name::Name;
+
 use super::{api::ShareReport, share::Share, visit::Visit};
-use crate::{control::call::declare_calls, key::PublicKey, page::name::Name};
+use crate::control::call::declare_calls;
 
 declare_calls! {
     /// Checks that a service can be shared, fills in its page and its pin, and tries it. Changes nothing.

@@ -4,6 +4,15 @@ pub(crate) mod forward;
 
 use std::io::{self, Read, Write};
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_page::{
+    delta::find_record_set,
+    entry::{Rdata, rdata_for_type},
+    name::Name,
+    rdata::ServiceRecord,
+    record::RecordType,
+};
+
 use super::{
     api::{ShareError, ShareReport},
     control::{PipeEnd, PipeMessage},
@@ -12,24 +21,13 @@ use super::{
     text::visit::{describe_name_without_share, describe_skipped_login},
     visit::{ServiceFault, Visit},
 };
-use crate::{
-    client::{
-        Client, ClientError, Proposal, ProposeOptions, Result, Risk,
-        propose::{
-            entry::{self, EntryRecordSets},
-            plan::{EditPlan, records_with_open_changes},
-        },
+use crate::client::{
+    Client, ClientError, Proposal, ProposeOptions, Result, Risk,
+    propose::{
+        entry,
+        entry::EntryRecordSets,
+        plan::{EditPlan, records_with_open_changes},
     },
-    id::Id,
-    key::PublicKey,
-    page::{
-        delta::find_record_set,
-        entry::{Rdata, rdata_for_type},
-        name::Name,
-        rdata::ServiceRecord,
-        record::RecordType,
-    },
-    util::sort::CompactSort as _,
 };
 
 /// Options of [`Client::share`] and [`Client::unshare`].

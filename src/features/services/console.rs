@@ -1,19 +1,22 @@
 //! The console's actions that share an app, and stop sharing it.
 
+use djdns_page::{name::Name, record::RecordType};
+
 use super::client::ShareOptions;
 use crate::{
     client::Client,
-    console::name_form,
-    console::server::{
-        actions::{
-            record_fields,
-            records::{TargetName, action_on_name, adds_service, confirm_addition},
+    console::{
+        name_form,
+        server::{
+            actions::{
+                record_fields,
+                records::{TargetName, action_on_name, adds_service, confirm_addition},
+            },
+            outcome,
+            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission},
         },
-        outcome,
-        submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission},
     },
     features::sites::console::server::check_web_name,
-    page::{name::Name, record::RecordType},
     text::record_kinds::RecordFormKind,
 };
 

@@ -2,12 +2,10 @@
 
 use std::io;
 
+use djdns_os::control_socket::Stream;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    control::{read_message, write_message},
-    os::control_socket::Stream,
-};
+use crate::control::{read_message, write_message};
 
 /// A message of a pipe, in either direction.
 #[derive(Debug, Serialize, Deserialize)]

@@ -11,6 +11,8 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use djdns_os::control_socket;
+use djdns_page::name::Name;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf},
     runtime::Handle,
@@ -39,8 +41,6 @@ use crate::{
     control::{server::Takeover, socket_path},
     daemon::{handle::DaemonHandle, handlers::Api},
     node::Node,
-    os::control_socket,
-    page::name::Name,
     text::capitalize,
 };
 

@@ -5,8 +5,9 @@
 
 use std::{io, net::SocketAddr};
 
+use djdns_page::name::Name;
+
 use super::limits::FORWARD_LINE_BYTES_MAX;
-use crate::page::name::Name;
 
 /// Why a port is not forwarded, or why one of its connections is refused.
 #[derive(Debug)]

@@ -5,6 +5,8 @@ pub(crate) mod machine;
 pub(crate) mod shares;
 pub(crate) mod trials;
 
+use djdns_page::{name::Name, record::RecordType};
+
 use self::shares::{is_removal_proposed, last_fault, look_up_name, report_share};
 use super::{
     ServiceTarget,
@@ -23,7 +25,6 @@ use crate::{
     daemon::handlers::{Api, registry::Handlers, resolve},
     features::web::{WebDestination, WebLookupResult, WebName},
     node::select,
-    page::{name::Name, record::RecordType},
 };
 
 pub(crate) fn register(handlers: &mut Handlers) {

@@ -11,6 +11,9 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_http::upstream::BackendConnection;
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::{
@@ -30,18 +33,13 @@ use super::{
     share::{Proxy, VisitorIdentity},
     visit::{ProxyError, ServiceFault},
 };
-use crate::{
-    features::web::{
-        http::{
-            AsyncStream,
-            body::{Body, BodyError, from_bytes},
-            headers::{has_unsupported_transfer_coding, is_websocket},
-        },
-        limits::WEB_BUFFER_BYTES,
+use crate::features::web::{
+    http::{
+        AsyncStream,
+        body::{Body, BodyError, from_bytes},
+        headers::{has_unsupported_transfer_coding, is_websocket},
     },
-    http::upstream::BackendConnection,
-    page::name::Name,
-    util::mutex::lock,
+    limits::WEB_BUFFER_BYTES,
 };
 
 /// The application behind one stream.

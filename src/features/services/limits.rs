@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::limits::{KIB, MIB};
+use djdns_base::limits::{KIB, MIB};
 
 /// Services that one machine shares (choice).
 pub(crate) const SERVICES_MAX: usize = 256;

@@ -11,6 +11,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::extensions::Extensions,
+};
+use djdns_network::{
+    FeatureProtocol, Network, NetworkState,
+    fault::{CloseCode, close_with_code},
+    hooks::NetworkFeature,
+    limits::*,
+    tls,
+};
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 use quinn::{
     ClientConfig, Connection, ConnectionId, IdleTimeout, Incoming, ServerConfig, TransportConfig,
@@ -28,20 +40,12 @@ use super::{
         SERVICE_STREAM_CREDIT, SERVICE_UPLOAD_WINDOW_BYTES, SERVICE_WINDOW_BYTES,
     },
 };
-use crate::{
-    key::{PublicKey, SecretKey},
-    limits::*,
-    network::{
-        Network,
-        fault::{CloseCode, close_with_code},
-        tls,
-    },
-    page::name::Name,
-};
 
-mod calls;
+pub(crate) mod calls;
 mod socket;
 mod stream;
+#[cfg(test)]
+mod tests;
 pub(crate) mod visitors;
 mod window;
 
@@ -95,6 +99,10 @@ pub(crate) struct ServiceConnections {
 }
 
 impl ServiceConnections {
+    fn of(network: &NetworkState) -> &ServiceConnections {
+        network.feature_state.cell().get().expect("the state is made when the network opens")
+    }
+
     pub(crate) fn new(key: &SecretKey) -> Result<ServiceConnections, tls::CryptoError> {
         let crypto = tls::PeerTlsConfigs::with_protocols(key, &[ALPN])?;
         let client = |is_relayed, window: u32, stream_window: u32| {
@@ -148,10 +156,32 @@ impl ServiceConnections {
     }
 }
 
-impl Network {
-    /// Sets who decides on the streams of visitors. Until then their connections are refused.
-    pub(crate) fn set_service_host(&self, host: Arc<dyn ServiceHost>) {
-        let _ = self.0.service_connections().host.set(host);
+/// Sets who decides on the streams of visitors. Until then their connections are refused.
+pub(crate) fn set_service_host(network: &Network, host: Arc<dyn ServiceHost>) {
+    let _ = ServiceConnections::of(&network.0).host.set(host);
+}
+
+/// The protocol of service connections.
+pub(crate) struct ServiceProtocol;
+
+impl NetworkFeature for ServiceProtocol {
+    fn create_state(&self, key: &SecretKey, state: &Extensions) -> Result<(), tls::CryptoError> {
+        let _ = state.cell().set(ServiceConnections::new(key)?);
+        Ok(())
+    }
+
+    fn protocol_for(
+        &self,
+        network: &NetworkState,
+        incoming: &Incoming,
+        is_relayed: bool,
+    ) -> Option<FeatureProtocol> {
+        Some(FeatureProtocol {
+            config: ServiceConnections::of(network).server_config_for(incoming, is_relayed)?,
+            serve: |shared, connection, key, from| {
+                Box::pin(visitors::serve_connection(shared, connection, key, from))
+            },
+        })
     }
 }
 
@@ -217,11 +247,5 @@ impl StreamCounter {
 impl Drop for StreamGuard {
     fn drop(&mut self) {
         self.0.0.send_modify(|count| *count -= 1);
-    }
-}
-
-impl crate::network::NetworkState {
-    pub(crate) fn service_connections(&self) -> &ServiceConnections {
-        self.features.cell().get().expect("the state is made when the network opens")
     }
 }

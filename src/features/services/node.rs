@@ -13,6 +13,16 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Tick,
+    util::collect::CollectTree as _,
+};
+use djdns_dns::{Answer, OutsideQuery, View};
+use djdns_governance::{Governance, machines::MachineList, statement::Statement};
+use djdns_page::{name::Name, renaming::rebase_name};
+use djdns_store::{Store, files::SERVICES};
 use tokio::sync::watch;
 
 use self::{
@@ -28,7 +38,6 @@ use super::{
         GatewayOwners, Share, VisitorIdentity, encode_gateway_owners, encode_shares,
         parse_gateway_owners, parse_shares,
     },
-    store::SERVICES,
     visit::Visit,
 };
 use crate::{
@@ -36,15 +45,7 @@ use crate::{
         carry_over::{PageBoundItem, PageReplacement},
         failure::Failure,
     },
-    dns::{Answer, OutsideQuery, View},
-    governance::{Governance, machines::MachineList, statement::Statement},
-    id::Id,
-    key::{PublicKey, RawKey},
     node::{Node, sentence, state::NodeState},
-    page::{name::Name, renaming::rebase_name},
-    store::Store,
-    time::Tick,
-    util::collect::CollectTree as _,
 };
 
 /// The shared services of a node.
@@ -529,8 +530,10 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{features::services::share::AdmittedGateway, key::SecretKey};
+    use crate::features::services::share::AdmittedGateway;
 
     const PAGE: Id = Id::from_bytes([1; 32]);
 

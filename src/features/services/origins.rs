@@ -5,8 +5,9 @@
 //! response   status:u8   then, after status 0, for each name: length:u8  name in wire form
 //! ```
 
+use djdns_page::name::Name;
+
 use super::{STATUS_OPEN, StreamRefusal, limits::SERVICE_ORIGINS_MAX};
-use crate::page::name::Name;
 
 /// Why a stream is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

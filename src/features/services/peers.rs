@@ -7,6 +7,14 @@ pub(crate) mod trial;
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_network::Peer;
+use djdns_os::{
+    runtime,
+    runtime::{AbortOnDropTask, spawn_blocking},
+};
+use djdns_page::name::Name;
+use djdns_sync::{Replica, limits::*};
 use futures_util::future::BoxFuture;
 use tokio::{
     io::duplex,
@@ -22,7 +30,7 @@ use super::{
         SERVICE_BUFFER_BYTES, SERVICE_OPEN_TIMEOUT, SERVICE_PARTICIPANT_STREAMS_MAX,
         SERVICE_REQUEST_TIMEOUT, SERVICE_STRANGER_STREAMS_MAX,
     },
-    network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream},
+    network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream, calls::open_service},
     node::{AdmissionTable, VisitingNode, visits::LastVisits},
     origins::StreamPurpose,
     share::{Proxy, Share, VisitorIdentity},
@@ -31,15 +39,8 @@ use super::{
 use crate::{
     clock,
     features::web::http::AsyncStream,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    network::Peer,
     node::Node,
-    page::name::Name,
     peers::{PeersContext, PeersService},
-    runtime::{self, AbortOnDropTask, spawn_blocking},
-    sync::Replica,
 };
 
 /// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
@@ -231,7 +232,7 @@ impl PeersService {
             };
             let opened = timeout(
                 SERVICE_OPEN_TIMEOUT,
-                network.open_service(&target, caller, purpose, &reach),
+                open_service(network, &target, caller, purpose, &reach),
             );
             opened.await.unwrap_or(Err(ServiceError::Unreachable))
         });

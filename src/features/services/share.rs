@@ -8,16 +8,12 @@
 use std::{collections::BTreeMap, fmt};
 
 use data_encoding::BASE64;
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_page::{codec::reader::from_named_slice, name::Name};
 use serde::{Deserialize, Serialize};
 
 use super::url::{ServiceUrl, UrlHost};
-use crate::{
-    features::web::host::is_valid_gateway_domain,
-    id::Id,
-    key::PublicKey,
-    page::{codec::reader::from_named_slice, name::Name},
-    util::collect::CollectTree as _,
-};
+use crate::features::web::host::is_valid_gateway_domain;
 
 /// A service that this machine shares under one name of one page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

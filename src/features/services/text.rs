@@ -5,6 +5,9 @@ pub(crate) mod visit;
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::advice::{Advice, advice};
+use djdns_page::name::Name;
+
 use super::{
     ServiceError,
     api::{ShareEnd, ShareError},
@@ -13,18 +16,8 @@ use super::{
 };
 use crate::{
     api::failure::Failure,
-    page::name::Name,
-    text::{
-        advice::{Advice, advice},
-        hooks::FileLossConsequences,
-        shell_word::{quote_page_name, shell_quote},
-    },
+    text::shell_word::{quote_page_name, shell_quote},
 };
-
-#[rustfmt::skip]
-pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
-    (&["services"], "Nothing is shared, until you run `djdns share` again"),
-];
 
 impl Share {
     /// The command that shares this service.

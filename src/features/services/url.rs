@@ -8,10 +8,11 @@ use std::{
     str::FromStr,
 };
 
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 use url::Host;
 
-use crate::{features::web::origin::is_never_remote, page::name::Name};
+use crate::features::web::origin::is_never_remote;
 
 /// Where the sharing node reaches a web application: `http://HOST:PORT` or `https://HOST:PORT`, without a path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

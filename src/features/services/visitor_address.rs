@@ -6,12 +6,11 @@
 
 use std::net::Ipv6Addr;
 
-use zeroize::Zeroizing;
-
-use crate::{
+use djdns_base::{
     id::Id,
     key::{RawKey, SecretKey},
 };
+use zeroize::Zeroizing;
 
 /// The address of the visitors whose node has this key. All bits after the prefix depend on the key, because applications
 /// often ban a whole /64 or /48.

@@ -3,20 +3,16 @@
 pub(crate) mod error;
 mod problem;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::{
+    entry::RecordSet,
+    name::{Name, Owner},
+    rdata::SiteRecord,
+};
 use serde::{Deserialize, Serialize, Serializer};
 
 pub use self::problem::MissingPart;
 use super::SiteRefusal;
-use crate::{
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::RecordSet,
-        name::{Name, Owner},
-        rdata::SiteRecord,
-    },
-    time::Timestamp,
-};
 
 /// A version of a site that can be copied.
 #[derive(Clone, Debug, Serialize, Deserialize)]

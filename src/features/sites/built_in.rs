@@ -5,11 +5,12 @@
 
 use std::{collections::BTreeMap, ops::Range, sync::LazyLock};
 
+use djdns_page::rdata::SiteRecord;
+
 use super::{
     SitePart,
     layout::{SiteLayout, SourceFile},
 };
-use crate::page::rdata::SiteRecord;
 
 /// The name that has the site.
 pub(crate) const HOST: &str = "hello";

@@ -1,14 +1,13 @@
 //! The calls about sites.
 
-use super::api::{SiteList, SiteLocation, SiteVersion};
-use crate::{
-    control::call::declare_calls,
-    id::Id,
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-    },
+use djdns_base::id::Id;
+use djdns_page::{
+    entry::Rdata,
+    name::{Name, Owner},
 };
+
+use super::api::{SiteList, SiteLocation, SiteVersion};
+use crate::control::call::declare_calls;
 
 declare_calls! {
     /// The served and the proposed sites.

@@ -1,7 +1,9 @@
 //! The files that differ between two versions of a site (W1).
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_page::change::ChangeKind;
+
 use super::SiteIndex;
-use crate::{page::change::ChangeKind, util::sort::CompactSort as _};
 
 /// A file that differs between two versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

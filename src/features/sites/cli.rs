@@ -5,6 +5,11 @@ mod get;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use djdns_base::{
+    id::Id,
+    util::plural::{format_count, size},
+};
+use djdns_page::name::Name;
 use serde::Serialize;
 
 use super::{
@@ -17,15 +22,14 @@ use crate::{
         args,
         context::CommandContext,
         json::proposals::ProposalJson,
-        output::{self, sanitize},
-        propose::{self, ProposerArgs},
+        output,
+        output::sanitize,
+        propose,
+        propose::ProposerArgs,
         table::{TextTable, number_cell, text_cell},
     },
     client::Result,
-    id::Id,
-    page::name::Name,
     text::{display_domain, shell_word::quote_page_name},
-    util::plural::{format_count, size},
 };
 
 /// Publish a folder as a web site, or list, get and remove sites.

@@ -9,6 +9,20 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{
+        advice::advice,
+        plural::{format_count, size},
+    },
+};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::Name,
+    rdata::SiteRecord,
+    record::RecordType,
+};
 use folder::SiteFolder;
 pub use folder::{LeftOut, LeftOutReason};
 
@@ -36,16 +50,7 @@ use crate::{
         timeline::PossiblyStaleInput,
     },
     features::agents::daemon::secrets,
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::{Rdata, RecordSet},
-        name::Name,
-        rdata::SiteRecord,
-        record::RecordType,
-    },
-    text::{advice::advice, display_domain, plain_text::sanitize, shell_word::quote_page_name},
-    util::plural::{format_count, size},
+    text::{display_domain, plain_text::sanitize, shell_word::quote_page_name},
 };
 
 /// Options of [`Client::publish_site`].

@@ -3,14 +3,12 @@
 //! `sites-host-size` is allowed three times: for the served sites of a page, for its proposed versions, and for the sites of all kept
 //! subpages together. The subpages get at most a quarter of `sites-max-size`.
 
+use djdns_base::limits::MIB;
 use serde::Deserialize;
 
-use crate::{
-    config::{
-        SettingRow,
-        size::{Size, size_words},
-    },
-    limits::MIB,
+use crate::config::{
+    SettingRow,
+    size::{Size, size_words},
 };
 
 /// Disk space for all sites, unless it is configured (choice: two versions of the largest site).

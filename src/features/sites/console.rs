@@ -2,6 +2,7 @@
 
 pub(crate) mod server;
 
+use djdns_page::name::Name;
 use maud::{Html, html};
 
 use crate::{
@@ -14,9 +15,9 @@ use crate::{
         Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
         markup::{StatusTone, build_url, render_sentence, render_untrusted_text, sanitize},
         proposals::contents::{WARNING_HEADING, render_diff_lines},
-        ui::{self, Icon, collapsible, equivalent_command, icon, notice},
+        ui,
+        ui::{Icon, collapsible, equivalent_command, icon, notice},
     },
-    page::name::Name,
     text::change::diff,
 };
 

@@ -15,6 +15,9 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{id::Id, util::mutex::lock};
+use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_page::rdata::SiteRecord;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 
@@ -24,15 +27,7 @@ use super::{
     built_in,
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
 };
-use crate::{
-    daemon::handle::DaemonHandle,
-    id::Id,
-    node::Node,
-    page::rdata::SiteRecord,
-    peers::handle::PeersHandle,
-    runtime::{Spawner, spawn_blocking},
-    util::mutex::lock,
-};
+use crate::{daemon::handle::DaemonHandle, node::Node, peers::handle::PeersHandle};
 
 /// The sites of a daemon.
 pub(crate) struct SiteManager {

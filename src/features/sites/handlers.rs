@@ -11,6 +11,15 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, State, operation::Change};
+use djdns_page::{
+    change::ChangeKind,
+    name::{Name, Owner},
+    rdata::SiteRecord,
+    record::RecordType,
+    relations::find_occluding_type,
+};
 use futures_util::future::{OptionFuture, join, join_all};
 use tokio::time::timeout;
 
@@ -41,16 +50,7 @@ use crate::{
         },
     },
     features::web::host,
-    governance::{Governance, State, operation::Change},
-    id::Id,
     node::Node,
-    page::{
-        change::ChangeKind,
-        name::{Name, Owner},
-        rdata::SiteRecord,
-        record::RecordType,
-        relations::find_occluding_type,
-    },
     text::change::diff,
 };
 

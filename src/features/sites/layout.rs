@@ -6,13 +6,12 @@
 
 use std::{cmp::Reverse, ops::Range};
 
+use djdns_base::id::Id;
+use djdns_page::{codec, rdata::SiteRecord};
+
 use super::{
     FORMAT_VERSION, Manifest, SiteIndexEntry, SitePart, SiteRefusal, is_large, large_file_hash,
     limits::{SITE_INDEX_BYTES_MAX, SITE_PART_BYTES_MAX},
-};
-use crate::{
-    id::Id,
-    page::{codec, rdata::SiteRecord},
 };
 
 const PART_BYTES_MAX: u64 = SITE_PART_BYTES_MAX as u64;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::limits::{CONTENT_PIECE_BYTES, KIB, MIB};
+use djdns_base::limits::{KIB, MIB};
+use djdns_content::limits::CONTENT_PIECE_BYTES;
 
 /// Bytes of a part (choice: a change replaces at most two parts of the files and two of the index, besides its own bytes).
 pub(crate) const SITE_PART_BYTES_MAX: usize = 512 * KIB;

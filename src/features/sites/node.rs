@@ -6,26 +6,26 @@ use std::{
     sync::{Mutex, MutexGuard, OnceLock},
 };
 
+use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
+use djdns_content::budget::RetentionPriority;
+use djdns_governance::{Governance, State, operation::Register};
+use djdns_page::{Page, codec, name::Owner, rdata::SiteRecord, record::RecordType};
+use djdns_store::files::SITE_VERSIONS;
 use tokio::sync::Notify;
 
 use super::{
     Manifest, SitePart, built_in,
     config::SiteSettings,
-    retention::{self, ListedVersion, RetainedVersion},
-    store::{PartStore, SITE_VERSIONS, SiteStoreError, decode_versions},
+    retention,
+    retention::{ListedVersion, RetainedVersion},
+    store::{PartStore, SiteStoreError, decode_versions},
 };
 use crate::{
     api::failure::Failure,
-    content::budget::RetentionPriority,
     demo,
     features::music::node::PageEntryIndex,
-    governance::{Governance, State, operation::Register},
     hooks::Features,
-    id::Id,
     node::{Node, sentence},
-    page::{Page, codec, name::Owner, rdata::SiteRecord, record::RecordType},
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 /// What sites need from later features. Implemented by [`Features`].

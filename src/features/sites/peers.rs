@@ -6,6 +6,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_content::{
+    limits::*,
+    message::{HeldPieces, HoldingOf, PieceAnswer, PieceOf, Request},
+};
+use djdns_os::runtime::{AbortOnDropTask, spawn_blocking};
+use djdns_page::codec;
 use futures_util::{
     StreamExt,
     stream::{self, FuturesUnordered},
@@ -22,15 +29,7 @@ use super::{
 };
 use crate::{
     clock,
-    content::message::{HeldPieces, HoldingOf, PieceAnswer, PieceOf, Request},
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::codec,
     peers::{PeersContext, PeersService},
-    runtime::{AbortOnDropTask, spawn_blocking},
-    time::Tick,
-    util::mutex::lock,
 };
 
 /// The state that the fetches of parts share.

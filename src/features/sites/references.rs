@@ -2,11 +2,11 @@
 
 use std::{borrow::Cow, io::Read};
 
+use djdns_base::util::text_file;
 use flate2::read::MultiGzDecoder;
 use html5gum::{DefaultEmitter, Emitter, ForwardingEmitter, StartTag, State, Token, Tokenizer};
 
 use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE};
-use crate::util::text_file;
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

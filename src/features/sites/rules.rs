@@ -12,16 +12,16 @@ mod tests;
 
 use std::borrow::Cow;
 
+use djdns_base::{
+    id::Id,
+    util::{plural::format_exact_byte_size, text_file},
+};
 use hyper::HeaderMap;
 use serde::Serialize;
 
 use super::{
     limits::{SITE_RULE_BYTES_MAX, SITE_RULES_BYTES_MAX},
     paths::{self, FindFileFn, PathLookup},
-};
-use crate::{
-    id::Id,
-    util::{plural::format_exact_byte_size, text_file},
 };
 
 pub(crate) const REDIRECTS_FILE: &str = "_redirects";

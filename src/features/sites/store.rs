@@ -16,31 +16,30 @@ use std::{
     },
 };
 
+use djdns_base::{
+    id::Id,
+    limits::NOTE_BYTES_MAX,
+    util::{mutex::lock, plural::size},
+};
+use djdns_content::{
+    budget,
+    budget::{ItemKind, NoSpace, RetentionPriority, StoredItem},
+};
+use djdns_os::{file_system, permissions};
+use djdns_page::{codec, rdata::SiteRecord};
+use djdns_store::{
+    atomic_file,
+    backup::{SITE_VERSIONS_FILE, SITES_DIR},
+    disk::{RealDisk, sync_dir},
+    files::ledger::FileOnDisk,
+};
+
 use super::{
     Manifest, SitePart,
     limits::{SITE_MANIFEST_BYTES_MAX, SITE_PART_DISK_BYTES_MIN},
     retention::RetainedVersion,
 };
-use crate::{
-    content::budget::{self, ItemKind, NoSpace, RetentionPriority, StoredItem},
-    id::Id,
-    limits::NOTE_BYTES_MAX,
-    os::{file_system, permissions},
-    page::{codec, rdata::SiteRecord},
-    store::{
-        atomic_file,
-        backup::{SITE_VERSIONS_FILE, SITES_DIR},
-        disk::{RealDisk, sync_dir},
-        files::{files, ledger::FileOnDisk},
-    },
-    util::{mutex::lock, plural::size},
-};
-
-files! {
-    SITE_VERSIONS = "sites/versions" Choice Framed(*b"djdnssv1"), Always, "the list of published sites";
-    "sites/*/*" Data Own, Own, "the parts of sites, by hash";
-    "sites/versions.damaged-*" Other Own, Never, "the same for the list of sites";
-}
+use djdns_store::files::SITE_VERSIONS;
 
 /// Why a part or the list of versions cannot be stored.
 #[derive(Debug, thiserror::Error)]

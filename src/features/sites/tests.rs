@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use djdns_page::change::ChangeKind;
+
 use super::{
     changes::diff_versions,
     layout::{SiteLayout, SourceFile},
     *,
 };
-use crate::page::change::ChangeKind;
 
 /// A version with the bytes of all its parts, including the manifest.
 pub(crate) struct Built {

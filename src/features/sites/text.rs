@@ -2,6 +2,16 @@
 
 use std::fmt;
 
+use djdns_base::{
+    time::{Timestamp, lasted},
+    util::{
+        advice::{Advice, advice, display_advice},
+        people::DisplayNames,
+        plural::{format_count, join_displayed, singular_or_plural, size},
+    },
+};
+use djdns_page::{name::Name, rdata, rdata::Style, record::RecordType};
+
 use super::{
     api::{
         MissingPart, SiteError, SiteVersion, VersionState,
@@ -12,32 +22,13 @@ use super::{
     limits::SITE_NOTE_ITEMS_MAX,
     rules::IgnoredRule,
 };
-use crate::{
-    page::{
-        name::Name,
-        rdata::{self, Style},
-        record::RecordType,
-    },
-    text::people::DisplayNames,
-    text::{
-        advice::{Advice, advice, display_advice},
-        change::diff,
-        display_domain,
-        hooks::FileLossConsequences,
-        plain_text::sanitize,
-        shell_word::{quote_page_name, shell_quote},
-        truncate_with_length,
-    },
-    time::{Timestamp, lasted},
-    util::plural::{format_count, join_displayed, singular_or_plural, size},
+use crate::text::{
+    change::diff,
+    display_domain,
+    plain_text::sanitize,
+    shell_word::{quote_page_name, shell_quote},
+    truncate_with_length,
 };
-
-#[rustfmt::skip]
-pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
-    (&["sites/versions"], "Backups leave out your sites, until you run `djdns site publish` again"),
-    (&["sites/*/*"], "They are fetched again, if a peer has them"),
-    (&["sites/versions.damaged-*"], "Nothing happens"),
-];
 
 /// Characters of a link or a path in a note (choice: two fit into a line of a wide terminal).
 const PATH_CHARS_MAX: usize = 80;

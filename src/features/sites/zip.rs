@@ -2,9 +2,8 @@
 
 use std::{collections::TryReserveError, io::Cursor};
 
+use djdns_base::time;
 use zip::{CompressionMethod, DateTime, System, ZipWriter, write::SimpleFileOptions};
-
-use crate::time;
 
 /// A file's local header and its header in the directory, without its path (PKWARE's APPNOTE.TXT, section 4.3).
 const HEADERS_BYTES: usize = 30 + 46;

@@ -5,9 +5,10 @@ use std::{
     path::PathBuf,
 };
 
+use djdns_os::platform::Platform;
 use serde::{Deserialize, Serialize};
 
-use crate::{api::error::client::ClientError, os::platform::Platform};
+use crate::api::error::client::ClientError;
 
 pub(crate) mod other_server;
 

@@ -7,6 +7,9 @@ use std::{
 };
 
 use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
+use djdns_base::{time, util::plural::join_displayed};
+use djdns_os::platform::Platform;
+use djdns_page::name::Name;
 use serde_json::json;
 
 use super::client::{
@@ -20,10 +23,6 @@ use crate::{
     client::{ClientError, QuestionKind, Result, session::read_env_var},
     clock,
     features::gateway::text::https_command,
-    os::platform::Platform,
-    page::name::Name,
-    time,
-    util::plural::join_displayed,
 };
 
 mod elevate;

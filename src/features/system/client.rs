@@ -33,6 +33,8 @@ pub(crate) mod systemd;
 mod writer;
 
 use apply::{ApplyOutcome, ResumeAction};
+use djdns_os::{platform::Platform, privileges};
+use djdns_page::name::Name;
 use files::{FilesystemRoot, PathEntry};
 use plan::{DesiredSetup, SetupPlan};
 use service::ServiceMachineState;
@@ -52,8 +54,6 @@ use crate::{
         api::{SystemAdvice, SystemError, SystemStatus},
         limits::DHCP_LEASE_SAVE_DELAY,
     },
-    os::{platform::Platform, privileges},
-    page::name::Name,
     text::problem::summarize_health,
 };
 

@@ -2,11 +2,12 @@
 
 use std::{env, path::Path};
 
+use djdns_os::{platform::Platform, systemd};
+use djdns_page::name::Name;
+
 use crate::{
     client::{Client, SystemOptions, session::DEFAULT_DIR_SOURCE},
     console::{MachineDnsSetup, shell_quote_line},
-    os::{platform::Platform, systemd},
-    page::name::Name,
 };
 
 /// The directories in which `sudo` finds a program on every distribution.

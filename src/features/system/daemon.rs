@@ -16,6 +16,14 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_dns::{PageView, View, packed_name::PackedName};
+use djdns_os::{pending_file::PendingFile, platform::Platform};
+use djdns_page::{
+    name::{Name, Owner},
+    reverse_name,
+};
+
 use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_UPDATE_INTERVAL, SERVICE_POLL_INTERVAL};
 use crate::{
     api::{
@@ -24,14 +32,7 @@ use crate::{
     },
     clock,
     daemon::DaemonSlot,
-    dns::{PageView, View, packed_name::PackedName},
     node::{Node, anchors::Anchors},
-    os::{pending_file::PendingFile, platform::Platform},
-    page::{
-        name::{Name, Owner},
-        reverse_name,
-    },
-    util::sort::CompactSort as _,
 };
 
 /// The name of the file, in the daemon's directory of the service.
@@ -276,12 +277,11 @@ pub(crate) fn write_public(file: &Path, text: &str) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_dns::PageMeta;
+    use djdns_page::{entry::RecordSets, record::RecordType};
+
     use super::*;
-    use crate::{
-        dns::PageMeta,
-        id::Id,
-        page::{entry::RecordSets, record::RecordType},
-    };
 
     #[test]
     fn only_domains_and_loopback_are_accepted() {

@@ -2,6 +2,16 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::{
+    time::date,
+    util::{
+        advice,
+        advice::{advice, display_advice},
+        plural::join_displayed,
+    },
+};
+use djdns_os::platform::Platform;
+
 use super::api::{
     FileState, HttpsStatus, NameserverProblem, OutageCause, PauseEndTrigger, PortRedirectBlocker,
     RollbackOutcome, ServiceStatus, SystemAdvice, SystemError, SystemState, SystemStatus,
@@ -9,14 +19,7 @@ use super::api::{
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     features::gateway::text::https_command,
-    os::platform::Platform,
-    text::{
-        advice::{self, advice, display_advice},
-        plain_text::format_list_item,
-        shell_word::shell_quote,
-    },
-    time::date,
-    util::plural::join_displayed,
+    text::{plain_text::format_list_item, shell_word::shell_quote},
 };
 
 mod containers;

@@ -4,13 +4,11 @@ mod error;
 
 use std::net::SocketAddr;
 
+use djdns_base::id::Id;
+use djdns_page::{name::Name, record::RecordType};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::error::SecretError;
-use crate::{
-    id::Id,
-    page::{name::Name, record::RecordType},
-};
 
 /// The changes that the holder of a secret may make. The secret itself is returned only when it is created.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,9 @@
 //! The calls about the secrets that update claimed names (U2).
 
+use djdns_page::{name::Name, record::RecordType};
+
 use super::api::{NewSecret, UpdateSecret};
-use crate::{
-    control::call::declare_calls,
-    page::{name::Name, record::RecordType},
-};
+use crate::control::call::declare_calls;
 
 declare_calls! {
     /// Creates a secret for these types of a name. Without types, it is for all types.

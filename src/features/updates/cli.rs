@@ -6,23 +6,20 @@ use std::{
 };
 
 use clap::Args;
+use djdns_base::{
+    time::date,
+    util::{collect::CollectTree as _, plural::join_displayed},
+};
+use djdns_os::interfaces::default_routes;
+use recipes::DaemonEndpoints;
 use serde::Serialize;
 
 use super::api::{NewSecret, UpdateSecret};
 use crate::{
     api::grants::StoredAccess,
-    cli::{
-        args,
-        context::CommandContext,
-        output::{self, TerminalStyle},
-        table::{self, TextTable},
-    },
+    cli::{args, context::CommandContext, output, output::TerminalStyle, table, table::TextTable},
     client::{Name, RecordType, Result},
-    os::interfaces::default_routes,
-    time::date,
-    util::{collect::CollectTree as _, plural::join_displayed},
 };
-use recipes::DaemonEndpoints;
 
 pub(crate) mod recipes;
 

@@ -1,10 +1,10 @@
 //! Generates the id and the secret of a new credential (U2).
 
 use data_encoding::BASE64;
+use djdns_page::name::Name;
 use zeroize::Zeroizing;
 
 use super::limits::CREDENTIAL_SECRET_BYTES;
-use crate::page::name::Name;
 
 /// Characters of a name's first label that an id repeats.
 const ID_LABEL_CHARS: usize = 16;

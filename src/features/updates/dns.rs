@@ -11,6 +11,18 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{time::Timestamp, util::mutex::lock};
+use djdns_dns::{
+    Answer, Client, Query,
+    answer::CLASS_IN,
+    convert,
+    limits::TSIG_FUDGE,
+    transfer::{
+        refusal::RecentRefusals,
+        tsig::{Fault, Key, ResponseSigner, Signer, TsigMessage},
+    },
+};
+use djdns_page::{Page, credential::Credential, record::RecordType};
 use hickory_proto::rr::{RData, Record};
 use hickory_server::server::Request;
 use tokio::{sync::Notify, task::spawn_blocking, time::timeout};
@@ -19,25 +31,12 @@ use super::{
     DnsUpdate, UpdateBackend, UpdateOutcome, UpdateRefusal, UpdateRejection, WireRecord,
     limits::UPDATE_RETRANSMISSION_WINDOW, store::SignatureTimeFile,
 };
-use crate::{
-    dns::{
-        Answer, Client, Query,
-        answer::CLASS_IN,
-        convert,
-        transfer::{
-            refusal::RecentRefusals,
-            tsig::{Fault, Key, ResponseSigner, Signer, TsigMessage},
-        },
-    },
-    limits::TSIG_FUDGE,
-    page::{Page, credential::Credential, record::RecordType},
-    time::Timestamp,
-    util::mutex::lock,
-};
 
 mod rejection;
 mod replays;
 pub(crate) mod route;
+#[cfg(test)]
+mod tests;
 
 use replays::{ReplayGuard, ReplayVerdict, SenderAddress, UpdateSignature};
 

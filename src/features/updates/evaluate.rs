@@ -2,21 +2,19 @@
 
 use std::collections::{BTreeMap, btree_map};
 
-use super::{DnsUpdate, Prerequisite, UpdateRefusal};
-use crate::{
-    governance::Governance,
-    limits::OPERATION_BYTES_MAX,
-    page::{
-        apex,
-        change::RecordUpdate,
-        codec,
-        credential::Credential,
-        entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
-        name::{Name, Owner},
-        rdata,
-        record::RecordType,
-    },
+use djdns_governance::{Governance, limits::OPERATION_BYTES_MAX};
+use djdns_page::{
+    apex,
+    change::RecordUpdate,
+    codec,
+    credential::Credential,
+    entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
+    name::{Name, Owner},
+    rdata,
+    record::RecordType,
 };
+
+use super::{DnsUpdate, Prerequisite, UpdateRefusal};
 
 /// Upper bound of the bytes of an operation without its owner and record sets: a key, two ids and a slot.
 const OPERATION_HEAD_BYTES: usize = 128;

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use djdns_page::{credential::Credential, name::Name, record::RecordType};
+
 use super::{
     api::{NewSecret, SecretError, UpdateSecret},
     calls,
@@ -15,7 +17,6 @@ use crate::{
         handle::DaemonHandle,
         handlers::{Api, grants::GrantSearch, registry::Handlers},
     },
-    page::{credential::Credential, name::Name, record::RecordType},
 };
 
 pub(crate) fn register(handlers: &mut Handlers) {

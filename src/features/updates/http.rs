@@ -21,6 +21,20 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use djdns_base::{
+    id::Id,
+    time::MonotonicClock,
+    util::{
+        mutex::lock,
+        plural::join_displayed,
+        rate_limiter::{Rate, RateLimiter},
+        sort::CompactSort as _,
+    },
+};
+use djdns_beacon::scope::is_global;
+use djdns_dns::limits::REFUSAL_SAID_EVERY;
+use djdns_http::{EndpointFuture, FeatureEndpoint, plain_text_response, proxy::ReverseProxyMarker};
+use djdns_page::{change::RecordUpdate, credential::Credential, name::Name, record::RecordType};
 use http_body_util::Full;
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -32,20 +46,6 @@ use zeroize::Zeroizing;
 use super::{
     DnsUpdate, Prerequisite, UpdateBackend, UpdateOutcome, UpdateRefusal,
     limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
-};
-use crate::{
-    beacon::scope::is_global,
-    http::{EndpointFuture, FeatureEndpoint, plain_text_response, proxy::ReverseProxyMarker},
-    id::Id,
-    limits::REFUSAL_SAID_EVERY,
-    page::{change::RecordUpdate, credential::Credential, name::Name, record::RecordType},
-    time::MonotonicClock,
-    util::{
-        mutex::lock,
-        plural::join_displayed,
-        rate_limiter::{Rate, RateLimiter},
-        sort::CompactSort as _,
-    },
 };
 
 #[cfg(any(test, feature = "fuzzing"))]

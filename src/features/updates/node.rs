@@ -9,6 +9,28 @@
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_base::{
+    id::{Id, Kind},
+    time::Timestamp,
+    util::sort::CompactSort as _,
+};
+use djdns_governance::{
+    Governance,
+    ballot::{Ballot, Batch, Choice},
+    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX},
+    operation,
+    operation::{Operation, Register, SetEntry},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Changes, Page,
+    change::RecordUpdate,
+    credential::Credential,
+    entry::RecordSets,
+    name::{Name, Owner},
+};
+use djdns_store::Record;
+
 use super::{
     DnsUpdate, UpdateOutcome, UpdateRefusal,
     evaluate::{PendingPageEdits, UpdatedRecordSets},
@@ -19,14 +41,6 @@ use super::{
 };
 use crate::{
     clock,
-    governance::{
-        Governance,
-        ballot::{Ballot, Batch, Choice},
-        operation::{self, Operation, Register, SetEntry},
-        statement::{Body, Statement},
-    },
-    id::{Id, Kind},
-    limits::{BALLOT_ROWS_MAX, BATCH_ROWS_MAX, BATCH_SLOTS, SOFT_CHAIN_MAX},
     node::{
         Node,
         log::{
@@ -40,16 +54,6 @@ use crate::{
         state::NodeState,
         submit::check_not_forked,
     },
-    page::{
-        Changes, Page,
-        change::RecordUpdate,
-        credential::Credential,
-        entry::RecordSets,
-        name::{Name, Owner},
-    },
-    store::Record,
-    time::Timestamp,
-    util::sort::CompactSort as _,
 };
 
 pub(crate) mod credentials;

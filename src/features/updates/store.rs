@@ -9,20 +9,11 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use super::limits::UPDATE_KEYS_MAX;
-use crate::{
-    store::{
-        disk::{Access, Disk, DiskFile},
-        files::files,
-    },
-    time::Timestamp,
-    util::mutex::lock,
-};
+use djdns_base::{time::Timestamp, util::mutex::lock};
+use djdns_store::disk::{Access, Disk, DiskFile};
 
-files! {
-    UPDATE_SECRETS = "update-secrets" Secret Framed(*b"djdnsus1"), WithKeys, "the secrets for updates";
-    UPDATE_TIMES = "update-times" Cache Own, Never, "the time of the newest signed update of each secret";
-}
+use super::limits::UPDATE_KEYS_MAX;
+use djdns_store::files::UPDATE_TIMES;
 
 const FILE: &str = UPDATE_TIMES.name;
 const SLOT_BYTES: usize = 16;

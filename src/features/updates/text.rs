@@ -3,13 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use super::{UpdateRefusal, UpdateRejection, api::SecretError, limits::CREDENTIALS_MAX};
-use crate::text::{hooks::FileLossConsequences, shell_word::shell_quote};
-
-#[rustfmt::skip]
-pub(crate) const FILE_LOSS_CONSEQUENCES: FileLossConsequences = &[
-    (&["update-secrets"], "Dynamic updates are refused. Without the secrets, routers need new secrets from `djdns name secret`"),
-    (&["update-times"], "Updates of the last five minutes can be replayed once"),
-];
+use crate::text::shell_word::shell_quote;
 
 impl Display for UpdateRefusal {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

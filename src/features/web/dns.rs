@@ -1,22 +1,19 @@
 //! Finds out where a web name leads.
 
+use djdns_base::{id::Id, util::octets};
+use djdns_dns::{
+    Answer, Rcode, Source, View, answer::Part, limits::CNAME_CHAIN_MAX, query_name::QueryName,
+    referral::find_alias_target, suffix, view::Authority,
+};
+use djdns_page::{
+    name::Name,
+    rdata::{ServiceRecord, SiteRecord},
+    record::RecordType,
+};
+
 use super::{
     WebDestination, WebLookupResult, WebName,
     origin::{Tlsa, TlsaOrigin},
-};
-use crate::{
-    dns::{
-        Answer, Rcode, Source, View, answer::Part, query_name::QueryName,
-        referral::find_alias_target, suffix, view::Authority,
-    },
-    id::Id,
-    limits::CNAME_CHAIN_MAX,
-    page::{
-        name::Name,
-        rdata::{ServiceRecord, SiteRecord},
-        record::RecordType,
-    },
-    util::octets,
 };
 
 /// The labels before a name at which its TLSA records for https are (RFC 6698 section 3).

@@ -1,6 +1,6 @@
 //! Reads what a request's host asks for. Each site, preview and service has a host, and so an origin, of its own (W2).
 
-use crate::page::name::Name;
+use djdns_page::name::Name;
 
 /// The target of a host below `localhost`.
 #[derive(Clone, Debug, PartialEq, Eq)]

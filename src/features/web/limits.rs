@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::limits::KIB;
+use djdns_base::limits::KIB;
 
 /// The read buffer of a connection, and so the size of a request's head (choice: long cookies fit, and uploads are quick).
 pub(crate) const WEB_BUFFER_BYTES: usize = 128 * KIB;

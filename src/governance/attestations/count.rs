@@ -4,20 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::util::collect::CollectTree as _;
 use imbl::ordmap::DiffItem;
 
 use super::{
     picture::{Freshness, judge_freshness, rank_seals_by_support},
     *,
 };
-use crate::{
-    governance::node_power::{Bench, Seating},
-    util::collect::CollectTree as _,
-};
+use crate::node_power::{Bench, Seating};
 
 /// The power behind each seal, for the attestations of one page at one time.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Count {
+pub struct Count {
     field: Attestations,
     seating: Seating,
     now: u64,
@@ -41,12 +39,7 @@ type SeatGroup = (PublicKey, Option<PublicKey>, Bench);
 impl Count {
     /// Whether the page is fresh at `now`, in seconds since 1970, and why. Counts only the changes
     /// since the last call; everything, if the clock was set back.
-    pub(crate) fn freshness(
-        &mut self,
-        field: &Attestations,
-        page: &Governance,
-        now: u64,
-    ) -> Freshness {
+    pub fn freshness(&mut self, field: &Attestations, page: &Governance, now: u64) -> Freshness {
         self.update_incrementally(field, page, now);
         let best = rank_seals_by_support(page, &self.named).into_iter().next();
         judge_freshness(page, best.as_ref())

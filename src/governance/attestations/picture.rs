@@ -5,8 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::util::collect::CollectTree as _;
+
 use super::*;
-use crate::{governance::node_power::Bench, util::collect::CollectTree as _};
+use crate::node_power::Bench;
 
 /// The combined attestations of a page.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,20 +1,18 @@
 //! Tests of attestations on small pages: agreement, conflict, and wrong times and nodes.
 
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    limits::{SEAL_INTERVAL_DEFAULT, TRACK1_BP_DEFAULT},
+    name::Name,
+    roster_rows,
+};
 use proptest::prelude::*;
 
 use super::*;
 use crate::{
-    governance::{
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    limits::{SEAL_INTERVAL_DEFAULT, TRACK1_BP_DEFAULT},
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::Name,
-        roster_rows,
-    },
+    presence::Presence,
+    statement::{Body, Statement},
 };
 
 pub(super) const HOUR: u64 = 3600;

@@ -15,6 +15,8 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_page::{Page, Roll, Seat, participant_key, trie::Excerpt};
 use imbl::Vector;
 
 use self::{
@@ -25,12 +27,8 @@ use super::{
     ChainProof, ChainRefusal, Genesis, SealRoster, TrustedSeal, compact::CompactProof, quorum,
 };
 use crate::{
-    governance::seal::{Certificate, Seal, SealRecord},
-    id::Id,
-    key::PublicKey,
     limits::{LADDER_OPEN_RUNGS, LADDER_RUNGS_MAX},
-    page::{Page, Roll, Seat, participant_key, trie::Excerpt},
-    util::collect::CollectTree as _,
+    seal::{Certificate, Seal, SealRecord},
 };
 
 /// The rungs of one page. Cheap to clone.
@@ -96,18 +94,13 @@ impl CertificateChain {
     /// The chain one seal higher. `below` is the page under the newest seal so far, `page` the one
     /// under the seal of `record`. Checks nothing.
     #[must_use]
-    pub(crate) fn climbed(
-        &self,
-        record: &SealRecord,
-        below: &Page,
-        page: &Page,
-    ) -> CertificateChain {
+    pub fn climbed(&self, record: &SealRecord, below: &Page, page: &Page) -> CertificateChain {
         self.with_next_seal(record, &record.certificate, below, page)
     }
 
     /// [`CertificateChain::climbed`] for a record that may leave out seats (S1). `whole` is its certificate with all seats.
     #[must_use]
-    pub(crate) fn with_next_seal(
+    pub fn with_next_seal(
         &self,
         record: &SealRecord,
         whole: &Certificate,
@@ -164,7 +157,7 @@ impl CertificateChain {
     ///
     /// # Errors
     /// As [`climb`].
-    pub(crate) fn jumped(
+    pub fn jumped(
         &self,
         own: &Page,
         proofs: &[ChainProof],
@@ -206,11 +199,7 @@ impl CertificateChain {
 
     /// The chain of a page that starts from a snapshot: its genesis and these proofs, each of which
     /// was checked from the one before.
-    pub(crate) fn of_snapshot(
-        genesis: &Genesis,
-        proofs: &[ChainProof],
-        page: &Page,
-    ) -> CertificateChain {
+    pub fn of_snapshot(genesis: &Genesis, proofs: &[ChainProof], page: &Page) -> CertificateChain {
         let mut rungs = Vector::new();
         let here = ContinuousRoster::from_page(page);
         let is_same = proofs.len() == 1 && here.version == Some(Id::ZERO);
@@ -234,7 +223,7 @@ impl CertificateChain {
     }
 
     /// The proofs of the newest seal for a peer at this height: the rungs above it.
-    pub(crate) fn compact_proofs_above(&self, height: u64) -> Vec<CompactProof> {
+    pub fn compact_proofs_above(&self, height: u64) -> Vec<CompactProof> {
         let above = self.rungs.iter().filter(|rung| rung.seal.height > height);
         above.map(|rung| CompactProof::clone(rung.proof())).collect()
     }
@@ -247,7 +236,7 @@ impl CertificateChain {
     }
 
     /// The newest seal that is proved here, and the participants whose seats signed it.
-    pub(crate) fn newest_seal_signers(&self) -> Option<(&Seal, &[PublicKey])> {
+    pub fn newest_seal_signers(&self) -> Option<(&Seal, &[PublicKey])> {
         let top = self.rungs.last()?;
         let signers =
             self.signers.get_or_init(|| top.proof().to_full_proof().certificate.checked_seats());
@@ -255,7 +244,7 @@ impl CertificateChain {
     }
 
     /// The seats under a recent seal, as far as they are known. Newer rolls share most of their memory with it.
-    pub(crate) fn recent_roll(&self) -> Excerpt {
+    pub fn recent_roll(&self) -> Excerpt {
         let foot = self.rungs.last().map(|rung| (rung.foot.height, &rung.foot.excerpt));
         let newest = self
             .milestones
@@ -279,7 +268,7 @@ impl CertificateChain {
 
 impl CertificateChain {
     /// The newest seal; none at the genesis.
-    pub(crate) fn newest_seal(&self) -> Option<&Seal> {
+    pub fn newest_seal(&self) -> Option<&Seal> {
         self.newest.as_ref()
     }
 }
@@ -375,13 +364,13 @@ impl RungBaseSeats {
 /// # Errors
 /// A [`ChainRefusal`]: a fault of the proofs, which all come from one peer.
 /// [`ChainRefusal::TooFewKnown`] when none of them starts from this page.
-pub(crate) fn climb(from: &Page, proofs: &[ChainProof]) -> Result<TrustedSeal, ChainRefusal> {
+pub fn climb(from: &Page, proofs: &[ChainProof]) -> Result<TrustedSeal, ChainRefusal> {
     verify_ladder_from(from, proofs).map(|(known, _)| known)
 }
 
 /// Verifies the proofs of a page that is new here. Unlike [`climb`], it skips no proof and no excerpt, because the node
 /// passes them on unchanged.
-pub(crate) fn verify_from_genesis(
+pub fn verify_from_genesis(
     genesis: &Genesis,
     proofs: &[ChainProof],
 ) -> Result<TrustedSeal, ChainRefusal> {

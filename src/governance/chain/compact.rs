@@ -8,29 +8,26 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
+use djdns_page::{
+    Page, Seat, codec,
+    codec::fields::{FieldReader, FieldWriter},
+    encode_participant_leaf,
+    entry::Rdata,
+    excerpt_parts, parameters_key, participant_key, read_seat,
+    trie::Excerpt,
+};
 use serde::{Deserialize, Serialize};
 
 use super::ChainProof;
 use crate::{
-    governance::{
-        seal::{Certificate, Seal, nodes_from_presences, presence_node},
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
     limits::{LADDER_SEATS_MAX, LISTED_ID_BYTES, PLAIN_LADDER_BYTES_MAX, SEAL_BYTES_MAX},
-    page::{
-        Page, Seat,
-        codec::{
-            self,
-            fields::{FieldReader, FieldWriter},
-        },
-        encode_participant_leaf,
-        entry::Rdata,
-        excerpt_parts, parameters_key, participant_key, read_seat,
-        trie::Excerpt,
-    },
-    util::collect::CollectTree as _,
+    seal::{Certificate, Seal, nodes_from_presences, presence_node},
+    statement::Statement,
 };
 
 /// The seats, and the presences, that a certificate keeps as they are (choice: leaving them out would save little).
@@ -41,7 +38,7 @@ const SEAT_VALUE_BYTES: usize = 1024;
 
 /// A proof whose excerpts are `E`: the excerpts themselves, or their digests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct GenericProof<E> {
+pub struct GenericProof<E> {
     pub seal: Seal,
     /// A commit without seats is for each shown seat whose presence names its node.
     certificate: Certificate,
@@ -52,18 +49,18 @@ pub(crate) struct GenericProof<E> {
     enclosed: Vec<E>,
 }
 
-pub(crate) type CompactProof = GenericProof<Excerpt>;
-pub(crate) type ProofHead = GenericProof<Id>;
+pub type CompactProof = GenericProof<Excerpt>;
+pub type ProofHead = GenericProof<Id>;
 
 impl<E> GenericProof<E> {
     /// Its excerpts, each similar to the previous excerpt.
-    pub(crate) fn excerpts(&self) -> impl Iterator<Item = &E> {
+    pub fn excerpts(&self) -> impl Iterator<Item = &E> {
         let below = self.below.iter().map(|(_, excerpt)| excerpt);
         [&self.known].into_iter().chain(below).chain(&self.enclosed)
     }
 
     /// The seats under the seal that it is proved from.
-    pub(crate) fn known_seal_seats(&self) -> &E {
+    pub fn known_seal_seats(&self) -> &E {
         &self.known
     }
 
@@ -95,7 +92,7 @@ impl<E> GenericProof<E> {
 
 impl CompactProof {
     /// If `certificate` leaves out seats (S1), the deciding excerpt has to show all seats.
-    pub(crate) fn new(
+    pub fn new(
         seal: Seal,
         certificate: &Certificate,
         known: Excerpt,
@@ -126,7 +123,7 @@ impl CompactProof {
     }
 
     /// The proofs of a ladder.
-    pub(crate) fn from_ladder(proofs: &[ChainProof]) -> Vec<CompactProof> {
+    pub fn from_ladder(proofs: &[ChainProof]) -> Vec<CompactProof> {
         let mut ladder = Vec::new();
         for (position, proof) in proofs.iter().enumerate() {
             let ChainProof { seal, certificate, known, below } = proof;
@@ -167,7 +164,7 @@ impl CompactProof {
     }
 
     /// The proof with all seats and presences in its certificate.
-    pub(crate) fn to_full_proof(&self) -> ChainProof {
+    pub fn to_full_proof(&self) -> ChainProof {
         let mut certificate = self.certificate.clone();
         if certificate.is_short() {
             let mut found = self.seats_by_node();
@@ -185,7 +182,7 @@ impl CompactProof {
     }
 
     /// [`CompactProof::to_full_proof`] whose excerpts show only the signers. All versions exchange this form.
-    pub(crate) fn to_signers_only_proof(&self) -> ChainProof {
+    pub fn to_signers_only_proof(&self) -> ChainProof {
         let mut proof = self.to_full_proof();
         let signers = proof.certificate.checked_seats();
         let keys: Vec<Id> = signers.iter().map(participant_key).chain([parameters_key()]).collect();
@@ -198,7 +195,7 @@ impl CompactProof {
     }
 
     /// About the bytes of [`CompactProof::to_full_proof`].
-    pub(crate) fn full_proof_bytes(&self) -> usize {
+    pub fn full_proof_bytes(&self) -> usize {
         let excerpts: usize = self.excerpts().map(Excerpt::approximate_encoded_size).sum();
         excerpts + self.head_bytes() + self.previous_seal_seats().leaf_count() * LISTED_ID_BYTES
     }
@@ -226,7 +223,7 @@ impl CompactProof {
             .unwrap_or_else(|| self.clone())
     }
 
-    pub(crate) fn to_head(&self) -> ProofHead {
+    pub fn to_head(&self) -> ProofHead {
         let below = self.below.iter().map(|(seal, excerpt)| (seal.clone(), excerpt.digest()));
         GenericProof {
             seal: self.seal.clone(),
@@ -239,16 +236,16 @@ impl CompactProof {
 }
 
 /// Excerpts by their digests.
-pub(crate) struct ExcerptsByDigest(BTreeMap<Id, Excerpt>);
+pub struct ExcerptsByDigest(BTreeMap<Id, Excerpt>);
 
 impl ExcerptsByDigest {
-    pub(crate) fn new(excerpts: Vec<Excerpt>) -> ExcerptsByDigest {
+    pub fn new(excerpts: Vec<Excerpt>) -> ExcerptsByDigest {
         ExcerptsByDigest(
             excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree(),
         )
     }
 
-    pub(crate) fn get(&self, digest: &Id) -> Option<&Excerpt> {
+    pub fn get(&self, digest: &Id) -> Option<&Excerpt> {
         self.0.get(digest)
     }
 
@@ -258,7 +255,7 @@ impl ExcerptsByDigest {
     }
 
     /// The expanded proofs of a ladder. `None` if an excerpt is missing, or if the proofs would be too large.
-    pub(crate) fn expand_proofs(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
+    pub fn expand_proofs(&self, heads: &[ProofHead]) -> Option<Vec<ChainProof>> {
         let ladder: Vec<CompactProof> =
             heads.iter().map(|head| self.resolve_proof(head)).collect::<Option<_>>()?;
 
@@ -309,7 +306,7 @@ pub(crate) fn store_excerpts(excerpts: &mut dyn Iterator<Item = &Excerpt>) -> Ve
 }
 
 /// The excerpts of a verified proof that later proofs and states share much with, the newest last. Empty on a small page.
-pub(crate) fn reusable_seats(proof: &ChainProof) -> Vec<Excerpt> {
+pub fn reusable_seats(proof: &ChainProof) -> Vec<Excerpt> {
     let mut seats = vec![proof.known.clone()];
     seats.extend(proof.below.first().map(|(_, excerpt)| excerpt.clone()));
 

@@ -2,132 +2,28 @@
 
 use std::collections::BTreeMap;
 
+use djdns_page::{
+    Changes,
+    entry::Rdata,
+    genesis::Parameters,
+    trie::{ProofRefusal, Trie},
+};
 use proptest::prelude::*;
 
 use self::compact::transferred;
-use super::*;
-use crate::{
-    governance::{
-        presence::Presence,
-        seal::{Commit, Contents, Step},
-        statement::Body,
-    },
-    key::SecretKey,
-    page::{
-        Changes,
-        entry::Rdata,
-        genesis::{Parameters, RawGenesis, Roster},
-        name::Name,
-        roster_rows,
-        trie::{ProofRefusal, Trie},
-    },
-};
+use super::{testing::*, *};
 
-pub(crate) mod compact;
+mod compact;
 mod ladder;
 
-/// A person's key; the node that seals for its seat has a key of its own.
-fn key(n: u16) -> SecretKey {
-    let mut seed = [7; 32];
-    seed[..2].copy_from_slice(&n.to_be_bytes());
-    SecretKey::from_seed(&seed)
-}
-
-fn node(n: u16) -> SecretKey {
-    key(n + 30_000)
-}
-
-/// A page under each of its seals, with these seals.
-#[derive(Clone)]
-struct Story {
-    pages: Vec<Page>,
-    records: Vec<SealRecord>,
-    /// The participants, each with one power.
-    people: Vec<u16>,
-}
-
-fn roster(people: &[u16]) -> Roster {
-    let rows = roster_rows(people.iter().map(|n| (key(*n).public(), 1)));
-    Roster::admit(&rows).unwrap()
-}
-
-fn presence(page: &Page, n: u16, sequence: u64, node: &SecretKey) -> Statement {
-    let joined_by = page.seat(&key(n).public()).and_then(|seat| seat.joined_by);
-    let joined_by = joined_by.into_iter().collect();
-    let mut presence = Presence { joined_by, ..Presence::new(key(n).public().raw(), sequence) };
-    presence.node = vec![node.public().raw()];
-    Statement::sign(&page.id(), Body::Presence(presence), &key(n)).unwrap()
-}
-
 impl Story {
-    /// Founds a page; its first seal contains the presences of all participants.
-    fn with_people(people: u16) -> Story {
-        let people: Vec<u16> = (0..people).collect();
-        let name = Name::parse("ff.ct").unwrap();
-        let rows = roster(&people).rows();
-        let raw = RawGenesis::new(name, rows, Parameters::default(), 1000, Id::ZERO);
-        let page = Page::found(raw, []).unwrap().0;
-        Story { pages: vec![page], records: vec![], people }
-    }
-
-    fn newest(&self) -> &Page {
-        &self.pages[self.pages.len() - 1]
-    }
-
     fn height(&self) -> u64 {
         self.newest().height()
-    }
-
-    /// The record of the seal at this height.
-    fn record(&self, height: u64) -> &SealRecord {
-        &self.records[height as usize - 1]
-    }
-
-    fn known(&self, height: u64) -> TrustedSeal {
-        match height {
-            0 => TrustedSeal::genesis(self.pages[0].genesis()),
-            height => TrustedSeal::seal(&self.record(height).seal),
-        }
-    }
-
-    /// Seals these changes with the seats of `signers`. Presences that are not sealed are enclosed.
-    fn seal(&mut self, changes: &Changes, signers: &[u16]) {
-        let below = self.newest().clone();
-        let page = below.changed(changes);
-        let seal = Seal {
-            page: below.id(),
-            height: below.height() + 1,
-            previous: below.seal(),
-            time: below.head().time + 60,
-            state_root: page.state_root(),
-            contents: Contents::default().root(),
-        };
-        let certificate = certificate(&below, &seal, signers);
-        self.pages.push(page.sealed(seal.head()));
-        self.records.push(SealRecord { seal, contents: Contents::default(), certificate });
     }
 
     /// Seals without changes, signed by all.
     fn seal_time(&mut self) {
         self.seal(&Changes::default(), &self.people.clone());
-    }
-
-    /// Replaces so many of the oldest participants by new ones.
-    fn turn_over(&mut self, count: usize) {
-        let signers = self.people.clone();
-        let next = self.people.iter().max().unwrap() + 1;
-        self.people.drain(..count);
-        self.people.extend((next..).take(count));
-        let version = Id::hash(&[&next.to_be_bytes()]);
-        let order = (version, roster(&self.people), Parameters::default());
-        let sealed = |n: &&u16| self.newest().presence(&key(**n).public()).is_none();
-        let presences = signers.iter().filter(sealed).map(|n| {
-            let presence = presence(self.newest(), *n, 1, &node(*n));
-            (key(*n).public(), presence.bytes().into())
-        });
-        let changes =
-            Changes { presences: presences.collect(), roster: Some(order), ..Changes::default() };
-        self.seal(&changes, &signers);
     }
 
     /// The proof of a height for a node that knows another.
@@ -145,22 +41,6 @@ impl Story {
             Some(proof)
         })
     }
-}
-
-fn certificate(below: &Page, seal: &Seal, signers: &[u16]) -> Certificate {
-    let commit = |n: &u16| Commit {
-        node: node(*n).public().raw(),
-        seats: vec![key(*n).public().raw()],
-        signature: seal.sign(&node(*n), 0, Step::Precommit),
-    };
-    let mut commits: Vec<Commit> = signers.iter().map(commit).collect();
-    commits.sort_by_key(|commit| commit.node);
-    let is_new = |n: &&u16| below.presence(&key(**n).public()).is_none();
-    let enclosed = signers.iter().filter(is_new);
-    let mut presences: Vec<Rdata> =
-        enclosed.map(|n| Rdata(presence(below, *n, 1, &node(*n)).bytes().into())).collect();
-    presences.sort_unstable();
-    Certificate { round: 0, commits, presences }
 }
 
 /// T1 accepts: one step over any distance while enough of the signers took part before.
@@ -362,10 +242,10 @@ fn a_roll_holds_participants_and_parameters_only() {
         page.state().iter().map(|(key, value)| (*key, value.to_vec())).collect();
     assert_eq!(with(&|_| ()), Ok(()));
     assert_eq!(with(&|state| state.insert(Id::ZERO, [0, 1])), Err(RollRefusal::OtherLeaf));
-    let parameters = crate::page::parameters_key();
+    let parameters = djdns_page::parameters_key();
     let without = |state: &mut Trie| assert!(state.remove(&parameters));
     assert_eq!(with(&without), Err(RollRefusal::NoParameters));
-    let seat = crate::page::participant_key(&all[0]);
+    let seat = djdns_page::participant_key(&all[0]);
     let moved = |state: &mut Trie| state.insert(Id::ZERO, value[&seat].clone());
     assert_eq!(with(&moved), Err(RollRefusal::OtherLeaf));
     let mut strong = value[&seat].clone();

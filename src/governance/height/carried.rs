@@ -4,19 +4,16 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_page::{codec, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::OpenHeight;
 use crate::{
-    governance::{
-        rounds::{Vote, messages::RoundMessages, waiting::StepWait},
-        sealing::Lookup,
-        statement::Statement,
-    },
-    id::Id,
     limits::{RELAYED_PROPOSAL_BYTES_MAX, RELAYED_VOTES_MAX},
-    page::{codec, entry::Rdata},
-    util::collect::CollectTree as _,
+    rounds::{Vote, messages::RoundMessages, waiting::StepWait},
+    sealing::Lookup,
+    statement::Statement,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -32,7 +29,7 @@ struct StoredRoundMessages {
 
 /// Changes whenever [`OpenHeight::encode_messages`] does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MessagesRevision {
+pub struct MessagesRevision {
     /// The seal below the height.
     pub previous: Id,
     version: u64,
@@ -42,23 +39,23 @@ pub(crate) struct MessagesRevision {
 
 impl OpenHeight {
     /// Whether any vote or proposal is here.
-    pub(crate) fn has_messages(&self) -> bool {
+    pub fn has_messages(&self) -> bool {
         !self.votes.is_empty() || !self.proposals.is_empty()
     }
 
     /// The newest round in which this node has proposed.
-    pub(crate) fn last_proposed_round(&self) -> Option<u32> {
+    pub fn last_proposed_round(&self) -> Option<u32> {
         let mut proposals = self.proposals.values().rev();
         proposals.find(|proposal| proposal.node == self.rounds.me()).map(|own| own.round)
     }
 
     /// The newest vote of this node.
-    pub(crate) fn last_own_vote(&self) -> Option<Vote> {
+    pub fn last_own_vote(&self) -> Option<Vote> {
         self.votes.values().rfind(|vote| vote.node == self.rounds.me())?.vote()
     }
 
     /// The revision of the state to store. `None` if there is nothing to store.
-    pub(crate) fn messages_revision(&self) -> Option<MessagesRevision> {
+    pub fn messages_revision(&self) -> Option<MessagesRevision> {
         let wait = self.rounds.current_wait();
         if !self.has_messages() && wait.is_none() {
             return None;
@@ -73,7 +70,7 @@ impl OpenHeight {
     }
 
     /// The bytes to store.
-    pub(crate) fn encode_messages(&self) -> Vec<u8> {
+    pub fn encode_messages(&self) -> Vec<u8> {
         let (mut messages, statements) = self.export_messages();
         messages.votes.retain(|vote| vote.node != self.rounds.me());
 
@@ -83,7 +80,7 @@ impl OpenHeight {
     }
 
     /// The messages for an incremental bundle (S10). The caller has stored the journal.
-    pub(crate) fn all_messages(&self) -> RoundMessages {
+    pub fn all_messages(&self) -> RoundMessages {
         self.export_messages().0
     }
 
@@ -123,7 +120,7 @@ impl OpenHeight {
 
     /// Records the messages of an incremental bundle, and keeps the statements that only the file has. Returns the number of new
     /// messages. The file is no response of a peer (S5).
-    pub(crate) fn import_bundle_messages(
+    pub fn import_bundle_messages(
         &mut self,
         messages: &RoundMessages,
         listed: &[Statement],
@@ -152,7 +149,7 @@ impl OpenHeight {
     }
 
     /// Restores the stored messages, after the journal. Returns false if they are damaged or about another height.
-    pub(crate) fn restore_messages(&mut self, stored: &[u8]) -> bool {
+    pub fn restore_messages(&mut self, stored: &[u8]) -> bool {
         let Ok(mut carried) = codec::decode::<StoredRoundMessages>(stored, stored.len()) else {
             return false;
         };

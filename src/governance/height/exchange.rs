@@ -2,19 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_page::codec;
+
 use super::{News, OpenHeight};
 use crate::{
-    governance::{
-        rounds::{
-            messages::{RoundMessages, SignedProposal, SignedVote},
-            objections::SignedObjection,
-        },
-        seal::Step,
+    rounds::{
+        messages::{RoundMessages, SignedProposal, SignedVote},
+        objections::SignedObjection,
     },
-    id::Id,
-    key::PublicKey,
-    page::codec,
-    util::collect::CollectTree as _,
+    seal::Step,
 };
 
 /// Peers whose marks are remembered (choice: more than can be connected).
@@ -126,7 +123,7 @@ impl OpenHeight {
     }
 
     /// Whether a peer is missing messages, or this node needs a response from it.
-    pub(crate) fn news_for(&self, peer: &PublicKey) -> News {
+    pub fn news_for(&self, peer: &PublicKey) -> News {
         let me = self.rounds.me();
         let peer_has_seat = self.electorate.power.contains_key(&peer.raw());
         let known = self.known_by.get(peer);
@@ -162,7 +159,7 @@ impl OpenHeight {
     }
 
     /// Forgets which messages a peer has.
-    pub(crate) fn untold(&mut self, peer: &PublicKey) {
+    pub fn untold(&mut self, peer: &PublicKey) {
         self.known_by.remove(peer);
     }
 

@@ -5,8 +5,10 @@
 
 use std::collections::VecDeque;
 
+use djdns_base::id::Id;
+
 use super::{Lookup, OpenHeight};
-use crate::{id::Id, limits::DUE_PER_PEER_MAX};
+use crate::limits::DUE_PER_PEER_MAX;
 
 /// The statements that were missing at their last check, in the order of their next check.
 #[derive(Clone, Default)]
@@ -50,7 +52,7 @@ impl OpenHeight {
     }
 
     /// The next part of [`OpenHeight::lacking`]. `is_stored` is the cheaper check for a few statements.
-    pub(crate) fn next_missing_statements(
+    pub fn next_missing_statements(
         &mut self,
         find: Lookup,
         is_stored: &dyn Fn(&Id) -> bool,

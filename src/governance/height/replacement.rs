@@ -5,25 +5,21 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{key::RawKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_page::{Head, codec};
 use serde::{Deserialize, Serialize};
 
 use super::OpenHeight;
 use crate::{
-    governance::{
-        Governance,
-        lent_seats::SingleNodeRisk,
-        rounds::{
-            Electorate, Vote,
-            messages::{RoundMessages, SignedVote},
-            permit::VotingPermit,
-            witnesses::{WitnessTable, Witnesses},
-        },
-    },
-    key::RawKey,
+    Governance,
+    lent_seats::SingleNodeRisk,
     limits::SEAL_AHEAD,
-    page::{Head, codec},
-    time::Timestamp,
-    util::collect::CollectTree as _,
+    rounds::{
+        Electorate, Vote,
+        messages::{RoundMessages, SignedVote},
+        permit::VotingPermit,
+        witnesses::{WitnessTable, Witnesses},
+    },
 };
 
 /// What a node knows about the votes that its seats may have cast through a lost disk.
@@ -88,20 +84,20 @@ impl NodeReplacementState {
 
 impl OpenHeight {
     /// Continues with the stored state of a replacement. The state of another node key is ignored.
-    pub(crate) fn resume_replacement(&mut self, stored: &[u8]) {
+    pub fn resume_replacement(&mut self, stored: &[u8]) {
         let replacement = codec::decode::<NodeReplacementState>(stored, stored.len()).ok();
         self.replacement = replacement.filter(|replacement| replacement.node == self.rounds.me());
     }
 
     /// The bytes to store. `None` if this node replaces no other.
-    pub(crate) fn encode_replacement_state(&self) -> Option<Vec<u8>> {
+    pub fn encode_replacement_state(&self) -> Option<Vec<u8>> {
         self.replacement.as_ref().map(codec::encode)
     }
 
     /// Finds out whether this node replaces a lost one, and restricts its votes. Call it before each step.
     ///
     /// `restored_at` is the time of a restore that is still in doubt.
-    pub(crate) fn update_replacement(&mut self, page: &Governance, restored_at: Option<Timestamp>) {
+    pub fn update_replacement(&mut self, page: &Governance, restored_at: Option<Timestamp>) {
         let me = self.rounds.me();
         let head = page.page().head();
         let is_current =
@@ -137,7 +133,7 @@ impl OpenHeight {
     }
 
     /// Ends the wait and the restrictions of a replacement, at the risk of a fork. Returns whether there were any.
-    pub(crate) fn accept_fork_risk(&mut self) -> bool {
+    pub fn accept_fork_risk(&mut self) -> bool {
         let is_restricted = self.is_voting_restricted();
         if let Some(replacement) = &mut self.replacement {
             replacement.is_risk_accepted |= is_restricted;
@@ -147,12 +143,12 @@ impl OpenHeight {
     }
 
     /// Whether this node may vote only for some seals, or not yet.
-    pub(crate) fn is_voting_restricted(&self) -> bool {
+    pub fn is_voting_restricted(&self) -> bool {
         self.restricting_replacement().is_some()
     }
 
     /// Whether this node may not vote until more witnesses have responded.
-    pub(crate) fn lacks_witnesses(&self) -> bool {
+    pub fn lacks_witnesses(&self) -> bool {
         self.restricting_replacement().is_some_and(|replacement| {
             !replacement.witnesses.are_enough(&self.witness_table(replacement))
         })
@@ -160,7 +156,7 @@ impl OpenHeight {
 
     /// The nodes that a replacement waits for, if the next seal cannot be made without them or a person's consent. The list is empty if
     /// no node can help.
-    pub(crate) fn awaited_witnesses(&self) -> Option<Vec<RawKey>> {
+    pub fn awaited_witnesses(&self) -> Option<Vec<RawKey>> {
         let replacement = self.restricting_replacement()?;
         if !self.lacks_witnesses() && !self.rounds.is_blocked(replacement.witnesses.newest_lock()) {
             return None;

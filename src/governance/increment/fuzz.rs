@@ -3,7 +3,7 @@
 use super::*;
 
 /// The bytes are the file's record, because no changed file would get past its hash. A record has only one encoding.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let Ok(file) = bundle::write([(RECORD_KIND, bytes)]) else { return };
     let Ok(increment) = IncrementalBundle::decode(&file) else { return };
 
@@ -11,16 +11,14 @@ pub(crate) fn run(bytes: &[u8]) {
     drop(increment.verify(&KnownKeys::default()));
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
+    use djdns_base::key::SecretKey;
+
     use crate::{
-        governance::{
-            presence::Presence,
-            rounds::{Vote, messages::SignedVote, place::PageHeight},
-            seal::Step,
-            statement::Body,
-        },
-        key::SecretKey,
+        presence::Presence,
+        rounds::{Vote, messages::SignedVote, place::PageHeight},
+        seal::Step,
+        statement::Body,
     };
 
     let key = SecretKey::from_seed(&[1; 32]);
@@ -38,7 +36,7 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         time: Timestamp(1),
         visits: vec![BundleVisit { node, height: 2, time: Timestamp(1) }],
         seals: Vec::new(),
-        open: vec![Rdata(presence.unwrap().bytes().into())],
+        open: vec![Rdata(presence.expect("the seed is valid").bytes().into())],
         messages,
         listed: Vec::new(),
     })]

@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use djdns_page::limits::TOTAL_POWER_MAX;
 
 const ALICE: u32 = 0;
 const BOB: u32 = 1;

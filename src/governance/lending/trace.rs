@@ -95,7 +95,7 @@ impl Lending {
 
 impl Flow {
     /// The participants without a ballot whom lent power reaches.
-    pub(crate) fn waiting_delegates(&self, lending: &Lending) -> Vec<(u32, CasterPower)> {
+    pub fn waiting_delegates(&self, lending: &Lending) -> Vec<(u32, CasterPower)> {
         let waiting = lending.arrivals.keys().filter(|who| !self.casters.contains_key(*who));
         let powers = waiting.map(|who| {
             let lent = self.incoming_power(lending, *who).iter().sum();
@@ -108,7 +108,7 @@ impl Flow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::governance::lending::{Row, Rows};
+    use crate::lending::{Row, Rows};
 
     /// Participants of power 1, who lend by these rows.
     fn lending(participants: usize, loans: &[(u32, &[(u32, u16)])]) -> Lending {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::key::SecretKey;
 use proptest::prelude::*;
 
 use super::*;
-use crate::key::SecretKey;
 
 fn key(n: u8) -> RawKey {
     SecretKey::from_seed(&[n; 32]).public().raw()

@@ -6,17 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_page::{entry::RecordSet, name::Owner};
+
 use super::{OwnerRecord, is_at_or_below, owned_name_for_record};
 use crate::{
-    governance::{
-        Governance, Proposal, State,
-        operation::{Change, Register, Track},
-        petition::citation::RequestCitation,
-    },
-    id::Id,
-    key::PublicKey,
-    page::{entry::RecordSet, name::Owner},
-    util::collect::CollectTree as _,
+    Governance, Proposal, State,
+    operation::{Change, Register, Track},
+    petition::citation::RequestCitation,
 };
 
 /// The change of an owner's record that belongs to a change of the owned name.
@@ -33,12 +30,12 @@ pub struct OwnerRecordChange {
 }
 
 /// Whether a change of a name ends the record of its owner: it removes the name, or uses a removed name again.
-pub(crate) fn ends_owner_record(had_records: bool, has_records: bool, is_original: bool) -> bool {
+pub fn ends_owner_record(had_records: bool, has_records: bool, is_original: bool) -> bool {
     if had_records { !has_records } else { has_records && !is_original }
 }
 
 /// The record of an owner that a zone file or a revert writes. Its date never goes back, and only a request renews its state.
-pub(crate) fn rewrite_owner_record(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<RecordSet> {
+pub fn rewrite_owner_record(before: &[RecordSet], after: Vec<RecordSet>) -> Vec<RecordSet> {
     match (OwnerRecord::from_record_sets(before), OwnerRecord::from_record_sets(&after)) {
         (Some(old), Some(new)) if old.key != new.key => {
             OwnerRecord { date: old.date.max(new.date), ..OwnerRecord::from_key(new.key) }
@@ -53,10 +50,7 @@ pub(crate) fn rewrite_owner_record(before: &[RecordSet], after: Vec<RecordSet>) 
 ///
 /// A proposer cannot hide another change in this way. A companion only removes the owner of a name that is removed or unused,
 /// records the cited requester of a new name, or renews the record of the same owner.
-pub(crate) fn find_owner_record_changes(
-    page: &Governance,
-    operations: &[Id],
-) -> Vec<OwnerRecordChange> {
+pub fn find_owner_record_changes(page: &Governance, operations: &[Id]) -> Vec<OwnerRecordChange> {
     let name_of = |proposal: &Proposal| match proposal.register() {
         Register::Entry(name) => Some(name),
         Register::Roster => None,

@@ -2,28 +2,25 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::{
+    entry::{EntryRefusal, RecordSet, RecordSets},
+    name::Owner,
+    record::{PageLink, RecordType},
+};
+
 use super::{
     AuthorRelation, OwnerRecord, OwnerRegistry, is_at_or_below, owned_name_for_record,
     owner_record_name,
 };
 use crate::{
-    governance::{
-        operation::SetEntry,
-        petition::{Petition, edit::Edit, request::is_zone_file_message},
-    },
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::{EntryRefusal, RecordSet, RecordSets},
-        name::Owner,
-        record::{PageLink, RecordType},
-    },
-    time::Timestamp,
+    operation::SetEntry,
+    petition::{Petition, edit::Edit, request::is_zone_file_message},
 };
 
 /// A whole request for records, whose signatures were verified.
 #[derive(Clone, Debug)]
-pub(crate) struct VerifiedRequest {
+pub struct VerifiedRequest {
     /// The id of its first part.
     pub id: Id,
     pub author: PublicKey,
@@ -33,7 +30,7 @@ pub(crate) struct VerifiedRequest {
 
 /// Why a request is left out of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum RequestSkipReason {
+pub enum RequestSkipReason {
     /// It writes the record of this name's owner, and is no handover by that owner.
     WritesOwner(Owner),
     /// It hands this name over or gives it up, but a newer request of the owner was applied.
@@ -70,7 +67,7 @@ pub(crate) enum RequestSkipReason {
 
 /// A request that is part of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct GrantedRequest {
+pub struct GrantedRequest {
     pub standing: AuthorRelation,
     /// The entries that it changes: the requested names first, then the records of owners.
     pub names: Vec<Owner>,
@@ -78,7 +75,7 @@ pub(crate) struct GrantedRequest {
 
 /// The changes of one batch. Several requests of one author may share a change.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GrantBatchPlan {
+pub struct GrantBatchPlan {
     pub changes: BTreeMap<Owner, SetEntry>,
     /// One result for each request, in their order.
     pub results: Vec<Result<GrantedRequest, RequestSkipReason>>,
@@ -86,7 +83,7 @@ pub(crate) struct GrantBatchPlan {
 
 impl VerifiedRequest {
     /// `None` without parts.
-    pub(crate) fn new(parts: Vec<(Petition, Edit)>) -> Option<VerifiedRequest> {
+    pub fn new(parts: Vec<(Petition, Edit)>) -> Option<VerifiedRequest> {
         let (first, _) = parts.first()?;
         let id = first.id();
         let author = first.author();
@@ -98,13 +95,13 @@ impl VerifiedRequest {
         self.parts.iter().all(|(part, _)| is_zone_file_message(&part.asking().words))
     }
 
-    pub(crate) fn names(&self) -> impl Iterator<Item = &Owner> {
+    pub fn names(&self) -> impl Iterator<Item = &Owner> {
         self.parts.iter().map(|(part, _)| &part.asking().owner)
     }
 }
 
 /// Plans requests in their [`order_requests`], with at most `slots` changes. `registry` has to cover all their names.
-pub(crate) fn plan_batch(
+pub fn plan_batch(
     registry: &OwnerRegistry,
     requests: &[VerifiedRequest],
     slots: usize,
@@ -155,7 +152,7 @@ pub(crate) fn plan_batch(
 ///
 /// The owner's record stays as it is, because a change of it would need fewer votes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RelinkRequest {
+pub struct RelinkRequest {
     pub name: Owner,
     /// `None` removes the link.
     pub page: Option<Id>,
@@ -164,7 +161,7 @@ pub(crate) struct RelinkRequest {
 
 impl RelinkRequest {
     /// `None` if the request asks for anything else.
-    pub(crate) fn from_request(
+    pub fn from_request(
         request: &VerifiedRequest,
         registry: &OwnerRegistry,
     ) -> Option<RelinkRequest> {
@@ -243,7 +240,7 @@ fn is_related_owner_record(record: &Owner, name: &Owner) -> bool {
 }
 
 /// The subpage that record sets link to.
-pub(crate) fn linked_page(sets: &[RecordSet]) -> Option<Id> {
+pub fn linked_page(sets: &[RecordSet]) -> Option<Id> {
     let set = sets.iter().find(|set| set.rtype == RecordType::PAGE)?;
     PageLink::from_rdata(&set.rdata.first()?.0).map(|link| link.page)
 }

@@ -2,6 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_page::{
+    codec,
+    entry::RecordSet,
+    name::{Name, Owner},
+    origin_version,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -9,37 +16,26 @@ use super::{
     owned_name_for_record, owner_record_name,
 };
 use crate::{
-    governance::{
-        Governance, State,
-        ballot::Choice,
-        operation::{Change, Register, SetEntry},
-        petition::Petition,
-    },
-    id::Id,
-    key::PublicKey,
-    page::{
-        codec,
-        entry::RecordSet,
-        name::{Name, Owner},
-        origin_version,
-    },
-    util::collect::CollectTree as _,
+    Governance, State,
+    ballot::Choice,
+    operation::{Change, Register, SetEntry},
+    petition::Petition,
 };
 
 /// The ratified entries above and below some names, the records of their owners, and the undecided changes of these entries.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct OwnerRegistry {
-    pub(crate) page: Id,
-    pub(crate) name: Name,
+    pub page: Id,
+    pub name: Name,
     /// By [`reversed_labels`], so that the names below a name follow it. Deleted entries are included.
     entries: BTreeMap<Vec<u8>, SetEntry>,
     /// In the order of their ids.
-    pub(crate) open: Vec<OpenChange>,
+    pub open: Vec<OpenChange>,
 }
 
 /// An operation on the present version of an entry that is not ratified.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct OpenChange {
+pub struct OpenChange {
     pub id: Id,
     pub author: PublicKey,
     pub name: Owner,
@@ -89,7 +85,7 @@ fn is_below_any(mut wire: &[u8], tops: &HashSet<Vec<u8>>) -> bool {
 
 impl OwnerRegistry {
     /// Reads what decides about requests for these names. It walks the page once, so pass all names together.
-    pub(crate) fn load_for_names<'a>(
+    pub fn load_for_names<'a>(
         page: &Governance,
         names: impl IntoIterator<Item = &'a Owner>,
     ) -> OwnerRegistry {
@@ -159,7 +155,7 @@ impl OwnerRegistry {
     }
 
     /// The standing of a request with these parts. `None` without parts.
-    pub(crate) fn relation_for_request<'a>(
+    pub fn relation_for_request<'a>(
         &self,
         parts: impl IntoIterator<Item = &'a Petition>,
     ) -> Option<AuthorRelation> {
@@ -250,7 +246,7 @@ impl OwnerRegistry {
     }
 
     /// The present records at a name.
-    pub(crate) fn record_sets(&self, name: &Owner) -> &[RecordSet] {
+    pub fn record_sets(&self, name: &Owner) -> &[RecordSet] {
         self.entries.get(&reversed_labels(name)).map_or(&[], |entry| &entry.sets)
     }
 
@@ -303,7 +299,7 @@ impl OwnerRegistry {
     /// The open operation with the smallest id that makes exactly this change.
     ///
     /// An operation with rejections comes first, also if it was given up. A new operation would start without them.
-    pub(crate) fn find_equal_open_change(&self, change: &SetEntry) -> Option<&OpenChange> {
+    pub fn find_equal_open_change(&self, change: &SetEntry) -> Option<&OpenChange> {
         let equal = || self.open.iter().filter(|open| open.makes_same_change(change));
         equal().find(|open| open.is_disputed).or_else(|| equal().find(|open| open.is_alive))
     }
@@ -311,7 +307,7 @@ impl OwnerRegistry {
     /// The defeated operation that gives a name the records that this key requests.
     ///
     /// Voters who have denied the name to another key have decided nothing about this key.
-    pub(crate) fn find_defeated_grant(
+    pub fn find_defeated_grant(
         &self,
         name: &Owner,
         sets: &[RecordSet],
@@ -339,7 +335,7 @@ impl OwnerRegistry {
     /// Open operations of one author that make exactly these changes. Of several authors, the smallest id for the first change decides.
     ///
     /// Votes for operations of different authors could ratify one half of a request, and leave the other half open for good.
-    pub(crate) fn find_equal_proposal(&self, changes: &[SetEntry]) -> Option<Vec<&OpenChange>> {
+    pub fn find_equal_proposal(&self, changes: &[SetEntry]) -> Option<Vec<&OpenChange>> {
         let alive = || self.open.iter().filter(|open| open.is_alive);
         let first = changes.first()?;
         alive().filter(|open| open.makes_same_change(first)).find_map(|candidate| {

@@ -5,29 +5,26 @@
 
 use std::{collections::BTreeSet, fmt, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_page::{entry::RecordSet, entry_key, name::Owner, record::RecordType};
+
 use super::{
     AuthorRelation, OpenChange, OwnerRecord, OwnerRegistry, is_at_or_below, owned_name_for_record,
     owner_record_name,
     plan::{self, RequestSkipReason, VerifiedRequest},
     registry::OwnedName,
 };
-use crate::{
-    governance::operation::SetEntry,
-    id::Id,
-    key::PublicKey,
-    page::{entry::RecordSet, entry_key, name::Owner, record::RecordType},
-    time::Timestamp,
-};
+use crate::operation::SetEntry;
 
 /// The time over which approvals are counted.
 const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(3600);
 /// Approvals for one owner in that time (choice: enough to set up a service by trial and error).
-pub(crate) const OWNER_APPROVALS_MAX: usize = 20;
+pub const OWNER_APPROVALS_MAX: usize = 20;
 /// Approvals for all owners in that time (choice: a large provider moves its customers).
-pub(crate) const TOTAL_APPROVALS_MAX: usize = 1000;
+pub const TOTAL_APPROVALS_MAX: usize = 1000;
 /// Records at one name, and the bytes of their data (choice: mail with two large DKIM keys).
-pub(crate) const RECORDS_MAX: usize = 32;
-pub(crate) const DATA_BYTES_MAX: usize = 4096;
+pub const RECORDS_MAX: usize = 32;
+pub const DATA_BYTES_MAX: usize = 4096;
 /// Approvals that are remembered (choice: more than one window, in less than a megabyte).
 const STORED_APPROVALS_MAX: usize = 2048;
 /// The notes of handovers among them that no approval displaces (choice: it leaves more than one window).
@@ -41,7 +38,7 @@ const TURNS_MAX: usize = 4;
 
 /// What the rule does about a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum AutoApprovalDecision {
+pub enum AutoApprovalDecision {
     /// Vote for these changes. Unless one author has proposed all of them, they have to be proposed first.
     Approve {
         changes: Vec<SetEntry>,
@@ -54,7 +51,7 @@ pub(crate) enum AutoApprovalDecision {
 
 /// Why a request needs a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ManualReviewReason {
+pub enum ManualReviewReason {
     /// Its standing is not [`AuthorRelation::FromOwner`].
     Standing(AuthorRelation),
     NewName(Owner),
@@ -93,10 +90,10 @@ struct AutoApproval {
 
 /// The approvals that one machine remembers, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct AutoApprovalLog(Vec<AutoApproval>);
+pub struct AutoApprovalLog(Vec<AutoApproval>);
 
 /// The rule of one voter at one moment.
-pub(crate) struct AutoApprovalRule<'a> {
+pub struct AutoApprovalRule<'a> {
     pub registry: &'a OwnerRegistry,
     pub voter: PublicKey,
     pub now: Timestamp,
@@ -104,7 +101,7 @@ pub(crate) struct AutoApprovalRule<'a> {
 
 impl AutoApprovalRule<'_> {
     /// One decision for each request. Of the requests for one owned name, only the oldest that needs no person is approved.
-    pub(crate) fn decide(
+    pub fn decide(
         &self,
         requests: &[VerifiedRequest],
         approvals: &AutoApprovalLog,
@@ -164,11 +161,7 @@ impl AutoApprovalRule<'_> {
     }
 
     /// Notes that a request is approved now. It counts once, however often that happens.
-    pub(crate) fn record_approval(
-        &self,
-        request: &VerifiedRequest,
-        approvals: &mut AutoApprovalLog,
-    ) {
+    pub fn record_approval(&self, request: &VerifiedRequest, approvals: &mut AutoApprovalLog) {
         if !self.has_approved(request, approvals) {
             approvals.0.extend(
                 self.affected_owned_names(request)
@@ -182,7 +175,7 @@ impl AutoApprovalRule<'_> {
     /// Notes the names whose owners' keys ask to part with them, and returns whether any is new.
     ///
     /// A thief may have such a key, and could withdraw the request. So the note lasts until a person has approved a request.
-    pub(crate) fn record_handovers(
+    pub fn record_handovers(
         &self,
         requests: &[VerifiedRequest],
         approvals: &mut AutoApprovalLog,
@@ -221,7 +214,7 @@ impl AutoApprovalRule<'_> {
     /// Why a request on a successor needs a person because of what happened on the `earlier` page.
     ///
     /// A renewal resets all versions. That must not hide a moderator's change or a reported theft, until the owner's record changes.
-    pub(crate) fn check_predecessor_page(
+    pub fn check_predecessor_page(
         &self,
         earlier: &OwnerRegistry,
         request: &VerifiedRequest,
@@ -407,11 +400,7 @@ fn check_entry(
 }
 
 /// How long a voter leaves it to other moderators to propose a request. Each request has its own order of moderators.
-pub(crate) fn moderator_delay(
-    request: &Id,
-    voter: &PublicKey,
-    moderators: &[PublicKey],
-) -> Duration {
+pub fn moderator_delay(request: &Id, voter: &PublicKey, moderators: &[PublicKey]) -> Duration {
     let rank = |key: &PublicKey| Id::hash(&[request.as_bytes(), key.as_bytes()]);
     let own = rank(voter);
     MODERATOR_TURN_DELAY
@@ -438,11 +427,11 @@ impl AutoApprovalLog {
     }
 
     /// Reads one approval from each line. Damaged lines are skipped.
-    pub(crate) fn parse(text: &str) -> AutoApprovalLog {
+    pub fn parse(text: &str) -> AutoApprovalLog {
         AutoApprovalLog(text.lines().filter_map(AutoApproval::parse).collect())
     }
 
-    pub(crate) fn is_valid_line(line: &str) -> bool {
+    pub fn is_valid_line(line: &str) -> bool {
         AutoApproval::parse(line).is_some()
     }
 }

@@ -1,27 +1,22 @@
 //! Tests of owners on a page of five moderators, of whom two decide.
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    roster_rows, zonefile,
+};
+
 use super::{
     plan::{GrantBatchPlan, GrantedRequest, RequestSkipReason, VerifiedRequest},
     rule::{AutoApprovalDecision, AutoApprovalLog, AutoApprovalRule, ManualReviewReason},
     *,
 };
 use crate::{
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, SetEntry, SetLink},
-        petition::{
-            edit::Edit,
-            request::{self, RequestedEntry},
-        },
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        roster_rows, zonefile,
-    },
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, SetEntry, SetLink},
+    petition::{edit::Edit, request, request::RequestedEntry},
+    statement::{Body, Statement},
 };
 
 const ZOE: u8 = 20;
@@ -68,7 +63,7 @@ impl Club {
         let lines = "shop A 192.0.2.1|www.shop A 192.0.2.1|*.shop A 192.0.2.1|ns.shop NS a.example.|\
                      shop._owners TXT ZOE|eve.users A 192.0.2.2|eve.users._owners TXT EVE|www A 192.0.2.3";
         let admit = |(owner, sets): (Owner, Vec<RecordSet>)| {
-            let sets = crate::page::entry::RecordSets::admit(sets, &owner, &page_name()).unwrap();
+            let sets = djdns_page::entry::RecordSets::admit(sets, &owner, &page_name()).unwrap();
             (owner, sets)
         };
         let roster = roster_rows((0..5).map(|n| (public(n), 1)));

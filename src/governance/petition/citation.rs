@@ -2,8 +2,10 @@
 //!
 //! Petitions are no part of a page, so this is how every voter and the history learn of them. A citation is the voter's claim.
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use super::{Petition, request::PetitionText};
-use crate::{governance::ballot, id::Id, key::PublicKey, limits::REASON_BYTES_MAX};
+use crate::{ballot, limits::REASON_BYTES_MAX};
 
 const CITATION_PREFIX: &str = "request ";
 const REQUESTER_SEPARATOR: &str = " by ";
@@ -17,7 +19,7 @@ const REQUESTER_TEXT_BYTES_MIN: usize = 300;
 
 /// A voter's statement that the operations of a ballot carry out a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RequestCitation {
+pub struct RequestCitation {
     /// The id of the request's first petition.
     pub request: Id,
     pub requester: PublicKey,
@@ -30,7 +32,7 @@ pub(crate) struct RequestCitation {
 
 impl RequestCitation {
     /// Cites a request for a name without an owner, for a person's ballot.
-    pub(crate) fn from_petition(petition: &Petition) -> RequestCitation {
+    pub fn from_petition(petition: &Petition) -> RequestCitation {
         RequestCitation {
             request: petition.id(),
             requester: petition.author(),
@@ -41,7 +43,7 @@ impl RequestCitation {
     }
 
     /// The reason of a ballot: the citation on one line, and then the voter's own reason. Both texts are cut to fit.
-    pub(crate) fn format_ballot_reason(&self, own: &str) -> String {
+    pub fn format_ballot_reason(&self, own: &str) -> String {
         let standing =
             self.from_owner.map_or("", |is| if is { FROM_OWNER_MARK } else { NOT_FROM_OWNER_MARK });
         let rule = if self.by_rule { BY_RULE_MARK } else { "" };
@@ -61,7 +63,7 @@ impl RequestCitation {
     }
 
     /// The citation in a ballot's reason, and the voter's own reason.
-    pub(crate) fn parse_ballot_reason(reason: &str) -> Option<(RequestCitation, &str)> {
+    pub fn parse_ballot_reason(reason: &str) -> Option<(RequestCitation, &str)> {
         let (line, own) = reason.split_once('\n').unwrap_or((reason, ""));
         let (head, words) = line.split_once(": ").unwrap_or((line, ""));
         let (request, rest) =
@@ -81,7 +83,7 @@ impl RequestCitation {
     }
 
     /// A ballot's reason without its citation, or the mark of a co-author.
-    pub(crate) fn strip_from_reason(reason: &str) -> &str {
+    pub fn strip_from_reason(reason: &str) -> &str {
         RequestCitation::parse_ballot_reason(reason)
             .map_or(ballot::strip_reason_marks(reason), |(_, own)| own)
     }
@@ -99,8 +101,9 @@ fn truncate_text(text: &str, bytes: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn citation(words: &str) -> RequestCitation {
         let request = Id::hash(&[b"r"]);

@@ -5,14 +5,14 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use djdns_base::util::collect::CollectTree as _;
+use djdns_page::{
+    delta::find_record_set, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT,
+};
 use serde::{Deserialize, Serialize};
 
 use super::PetitionBody;
-use crate::{
-    limits::REASON_BYTES_MAX,
-    page::{delta::find_record_set, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT},
-    util::collect::CollectTree as _,
-};
+use crate::limits::REASON_BYTES_MAX;
 
 /// Begins the last word of a petition that states its edit.
 const PREFIX: &str = "edit:";
@@ -32,17 +32,17 @@ struct RecordSetEdit {
 }
 
 /// A version of an entry, as a host knows it.
-pub(crate) struct EntryVersion {
+pub struct EntryVersion {
     pub sets: Vec<RecordSet>,
     /// Whether it was written after the petition arrived.
     pub is_later: bool,
 }
 
 impl Edit {
-    pub(crate) const NONE: Edit = Edit(Vec::new());
+    pub const NONE: Edit = Edit(Vec::new());
 
     /// The edit that makes `after` from `before`. With `adds`, a new set is added to a set that appears meanwhile.
-    pub(crate) fn from_diff(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
+    pub fn from_diff(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
         let types: BTreeSet<RecordType> =
             before.iter().chain(after).map(|set| set.rtype).collect_tree();
         let step = |rtype| {
@@ -65,7 +65,7 @@ impl Edit {
     /// One edit for several edits in a row, each with the record sets of its petition. `result` are the record sets after all of them.
     ///
     /// A type that any edit replaces stays replaced. So the result is the same if an earlier edit is granted after all.
-    pub(crate) fn combine(edits: &[(&Edit, &Vec<RecordSet>)], result: &[RecordSet]) -> Edit {
+    pub fn combine(edits: &[(&Edit, &Vec<RecordSet>)], result: &[RecordSet]) -> Edit {
         let mut steps: Vec<RecordSetEdit> = Vec::new();
         for (edit, asked) in edits {
             for step in &edit.0 {
@@ -80,7 +80,7 @@ impl Edit {
     }
 
     /// The present entry with the requested changes. `asked` are the record sets of the petition.
-    pub(crate) fn apply(&self, asked: &[RecordSet], present: &[RecordSet]) -> Vec<RecordSet> {
+    pub fn apply(&self, asked: &[RecordSet], present: &[RecordSet]) -> Vec<RecordSet> {
         let mut sets = present.to_vec();
         for RecordSetEdit { rtype, added, sets_ttl } in &self.0 {
             sets.retain(|set| set.rtype != *rtype);
@@ -109,7 +109,7 @@ impl Edit {
     }
 
     /// The author's message, and the edit if the petition states one.
-    pub(crate) fn split_from_message(asking: &PetitionBody) -> (&str, Option<Edit>) {
+    pub fn split_from_message(asking: &PetitionBody) -> (&str, Option<Edit>) {
         let (message, last) = asking.words.rsplit_once(' ').unwrap_or(("", &asking.words));
         match Edit::parse(last, &asking.sets) {
             Some(edit) => (message, Some(edit)),
@@ -141,7 +141,7 @@ impl Edit {
     ///
     /// The author saw the newest earlier version from which one command leads to `asked`. Returns `None` if the petition
     /// might remove records that its author did not see.
-    pub(crate) fn infer(
+    pub fn infer(
         asked: &[RecordSet],
         versions: impl IntoIterator<Item = EntryVersion>,
         is_complete: impl FnOnce() -> bool,
@@ -245,11 +245,10 @@ impl fmt::Display for Edit {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::RawKey;
+    use djdns_page::{entry::Rdata, name::Owner};
+
     use super::*;
-    use crate::{
-        key::RawKey,
-        page::{entry::Rdata, name::Owner},
-    };
 
     /// Record sets from a text such as `a12 t3/60`: A records 1 and 2, and the TXT record 3 with a TTL of 60.
     fn sets(text: &str) -> Vec<RecordSet> {

@@ -5,24 +5,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use djdns_base::util::quota::Source;
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::quota::SenderQuotas,
+};
+use djdns_page::{
+    codec,
+    codec::{CodecRefusal, tagged},
+    entry::{Rdata, RecordSet},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
     Petition, PetitionRefusal, Refusal,
     request::{PetitionText, RequestKey},
 };
-pub use crate::util::quota::Source;
-use crate::{
-    governance::{operation::Change, statement::Statement},
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::*,
-    page::{
-        codec::{self, CodecRefusal, tagged},
-        entry::{Rdata, RecordSet},
-    },
-    util::quota::SenderQuotas,
-};
+use crate::{limits::*, operation::Change, statement::Statement};
 
 /// The petitions to one page.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -138,7 +138,7 @@ impl Inbox {
     ///
     /// # Errors
     /// [`InboxRefusal`]; nothing has changed then.
-    pub(crate) fn record_proposal(
+    pub fn record_proposal(
         &mut self,
         petition: &Id,
         operation: &Statement,
@@ -186,7 +186,7 @@ impl Inbox {
     }
 
     /// [`Inbox::restore`] for a row whose author may own the name.
-    pub(crate) fn restore_with_ownership(&mut self, row: Row, is_owners: bool) {
+    pub fn restore_with_ownership(&mut self, row: Row, is_owners: bool) {
         self.of_owners.extend(is_owners.then(|| row.petition.id()));
         self.restore(row);
     }
@@ -202,29 +202,29 @@ impl Inbox {
     }
 
     /// Notes that a petition is compared with this version of its entry. Returns whether that is the first time.
-    pub(crate) fn mark_compared_with_version(&mut self, petition: &Id, version: Id) -> bool {
+    pub fn mark_compared_with_version(&mut self, petition: &Id, version: Id) -> bool {
         self.examined.insert(*petition, version) != Some(version)
     }
 
     /// All rows, in no meaningful order.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Row> {
+    pub fn iter(&self) -> impl Iterator<Item = &Row> {
         self.rows.values()
     }
 
     /// The rows of one author, ordered by id.
-    pub(crate) fn rows_by_author(&self, author: PublicKey) -> impl Iterator<Item = &Row> {
+    pub fn rows_by_author(&self, author: PublicKey) -> impl Iterator<Item = &Row> {
         let ids = (author.raw(), Id::ZERO)..=(author.raw(), Id::from_bytes([u8::MAX; 32]));
         self.by_author.range(ids).filter_map(|(_, id)| self.rows.get(id))
     }
 
     /// The rows whose ids start with these hexadecimal digits, ordered by id.
-    pub(crate) fn rows_with_id_prefix(&self, prefix: &str) -> impl Iterator<Item = &Row> {
+    pub fn rows_with_id_prefix(&self, prefix: &str) -> impl Iterator<Item = &Row> {
         let rows = Id::range_for_hex_prefix(prefix).map(|ids| self.rows.range(ids));
         rows.into_iter().flatten().map(|(_, row)| row)
     }
 
     /// Notes that a petition is taken up by an operation, although it was refused or withdrawn.
-    pub(crate) fn overrule_refusal(&mut self, refusal: Refusal, operation: Id) {
+    pub fn overrule_refusal(&mut self, refusal: Refusal, operation: Id) {
         if let Some(row) = self.rows.get_mut(&refusal.petition()) {
             row.verdict = Some(Verdict::TakenUp(operation));
             self.objections.insert(refusal.petition(), refusal);
@@ -232,12 +232,12 @@ impl Inbox {
     }
 
     /// The refusal that an operation has overruled.
-    pub(crate) fn overruled_refusal(&self, petition: &Id) -> Option<&Refusal> {
+    pub fn overruled_refusal(&self, petition: &Id) -> Option<&Refusal> {
         self.objections.get(petition)
     }
 
     /// Each overruled refusal, with its row and the operation.
-    pub(crate) fn overruled_refusals(&self) -> impl Iterator<Item = (&Refusal, &Row, Id)> {
+    pub fn overruled_refusals(&self) -> impl Iterator<Item = (&Refusal, &Row, Id)> {
         self.objections.iter().filter_map(|(id, refusal)| {
             let row = self.rows.get(id)?;
             let Some(Verdict::TakenUp(operation)) = row.verdict else { return None };
@@ -246,13 +246,13 @@ impl Inbox {
     }
 
     /// Replaces a row that had an objection by the row with its lasting verdict.
-    pub(crate) fn resolve_overruled_refusal(&mut self, row: Row) {
+    pub fn resolve_overruled_refusal(&mut self, row: Row) {
         self.objections.remove(&row.petition.id());
         self.restore(row);
     }
 
     /// A value that changes whenever a petition is decided.
-    pub(crate) fn decisions_fingerprint(&self) -> Id {
+    pub fn decisions_fingerprint(&self) -> Id {
         let decided = self.rows.iter().filter(|(_, row)| row.verdict.is_some());
         Id::hash(&decided.map(|(id, _)| &id.as_bytes()[..]).collect::<Vec<&[u8]>>())
     }
@@ -378,11 +378,11 @@ fn exceeds_request_limits(petition: &Petition, waiting: &[&Petition]) -> bool {
 }
 
 impl Row {
-    pub(crate) fn is_waiting(&self, now: u64) -> bool {
+    pub fn is_waiting(&self, now: u64) -> bool {
         self.verdict.is_none() && !self.has_expired(now)
     }
 
-    pub(crate) fn refusal(&self) -> Option<&Refusal> {
+    pub fn refusal(&self) -> Option<&Refusal> {
         match &self.verdict {
             Some(Verdict::Refused(refusal)) => Some(refusal),
             _ => None,

@@ -2,16 +2,18 @@
 //!
 //! So they reach the hosts of a page, wait in their inboxes and are answered like all others.
 
+use djdns_base::{
+    key::{PublicKey, RawKey, Signature},
+    util::folding::fold_lookalikes,
+};
+use djdns_page::name::Owner;
+
 use super::{Petition, PetitionBody};
 use crate::{
-    governance::{
-        operation::{self, NewParticipant, RosterChange},
-        presence::is_name,
-    },
-    key::{PublicKey, RawKey, Signature},
     limits::REASON_BYTES_MAX,
-    page::name::Owner,
-    util::folding::fold_lookalikes,
+    operation,
+    operation::{NewParticipant, RosterChange},
+    presence::is_name,
 };
 
 /// The owner of a petition by which its author asks to take part. It has no records, and the code is among its words.
@@ -32,13 +34,13 @@ pub(crate) fn rejoining_owner() -> Owner {
 }
 
 /// Whether people would take two names for the name of one person.
-pub(crate) fn is_namesake(one: &str, other: &str) -> bool {
+pub fn is_namesake(one: &str, other: &str) -> bool {
     fold_lookalikes(one) == fold_lookalikes(other)
 }
 
 impl Petition {
     /// The key whose place the author asks to take, if this is a [request to join](Petition::joining).
-    pub(crate) fn lost_key(&self) -> Option<PublicKey> {
+    pub fn lost_key(&self) -> Option<PublicKey> {
         let asking = self.asking();
         let (key, _) =
             asking.words.split_once(' ').filter(|_| asking.owner == rejoining_owner())?;
@@ -46,13 +48,13 @@ impl Petition {
     }
 
     /// Whether the petition has the form of a request to join. Unlike [`Petition::joining`], this checks no signature.
-    pub(crate) fn has_joining_form(&self) -> bool {
+    pub fn has_joining_form(&self) -> bool {
         let asking = self.asking();
         asking.sets.is_empty() && (asking.owner == joining_owner() || self.lost_key().is_some())
     }
 
     /// Whether a change of the roster does what this request to join asks for, with any power.
-    pub(crate) fn is_granted_by(&self, change: &RosterChange) -> bool {
+    pub fn is_granted_by(&self, change: &RosterChange) -> bool {
         let author = self.asking().author;
         match (change, self.lost_key()) {
             (RosterChange::Add(new), None) => new.key == author,
@@ -88,7 +90,7 @@ impl JoinPetition {
     }
 
     /// As [`JoinPetition::asking`], for an author who asks to take the place of a lost key.
-    pub(crate) fn build_key_replacement_request(
+    pub fn build_key_replacement_request(
         &self,
         lost: &PublicKey,
         author: RawKey,
@@ -103,14 +105,14 @@ impl JoinPetition {
     }
 
     /// The reason of the proposer's vote on an addition. It brings the name to nodes that never get the request.
-    pub(crate) fn format_vote_reason(name: &str, reason: &str) -> String {
+    pub fn format_vote_reason(name: &str, reason: &str) -> String {
         let colon = if reason.is_empty() { "" } else { ": " };
         let named = format!("{name}{NAME_SUFFIX}{colon}{reason}");
         if is_name(name) && named.len() <= REASON_BYTES_MAX { named } else { reason.to_owned() }
     }
 
     /// The name in a [`JoinPetition::format_vote_reason`].
-    pub(crate) fn parse_name_from_reason(reason: &str) -> Option<&str> {
+    pub fn parse_name_from_reason(reason: &str) -> Option<&str> {
         let first = reason.split(':').next()?;
         first.strip_suffix(NAME_SUFFIX).filter(|name| is_name(name))
     }
@@ -132,8 +134,9 @@ impl JoinPetition {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{id::Id, key::SecretKey};
+
     use super::*;
-    use crate::{id::Id, key::SecretKey};
 
     fn petition(page: Id, edit: impl FnOnce(&mut PetitionBody)) -> Petition {
         let key = SecretKey::from_seed(&[9; 32]);

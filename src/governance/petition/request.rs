@@ -5,22 +5,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, key::SecretKey, util::collect::CollectTree as _};
+use djdns_page::{codec, entry::RecordSet, name::Owner};
+
 use super::{Petition, PetitionBody, PetitionRefusal, edit::Edit};
-use crate::{
-    id::Id,
-    key::SecretKey,
-    page::{codec, entry::RecordSet, name::Owner},
-    util::collect::CollectTree as _,
-};
 
 /// The most names in one request (choice: a site with mail and a few services, and their record of the owner).
-pub(crate) const PARTS_MAX: usize = 16;
+pub const PARTS_MAX: usize = 16;
 
 /// The first word of the message of a request that brings a page in line with its zone file.
-pub(crate) const ZONE_FILE_MARK: &str = "[zone-file]";
+pub const ZONE_FILE_MARK: &str = "[zone-file]";
 
 /// Whether a request with this message comes from a zone file. Its author becomes no owner, and her next such request replaces it.
-pub(crate) fn is_zone_file_message(message: &str) -> bool {
+pub fn is_zone_file_message(message: &str) -> bool {
     message.starts_with(ZONE_FILE_MARK)
 }
 
@@ -29,7 +26,7 @@ const PART_MARKER_PREFIX: &str = "part:";
 
 /// The words of a petition, taken apart.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PetitionText<'a> {
+pub struct PetitionText<'a> {
     /// What the author wrote for the moderators.
     pub message: &'a str,
     /// `None` if the petition is a whole request.
@@ -40,7 +37,7 @@ pub(crate) struct PetitionText<'a> {
 
 /// The place of a petition in a request of several petitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PartMarker {
+pub struct PartMarker {
     /// From 1.
     pub number: usize,
     pub count: usize,
@@ -49,7 +46,7 @@ pub(crate) struct PartMarker {
 
 /// The change of one entry that an author wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RequestedEntry {
+pub struct RequestedEntry {
     pub owner: Owner,
     /// The whole entry after the change.
     pub sets: Vec<RecordSet>,
@@ -58,7 +55,7 @@ pub(crate) struct RequestedEntry {
 
 /// The petitions of one request that are here. `T` is a petition, or a row that holds a petition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PetitionGroup<T> {
+pub struct PetitionGroup<T> {
     /// In the author's order. Never empty.
     pub parts: Vec<T>,
     /// The id of the first of `parts`, under which the request is shown.
@@ -71,14 +68,14 @@ pub(crate) struct PetitionGroup<T> {
 
 /// What the parts of one request have in common, and no other petition has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum RequestKey {
+pub enum RequestKey {
     Single(Id),
     Several { page: Id, author: [u8; 32], created: u64, count: usize, digest: u128 },
 }
 
 impl PetitionText<'_> {
     /// Takes the words of a petition apart. A malformed marker is part of the message.
-    pub(crate) fn parse(asking: &PetitionBody) -> PetitionText<'_> {
+    pub fn parse(asking: &PetitionBody) -> PetitionText<'_> {
         let (rest, edit) = Edit::split_from_message(asking);
         let (message, last) = rest.rsplit_once(' ').unwrap_or(("", rest));
         let part = PartMarker::parse(last).filter(|_| edit.is_some());
@@ -103,7 +100,7 @@ impl PartMarker {
 }
 
 impl RequestKey {
-    pub(crate) fn from_petition(petition: &Petition) -> RequestKey {
+    pub fn from_petition(petition: &Petition) -> RequestKey {
         let PetitionBody { author, created, .. } = petition.asking();
         match PetitionText::parse(petition.asking()).part {
             None => RequestKey::Single(petition.id()),
@@ -121,7 +118,7 @@ impl RequestKey {
 ///
 /// # Errors
 /// If a petition is too large, or the message leaves no space for the markers.
-pub(crate) fn sign_petitions(
+pub fn sign_petitions(
     page: &Id,
     key: &SecretKey,
     created: u64,
@@ -148,7 +145,7 @@ pub(crate) fn sign_petitions(
 }
 
 /// Groups petitions into requests, in the order of each request's earliest item.
-pub(crate) fn group_petitions<T>(
+pub fn group_petitions<T>(
     items: impl IntoIterator<Item = T>,
     petition: impl Fn(&T) -> &Petition,
 ) -> Vec<PetitionGroup<T>> {
@@ -201,8 +198,9 @@ fn hash_parts<'a>(
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::{entry::Rdata, name::Name, record::RecordType};
+
     use super::*;
-    use crate::page::{entry::Rdata, name::Name, record::RecordType};
 
     fn wanted(name: &str, last: u8) -> RequestedEntry {
         let rdata = vec![Rdata([192, 0, 2, last].into())];

@@ -3,12 +3,14 @@
 //! A lock can rest on the prevote of a node that is lost since. Locked nodes accept no other seal, so that prevote has to keep
 //! showing the quorum. It counts for nothing else: no node locks or decides by it.
 
+use djdns_base::{id::Id, key::RawKey};
+
 use super::{
     Electorate, Rounds,
     moved::{CitedQuorum, MovedSeat},
     sum_power_for_value,
 };
-use crate::{governance::seal::Step, id::Id, key::RawKey};
+use crate::seal::Step;
 
 impl Rounds {
     /// Notes the seats whose node is not sealed.
@@ -74,7 +76,7 @@ impl Rounds {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::governance::rounds::Vote;
+    use crate::rounds::Vote;
 
     const SEAL: Id = Id::from_bytes([1; 32]);
     const OLD: u8 = 9;

@@ -1,5 +1,10 @@
 //! Votes and proposals as nodes sign, send and store them (P1, S2, S3).
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{RawKey, SecretKey, Signature},
+};
+use djdns_page::{codec, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -7,12 +12,7 @@ use super::{
     objections::SignedObjection,
     place::{PageHeight, has_valid_signature, message_fingerprint},
 };
-use crate::{
-    governance::seal::{Contents, Seal, Step},
-    id::{Id, Kind},
-    key::{RawKey, SecretKey, Signature},
-    page::{codec, entry::Rdata},
-};
+use crate::seal::{Contents, Seal, Step};
 
 /// A vote of a node. The signature covers `[height, round, step, seal]`, of kind `vote`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -145,7 +145,7 @@ impl RoundMessages {
     }
 
     /// Sets the marks of all messages that the sender has.
-    pub(crate) fn set_marks(&mut self, marks: impl Iterator<Item = u64>) {
+    pub fn set_marks(&mut self, marks: impl Iterator<Item = u64>) {
         self.known = Rdata(marks.flat_map(u64::to_be_bytes).collect());
     }
 }

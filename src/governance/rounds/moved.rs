@@ -1,6 +1,6 @@
 //! Seats that have changed their node since the newest seal, and what that leaves of a cited quorum (S2).
 
-use crate::key::RawKey;
+use djdns_base::key::RawKey;
 
 /// A seat that may have voted through a node that the newest seal does not name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

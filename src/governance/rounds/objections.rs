@@ -6,18 +6,18 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{RawKey, SecretKey, Signature},
+};
+use djdns_page::codec;
 use serde::{Deserialize, Serialize};
 
 use super::{
     Electorate,
     place::{PageHeight, has_valid_signature, message_fingerprint},
 };
-use crate::{
-    governance::operation::Register,
-    id::{Id, Kind},
-    key::{RawKey, SecretKey, Signature},
-    page::codec,
-};
+use crate::operation::Register;
 
 /// Registers in one objection (choice: 1 KiB).
 const REGISTERS_MAX: usize = 32;
@@ -101,8 +101,9 @@ impl Objections {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::{Name, Owner};
+
     use super::*;
-    use crate::page::name::{Name, Owner};
 
     /// S4 refuses: to leave out a register because less power than `T - q + 1` objects to it.
     #[test]

@@ -1,6 +1,6 @@
 //! What the witnesses leave to the replacement of a lost node (S5).
 
-use crate::id::Id;
+use djdns_base::id::Id;
 
 /// The seals for which the replacement of a lost node may vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,11 +1,10 @@
 //! The height that the messages of a consensus are about, and what all of them have in common.
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey, Signature},
 };
+use serde::{Deserialize, Serialize};
 
 /// A height of a page: the messages of one height say nothing about another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,19 +2,20 @@
 
 use std::fmt;
 
-use super::{Electorate, RoundPhase, Rounds, sum_power_for_value};
-use crate::{
-    governance::seal::Step,
+use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
 };
+
+use super::{Electorate, RoundPhase, Rounds, sum_power_for_value};
+use crate::seal::Step;
 
 /// Awaited nodes that a line of the log names (choice: a club).
 const NODES_LOGGED_MAX: usize = 8;
 
 /// The state of the current round.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RoundProgress {
+pub struct RoundProgress {
     /// The share of the prevotes and precommits that a seal needs.
     pub percent: u64,
     pub awaited: AwaitedEvent,
@@ -22,7 +23,7 @@ pub(crate) struct RoundProgress {
 
 /// The event that a round waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum AwaitedEvent {
+pub enum AwaitedEvent {
     /// The proposal of this node, or of a seat without a node. The turn passes on after `until`.
     Proposal { node: Option<RawKey>, until: Option<Timestamp> },
     /// A vote of any of these nodes.
@@ -31,7 +32,7 @@ pub(crate) enum AwaitedEvent {
 
 impl Rounds {
     /// The state of the current round, by the votes that this node has.
-    pub(crate) fn progress(&self, electorate: &Electorate) -> RoundProgress {
+    pub fn progress(&self, electorate: &Electorate) -> RoundProgress {
         let prevotes = self.leading_seal_power(Step::Prevote, electorate);
         let precommits = self.leading_seal_power(Step::Precommit, electorate);
         let has_begun =

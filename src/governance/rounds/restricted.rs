@@ -1,7 +1,9 @@
 //! Restricts the votes of a node that replaces a lost node with 2q - T (S5). The module `witnesses` decides on the permit.
 
+use djdns_base::id::Id;
+
 use super::{Rounds, permit::VotingPermit};
-use crate::{governance::seal::Step, id::Id};
+use crate::seal::Step;
 
 impl Rounds {
     /// Sets the seals for which this node may vote. `None` ends all restrictions.
@@ -30,7 +32,7 @@ impl Rounds {
 
     /// Whether this node has refused a proposal, and cannot propose a seal that both it and the locked nodes sign. `newest_lock` is the
     /// newest precommit for a seal of another node, which may have left since.
-    pub(crate) fn is_blocked(&self, newest_lock: Option<(u32, Id)>) -> bool {
+    pub fn is_blocked(&self, newest_lock: Option<(u32, Id)>) -> bool {
         let may_sign = |(_, seal): (u32, Id)| self.may_sign(seal);
         let can_propose =
             self.valid.is_some_and(may_sign) && self.valid.max(newest_lock).is_some_and(may_sign);

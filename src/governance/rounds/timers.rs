@@ -12,23 +12,23 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    key::RawKey,
+    time::{Tick, Timestamp},
+    util::collect::CollectTree as _,
+};
+
 use super::{
     Electorate, Judgement, RoundPhase, Rounds, sum_power_for_value,
     waiting::{OnlineNodes, StepWait},
 };
-use crate::{
-    governance::seal::Step,
-    key::RawKey,
-    limits::*,
-    time::{Tick, Timestamp},
-    util::collect::CollectTree as _,
-};
+use crate::{limits::*, seal::Step};
 
 impl Rounds {
     /// Notes who is online, and the time in seconds since 1970 (UTC).
     ///
     /// Without this call a node assumes that all nodes are online, and has only the short timers.
-    pub(crate) fn record_online_nodes(
+    pub fn record_online_nodes(
         &mut self,
         online: &OnlineNodes,
         unix: u64,
@@ -52,12 +52,12 @@ impl Rounds {
     }
 
     /// The wait to store, if one has begun.
-    pub(crate) fn current_wait(&self) -> Option<StepWait> {
+    pub fn current_wait(&self) -> Option<StepWait> {
         self.wait
     }
 
     /// Continues in a stored round and wait. The caller recalls the node's own votes first.
-    pub(crate) fn resume(&mut self, round: u32, wait: Option<StepWait>) {
+    pub fn resume(&mut self, round: u32, wait: Option<StepWait>) {
         if round > self.round {
             self.round = round;
             self.phase = RoundPhase::Idle;
@@ -68,7 +68,7 @@ impl Rounds {
     /// Whether the nodes that are online hold a quorum.
     ///
     /// Nodes that have given up on this round count too. They need no more time.
-    pub(crate) fn has_quorum_online(&self, electorate: &Electorate) -> bool {
+    pub fn has_quorum_online(&self, electorate: &Electorate) -> bool {
         let Some(online) = &self.online else { return true };
 
         let voted_nil = [Step::Prevote, Step::Precommit]
@@ -90,7 +90,7 @@ impl Rounds {
     }
 
     /// Whether the node waits for days, and would wait for seconds if it knew that a quorum is online.
-    pub(crate) fn is_stalled(&self, electorate: &Electorate) -> bool {
+    pub fn is_stalled(&self, electorate: &Electorate) -> bool {
         self.can_step_time_out(electorate) && !self.has_quorum_online(electorate)
     }
 

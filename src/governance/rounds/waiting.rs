@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{key::RawKey, time::Timestamp};
 use serde::{Deserialize, Serialize};
-
-use crate::{key::RawKey, time::Timestamp};
 
 /// A node's view of the nodes that are online.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct OnlineNodes {
+pub struct OnlineNodes {
     /// Peers, and nodes whose signatures have just arrived through peers.
     pub nodes: BTreeSet<RawKey>,
     /// Whether the node has peers, and has had time to sync with them.
@@ -19,7 +18,7 @@ pub(crate) struct OnlineNodes {
 
 /// The wait in one step. It lasts across restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct StepWait {
+pub struct StepWait {
     pub round: u32,
     pub phase: u8,
     /// When it began.

@@ -14,10 +14,11 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{id::Id, key::RawKey};
 use serde::{Deserialize, Serialize};
 
 use super::{Vote, permit::VotingPermit};
-use crate::{governance::seal::Step, id::Id, key::RawKey, limits::ROUNDS_KEPT};
+use crate::{limits::ROUNDS_KEPT, seal::Step};
 
 /// The nodes that can be witnesses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,22 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::key::PublicKey;
+use djdns_page::{
+    Page, entry::RecordSet, name::Owner, origin_version, renaming, renaming::OldNameDependency,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    governance::{
-        Governance,
-        operation::{Change, Register, RosterChange},
-        seal::quorum,
-    },
-    key::PublicKey,
-    page::{
-        Page,
-        entry::RecordSet,
-        name::Owner,
-        origin_version,
-        renaming::{self, OldNameDependency},
-    },
+    Governance,
+    operation::{Change, Register, RosterChange},
+    seal::quorum,
 };
 
 /// The most bytes of record data in a comparison (choice: far more than a person reads, and far less than a message).
@@ -32,7 +26,7 @@ pub struct TruncatedList<T> {
 }
 
 impl<T> TruncatedList<T> {
-    pub(crate) fn new(items: impl IntoIterator<Item = T>, limit: usize) -> TruncatedList<T> {
+    pub fn new(items: impl IntoIterator<Item = T>, limit: usize) -> TruncatedList<T> {
         let mut items = items.into_iter();
         let first: Vec<T> = items.by_ref().take(limit).collect();
         let count = first.len() + items.count();
@@ -41,7 +35,7 @@ impl<T> TruncatedList<T> {
     }
 
     /// The number of items that are not listed.
-    pub(crate) fn omitted_count(&self) -> usize {
+    pub fn omitted_count(&self) -> usize {
         self.count.saturating_sub(self.first.len())
     }
 }
@@ -127,7 +121,7 @@ pub struct RecordDifference {
 
 impl SuccessorComparison {
     /// Compares two pages. Each list has at most `limit` items.
-    pub(crate) fn new(old: &Governance, new: &Governance, limit: usize) -> SuccessorComparison {
+    pub fn new(old: &Governance, new: &Governance, limit: usize) -> SuccessorComparison {
         let records = RecordComparison::compare(old, new);
         let old_roster = old.page().roster();
         let new_roster = new.page().roster();
@@ -158,7 +152,7 @@ impl SuccessorComparison {
     }
 
     /// Whether the successor differs in more than its name and the members that it leaves out.
-    pub(crate) fn has_changes(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         self.records.count + self.added.count + self.changed_power.count + self.parameters.len() > 0
             || self.founding.is_some()
     }
@@ -166,7 +160,7 @@ impl SuccessorComparison {
 
 /// The changes of the old page that the successor lacks: the old page has ratified other records for these names, and the
 /// successor has neither changed them nor an open proposal for them.
-pub(crate) fn missed_changes(
+pub fn missed_changes(
     old: &Governance,
     new: &Governance,
     limit: usize,
@@ -183,7 +177,7 @@ pub(crate) fn missed_changes(
 }
 
 /// The founders of the successor whom the old page lacks. The successor still has them, and no open proposal to remove them.
-pub(crate) fn missed_removals(old: &Governance, new: &Governance) -> Vec<PublicKey> {
+pub fn missed_removals(old: &Governance, new: &Governance) -> Vec<PublicKey> {
     let founders = new.page().genesis().roster().iter().map(|(key, _)| *key);
     let mut members: Vec<PublicKey> = founders
         .filter(|key| {

@@ -5,21 +5,20 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
+use djdns_page::genesis::Parameters;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    governance::{presence::Presence, seal::quorum, seat_table::EndorsedPage},
-    id::Id,
-    key::PublicKey,
     limits::{LAST_SEEN_UPTIME_MIN, NODE_LOST_AFTER},
-    page::genesis::Parameters,
-    time::Timestamp,
-    util::sort::CompactSort as _,
+    presence::Presence,
+    seal::quorum,
+    seat_table::EndorsedPage,
 };
 
 /// The last signatures for one seat of the old page.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct SeatSignatures {
+pub struct SeatSignatures {
     power: u32,
     /// The successor that the participant endorses.
     successor: Option<Id>,
@@ -33,7 +32,7 @@ pub(crate) struct SeatSignatures {
 
 /// The last signatures on the old page, as far as this machine knows them.
 #[derive(Clone, Debug)]
-pub(crate) struct LastPageSignatures {
+pub struct LastPageSignatures {
     /// A light copy may lack seats. Their power counts as heard.
     pub seats: Vec<SeatSignatures>,
     pub total_power: u64,
@@ -44,7 +43,7 @@ pub(crate) struct LastPageSignatures {
 
 /// How long this machine has looked for the page's nodes since it started or woke up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum PeerSearchStage {
+pub enum PeerSearchStage {
     Begun,
     /// The first peers have responded.
     Settled,
@@ -54,7 +53,7 @@ pub(crate) enum PeerSearchStage {
 
 /// What this machine could hear of the old page.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LocalContactState {
+pub struct LocalContactState {
     /// When it last had a peer of the page. `None` if that is not known.
     pub contact: Option<Timestamp>,
     pub search: PeerSearchStage,
@@ -94,7 +93,7 @@ struct BackingPower {
 
 /// How a successor is shown to a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum SuccessorSupport {
+pub enum SuccessorSupport {
     /// Its endorsers hold Track 2's power.
     Quorum,
     /// The old page has lacked a quorum for a week, and the endorsers hold most of the power that is still heard.
@@ -107,7 +106,7 @@ pub(crate) enum SuccessorSupport {
 
 /// Why a successor is not offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum NotOfferedReason {
+pub enum NotOfferedReason {
     /// The other participants who are still heard hold at least as much power.
     NoMajority,
     /// The old page has had a quorum in the last week.
@@ -119,7 +118,7 @@ pub(crate) enum NotOfferedReason {
 impl SeatSignatures {
     /// `presences` are the sealed presence and a newer presence, in that order. `last_signed` is the time of a node's last
     /// attestation or commit, and `presence_of` finds a participant's newest presence.
-    pub(crate) fn new<'p>(
+    pub fn new<'p>(
         power: u32,
         presences: impl IntoIterator<Item = &'p Presence>,
         last_signed: impl Fn(&PublicKey) -> Timestamp,
@@ -147,7 +146,7 @@ impl SeatSignatures {
     }
 
     /// Adds the time of the participant's last ballot.
-    pub(crate) fn with_ballot(self, signed: Timestamp) -> SeatSignatures {
+    pub fn with_ballot(self, signed: Timestamp) -> SeatSignatures {
         SeatSignatures { by_participant: self.by_participant.max(signed), ..self }
     }
 }
@@ -155,7 +154,7 @@ impl SeatSignatures {
 /// The successor that a lender's delegate endorses, if the seat is on the delegate's machine.
 ///
 /// Any participant can name any node, so only the lender's own mark says whose the seat is.
-pub(crate) fn borrowers_successor<'p>(
+pub fn borrowers_successor<'p>(
     lender: &Presence,
     presence_of: impl Fn(&PublicKey) -> Option<&'p Presence>,
 ) -> Option<Id> {
@@ -165,11 +164,7 @@ pub(crate) fn borrowers_successor<'p>(
 
 impl LastPageSignatures {
     /// Who was heard in the week before the last contact.
-    pub(crate) fn measure_activity(
-        &self,
-        listener: LocalContactState,
-        now: Timestamp,
-    ) -> MemberActivity {
+    pub fn measure_activity(&self, listener: LocalContactState, now: Timestamp) -> MemberActivity {
         let times = self.seats.iter().flat_map(|seat| [Some(seat.by_participant), seat.by_node]);
         let times = times.chain([Some(self.sealed), listener.contact]).flatten();
         let end = times.filter(|time| *time <= now).max().unwrap_or_default();
@@ -222,7 +217,7 @@ impl LastPageSignatures {
 
 impl MemberActivity {
     /// For a page of which no signature is known. All of its power counts as heard.
-    pub(crate) fn unknown(total_power: u64, parameters: &Parameters) -> MemberActivity {
+    pub fn unknown(total_power: u64, parameters: &Parameters) -> MemberActivity {
         let parameters = parameters.clone();
         let none = LastPageSignatures {
             seats: Vec::new(),
@@ -238,24 +233,24 @@ impl MemberActivity {
     }
 
     /// For a light copy whose seal is fresh (T6). Track 1's power has signed within a day, whatever a response has left out.
-    pub(crate) fn with_fresh_seal(self) -> MemberActivity {
+    pub fn with_fresh_seal(self) -> MemberActivity {
         let heard_power = self.heard_power.max(self.track1_power);
         MemberActivity { heard_power, has_lacked_quorum: false, ..self }
     }
 
     /// The borrowed power that counts for the endorsers of a successor.
-    pub(crate) fn borrowed_power(&self, successor: Id) -> u64 {
+    pub fn borrowed_power(&self, successor: Id) -> u64 {
         let borrowed = self.borrowed.filter(|borrowed| borrowed.successor == successor);
         borrowed.map_or(0, |borrowed| borrowed.power)
     }
 
     /// Whether the endorsers of a successor hold most of the heard power, with the seats that they have borrowed.
-    pub(crate) fn has_majority(&self, successor: Id, power: u64) -> bool {
+    pub fn has_majority(&self, successor: Id, power: u64) -> bool {
         power + self.borrowed_power(successor) > self.heard_power / 2
     }
 
     /// Orders successors for a reader, so that a few ordinary members cannot hide the successor of the delegates.
-    pub(crate) fn rank(&self, mut successors: Vec<EndorsedPage>) -> Vec<EndorsedPage> {
+    pub fn rank(&self, mut successors: Vec<EndorsedPage>) -> Vec<EndorsedPage> {
         successors.order_by_key(|new| {
             (!self.has_majority(new.page, new.power), Reverse(new.power), new.page)
         });
@@ -263,7 +258,7 @@ impl MemberActivity {
     }
 
     /// The support of a successor whose endorsers hold this power of their own.
-    pub(crate) fn classify_support(&self, successor: Id, power: u64) -> SuccessorSupport {
+    pub fn classify_support(&self, successor: Id, power: u64) -> SuccessorSupport {
         if power >= self.track2_power {
             return SuccessorSupport::Quorum;
         }
@@ -294,7 +289,7 @@ impl MemberActivity {
 
 impl PeerSearchStage {
     /// `awake`: the time since the start or the last sleep. `has_listened`: as for lost nodes (S8).
-    pub(crate) fn from_uptime(awake: Duration, has_listened: bool) -> PeerSearchStage {
+    pub fn from_uptime(awake: Duration, has_listened: bool) -> PeerSearchStage {
         if awake >= LAST_SEEN_UPTIME_MIN {
             PeerSearchStage::Complete
         } else if has_listened {
@@ -307,7 +302,7 @@ impl PeerSearchStage {
 
 impl SuccessorSupport {
     /// Whether a reader can follow in one step.
-    pub(crate) fn is_offered(self) -> bool {
+    pub fn is_offered(self) -> bool {
         matches!(self, SuccessorSupport::Quorum | SuccessorSupport::Remaining)
     }
 }

@@ -1,7 +1,8 @@
 //! Tests of the endorsement as an entry of a presence.
 
+use djdns_base::key::SecretKey;
+
 use super::*;
-use crate::key::SecretKey;
 
 fn key(n: u8) -> SecretKey {
     SecretKey::from_seed(&[n; 32])

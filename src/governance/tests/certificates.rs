@@ -1,14 +1,13 @@
 //! Tests of certificates: commits that prove a seal, and every fault of them.
 
+use djdns_base::key::RawKey;
+use djdns_page::entry::Rdata;
+
 use super::{sealing::*, *};
 use crate::{
-    governance::{
-        presence::Presence,
-        seal::{Certificate, CertificateRefusal::*, *},
-        sealing::{SealProposal, SealRefusal},
-    },
-    key::RawKey,
-    page::entry::Rdata,
+    presence::Presence,
+    seal::{Certificate, CertificateRefusal::*, *},
+    sealing::{SealProposal, SealRefusal},
 };
 
 fn other() -> SecretKey {
@@ -101,7 +100,7 @@ fn a_certificate_is_refused_for_what_is_wrong_with_it() {
         check(vec![Commit { signature, ..whole.clone() }], Some(Signature(host)));
     }
     let weak = Commit { node: RawKey([0; 32]), ..whole };
-    check(vec![weak], Some(Key(crate::key::KeyRefusal::Weak)));
+    check(vec![weak], Some(Key(djdns_base::key::KeyRefusal::Weak)));
 }
 
 /// S1 accepts: a commit without seats, for all that presences show.

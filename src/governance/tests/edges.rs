@@ -1,14 +1,13 @@
 //! Tests of edge cases of the governance rules.
 
+use djdns_page::entry::RecordSet;
+
 use super::{sealing::*, *};
 use crate::{
-    governance::{
-        history::Outcome,
-        presence::Presence,
-        seal::{Contents, Seal},
-        sealing::SealRefusal,
-    },
-    page::entry::RecordSet,
+    history::Outcome,
+    presence::Presence,
+    seal::{Contents, Seal},
+    sealing::SealRefusal,
 };
 
 fn evidence(page: &Governance) -> usize {
@@ -405,8 +404,8 @@ fn signed_otherwise(statement: &Statement, author: u8) -> Statement {
     secret.hash_prefix[0] ^= 1;
     let public = SigningKey::from_bytes(&seed).verifying_key();
     let signature = hazmat::raw_sign::<sha2::Sha512>(&secret, &message, &public);
-    envelope.signature = crate::key::Signature(signature.to_bytes());
-    Statement::admit(&crate::page::codec::encode(&envelope)).unwrap()
+    envelope.signature = djdns_base::key::Signature(signature.to_bytes());
+    Statement::admit(&djdns_page::codec::encode(&envelope)).unwrap()
 }
 
 /// P3 accepts: copies that got one presence with two signatures, in any order, agree.

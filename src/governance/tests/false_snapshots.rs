@@ -1,16 +1,15 @@
 //! Tests of snapshots that are false although their hashes and certificates are valid (N5).
 
+use djdns_page::{Changes, entry::Rdata};
+
 use super::{
     sealing::{hosted, node, presence, sealed},
     *,
 };
 use crate::{
-    governance::{
-        chain::{ChainProof, TrustedSeal},
-        seal::{Contents, Seal, Step},
-        snapshot::{JumpRefusal, Snapshot, Window, WindowRefusal},
-    },
-    page::{Changes, entry::Rdata},
+    chain::{ChainProof, TrustedSeal},
+    seal::{Contents, Seal, Step},
+    snapshot::{JumpRefusal, Snapshot, Window, WindowRefusal},
 };
 
 /// A snapshot at height 1, in which a dishonest quorum has signed these changes of the state.

@@ -6,7 +6,7 @@ use super::{
     sealing::{pass, presence, sealed},
     *,
 };
-use crate::governance::{
+use crate::{
     height::{Clocks, OpenHeight},
     rounds::{Vote, messages::SignedVote},
     seal::{SealRecord, Step},

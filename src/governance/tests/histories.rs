@@ -5,16 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::key::RawKey;
+use djdns_page::codec::fields::{FieldReader, FieldWriter};
 use proptest::{strategy::ValueTree, test_runner::TestRunner};
 
 use super::{sealing::node, *};
 use crate::{
-    governance::{
-        chain::certificate_chain::CertificateChain, history::Outcome, presence::Presence,
-        seal::SealRecord,
-    },
-    key::RawKey,
-    page::codec::fields::{FieldReader, FieldWriter},
+    chain::certificate_chain::CertificateChain, history::Outcome, presence::Presence,
+    seal::SealRecord,
 };
 
 mod jumps;

@@ -1,7 +1,7 @@
 //! Invariants of a page after every statement and every seal.
 
 use super::*;
-use crate::governance::lending::Lending;
+use crate::lending::Lending;
 
 /// Checks all of them.
 pub(super) fn invariants(page: &Governance) {

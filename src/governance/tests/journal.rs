@@ -5,16 +5,14 @@ use super::{
     *,
 };
 use crate::{
-    governance::{
-        height::{Clocks, OpenHeight},
-        rounds::{
-            RoundProposal, Vote,
-            messages::{RoundMessages, SignedProposal, SignedVote, Value},
-            place::PageHeight,
-        },
-        seal::Step,
-    },
+    height::{Clocks, OpenHeight},
     limits::ROUNDS_KEPT,
+    rounds::{
+        RoundProposal, Vote,
+        messages::{RoundMessages, SignedProposal, SignedVote, Value},
+        place::PageHeight,
+    },
+    seal::Step,
 };
 
 const CLOCKS: Clocks = Clocks { unix: 1000, ticks: 0 };

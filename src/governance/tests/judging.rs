@@ -1,12 +1,11 @@
 //! Tests of other hosts' proposals: votes for valid ones, and every reason against one.
 
+use djdns_page::entry::{Rdata, RecordSet};
+
 use super::{sealing::*, *};
 use crate::{
-    governance::{
-        seal::{Contents, Seal},
-        sealing::SealRefusal::{self, self as R},
-    },
-    page::entry::{Rdata, RecordSet},
+    seal::{Contents, Seal},
+    sealing::{SealRefusal, SealRefusal as R},
 };
 
 /// A page with two changes of `brick`, the second based on the first.

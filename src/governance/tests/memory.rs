@@ -4,7 +4,7 @@ use super::{
     sealing::{hosted, pass, sealed},
     *,
 };
-use crate::governance::{seal::Seal, seal_date::OperationAgeSource, sealing::Unready};
+use crate::{seal::Seal, seal_date::OperationAgeSource, sealing::Unready};
 
 const DAY: u64 = 24 * 3600;
 

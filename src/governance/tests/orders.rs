@@ -1,7 +1,7 @@
 //! Tests of Track 2: changes of participants, parameters and subpages.
 
 use super::{sealing::*, *};
-use crate::governance::{history::Outcome, solo::NotAlone};
+use crate::{history::Outcome, solo::NotAlone};
 
 fn order(page: &Governance, author: u8, slot: u32, change: RosterChange) -> Statement {
     let parent = page.version(&Register::Roster);
@@ -238,7 +238,7 @@ fn a_handover_waits_for_the_nodes_of_all_friends() {
     let handover = order(&page, 0, 0, power(0, 1));
     pass(&mut page, &handover, &[0, 1]);
     assert_eq!(state(&page, &handover.id()), State::Passed);
-    assert_eq!(page.check_ready(300), Err(crate::governance::sealing::Unready::Nothing));
+    assert_eq!(page.check_ready(300), Err(crate::sealing::Unready::Nothing));
     assert_eq!(
         page.find_chain_for_replay(&Register::Roster),
         [handover.id()],

@@ -1,10 +1,12 @@
 //! Tests of presences: absences, lent power, and sealing nodes.
 
+use djdns_base::key::RawKey;
+
 use super::{
     sealing::{hosted, node, pass, sealed, vote},
     *,
 };
-use crate::{governance::presence::Presence, key::RawKey};
+use crate::presence::Presence;
 
 fn raw(who: u8) -> RawKey {
     key(who).public().raw()

@@ -4,7 +4,7 @@ use super::{
     heights::{friends, own},
     *,
 };
-use crate::governance::{
+use crate::{
     height::{Clocks, OpenHeight},
     rounds::{
         RoundProposal, Vote,

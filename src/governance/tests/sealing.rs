@@ -2,7 +2,7 @@
 //! timing.
 
 use super::*;
-use crate::governance::{
+use crate::{
     history::Outcome,
     presence::Presence,
     seal::SealRecord,

@@ -4,7 +4,7 @@ use super::{
     sealing::{hosted, node, pass, presence, sealed},
     *,
 };
-use crate::governance::history::Outcome;
+use crate::history::Outcome;
 
 /// Alice's operation based on a change that lost, and her next one in the same slot.
 fn next_in_a_slot() -> (Governance, Governance, Statement, Statement) {

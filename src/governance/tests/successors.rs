@@ -4,9 +4,7 @@ use super::{
     sealing::{hosted, pass, presence, sealed},
     *,
 };
-use crate::governance::successors::comparison::{
-    SuccessorComparison, missed_changes, missed_removals,
-};
+use crate::successors::comparison::{SuccessorComparison, missed_changes, missed_removals};
 
 fn endorse(page: &mut Governance, who: u8, successor: Id, node: u8) {
     let endorsed = presence(page, who, |presence| {

@@ -10,6 +10,9 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_os::runtime;
+use djdns_sync::introduction::ConnectionPath;
 use futures_util::{FutureExt, Stream, StreamExt, future::ready, stream};
 use quinn::{Connection, Endpoint};
 use tokio::time::{sleep, timeout};
@@ -21,20 +24,14 @@ use super::{
     wire,
 };
 use crate::{
-    key::PublicKey,
+    Network, NetworkState, Peer,
+    connection::PeerConnection,
+    connection_limits::HandshakeVerdict,
+    fault::{CloseCode, close_with_code},
+    handshake,
+    handshake::RelayOrigin,
     limits::*,
-    network::{
-        Network, NetworkState, Peer,
-        connection::PeerConnection,
-        connection_limits::HandshakeVerdict,
-        fault::{CloseCode, close_with_code},
-        handshake::{self, RelayOrigin},
-        tls,
-    },
-    runtime,
-    sync::introduction::ConnectionPath,
-    time::Tick,
-    util::mutex::lock,
+    tls,
 };
 
 /// A lock for each node that is being called, since all calls to a node share one route.
@@ -60,7 +57,7 @@ impl RelayPath {
 
 impl Network {
     /// Connects to a node through a peer that is directly connected to it. Returns the existing connection, if there is one.
-    pub(crate) async fn connect_relayed(&self, key: PublicKey) -> Option<Peer> {
+    pub async fn connect_relayed(&self, key: PublicKey) -> Option<Peer> {
         let shared = &self.0;
         let call = shared.relaying.calls.lock_for(key);
         let _turn = call.lock().await;
@@ -105,13 +102,13 @@ impl Network {
     }
 
     /// The endpoint and address for another connection with a relayed peer, through the same relay (W4).
-    pub(crate) fn relayed_endpoint_for(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
+    pub fn relayed_endpoint_for(&self, key: &PublicKey) -> Option<(&Endpoint, SocketAddr)> {
         let (address, _) = self.0.relaying.switch.route_via_relay(self.relay_of(key)?, key)?;
         Some((&self.0.relaying.endpoint, address))
     }
 
     /// Checks and replaces the relay of a service connection, as for an N1 connection.
-    pub(crate) fn supervise_service_connection(
+    pub fn supervise_service_connection(
         &self,
         connection: Connection,
         key: PublicKey,
@@ -242,7 +239,7 @@ impl NetworkState {
     }
 
     /// Accepts relayed connections until the network is closed. Handshakes count for the address of the relay (N6).
-    pub(in crate::network) async fn accept_relayed(self: Arc<NetworkState>) {
+    pub(crate) async fn accept_relayed(self: Arc<NetworkState>) {
         while let Some(incoming) = self.relaying.endpoint.accept().await {
             let path = self.relaying.switch.path_for_address(incoming.remote_address());
             let Some(path) = path.filter(|path| path.end == wire::ConnectionSide::Caller) else {
@@ -270,10 +267,7 @@ impl NetworkState {
     }
 
     /// Starts what an accepted connection needs: a direct one carries packets, and a relayed one is checked.
-    pub(in crate::network) fn start_relay_tasks(
-        self: &Arc<NetworkState>,
-        live: &Arc<PeerConnection>,
-    ) {
+    pub(crate) fn start_relay_tasks(self: &Arc<NetworkState>, live: &Arc<PeerConnection>) {
         let connection = live.connection.clone();
         let Peer { key, outbound, .. } = live.peer.clone();
         if !live.peer.is_relayed() {
@@ -288,11 +282,7 @@ impl NetworkState {
     }
 
     /// Answers a request to relay. `None`: it is another request.
-    pub(in crate::network) fn answer_relay_request(
-        &self,
-        peer: &Peer,
-        request: &[u8],
-    ) -> Option<Vec<u8>> {
+    pub(crate) fn answer_relay_request(&self, peer: &Peer, request: &[u8]) -> Option<Vec<u8>> {
         let to = wire::read_request(request)?;
         Some(wire::write_answer(
             !peer.is_relayed() && self.relaying.switch.accept_relay_request(&peer.key, to),
@@ -300,8 +290,8 @@ impl NetworkState {
     }
 
     /// The current address of a peer.
-    pub(crate) fn peer_address(&self, live: &PeerConnection) -> SocketAddr {
-        let address = crate::network::unmap_ipv4_address(live.connection.remote_address());
+    pub fn peer_address(&self, live: &PeerConnection) -> SocketAddr {
+        let address = crate::unmap_ipv4_address(live.connection.remote_address());
         match live.peer.is_relayed() {
             true => self
                 .relaying
@@ -316,7 +306,7 @@ impl NetworkState {
     }
 
     /// Closes all relayed connections, while the connections with their relays still carry packets.
-    pub(in crate::network) async fn close_relayed_connections(&self, why: &str) {
+    pub(crate) async fn close_relayed_connections(&self, why: &str) {
         let endpoint = &self.relaying.endpoint;
         let relayed =
             self.table.all_connections().into_iter().filter(|live| live.peer.is_relayed());

@@ -9,7 +9,7 @@ use crate::limits::RELAY_PACKET_BYTES;
 const SEPARATOR: u8 = 0xfe;
 
 /// Each message that a row of datagrams completes is within the limit, and can be forwarded whole and in halves.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     if let Some(key) = wire::read_request(bytes) {
         assert!(bytes.ends_with(&key));
     }
@@ -28,8 +28,7 @@ pub(crate) fn run(bytes: &[u8]) {
     }
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     let kind = wire::RelayMessageKind::Forward(wire::ConnectionSide::Callee);
     let message = wire::RelayMessage { kind, key: [3; 32], packet: Bytes::from_static(b"packet") };
     let joined = |bytes_max| {
@@ -37,6 +36,6 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
             message.to_datagrams(bytes_max, 1).into_iter().flatten().collect();
         datagrams.join(&SEPARATOR)
     };
-    let key = crate::key::SecretKey::from_seed(&[1; 32]).public();
+    let key = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
     vec![joined(0), joined(usize::MAX), wire::write_request(&key)]
 }

@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use crate::{limits::*, time::Tick};
+use djdns_base::time::Tick;
+
+use crate::limits::*;
 
 /// The counters of a relayed connection at one moment.
 #[derive(Clone, Copy, Debug, Default)]

@@ -10,16 +10,17 @@
 
 use std::collections::BTreeMap;
 
-use super::wire::UncheckedNodeKey;
-use crate::{
-    limits::*,
+use djdns_base::{
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
 
+use super::wire::UncheckedNodeKey;
+use crate::limits::*;
+
 /// How many bytes a relay forwards. 0: no limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RelayLimits {
+pub struct RelayLimits {
     /// Per second, between nodes of its own pages: in total, and for one pair.
     pub rate: u64,
     pub pair_rate: u64,
@@ -32,7 +33,7 @@ pub(crate) struct RelayLimits {
 
 /// The traffic that a relay has forwarded since its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct RelayStats {
+pub struct RelayStats {
     /// Pairs for which it forwards now.
     pub pairs: usize,
     pub own_bytes: u64,

@@ -10,13 +10,10 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{key::PublicKey, time::Tick};
 
 use super::wire::{ConnectionSide, UncheckedNodeKey};
-use crate::{
-    key::PublicKey,
-    limits::{RELAY_CALLERS_MAX, RELAY_ROUTE_EXPIRY, RELAY_STRANGER_CALLERS_MAX},
-    time::Tick,
-};
+use crate::limits::{RELAY_CALLERS_MAX, RELAY_ROUTE_EXPIRY, RELAY_STRANGER_CALLERS_MAX};
 
 /// The address of the endpoint. All addresses are of the discard prefix (RFC 6666), which leads to no machine.
 pub(super) const ENDPOINT_ADDRESS: SocketAddr = virtual_address(0);
@@ -137,8 +134,9 @@ impl RelayRouteTable {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn path(relay: u8, peer: u8, is_own: bool) -> RelayPath {
         let relay = SecretKey::from_seed(&[relay; 32]).public();

@@ -14,6 +14,13 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    time::{MonotonicClock, Tick},
+    util::{mutex::lock, sort::CompactSort as _},
+};
+use djdns_os::runtime;
+use djdns_sync::introduction::ConnectionPath;
 use quinn::{
     AsyncUdpSocket, Connection, UdpPoller,
     udp::{RecvMeta, Transmit},
@@ -27,13 +34,8 @@ use super::{
     wire::{ConnectionSide, DatagramReassembler, RelayMessage, RelayMessageKind, UncheckedNodeKey},
 };
 use crate::{
-    key::{PublicKey, RawKey},
+    Peer,
     limits::{RELAY_CHECK_INTERVAL, RELAY_INBOX_PACKETS},
-    network::Peer,
-    runtime,
-    sync::introduction::ConnectionPath,
-    time::{MonotonicClock, Tick},
-    util::{mutex::lock, sort::CompactSort as _},
 };
 
 pub(super) struct RelaySwitch {

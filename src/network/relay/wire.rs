@@ -9,13 +9,11 @@
 //! ```
 
 use bytes::Bytes;
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_page::{codec, codec::tagged};
+use djdns_sync::request_kind::RequestKind;
 
-use crate::{
-    key::{PublicKey, RawKey},
-    limits::RELAY_PACKET_BYTES,
-    page::codec::{self, tagged},
-    sync::request_kind::RequestKind,
-};
+use crate::limits::RELAY_PACKET_BYTES;
 
 /// A node key that is not checked: checking takes longer than forwarding a packet.
 pub(super) type UncheckedNodeKey = [u8; 32];
@@ -137,8 +135,9 @@ impl DatagramReassembler {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn message(kind: RelayMessageKind, bytes: usize) -> RelayMessage {
         RelayMessage { kind, key: [7; 32], packet: (0..bytes).map(|n| n as u8).collect() }

@@ -9,17 +9,22 @@ use std::{
 };
 
 use anyhow::{Context as _, bail};
+use djdns_base::util::crypto_provider::crypto_provider;
+use djdns_beacon::{scope::is_global, web_address::WebAddress};
+use djdns_os::root_certificates;
 use futures_util::future::select_ok;
 use http::{Request, StatusCode, Uri, header};
 use hyper::client::conn::http1;
-use hyper_util::client::{
-    legacy::connect::{
-        HttpConnector,
-        proxy::{SocksV5, Tunnel},
+use hyper_util::{
+    client::{
+        legacy::connect::{
+            HttpConnector,
+            proxy::{SocksV5, Tunnel},
+        },
+        proxy::matcher::{Intercept, Matcher},
     },
-    proxy::matcher::{Intercept, Matcher},
+    rt::TokioIo,
 };
-use hyper_util::rt::TokioIo;
 use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
 use serde::Deserialize;
 use tokio::{
@@ -32,12 +37,7 @@ use tokio_websockets::ClientBuilder;
 use tower_service::Service as _;
 
 use super::{StreamIo, WebSocket, compute_websocket_accept, websocket_limits};
-use crate::{
-    beacon::{scope::is_global, web_address::WebAddress},
-    limits::*,
-    os::root_certificates,
-    util::crypto_provider::crypto_provider,
-};
+use crate::limits::*;
 
 /// The head start of a proxy (choice). A laptop keeps its setting where the proxy does not exist.
 const PROXY_HEAD_START: Duration = Duration::from_secs(3);
@@ -47,7 +47,7 @@ const PROXY_FORMS_HINT: &str = "a proxy is written as http://HOST:PORT or socks5
 /// The URL of a proxy. It is displayed without its credentials.
 #[derive(Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct ProxyUrl(String);
+pub struct ProxyUrl(String);
 
 impl ProxyUrl {
     fn intercept(&self, to: &Uri) -> Option<Intercept> {
@@ -85,7 +85,7 @@ impl fmt::Debug for ProxyUrl {
 }
 
 /// One attempt to open a stream.
-pub(crate) struct WebSocketDialer {
+pub struct WebSocketDialer {
     pub address: WebAddress,
     /// A stranger's address must not lead into a private network.
     pub is_of_stranger: bool,

@@ -10,16 +10,17 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::util::mutex::lock;
+use djdns_beacon::scope::rate_limit_subnet;
+use djdns_os::open_files;
+use djdns_sync::introduction::STREAM_PORT;
 use quinn::{
     AsyncUdpSocket, UdpPoller,
     udp::{RecvMeta, Transmit},
 };
 use tokio::sync::mpsc;
 
-use crate::{
-    beacon::scope::rate_limit_subnet, limits::*, network::unmap_ipv4_address, os::open_files,
-    sync::introduction::STREAM_PORT, util::mutex::lock,
-};
+use crate::{limits::*, unmap_ipv4_address};
 
 /// All addresses are of the discard prefix (RFC 6666), which leads to no machine.
 pub(super) const ENDPOINT_ADDRESS: SocketAddr = virtual_address(0);
@@ -29,7 +30,7 @@ const fn virtual_address(number: u64) -> SocketAddr {
 }
 
 #[derive(Debug)]
-pub(in crate::network) struct StreamSocket {
+pub(crate) struct StreamSocket {
     streams: Mutex<OpenStreams>,
     inbox: Mutex<mpsc::Receiver<(SocketAddr, Bytes)>>,
     to_inbox: mpsc::Sender<(SocketAddr, Bytes)>,

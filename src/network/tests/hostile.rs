@@ -4,6 +4,7 @@
 
 use std::sync::atomic::Ordering;
 
+use djdns_base::{time::MonotonicClock, util::crypto_provider::crypto_provider};
 use quinn::{Connection, Endpoint, RecvStream, SendStream, TransportConfig};
 use rustls::{
     pki_types::{CertificateDer, PrivateKeyDer},
@@ -16,9 +17,7 @@ use crate::{
         NETWORK_ANSWER_BYTES_USUAL, NETWORK_ANSWERS_BYTES, NETWORK_ANSWERS_BYTES_PER_PEER,
         NETWORK_NOT_UNDERSTOOD_MAX,
     },
-    network::wire::{AnswerHead, Fault, NOTICE_STREAM_MARKER, NoticeHead, RequestHead, Status},
-    time::MonotonicClock,
-    util::crypto_provider::crypto_provider,
+    wire::{AnswerHead, Fault, NOTICE_STREAM_MARKER, NoticeHead, RequestHead, Status},
 };
 
 /// A QUIC server with another ALPN protocol.

@@ -5,28 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::{net::UdpSocket, time::sleep};
 
 use super::*;
-use crate::network::relay::RelayLimits;
-
-const UNLIMITED: RelayLimits = RelayLimits {
-    rate: 0,
-    pair_rate: 0,
-    stranger_rate: 0,
-    stranger_pair_rate: 0,
-    stranger_daily: 0,
-};
-
-/// A relay that these nodes are connected to.
-pub(super) async fn relay(n: u8, of: &[&Node]) -> Node {
-    let mut relay = node(n);
-    relay.network.set_relay_limits(Some(UNLIMITED));
-    for node in of {
-        node.connect(&relay).await;
-        relay.joined().await;
-        // The relay has started the connection once it answers.
-        node.ask(&relay.key, b"e", 0).await.unwrap();
-    }
-    relay
-}
+use crate::relay::RelayLimits;
 
 impl Node {
     async fn connect_relayed(&self, to: &Node) -> Option<Peer> {

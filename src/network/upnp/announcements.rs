@@ -12,19 +12,19 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    time::{MonotonicClock, Tick},
+    util::rate_limiter::{Rate, RateLimiter},
+};
+use djdns_os::{platform::Platform, sockets, udp};
 use socket2::{Domain, Socket, Type};
 use tokio::{net::UdpSocket, time::sleep};
 
 use super::{SSDP_GROUP, SSDP_PORT, pcp};
-use crate::{
-    id::Id,
-    limits::{
-        ANNOUNCEMENT_BURST_WINDOW, ANNOUNCEMENT_PAUSE, ANNOUNCEMENT_RENEWALS_BURST,
-        ANNOUNCEMENT_RENEWALS_INTERVAL, ANNOUNCEMENTS_KEPT_MAX,
-    },
-    os::{platform::Platform, sockets, udp},
-    time::{MonotonicClock, Tick},
-    util::rate_limiter::{Rate, RateLimiter},
+use crate::limits::{
+    ANNOUNCEMENT_BURST_WINDOW, ANNOUNCEMENT_PAUSE, ANNOUNCEMENT_RENEWALS_BURST,
+    ANNOUNCEMENT_RENEWALS_INTERVAL, ANNOUNCEMENTS_KEPT_MAX,
 };
 
 /// The destination of announcements by PCP and NAT-PMP (RFC 6887 section 14.1.3).

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::time::{MonotonicClock, Tick};
 use tokio::{
     sync::{Notify, oneshot, watch},
     time::{sleep, timeout},
@@ -17,12 +18,9 @@ use super::{
     pcp::{GrantedMapping, MappingDenial, MappingProtocol, PcpClient},
     pinhole::RouterFirewall,
 };
-use crate::{
-    limits::{
-        MAPPING_LOOK, MAPPING_QUICK_RETRIES, MAPPING_RENEW_INTERVAL, MAPPING_SILENCE_TIMEOUT,
-        PINHOLE_RETRY_DELAY_MAX,
-    },
-    time::{MonotonicClock, Tick},
+use crate::limits::{
+    MAPPING_LOOK, MAPPING_QUICK_RETRIES, MAPPING_RENEW_INTERVAL, MAPPING_SILENCE_TIMEOUT,
+    PINHOLE_RETRY_DELAY_MAX,
 };
 
 /// Keeps both mappings until `stop` fires, and then deletes them. `states` are for IPv4 and IPv6.

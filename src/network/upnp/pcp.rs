@@ -8,20 +8,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::id::Id;
+use djdns_os::udp;
 use tokio::{net::UdpSocket, time::timeout};
 
 use super::{NoMapping, check_external_address};
-use crate::{
-    id::Id,
-    limits::{MAPPING_LEASE, MAPPING_RETRANSMIT_TIMEOUTS, PCP_ERROR_LIFETIME_MAX},
-    os::udp,
-};
+use crate::limits::{MAPPING_LEASE, MAPPING_RETRANSMIT_TIMEOUTS, PCP_ERROR_LIFETIME_MAX};
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+#[doc(hidden)]
+pub mod fuzz;
 
 /// The router's port for both protocols.
-pub(crate) const SERVER_PORT: u16 = 5351;
+pub const SERVER_PORT: u16 = 5351;
 
 const PCP_VERSION: u8 = 2;
 const NAT_PMP_VERSION: u8 = 0;

@@ -2,11 +2,10 @@
 //!
 //! Such a file has only addresses. The nodes of a private DHT all have the port of djdns, so another port shows the public DHT.
 
+use djdns_discovery::limits::DHT_PORT;
+use djdns_store::{Store, files, migrate::MigrationStep};
+
 use super::{DhtMemory, PublicDhtPermission};
-use crate::{
-    limits::DHT_PORT,
-    store::{Store, files, migrate::MigrationStep},
-};
 
 pub(crate) const INHERIT_PUBLIC_DHT: MigrationStep =
     MigrationStep { format: 10, subject: "the DHT", run: inherit_public_dht };

@@ -8,17 +8,16 @@
 //! A change of the owner or the permissions of `node.key` looks like a copy. While the node waits, a dynamic update gets SERVFAIL, or `911`
 //! in dyndns2, so that its sender tries again.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{Governance, height::OpenHeight};
+use djdns_store::{StoreError, Vote, files};
+
 use crate::{
     api::{
         failure::Failure,
         problem::{Problem, ProblemKind, Remedy},
     },
-    governance::{Governance, height::OpenHeight},
-    id::Id,
-    key::PublicKey,
     node::{Node, NodeState, sealing::Sealer, sentence},
-    store::{StoreError, Vote, files},
-    time::Timestamp,
 };
 
 impl Node {

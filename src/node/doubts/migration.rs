@@ -1,10 +1,8 @@
 //! Writes the file `met` for format 10. Before 0.4, only the list of peers showed that a node has had a peer.
 
-use crate::{
-    key::SecretKey,
-    store::{Store, files, migrate::MigrationStep},
-    sync::Book,
-};
+use djdns_base::key::SecretKey;
+use djdns_store::{Store, files, migrate::MigrationStep};
+use djdns_sync::Book;
 
 pub(crate) const RECORD_EARLIER_PEERS: MigrationStep =
     MigrationStep { format: 10, subject: "earlier peers", run: record_earlier_peers };
@@ -25,8 +23,9 @@ fn record_earlier_peers(store: &Store) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_store::fake::FakeDisk;
+
     use super::*;
-    use crate::store::fake::FakeDisk;
 
     fn decode_golden(hex: &str) -> Vec<u8> {
         let digits: String = hex.lines().filter(|line| !line.starts_with(';')).collect();

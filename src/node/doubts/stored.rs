@@ -2,17 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_os::{file_system, platform::Platform};
+use djdns_page::codec;
+use djdns_store::{Store, StoreError, backup::ALL_PAGES_BEHIND_CONTENT, files};
+
 use super::{DataLossDoubts, KeyFileChangeTime, VoteDoubt, votes::looks_like_copied_file};
-use crate::{
-    id::Id,
-    key::PublicKey,
-    node::{Node, key, sentence},
-    os::{file_system, platform::Platform},
-    page::codec,
-    store::{Store, StoreError, backup::ALL_PAGES_BEHIND_CONTENT, files},
-    time::Timestamp,
-    util::collect::CollectTree as _,
-};
+use crate::node::{Node, key, sentence};
 
 impl Node {
     /// Reads the stored doubts, and finds out whether the data directory was restored or copied since it was last open.

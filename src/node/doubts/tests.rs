@@ -1,7 +1,8 @@
 //! Tests of what a node doubts after a start (S5).
 
+use djdns_base::key::SecretKey;
+
 use super::{votes::looks_like_copied_file, *};
-use crate::key::SecretKey;
 
 const PAGE: Id = Id::from_bytes([7; 32]);
 

@@ -12,15 +12,13 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_governance::{Governance, height::OpenHeight};
+use djdns_os::file_system;
+use djdns_store::StoreError;
+
 use super::{DataLossDoubts, VoteDoubt};
-use crate::{
-    governance::{Governance, height::OpenHeight},
-    id::Id,
-    key::RawKey,
-    node::{Node, NodeState},
-    os::file_system,
-    store::StoreError,
-};
+use crate::node::{Node, NodeState};
 
 /// By how much a journal's own times may differ (choice: they count in whole seconds).
 const TIMES_DIFFER_SECONDS_MAX: i64 = 1;

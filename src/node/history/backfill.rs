@@ -5,6 +5,19 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use anyhow::{Context, anyhow};
+use djdns_base::id::{Id, Kind};
+use djdns_content::budget::{NoSpace, RetentionPriority};
+use djdns_governance::{Governance, known_seal::KnownSeal};
+use djdns_page::{RawPage, bundle, codec, entry::Rdata, genesis::Genesis, trie::Trie};
+use djdns_store::{Cursor, Record, page_files::PageFile};
+use djdns_sync::{
+    is_seal_due,
+    limits::LIGHT_COPY_THRESHOLD_BYTES,
+    proofs::{
+        GenesisEntriesChunk, PeerRequestFn,
+        history::{CollectError, HistoryCollector, HistorySegment, founding_entry},
+    },
+};
 
 use super::{
     holes::{LogHoles, last_snapshot_seal},
@@ -15,10 +28,7 @@ use crate::{
         failure::Failure,
         trust::{FalseSeal, HistoryGap, HistoryGapCause},
     },
-    content::budget::{NoSpace, RetentionPriority},
-    governance::{Governance, known_seal::KnownSeal},
-    id::{Id, Kind},
-    limits::{BACKFILL_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES},
+    limits::BACKFILL_BYTES_MAX,
     node::{
         Node,
         log::{
@@ -27,15 +37,6 @@ use crate::{
             snapshot::decode_leaves,
         },
         memory,
-    },
-    page::{RawPage, bundle, codec, entry::Rdata, genesis::Genesis, trie::Trie},
-    store::{Cursor, Record, page_files::PageFile},
-    sync::{
-        is_seal_due,
-        proofs::{
-            GenesisEntriesChunk, PeerRequestFn,
-            history::{CollectError, HistoryCollector, HistorySegment, founding_entry},
-        },
     },
 };
 

@@ -2,17 +2,18 @@
 
 use std::collections::HashMap;
 
+use djdns_base::id::Id;
+use djdns_governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot};
+use djdns_page::{bundle, trie::Trie};
+use djdns_store::Cursor;
+
 use crate::{
     api::{failure::Failure, trust::HistoryGap},
-    governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot},
-    id::Id,
     node::{
         Node,
         log::{rewrite::height_after_record, snapshot::PartialSnapshot},
         sentence,
     },
-    page::{bundle, trie::Trie},
-    store::Cursor,
 };
 
 /// The holes of a log, and what its snapshots show of the skipped seals.

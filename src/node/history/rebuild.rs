@@ -4,27 +4,29 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{
+    Governance,
+    chain::certificate_chain::CertificateChain,
+    known_seal::KnownSeal,
+    seal::SealRecord,
+    sealing::SealRefusal,
+    snapshot::{Trust, Window},
+    statement::Statement,
+};
+use djdns_page::{bundle, trie::Trie};
+use djdns_store::Record;
+use djdns_sync::proofs::history::HistorySegment;
+
 use crate::{
     api::trust::FalseSeal,
-    governance::{
-        Governance,
-        chain::certificate_chain::CertificateChain,
-        known_seal::KnownSeal,
-        seal::SealRecord,
-        sealing::SealRefusal,
-        snapshot::{Trust, Window},
-        statement::Statement,
-    },
-    id::{Id, Kind},
     node::log::{
         append::PendingAppend,
-        replay::{self, Cause, Note, Start},
+        replay,
+        replay::{Cause, Note, Start},
         rewrite::decode_seal_record,
         snapshot::PartialSnapshot,
     },
-    page::{bundle, trie::Trie},
-    store::Record,
-    sync::proofs::history::HistorySegment,
 };
 
 pub(super) enum RebuildError {

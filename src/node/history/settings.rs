@@ -2,11 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    id::Id,
-    store::{Store, files},
-    util::collect::CollectTree as _,
-};
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_store::{Store, files};
 
 /// The user's settings for the history of pages, and which logs have grown.
 #[derive(Default)]

@@ -5,18 +5,19 @@
 use std::{collections::HashSet, sync::Arc};
 
 use anyhow::{Context, ensure};
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{
+    Governance, chain::certificate_chain::CertificateChain, statement::Statement,
+};
+use djdns_store::{Mark, Record};
 
-use crate::{
-    governance::{Governance, chain::certificate_chain::CertificateChain, statement::Statement},
-    id::{Id, Kind},
-    node::{
-        Node, NodeState,
-        log::{
-            replay::{self, Cause, NOTE, Note},
-            rewrite::{decode_seal_record, replay_records},
-        },
+use crate::node::{
+    Node, NodeState,
+    log::{
+        replay,
+        replay::{Cause, NOTE, Note},
+        rewrite::{decode_seal_record, replay_records},
     },
-    store::{Mark, Record},
 };
 
 /// A page, and the end of its log at that moment.

@@ -2,11 +2,11 @@
 //!
 //! That takes a replay of the log, which any peer can ask for. So a page replays for at most a tenth of the time.
 
+use djdns_base::{id::Id, time::Tick};
+
 use crate::{
     api::failure::Failure,
-    id::Id,
     node::{Node, log::replay, sentence},
-    time::Tick,
 };
 
 /// The pause after a replay, as a multiple of its duration (choice).

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    governance::known_seal::{KnownSeal, KnownSealAgreement},
-    id::Id,
-    store::{Store, files},
-};
+use djdns_base::id::Id;
+use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
+use djdns_store::{Store, files};
 
 /// The known seals of one page.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]

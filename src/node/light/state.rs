@@ -4,11 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    id::Id,
-    key::PublicKey,
-    sync::light_copy::{CopyPolicy, LightCopy},
-};
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_sync::light_copy::{CopyPolicy, LightCopy};
 
 #[derive(Default)]
 pub(crate) struct LightCopyTable {

@@ -1,20 +1,20 @@
 //! Tests of light copies, from the requests to peers down to the disk.
 
+use djdns_base::{key::SecretKey, time::Timestamp};
+use djdns_dns::{Answer, MissingPage, Rcode, limits::MISS_PATIENCE, query_name::QueryName};
+use djdns_governance::chain::ChainProof;
+use djdns_page::{codec, entry::Rdata, limits::BUCKET_BYTES_MAX, record::RecordType};
+use djdns_sync::{
+    Event, Input, LookupTerms, Pace, Wish, limits::LIGHT_COPY_THRESHOLD_BYTES, message::Request,
+};
 use lab::{Lab, Record, founder, hosts, name};
 
 use super::*;
 use crate::{
     clock,
     config::peers::Lan,
-    dns::{Answer, MissingPage, Rcode, query_name::QueryName},
-    governance::chain::ChainProof,
-    key::SecretKey,
-    limits::{BUCKET_BYTES_MAX, LIGHT_COPY_THRESHOLD_BYTES, MISS_PATIENCE},
     node::retention::{QUERIED_PAGE_LIMITS, policy::RetentionLimits},
-    page::{codec, entry::Rdata, record::RecordType},
     peers::{PeersOptions, PeersService, load_address_book},
-    sync::{Event, Input, LookupTerms, Pace, Wish, message::Request},
-    time::Timestamp,
 };
 
 mod answers;
@@ -499,7 +499,7 @@ fn the_least_recently_used_buckets_are_surplus() {
 
 /// Connects the node to its first peer over loopback, and runs a test with the node's side.
 fn over_the_network(lab: &Lab, test: impl FnOnce(&PeersService)) {
-    let runtime = crate::runtime::SharedRuntime::start().unwrap();
+    let runtime = djdns_os::runtime::SharedRuntime::start().unwrap();
     let start = |node: &Arc<Node>, contacts| {
         let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
@@ -511,7 +511,7 @@ fn over_the_network(lab: &Lab, test: impl FnOnce(&PeersService)) {
             asked_max: QUERIED_PAGE_LIMITS,
             dht: None,
         };
-        let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
+        let network = djdns_os::interfaces::NetworkChanges::subscribe(runtime.spawner());
         (
             PeersService::start(
                 runtime.spawner(),

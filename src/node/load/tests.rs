@@ -7,29 +7,28 @@ use std::{
     sync::Arc,
 };
 
-use super::*;
-use crate::{
-    dns::{Transport, Trouble, respond},
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, Register, SetEntry},
-        statement::{Body, Statement},
-    },
-    key::SecretKey,
-    node::{LoadMode, env::Environment, log::replay::PageLog},
-    page::{
-        Page,
-        entry::{Rdata, RecordSet, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-    },
-    store::{
-        disk::Disk,
-        fake::{FakeDisk, Survival},
-    },
+use djdns_base::key::SecretKey;
+use djdns_dns::{Transport, Trouble, respond};
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, Register, SetEntry},
+    statement::{Body, Statement},
 };
+use djdns_page::{
+    Page,
+    entry::{Rdata, RecordSet, RecordSets},
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
+};
+use djdns_store::{
+    disk::Disk,
+    fake::{FakeDisk, Survival},
+};
+
+use super::*;
+use crate::node::{LoadMode, env::Environment, log::replay::PageLog};
 
 const BEGIN: u64 = 1_795_132_800;
 const LARGE: usize = IMAGE_NAMES_MIN;

@@ -3,20 +3,19 @@
 //! A statement that does not count here is left out, unless a seal lists it. Then it is written
 //! before that seal, so that both logs replay to the same state.
 
-use super::replay;
-use crate::{
-    governance::{
-        Governance, Refusal,
-        chain::certificate_chain::CertificateChain,
-        seal::SealRecord,
-        sealing::{Lookup, SealProposal, SealRefusal},
-        statement::Statement,
-    },
-    id::Kind,
-    node::statement_to_record,
-    page::name::Owner,
-    store::Record,
+use djdns_base::id::Kind;
+use djdns_governance::{
+    Governance, Refusal,
+    chain::certificate_chain::CertificateChain,
+    seal::SealRecord,
+    sealing::{Lookup, SealProposal, SealRefusal},
+    statement::Statement,
 };
+use djdns_page::name::Owner;
+use djdns_store::Record;
+
+use super::replay;
+use crate::node::statement_to_record;
 
 /// A page with new statements and seals, and the records that have to be written for them.
 pub(crate) struct PendingAppend {

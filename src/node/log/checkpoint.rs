@@ -6,29 +6,25 @@
 
 use std::sync::Arc;
 
-use super::replay::{Origin, ReopenedPage, ResumableReplay};
-use crate::{
-    governance::{
-        Governance,
-        chain::certificate_chain::CertificateChain,
-        checkpoint::{read_statements, write_statements},
-        seal::Seal,
-        snapshot::Window,
-    },
-    id::Id,
+use djdns_base::id::Id;
+use djdns_governance::{
+    Governance,
+    chain::certificate_chain::CertificateChain,
+    checkpoint::{read_statements, write_statements},
     limits::*,
-    limits::{CHECKPOINT_MEMBERS_PER_RECORD, CHECKPOINT_WINDOW_IDS_PER_RECORD},
-    page::{
-        Page,
-        codec::{
-            self,
-            fields::{FieldReader, FieldWriter},
-        },
-        genesis::Genesis,
-        trie,
-    },
-    store::Record,
+    seal::Seal,
+    snapshot::Window,
 };
+use djdns_page::{
+    Page, codec,
+    codec::fields::{FieldReader, FieldWriter},
+    genesis::Genesis,
+    trie,
+};
+use djdns_store::Record;
+
+use super::replay::{Origin, ReopenedPage, ResumableReplay};
+use crate::limits::{CHECKPOINT_MEMBERS_PER_RECORD, CHECKPOINT_WINDOW_IDS_PER_RECORD, *};
 
 /// Another version may count differently, so it replays the log once. Raise the number when the format or a rule changes
 /// between releases.

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    governance::{Governance, operation::RosterChange, presence::Presence, statement::Statement},
-    id::Kind,
-    key::PublicKey,
-    node::{Node, state::FormerMember},
-    store::Cursor,
+use djdns_base::{id::Kind, key::PublicKey};
+use djdns_governance::{
+    Governance, operation::RosterChange, presence::Presence, statement::Statement,
 };
+use djdns_store::Cursor;
+
+use crate::node::{Node, state::FormerMember};
 
 /// The largest page whose log is read for this, in entries (choice: a command without a daemon reads the log each time).
 const ENTRIES_MAX: usize = 10_000;

@@ -4,12 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    id::Id,
-    limits::{LOG_CACHED_STARTS_MAX, LOG_CACHED_VERSIONS_BYTES_MAX},
-    page::{entry::RecordSets, name::Owner},
-    store::Cursor,
-};
+use djdns_base::id::Id;
+use djdns_page::{entry::RecordSets, name::Owner};
+use djdns_store::Cursor;
+
+use crate::limits::{LOG_CACHED_STARTS_MAX, LOG_CACHED_VERSIONS_BYTES_MAX};
 
 /// A page and the id of its log. A log only grows, and a log that replaces it has another id.
 pub(super) type LogKey = (Id, u64);

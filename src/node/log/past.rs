@@ -1,13 +1,14 @@
 //! Restores a page as it was under an earlier seal, from its log.
 
+use djdns_base::id::Kind;
+use djdns_governance::{Governance, seal::SealRecord};
+use djdns_page::Page;
+use djdns_store::Cursor;
+
 use super::replay::{Check, PageLog};
 use crate::{
     api::{error::page::PageError, failure::Failure},
-    governance::{Governance, seal::SealRecord},
-    id::Kind,
     node::{Node, Progress},
-    page::Page,
-    store::Cursor,
 };
 
 impl Node {
@@ -83,8 +84,11 @@ impl PageLog {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::bundle::SnapshotLanding;
+
     use super::*;
-    use crate::{id::Id, node::log::snapshot::SnapshotRecord, page::bundle::SnapshotLanding};
+    use crate::node::log::snapshot::SnapshotRecord;
 
     #[test]
     fn a_log_ends_at_a_height_that_it_has() {

@@ -7,13 +7,11 @@ use std::{
     thread::{self, JoinHandle},
 };
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_store::{Mark, Store, disk::Disk};
+
 use super::checkpoint::ReplayCheckpoint;
-use crate::{
-    id::Id,
-    limits::CHECKPOINT_BYTES_MAX,
-    store::{Mark, Store, disk::Disk},
-    util::collect::CollectTree as _,
-};
+use crate::limits::CHECKPOINT_BYTES_MAX;
 
 /// Checkpoints by page. None is compared with its log yet.
 pub(crate) type Checkpoints = BTreeMap<Id, (Mark, ReplayCheckpoint)>;

@@ -6,12 +6,11 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{seal::SealRecord, statement::Statement};
+use djdns_store::Record;
+
 use super::replay::{self, FORK, REPAIR_RECORD_KIND};
-use crate::{
-    governance::{seal::SealRecord, statement::Statement},
-    id::{Id, Kind},
-    store::Record,
-};
 
 /// The first byte of a [`REPAIR_RECORD_KIND`] record. The height follows in 8 bytes, then the fault as text.
 const BEGIN_TAG: u8 = 0;

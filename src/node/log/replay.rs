@@ -2,38 +2,37 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::KnownKeys,
+};
+use djdns_governance::{
+    Governance, Refusal,
+    attestations::Attestations,
+    chain::{ChainRefusal, certificate_chain::CertificateChain},
+    forks::{Decision, Forks},
+    seal::SealRecord,
+    sealing::SealRefusal,
+    snapshot::{JumpRefusal, Snapshot, Trust, Window},
+    statement::{Statement, StatementRefusal},
+};
+use djdns_page::{
+    FoundingEntries, Page, PageRefusal, RawPage, bundle, codec,
+    codec::{
+        CodecRefusal,
+        fields::{FieldReader, FieldWriter},
+    },
+    entry::Rdata,
+    trie::Trie,
+};
+use djdns_store::Record;
 use serde::{Deserialize, Serialize};
 
 use super::{
     snapshot::{PartialSnapshot, SnapshotRecord, SnapshotRecordError},
     verify_parallel::admit_all_listed,
 };
-use crate::{
-    governance::{
-        Governance, Refusal,
-        attestations::Attestations,
-        chain::{ChainRefusal, certificate_chain::CertificateChain},
-        forks::{Decision, Forks},
-        seal::SealRecord,
-        sealing::SealRefusal,
-        snapshot::{JumpRefusal, Snapshot, Trust, Window},
-        statement::{Statement, StatementRefusal},
-    },
-    id::{Id, Kind},
-    key::KnownKeys,
-    limits::LOG_ENTRIES_CHUNK_BYTES,
-    node::Progress,
-    page::{
-        FoundingEntries, Page, PageRefusal, RawPage, bundle,
-        codec::{
-            self, CodecRefusal,
-            fields::{FieldReader, FieldWriter},
-        },
-        entry::Rdata,
-        trie::Trie,
-    },
-    store::Record,
-};
+use crate::{limits::LOG_ENTRIES_CHUNK_BYTES, node::Progress};
 
 /// The kind of a record that says when and why this node wrote the next ones, for the audit log.
 /// Bundles leave it out.

@@ -1,12 +1,11 @@
 //! Helpers for rewriting a log: after a decision on a fork (T4), and after damage (T3).
 
+use djdns_base::id::Kind;
+use djdns_governance::{attestations::Attestations, forks::Forks, seal::SealRecord};
+use djdns_page::bundle;
+use djdns_store::Record;
+
 use super::replay::{self, PageLog, ReopenedPage, WholeRefusal};
-use crate::{
-    governance::{attestations::Attestations, forks::Forks, seal::SealRecord},
-    id::Kind,
-    page::bundle,
-    store::Record,
-};
 
 /// The seal in a record, if it has one.
 pub(crate) fn decode_seal_record(record: &Record) -> Option<SealRecord> {

@@ -1,16 +1,13 @@
 //! Reads the sealed changes of a page's participants and rules from its log.
 
-use crate::{
-    governance::{
-        Governance,
-        history::Outcome,
-        operation::{Change, RosterChange},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::REVIEW_ROSTER_STEPS_MAX,
-    node::Node,
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    Governance,
+    history::Outcome,
+    operation::{Change, RosterChange},
 };
+
+use crate::{limits::REVIEW_ROSTER_STEPS_MAX, node::Node};
 
 /// A change of the roster that a seal has applied.
 pub(crate) struct SealedRosterChange {

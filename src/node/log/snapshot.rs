@@ -3,20 +3,21 @@
 //! The leaves are parts of the state. The passage shows the seal by its certificates and window.
 //! The landing ends the jump, and has the passage's hash. [`Snapshot`] is checked elsewhere.
 
-use crate::{
-    governance::{seal::Seal, snapshot::Snapshot},
-    id::Id,
-    limits::{LOG_ENTRIES_CHUNK_BYTES, PASSAGE_BYTES_MAX, PIECE_SHOWN_BYTES_MAX},
-    page::{
-        Page,
-        bundle::{self, SnapshotLanding, StateLeaf},
-        codec::CodecRefusal,
-        entry::Rdata,
-        trie::Trie,
-        trie_codec::{self, PartsRefusal},
-    },
-    store::Record,
+use djdns_base::id::Id;
+use djdns_governance::{limits::PASSAGE_BYTES_MAX, seal::Seal, snapshot::Snapshot};
+use djdns_page::{
+    Page, bundle,
+    bundle::{SnapshotLanding, StateLeaf},
+    codec::CodecRefusal,
+    entry::Rdata,
+    trie::Trie,
+    trie_codec,
+    trie_codec::PartsRefusal,
 };
+use djdns_store::Record;
+use djdns_sync::limits::PIECE_SHOWN_BYTES_MAX;
+
+use crate::limits::LOG_ENTRIES_CHUNK_BYTES;
 
 /// A jump without its landing yet: an unfinished download.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -261,8 +262,9 @@ pub(crate) fn sort_leaves(kept: &mut Vec<StateLeaf>) {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::trie::Path;
+
     use super::*;
-    use crate::page::trie::Path;
 
     /// N5 accepts: a part as a peer sent it. Bundles have its leaves, which version 0.1 can read.
     #[test]

@@ -13,10 +13,8 @@ use std::{
     vec::IntoIter,
 };
 
-use crate::{
-    governance::statement::{Statement, StatementRefusal},
-    key::KnownKeys,
-};
+use djdns_base::key::KnownKeys;
+use djdns_governance::statement::{Statement, StatementRefusal};
 
 /// An admitted statement, or the index and the fault of an invalid one.
 pub(crate) type AdmissionResult = Result<Statement, (usize, StatementRefusal)>;
@@ -149,15 +147,13 @@ const CHUNK_SIZE: usize = 32;
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::{
-        governance::{
-            ballot::{Ballot, Choice},
-            statement::Body,
-        },
-        id::Id,
-        key::SecretKey,
+    use djdns_base::{id::Id, key::SecretKey};
+    use djdns_governance::{
+        ballot::{Ballot, Choice},
+        statement::Body,
     };
+
+    use super::*;
 
     fn ballots(count: u64) -> Vec<Vec<u8>> {
         let key = SecretKey::from_seed(&[1; 32]);

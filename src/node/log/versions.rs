@@ -5,28 +5,31 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_base::{
+    id::{Id, Kind},
+    util::mutex::lock,
+};
+use djdns_governance::{
+    operation::{Change, Operation, Register},
+    seal::SealRecord,
+    statement::Statement,
+};
+use djdns_page::{
+    Page, bundle,
+    entry::{Entry, RecordSets},
+    name::{Name, Owner},
+    origin_version,
+};
+use djdns_store::{Cursor, Record};
+
 use crate::{
     api::{change::EntryChange, failure::Failure},
-    governance::{
-        operation::{Change, Operation, Register},
-        seal::SealRecord,
-        statement::Statement,
-    },
-    id::{Id, Kind},
     limits::LOG_LOOKUP_BYTES,
     node::{
         Node,
         log::{replay::is_said, snapshot::decode_leaves},
         sentence,
     },
-    page::{
-        Page, bundle,
-        entry::{Entry, RecordSets},
-        name::{Name, Owner},
-        origin_version,
-    },
-    store::{Cursor, Record},
-    util::mutex::lock,
 };
 
 /// The operations and batches in a page's log, with the entries that they replaced.

@@ -1,19 +1,16 @@
 //! The pages that petitions are sent to: whole pages and light copies (G13).
 
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_beacon::{Beacon, beacons_among, beacons_of};
+use djdns_governance::{Governance, petition::Refusal, presence::Presence, statement::Statement};
+use djdns_page::{Page, participant_key};
+use djdns_sync::light_copy::LightCopy;
+
 use super::{
     hosts::{SEATS_MAX, light_copies_with_outbox, other_hosts, seat_keys},
     inbox, outbox,
 };
-use crate::{
-    beacon::{Beacon, beacons_among, beacons_of},
-    governance::{Governance, petition::Refusal, presence::Presence, statement::Statement},
-    id::Id,
-    key::PublicKey,
-    node::Node,
-    page::{Page, participant_key},
-    sync::light_copy::LightCopy,
-    util::mutex::lock,
-};
+use crate::node::Node;
 
 /// A page that petitions are sent to, as it is stored here.
 #[derive(Clone)]

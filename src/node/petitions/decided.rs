@@ -1,16 +1,14 @@
 //! Finds the vote that has rejected a request to join, on whichever node it was proposed (G13).
 
-use crate::{
-    governance::{
-        Governance,
-        history::Outcome,
-        operation::{Change, Track},
-        petition::Petition,
-    },
-    id::Id,
-    limits::REMOVALS_SOUGHT_MAX,
-    node::Node,
+use djdns_base::id::Id;
+use djdns_governance::{
+    Governance,
+    history::Outcome,
+    operation::{Change, Track},
+    petition::Petition,
 };
+
+use crate::{limits::REMOVALS_SOUGHT_MAX, node::Node};
 
 /// The ended proposal by which the participants have rejected a request to join.
 pub(crate) fn find_rejected_admission(

@@ -1,19 +1,16 @@
 //! Decides when a host is asked about a sent petition, and takes in its answer (G13).
 
+use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_beacon::Beacon;
+use djdns_governance::{Governance, petition::inbox::Source};
+use djdns_sync::outbox::{Errand, OutboxRefusal};
+
 use super::{
     addressee::TargetPage,
     inbox,
     outbox::{report_error_or_default, try_store_petition, with_outbox, write_row},
 };
-use crate::{
-    api::failure::Failure,
-    beacon::Beacon,
-    governance::{Governance, petition::inbox::Source},
-    key::PublicKey,
-    node::Node,
-    sync::outbox::{Errand, OutboxRefusal},
-    time::Timestamp,
-};
+use crate::{api::failure::Failure, node::Node};
 
 /// A question to a host, with the host's beacon, if one is known.
 #[derive(Clone, Debug)]

@@ -1,14 +1,14 @@
 //! Requests to join a page that has not arrived yet (G13). They move to the page's outbox when it arrives.
 
+use djdns_base::{time::Timestamp, util::mutex::lock};
+use djdns_governance::petition::Petition;
+use djdns_page::{codec, entry::Rdata};
+use djdns_store::files;
+
 use super::{inbox, outbox};
 use crate::{
     api::{failure::Failure, problem::StorageProblem},
-    governance::petition::Petition,
     node::{Node, sentence},
-    page::{codec, entry::Rdata},
-    store::files,
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 /// The most requests that wait for their pages. A further request replaces the oldest (choice).

@@ -1,17 +1,20 @@
 //! Nodes that host a page: participants named them for their seats (G6).
 
-use std::{cmp::Reverse, collections::BTreeMap, collections::BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
-use crate::{
-    governance::Governance,
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::PETITION_HOSTS_MAX,
-    node::Node,
-    page::participant_key,
-    sync::light_copy::LightCopy,
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_governance::Governance;
+use djdns_page::participant_key;
+use djdns_sync::{light_copy::LightCopy, limits::PETITION_HOSTS_MAX};
+
+use crate::node::Node;
 
 /// The seats that a light copy fetches to find hosts (choice: not every participant names a node).
 pub(super) const SEATS_MAX: usize = 2 * PETITION_HOSTS_MAX;

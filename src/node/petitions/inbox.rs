@@ -1,7 +1,7 @@
 //! Keeps received petitions for the participants of each page (G13).
 //!
 //! An inbox is read from disk when it is first needed. Every change is on disk before it is in
-//! memory. [`crate::governance::petition::inbox`] decides which petitions are kept.
+//! memory. [`djdns_governance::petition::inbox`] decides which petitions are kept.
 
 pub(crate) mod objections;
 
@@ -11,35 +11,38 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_governance::{
+    Governance, Proposal, State,
+    history::Outcome,
+    operation::{Change, Register, RosterChange, SetRoster},
+    owners,
+    petition::{
+        Petition, Refusal,
+        inbox::{Fate, Inbox, InboxRefusal, Row, Source, Verdict},
+        is_namesake, request,
+        request::{PetitionGroup, RequestKey},
+    },
+    statement::Statement,
+};
+use djdns_page::entry::Rdata;
+use djdns_store::PetitionBox;
+use djdns_sync::{
+    message::PetitionAnswer,
+    petition_stages::{PetitionStage, StagesResponse},
+};
+
 use super::{
     decided, hosts, outbox, read_rows, requested, stored_changes::StoredChangeCache, taken_up,
 };
 use crate::{
     api::{error::proposal::ProposalError, failure::Failure},
-    governance::{
-        Governance, Proposal, State,
-        history::Outcome,
-        operation::{Change, Register, RosterChange, SetRoster},
-        owners,
-        petition::{
-            Petition, Refusal,
-            inbox::{Fate, Inbox, InboxRefusal, Row, Source, Verdict},
-            is_namesake, request,
-            request::{PetitionGroup, RequestKey},
-        },
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
     node::{Node, sentence, submit::SubmitResult},
-    page::entry::Rdata,
-    store::PetitionBox,
-    sync::{
-        message::PetitionAnswer,
-        petition_stages::{PetitionStage, StagesResponse},
-    },
-    time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// Inboxes in memory, by page.

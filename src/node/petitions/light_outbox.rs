@@ -2,15 +2,15 @@
 //!
 //! One file holds the rows of all pages. Callers hold the lock of the outboxes.
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::limits::PETITION_LIFE;
+use djdns_page::{codec, entry::Rdata};
+use djdns_store::files;
+use djdns_sync::outbox::SentPetition;
+
 use crate::{
     api::{error::proposal::ProposalError, failure::Failure},
-    id::Id,
-    limits::PETITION_LIFE,
     node::{Node, sentence},
-    page::{codec, entry::Rdata},
-    store::files,
-    sync::outbox::SentPetition,
-    time::Timestamp,
 };
 
 /// The most rows (choice: each answer of a host rewrites the file).

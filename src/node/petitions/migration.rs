@@ -3,13 +3,11 @@
 //! There, a withdrawal is one more response: a refusal, with the petition's author as its host. A row that cannot be rewritten on a
 //! full disk therefore counts as refused meanwhile, and is not delivered.
 
-use crate::{
-    governance::petition::{Petition, Refusal},
-    key::RawKey,
-    page::{codec, entry::Rdata},
-    store::{PetitionBox, Store, files, migrate::MigrationStep},
-    sync::message::PetitionAnswer,
-};
+use djdns_base::key::RawKey;
+use djdns_governance::petition::{Petition, Refusal};
+use djdns_page::{codec, entry::Rdata};
+use djdns_store::{PetitionBox, Store, files, migrate::MigrationStep};
+use djdns_sync::message::PetitionAnswer;
 
 pub(crate) const SEPARATE_WITHDRAWALS: MigrationStep =
     MigrationStep { format: 10, subject: "sent requests", run: separate_withdrawals };
@@ -43,15 +41,13 @@ fn convert_row(bytes: &[u8]) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{id::Id, key::SecretKey};
+    use djdns_governance::petition::{PetitionBody, RefusalBody};
+    use djdns_page::name::{Name, Owner};
+    use djdns_store::{Record, fake::FakeDisk};
+    use djdns_sync::outbox::SentPetition;
+
     use super::*;
-    use crate::{
-        governance::petition::{PetitionBody, RefusalBody},
-        id::Id,
-        key::SecretKey,
-        page::name::{Name, Owner},
-        store::{Record, fake::FakeDisk},
-        sync::outbox::SentPetition,
-    };
 
     const PAGE: Id = Id::from_bytes([1; 32]);
     const NOW: u64 = 1_800_000_000;

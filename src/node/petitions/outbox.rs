@@ -1,7 +1,7 @@
 //! Keeps sent petitions until a host of their page has decided them (G13).
 //!
 //! An outbox is read from disk when it is first needed. Every change is on disk before it is in
-//! memory. [`crate::sync::outbox`] decides when to ask which host. The driver of peers calls
+//! memory. [`djdns_sync::outbox`] decides when to ask which host. The driver of peers calls
 //! [`due`], delivers the petitions, and reports the answers to [`told`].
 
 use std::{
@@ -9,28 +9,25 @@ use std::{
     sync::{Mutex, MutexGuard},
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
+use djdns_governance::petition::{
+    Petition, Refusal,
+    inbox::{Fate, Row},
+    request,
+    request::{PetitionGroup, RequestKey},
+};
+use djdns_store::PetitionBox;
+use djdns_sync::{
+    outbox::{Outbox, OutboxRefusal, SentFate, SentPetition},
+    petition_stages::PetitionStage,
+};
 use tokio::sync::Notify;
 
 pub(crate) use super::delivery::{Delivery, due, next, told};
 use super::{light_outbox, read_rows};
 use crate::{
     api::{failure::Failure, problem::StorageProblem},
-    governance::petition::{
-        Petition, Refusal,
-        inbox::{Fate, Row},
-        request,
-        request::{PetitionGroup, RequestKey},
-    },
-    id::Id,
-    key::PublicKey,
     node::{Node, sentence},
-    store::PetitionBox,
-    sync::{
-        outbox::{Outbox, OutboxRefusal, SentFate, SentPetition},
-        petition_stages::PetitionStage,
-    },
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 /// Outboxes in memory, by page.

@@ -2,27 +2,24 @@
 //!
 //! A requester waits for the decision. A host waits for the decisions that other hosts have recorded.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    history::Outcome,
+    petition::{Refusal, inbox::Fate},
+};
+use djdns_sync::{
+    limits::PETITION_HOSTS_MAX,
+    outbox::{SentFate, SentPetition},
+    petition_stages::{PetitionStage, StagesRequest, StagesResponse},
+};
+
 use super::{
     addressee::TargetPage,
     hosts,
     inbox::{self, objections},
     outbox,
 };
-use crate::{
-    governance::{
-        history::Outcome,
-        petition::{Refusal, inbox::Fate},
-    },
-    id::Id,
-    key::PublicKey,
-    limits::PETITION_HOSTS_MAX,
-    node::Node,
-    sync::{
-        outbox::{SentFate, SentPetition},
-        petition_stages::{PetitionStage, StagesRequest, StagesResponse},
-    },
-    time::Timestamp,
-};
+use crate::node::Node;
 
 /// The undecided petitions to one page.
 #[derive(Clone)]

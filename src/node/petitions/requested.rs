@@ -2,19 +2,20 @@
 
 use std::cell::Cell;
 
+use djdns_base::id::Id;
+use djdns_governance::{
+    Governance,
+    operation::Register,
+    petition::{
+        edit::{Edit, EntryVersion},
+        inbox::Row,
+    },
+};
+use djdns_page::{entry::RecordSet, origin_version};
+
 use crate::{
     api::{error::proposal::ProposalError, failure::Failure},
-    governance::{
-        Governance,
-        operation::Register,
-        petition::{
-            edit::{Edit, EntryVersion},
-            inbox::Row,
-        },
-    },
-    id::Id,
     node::Node,
-    page::{entry::RecordSet, origin_version},
 };
 
 /// The versions of an entry that are compared with a petition (choice: more changes than a name gets while a petition waits).

@@ -7,13 +7,14 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use crate::{
-    governance::{petition::citation::RequestCitation, statement::Statement},
+use djdns_base::{
     id::{Id, Kind},
-    node::log::replay::{NOTE, Note},
-    store::{Record, Store},
     util::mutex::lock,
 };
+use djdns_governance::{petition::citation::RequestCitation, statement::Statement};
+use djdns_store::{Record, Store};
+
+use crate::node::log::replay::{NOTE, Note};
 
 /// The most statements that are remembered (choice: the operations and ballots for a full inbox, in about 1 MB).
 const STATEMENTS_MAX: usize = 14_000;

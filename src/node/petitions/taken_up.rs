@@ -2,26 +2,25 @@
 //!
 //! An approval of the operation cites the request. An operation without a citation counts once the page has what was requested.
 
-use super::requested::{VERSIONS_MAX, find_replaced_version, statement_stored_at};
-use crate::{
-    governance::{
-        Governance, Proposal, State,
-        history::Outcome,
-        known_seal::find_seal_only_change,
-        operation::{Change, Register},
-        owners,
-        petition::{
-            Petition,
-            inbox::{Fate, Inbox, Row},
-            request::{self, PetitionGroup, PetitionText},
-        },
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    Governance, Proposal, State,
+    history::Outcome,
+    known_seal::find_seal_only_change,
+    operation::{Change, Register},
+    owners,
+    petition::{
+        Petition,
+        inbox::{Fate, Inbox, Row},
+        request,
+        request::{PetitionGroup, PetitionText},
     },
-    id::Id,
-    node::Node,
-    page::{name::Owner, origin_version},
-    sync::petition_stages::PetitionStage,
-    time::Timestamp,
 };
+use djdns_page::{name::Owner, origin_version};
+use djdns_sync::petition_stages::PetitionStage;
+
+use super::requested::{VERSIONS_MAX, find_replaced_version, statement_stored_at};
+use crate::node::Node;
 
 /// The petitions among `rows` that the page shows as taken up, each with its operation. `rows` has all parts of its requests.
 pub(super) fn find_proposed_petitions(
@@ -219,7 +218,7 @@ fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) 
 }
 
 /// Seconds by which the clocks of a requester and a host may differ.
-const CLOCK_SKEW_SECONDS_MAX: u64 = crate::limits::PETITION_AHEAD_MAX.as_secs();
+const CLOCK_SKEW_SECONDS_MAX: u64 = djdns_governance::limits::PETITION_AHEAD_MAX.as_secs();
 
 /// Whether the page has what a petition requests.
 pub(crate) fn is_already_in_effect(page: &Governance, petition: &Petition) -> bool {

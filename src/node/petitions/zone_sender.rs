@@ -2,19 +2,18 @@
 //!
 //! Any key can mark its request as a zone file. The job is the key whose zone file the participants have granted last.
 
-use super::taken_up;
-use crate::{
-    api::zone_sender::ZoneSenderStatus,
-    governance::{
-        Governance,
-        petition::{
-            inbox::{Row, Verdict},
-            request::is_zone_file_message,
-        },
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    Governance,
+    petition::{
+        inbox::{Row, Verdict},
+        request::is_zone_file_message,
     },
-    key::PublicKey,
-    sync::petition_stages::PetitionStage,
 };
+use djdns_sync::petition_stages::PetitionStage;
+
+use super::taken_up;
+use crate::api::zone_sender::ZoneSenderStatus;
 
 /// The author of the newest granted zone file in a page's inbox.
 pub(crate) fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<PublicKey> {

@@ -10,6 +10,11 @@ mod page;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_dns::{MissingPage, Trouble};
+use djdns_page::{genesis::Genesis, name::Name};
+use djdns_store::{FaultKind, FileHeadFault, StoreError};
+
 pub(crate) use self::page::{DamagedPage, may_be_id_prefix};
 use super::PageRecoveryState;
 use crate::{
@@ -18,12 +23,7 @@ use crate::{
         page::PageDamage,
         problem::{LogDamage, Problem, ProblemKind},
     },
-    dns::{MissingPage, Trouble},
-    id::Id,
     node::{Node, NodeNotice, ReopenError, log::replay::WholeRefusal, memory::PageTooLargeError},
-    page::{genesis::Genesis, name::Name},
-    store::{FaultKind, FileHeadFault, StoreError},
-    util::collect::CollectTree as _,
 };
 
 /// The fault of a log and its place, in a few words that may follow "damaged".

@@ -2,20 +2,23 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+use djdns_dns::Trouble;
+use djdns_governance::{
+    Governance,
+    forks::{Decision, Forks, rival_freezes_page},
+    known_seal::KnownSeal,
+    seal::SealRecord,
+};
+use djdns_page::{codec, name::Name};
+use djdns_store::{Record, page_files::PageFile};
+
 use crate::{
     api::{
         failure::Failure,
         problem::{Problem, ProblemKind, Remedy},
         trust::TrustFault,
     },
-    dns::Trouble,
-    governance::{
-        Governance,
-        forks::{Decision, Forks, rival_freezes_page},
-        known_seal::KnownSeal,
-        seal::SealRecord,
-    },
-    id::Id,
     node::{
         Node, NodeState,
         log::{
@@ -24,8 +27,6 @@ use crate::{
         },
         sentence,
     },
-    page::{codec, name::Name},
-    store::{Record, page_files::PageFile},
 };
 
 /// Keeps a seal as evidence of a fork. Returns whether it is new. The page is neither sealed nor followed any further,

@@ -10,16 +10,23 @@
 
 use std::{collections::HashSet, mem::take, sync::Arc};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+};
+use djdns_governance::{
+    Governance, limits::DUE_PER_PEER_MAX, seal::SealRecord, statement::Statement,
+};
+use djdns_page::genesis::Genesis;
+use djdns_store::{Cursor, Record, StoreError};
+use djdns_sync::Verdict;
+
 use super::{
     PageRecoveryState,
     damage::{describe_fault, is_repairable},
 };
 use crate::{
     api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
-    governance::{Governance, seal::SealRecord, statement::Statement},
-    id::{Id, Kind},
-    key::PublicKey,
-    limits::DUE_PER_PEER_MAX,
     node::{
         Node, NodeState, ReopenError,
         append_seal::{AppendError, SealOrigin},
@@ -31,9 +38,6 @@ use crate::{
             rewrite::height_after_record,
         },
     },
-    page::genesis::Genesis,
-    store::{Cursor, Record, StoreError},
-    sync::Verdict,
 };
 
 pub(in crate::node) mod gaps;
@@ -74,7 +78,7 @@ impl Node {
     /// state is left, and the repair continues from them.
     ///
     /// # Errors
-    /// As [`Store::found`](crate::store::Store::found).
+    /// As [`Store::found`](djdns_store::Store::found).
     pub(in crate::node) fn create_page_log(
         &self,
         id: &Id,

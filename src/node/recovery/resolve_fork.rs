@@ -10,19 +10,25 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{
+    id::{Id, Kind},
+    util::{collect::CollectTree as _, plural::join_displayed},
+};
+use djdns_governance::{
+    Governance,
+    attestations::Attestations,
+    covered::is_covered,
+    forks::{Decision, Forks},
+    seal::SealRecord,
+    snapshot::Window,
+    statement::Statement,
+};
+use djdns_page::bundle;
+use djdns_store::{Cursor, Record, page_files::PageFile};
+
 use super::PageRecoveryState;
 use crate::{
     api::{draft::PageSelector, error::page::PageError, failure::Failure},
-    governance::{
-        Governance,
-        attestations::Attestations,
-        covered::is_covered,
-        forks::{Decision, Forks},
-        seal::SealRecord,
-        snapshot::Window,
-        statement::Statement,
-    },
-    id::{Id, Kind},
     node::{
         Node, NodeState, known_seals,
         log::{
@@ -37,9 +43,6 @@ use crate::{
         sentence,
         state::PageState,
     },
-    page::bundle,
-    store::{Cursor, Record, page_files::PageFile},
-    util::{collect::CollectTree as _, plural::join_displayed},
 };
 
 /// Result of resolving a fork.

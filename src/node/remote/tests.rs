@@ -6,25 +6,26 @@ use std::{
     sync::atomic::{AtomicU64, AtomicUsize, Ordering},
 };
 
+use djdns_base::key::SecretKey;
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, Register, SetEntry},
+    presence::Presence,
+    statement::Body,
+};
+use djdns_page::{
+    Page, RawPage,
+    entry::{Rdata, RecordSet},
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
+};
+use djdns_store::fake::{Bytes, FakeDisk, Names, Survival};
+
 use super::*;
-use crate::{
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, Register, SetEntry},
-        presence::Presence,
-        statement::Body,
-    },
-    key::SecretKey,
-    node::{LoadMode, env::Environment, log::replay::PageLog, sealing::decision::SealWaitReason},
-    page::{
-        Page, RawPage,
-        entry::{Rdata, RecordSet},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-    },
-    store::fake::{Bytes, FakeDisk, Names, Survival},
+use crate::node::{
+    LoadMode, env::Environment, log::replay::PageLog, sealing::decision::SealWaitReason,
 };
 
 const BEGIN: u64 = 1_795_132_800;

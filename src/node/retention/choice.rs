@@ -3,11 +3,12 @@
 //! Any page can name this node in a presence, so being named gives a page nothing but this node's signatures. Everything
 //! that spends this machine's resources or its user's attention on a page asks [`Node::who_chose_page`].
 
+use djdns_base::id::Id;
+use djdns_governance::Governance;
+
 use crate::{
     api::report::StorageReason,
-    governance::Governance,
     hooks::Features,
-    id::Id,
     node::{Node, NodeState, hooks::NodeHooks, pages_towards},
 };
 

@@ -9,13 +9,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    api::problem::StorageProblem,
-    id::Id,
-    limits::EVICTION_SAVED_EVERY,
-    store::{Store, StoreError, files},
-    time::Tick,
-};
+use djdns_base::{id::Id, time::Tick};
+use djdns_store::{Store, StoreError, files};
+
+use crate::{api::problem::StorageProblem, limits::EVICTION_SAVED_EVERY};
 
 /// The time of the last query of each page.
 #[derive(Debug, Default)]

@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use crate::{id::Id, util::collect::CollectTree as _};
+use djdns_base::{id::Id, util::collect::CollectTree as _};
 
 /// How many pages and bytes may be kept only for queries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,12 +5,17 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_base::{
+    id::Id,
+    util::{mutex::lock, sort::CompactSort as _},
+};
+use djdns_dns::MissingPage;
+use djdns_governance::{Governance, State as Standing, operation::Change};
+use djdns_page::name::Name;
+
 use super::choice::PageChooser;
 use crate::{
-    dns::MissingPage,
-    governance::{Governance, State as Standing, operation::Change},
     hooks::Features,
-    id::Id,
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
     node::{
         Node, NodeState,
@@ -20,8 +25,6 @@ use crate::{
         name_path::next_link_towards,
         pages_towards,
     },
-    page::name::Name,
-    util::{mutex::lock, sort::CompactSort as _},
 };
 
 /// The kept subpages of a node.

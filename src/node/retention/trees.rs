@@ -10,6 +10,14 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_dns::MissingPage;
+use djdns_page::{codec, name::Name};
+use djdns_store::files;
+
 use crate::{
     api::{
         error::page::PageError,
@@ -17,8 +25,6 @@ use crate::{
         report::StorageReason,
         tree::{PageStorageState, TreeSummary},
     },
-    dns::MissingPage,
-    id::Id,
     limits::TREES_MAX,
     node::{
         Node,
@@ -26,9 +32,6 @@ use crate::{
         links::{list_linked_pages, missing_link, pages_above},
         name_path::next_link_towards,
     },
-    page::{codec, name::Name},
-    store::files,
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 pub(crate) mod selection;

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, time::Tick};
+use djdns_governance::height::{OpenHeight, carried::MessagesRevision};
+use djdns_store::{Store, page_files::PageFile};
+
 use super::{SealingState, sealer::Sealer};
 use crate::{
-    governance::height::{OpenHeight, carried::MessagesRevision},
-    id::Id,
     limits::RELAYED_FILE_BYTES_PER_SECOND,
     node::{Node, NodeState, sentence},
-    store::{Store, page_files::PageFile},
-    time::Tick,
 };
 
 /// The contents of a page's file `carried`.

@@ -4,10 +4,9 @@
 
 use std::fmt;
 
-use crate::{
-    api::problem::HeldBack,
-    governance::{lent_seats::SingleNodeRisk, sealing::Unready},
-};
+use djdns_governance::{lent_seats::SingleNodeRisk, sealing::Unready};
+
+use crate::api::problem::HeldBack;
 
 /// The part that a node has in the next seal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,21 +1,23 @@
 //! Runs the timers of a page's next seal, and exchanges its messages with peers (S3, S9) and with files (S10).
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    limits::REQUEST_BYTES_MAX,
+    time::{Tick, Timestamp},
+};
+use djdns_governance::{
+    Governance,
+    height::{OpenHeight, OpenRounds},
+    rounds::messages::RoundMessages,
+    sealing::Unready,
+    statement::Statement,
+};
+use djdns_sync::limits::ANSWER_BYTES_MAX;
+
 use super::{
     SealingState,
     sealer::{Sealer, read_clocks},
-};
-use crate::{
-    governance::{
-        Governance,
-        height::{OpenHeight, OpenRounds},
-        rounds::messages::RoundMessages,
-        sealing::Unready,
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
-    limits::{ANSWER_BYTES_MAX, REQUEST_BYTES_MAX},
-    time::{Tick, Timestamp},
 };
 
 /// Nodes with contradicting votes that are remembered of each page (choice: a few lines of a report).

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use super::{sealer::Sealer, watch::QuorumAvailability};
-use crate::{
-    governance::{Governance, height::Clocks},
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    node::{Node, state::PageState},
     time::{Tick, Timestamp},
 };
+use djdns_governance::{Governance, height::Clocks};
+
+use super::{sealer::Sealer, watch::QuorumAvailability};
+use crate::node::{Node, state::PageState};
 
 impl Node {
     /// For how long the next seal of a page has been due with a quorum online, if that is far longer than a seal takes.

@@ -5,13 +5,14 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use crate::{
-    governance::{attestations::Attestations, height::Clocks, rounds::waiting::OnlineNodes},
+use djdns_base::{
     key::PublicKey,
-    limits::*,
     time::{Tick, Timestamp},
     util::collect::CollectTree as _,
 };
+use djdns_governance::{attestations::Attestations, height::Clocks, rounds::waiting::OnlineNodes};
+
+use crate::limits::*;
 
 /// The connected peers that hold a page.
 #[derive(Debug, Default)]
@@ -111,8 +112,9 @@ impl PagePeers {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

@@ -2,17 +2,17 @@
 //!
 //! [`OpenHeight`] has the rules. Its state has to outlast restarts, because the witnesses may be met one by one.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{Governance, height::OpenHeight};
+use djdns_store::{Store, StoreError, page_files::PageFile};
+
 use super::sealer::Sealer;
 use crate::{
     api::{
         failure::Failure,
         problem::{InternalProblem, Problem, stop::PageStall},
     },
-    governance::{Governance, height::OpenHeight},
-    id::Id,
-    key::PublicKey,
     node::{Node, sentence},
-    store::{Store, StoreError, page_files::PageFile},
 };
 
 /// The contents of a page's file `replacement`.

@@ -1,17 +1,17 @@
 //! Reports how far the next seal of a page is, and what holds it back (S8).
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    Governance,
+    rounds::{progress::RoundProgress, waiting::OnlineNodes},
+};
+
 use super::{
     decision::SealWaitReason,
     sealer::{Sealer, read_clocks},
 };
 use crate::{
     api::problem::{HeldBack, Problem, ProblemKind},
-    governance::{
-        Governance,
-        rounds::{progress::RoundProgress, waiting::OnlineNodes},
-    },
-    id::Id,
-    key::PublicKey,
     node::{Node, NodeState},
 };
 

@@ -3,13 +3,13 @@
 //! A node that holds a quorum alone also seals without a daemon, whenever a command signs something. A change within `seal_interval` of
 //! the last seal then waits for a later command, or for the daemon.
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{height::OpenHeight, sealing::Unready};
+
 use super::{carrying::store_all_round_messages, decision::decide_next_action, sealer::Sealer};
 use crate::{
-    governance::{height::OpenHeight, sealing::Unready},
-    id::Id,
     limits::{FRESHNESS_LOOK_INTERVAL, SEAL_LOOK_INTERVAL},
     node::Node,
-    time::Timestamp,
 };
 
 impl Node {
@@ -112,16 +112,15 @@ impl Sealer<'_> {
 mod tests {
     use std::sync::atomic::Ordering;
 
-    use super::*;
-    use crate::{
-        governance::{
-            presence::Presence,
-            statement::{Body, Statement},
-        },
-        key::SecretKey,
-        node::freshness::tests::{BEGIN, at, home, host, person},
-        store::Vote,
+    use djdns_base::key::SecretKey;
+    use djdns_governance::{
+        presence::Presence,
+        statement::{Body, Statement},
     };
+    use djdns_store::Vote;
+
+    use super::*;
+    use crate::node::freshness::tests::{BEGIN, at, home, host, person};
 
     #[test]
     fn an_idle_node_rests_until_a_change() {

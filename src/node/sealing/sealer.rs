@@ -1,15 +1,17 @@
 //! Opens the height above the newest seal of a page, checks this node's own proposals, and writes decided seals (S3, S5).
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    Governance,
+    height::{Clocks, OpenHeight},
+    seal::SealRecord,
+    sealing::SealProposal,
+};
+use djdns_store::Vote;
+
 use super::{SealingState, decision::SealSituation};
 use crate::{
     api::{error::seal::SealError, problem::HeldBack},
-    governance::{
-        Governance,
-        height::{Clocks, OpenHeight},
-        seal::SealRecord,
-        sealing::SealProposal,
-    },
-    id::Id,
     limits::{SEAL_CLOCK_WAIT, SEAL_LEAP, SEAL_LEAP_WAIT, SEAL_LOOK_INTERVAL},
     node::{
         Node, NodeState,
@@ -17,8 +19,6 @@ use crate::{
         log::replay::{Cause, Note},
         sentence,
     },
-    store::Vote,
-    time::Timestamp,
 };
 
 /// Works on the next seal of one page of a locked node, with the node's key, store and clocks.

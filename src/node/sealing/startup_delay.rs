@@ -6,7 +6,9 @@
 
 use std::{collections::BTreeSet, sync::MutexGuard};
 
-use crate::{id::Id, limits::SEAL_HEARING, node::Node, time::Tick, util::mutex::lock};
+use djdns_base::{id::Id, time::Tick, util::mutex::lock};
+
+use crate::{limits::SEAL_HEARING, node::Node};
 
 /// The delay of each page since the start.
 #[derive(Debug, Default)]

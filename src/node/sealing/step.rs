@@ -1,19 +1,17 @@
 //! Gathers the facts for a [`Decision`](super::decision::SealDecision) about the next seal, and carries it out (S3, S5).
 
+use djdns_base::time::{Tick, Timestamp};
+use djdns_governance::{
+    Governance,
+    height::{Clocks, OpenHeight, StepResult},
+    sealing::SealProposal,
+};
+
 use super::{
     decision::{RoundsChange, SealRole, SealSituation, SealWaitReason, decide_next_action},
     sealer::{Sealer, check_may_sign_proposal},
 };
-use crate::{
-    api::problem::HeldBack,
-    governance::{
-        Governance,
-        height::{Clocks, OpenHeight, StepResult},
-        sealing::SealProposal,
-    },
-    node::Node,
-    time::{Tick, Timestamp},
-};
+use crate::{api::problem::HeldBack, node::Node};
 
 /// What stays the same during one step for the next seal of a page.
 struct SealStepContext {

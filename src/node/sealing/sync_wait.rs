@@ -5,13 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    governance::Governance,
-    id::Id,
-    key::PublicKey,
-    limits::{SYNC_WAIT_INTERVAL, SYNC_WAIT_TIME},
-    time::Tick,
-};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_governance::Governance;
+
+use crate::limits::{SYNC_WAIT_INTERVAL, SYNC_WAIT_TIME};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PeerSyncStatus {
@@ -119,8 +116,9 @@ impl SyncWait {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

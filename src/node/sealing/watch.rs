@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{
-    id::Id,
-    limits::{ONLINE_SIGNAL_LIFETIME, SEAL_OVERDUE_TIME},
-    time::Tick,
-};
+use djdns_base::{id::Id, time::Tick};
+
+use crate::limits::{ONLINE_SIGNAL_LIFETIME, SEAL_OVERDUE_TIME};
 
 /// Whether a seal could be made now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,14 +5,16 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_store::files;
 use serde::{Deserialize, Serialize};
 
 use crate::{
     api::failure::Failure,
-    id::Id,
     node::{Node, sentence},
-    store::files,
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The most declined or oversized successors that are remembered for one page (choice: several times the successors that are shown).

@@ -2,14 +2,15 @@
 //!
 //! The user had no anchor before, so the parent is to decide again. No name changes its page because of this.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
 use crate::{
     api::{failure::Failure, links::ParentPage, report::replacement::NameSource},
-    id::Id,
     node::{
         Node,
         select::{parent_page, stored_name},
     },
-    page::name::Name,
 };
 
 impl Node {

@@ -6,34 +6,32 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
+use djdns_governance::{
+    Governance,
+    attest::Attestation,
+    statement::Statement,
+    successors::{
+        comparison::SuccessorComparison,
+        readers::{
+            LastPageSignatures, LocalContactState, MemberActivity, PeerSearchStage, SeatSignatures,
+            SuccessorSupport,
+        },
+    },
+};
+use djdns_page::genesis::Genesis;
+use djdns_sync::{
+    endorsements,
+    endorsements::{EndorsementReport, EndorsementsRequest},
+    last_heard::LastSeenTable,
+    light_copy::LightCopy,
+};
+
 use super::{SUCCESSORS_MAX, contents_fingerprint};
 use crate::{
     api::{failure::Failure, reader_news::DifferenceCounts},
-    governance::{
-        Governance,
-        attest::Attestation,
-        statement::Statement,
-        successors::{
-            comparison::SuccessorComparison,
-            readers::{
-                LastPageSignatures, LocalContactState, MemberActivity, PeerSearchStage,
-                SeatSignatures, SuccessorSupport,
-            },
-        },
-    },
-    id::Id,
-    key::PublicKey,
     limits::LAST_SEEN_CONNECTED_TIME_MIN,
     node::Node,
-    page::genesis::Genesis,
-    sync::{
-        endorsements,
-        endorsements::{EndorsementReport, EndorsementsRequest},
-        last_heard::LastSeenTable,
-        light_copy::LightCopy,
-    },
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 /// The light copies whose reports are kept (choice: a person trusts a few pages).

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use djdns_governance::{Governance, operation::Register, seal::SealRecord, statement::Statement};
+use djdns_store::Cursor;
+
 use crate::{
     api::{error::increment::IncrementError, failure::Failure, increment::SealedChanges},
-    governance::{Governance, operation::Register, seal::SealRecord, statement::Statement},
     node::{Node, log::rewrite::decode_seal_record, sentence},
-    store::Cursor,
 };
 
 /// The changed names that a report lists (choice: one line).

@@ -8,8 +8,9 @@ use std::{
 };
 
 use super::{AutostartEntry, AutostartProgram, StartOutcome, file_contains, write_new};
-use crate::os::{
-    launchd::{self, INTERACTIVE, launchctl},
+use crate::{
+    launchd,
+    launchd::{INTERACTIVE, launchctl},
     platform::Platform,
     users,
 };
@@ -19,7 +20,7 @@ const END_POLLS: usize = 250;
 const END_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The label of the daemon's job.
-pub(crate) const LAUNCH_AGENT: &str = "djdns.login";
+pub const LAUNCH_AGENT: &str = "djdns.login";
 
 fn label(program: AutostartProgram) -> &'static str {
     match program {
@@ -69,12 +70,12 @@ fn load(
 }
 
 /// Whether launchd has started this process as the daemon's launch agent.
-pub(crate) fn is_launch_agent() -> bool {
+pub fn is_launch_agent() -> bool {
     env::var_os("XPC_SERVICE_NAME").is_some_and(|job| job == LAUNCH_AGENT)
 }
 
 /// The log of the daemon's launch agent, whose standard error launchd discards. `None` on other systems.
-pub(crate) fn launch_agent_log() -> Option<PathBuf> {
+pub fn launch_agent_log() -> Option<PathBuf> {
     let home = super::home().ok().filter(|_| Platform::CURRENT == Platform::MacOs)?;
     Some(home.join("Library/Logs/djdns.log"))
 }

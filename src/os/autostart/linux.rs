@@ -9,15 +9,15 @@ use std::{
 };
 
 #[cfg(unix)]
-pub(in crate::os) use entry::desktop_command;
-pub(crate) use entry::unit_command;
+pub(crate) use entry::desktop_command;
+pub use entry::unit_command;
 
 use self::entry::{EntryFormat, EntryFormatter};
 use super::{
     AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome, directory, home, write_durably,
     write_new,
 };
-use crate::os::users;
+use crate::users;
 
 /// Exists if systemd has booted the machine (sd_booted(3)).
 const SYSTEMD_BOOTED_PATH: &str = "/run/systemd/system";
@@ -165,7 +165,7 @@ pub(super) fn replace_program(file: &Path, old: &str, new: &str) -> io::Result<(
 }
 
 /// Removes one of the [`entries`].
-pub(super) fn remove(file: &Path) -> io::Result<()> {
+pub(crate) fn remove(file: &Path) -> io::Result<()> {
     if detect_entry_format(file) == EntryFormat::Desktop {
         return fs::remove_file(file);
     }

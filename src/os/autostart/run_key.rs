@@ -57,7 +57,7 @@ fn get(name: &str) -> Option<String> {
 }
 
 #[cfg(windows)]
-pub(super) fn remove(program: AutostartProgram) -> io::Result<()> {
+pub(crate) fn remove(program: AutostartProgram) -> io::Result<()> {
     Ok(windows_registry::CURRENT_USER.create(KEY)?.remove_value(program.name())?)
 }
 
@@ -72,7 +72,7 @@ fn get(_name: &str) -> Option<String> {
 }
 
 #[cfg(not(windows))]
-pub(super) fn remove(_program: AutostartProgram) -> io::Result<()> {
+pub(crate) fn remove(_program: AutostartProgram) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 

@@ -18,7 +18,7 @@ use rustix::{
 use tokio::io::{Interest, unix::AsyncFd};
 
 /// A subscription to changes of some paths, of the mounts and of the wall clock.
-pub(crate) struct ChangeNotices {
+pub struct ChangeNotices {
     files: NoticeSource,
     mounts: NoticeSource,
     /// The kernel cancels this timer when the clock is set, and when the machine resumes from sleep.
@@ -53,7 +53,7 @@ impl ChangeNotices {
     ///
     /// # Errors
     /// If a limit of the user is reached, or if a sandbox forbids it.
-    pub(crate) fn subscribe() -> io::Result<ChangeNotices> {
+    pub fn subscribe() -> io::Result<ChangeNotices> {
         let flags = TimerFlags::TFD_CLOEXEC | TimerFlags::TFD_NONBLOCK;
         let clock = TimerFd::new(ClockId::CLOCK_REALTIME, flags)?;
         // Changes of the clock are still reported after the timer expires in 2038.
@@ -74,7 +74,7 @@ impl ChangeNotices {
     ///
     /// # Errors
     /// If a limit of the user is reached.
-    pub(crate) fn add(&self, root: &Path, path: &Path) -> io::Result<()> {
+    pub fn add(&self, root: &Path, path: &Path) -> io::Result<()> {
         let entries = WatchFlags::CREATE | WatchFlags::DELETE | WatchFlags::MOVE;
         let content = entries | WatchFlags::MODIFY | WatchFlags::ATTRIB;
         let above: Vec<&Path> =
@@ -94,7 +94,7 @@ impl ChangeNotices {
     }
 
     /// Waits for a notice.
-    pub(crate) async fn next(&self) {
+    pub async fn next(&self) {
         tokio::select! {
             () = self.files.ready() => {}
             () = self.mounts.ready() => {}
@@ -103,7 +103,7 @@ impl ChangeNotices {
     }
 
     /// Discards the notices so far.
-    pub(crate) fn clear(&self) {
+    pub fn clear(&self) {
         /// Reads that empty the kernel's default queue of 16,384 events. New events must not keep the caller here.
         const READS_MAX: usize = 1024;
         [&self.files, &self.mounts, &self.clock].into_iter().for_each(NoticeSource::clear_ready);

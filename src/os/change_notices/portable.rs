@@ -3,22 +3,22 @@
 use std::{io, path::Path};
 
 /// There is no value of this type.
-pub(crate) enum ChangeNotices {}
+pub enum ChangeNotices {}
 
 impl ChangeNotices {
-    pub(crate) fn subscribe() -> io::Result<ChangeNotices> {
+    pub fn subscribe() -> io::Result<ChangeNotices> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    pub(crate) fn add(&self, _root: &Path, _path: &Path) -> io::Result<()> {
+    pub fn add(&self, _root: &Path, _path: &Path) -> io::Result<()> {
         match *self {}
     }
 
-    pub(crate) async fn next(&self) {
+    pub async fn next(&self) {
         match *self {}
     }
 
-    pub(crate) fn clear(&self) {
+    pub fn clear(&self) {
         match *self {}
     }
 }

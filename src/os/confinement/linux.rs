@@ -48,19 +48,19 @@ mod socket_calls;
 mod supervisor;
 mod support;
 
-pub(crate) use paths::{FileAccess, make_listable};
-pub(crate) use processes::ConfinedProcesses;
-pub(crate) use support::ConfinementSupport;
+pub use paths::{FileAccess, make_listable};
+pub use processes::ConfinedProcesses;
+pub use support::ConfinementSupport;
 
 use super::ConfinementRules;
 
 /// Why this operating system runs no program. [`ConfinementSupport::find_gap`] checks the kernel.
-pub(crate) fn refusal() -> Option<String> {
+pub fn refusal() -> Option<String> {
     None
 }
 
 /// Whether writing below a path can stop other processes.
-pub(crate) fn controls_processes(path: &std::path::Path) -> bool {
+pub fn controls_processes(path: &std::path::Path) -> bool {
     path.starts_with("/proc")
 }
 
@@ -72,10 +72,7 @@ const NICENESS: i32 = 10;
 /// # Errors
 /// If the program cannot be started, or a mechanism is missing or fails.
 #[expect(unsafe_code, reason = "the child confines itself between fork and exec")]
-pub(crate) fn start(
-    command: &mut Command,
-    rules: ConfinementRules,
-) -> io::Result<ConfinedProcesses> {
+pub fn start(command: &mut Command, rules: ConfinementRules) -> io::Result<ConfinedProcesses> {
     // Processes whose parent ends become children of this one, so that none escapes.
     set_child_subreaper(Some(getpid()))?;
     let support = ConfinementSupport::get();

@@ -7,7 +7,7 @@ use super::{
 };
 
 /// Why no program can run here.
-pub(crate) fn refusal() -> Option<String> {
+pub fn refusal() -> Option<String> {
     Some(UNSUPPORTED_REASON.to_owned())
 }
 
@@ -16,56 +16,56 @@ fn refused() -> io::Error {
 }
 
 /// Always fails.
-pub(crate) fn start(_: &mut Command, _: ConfinementRules) -> io::Result<ConfinedProcesses> {
+pub fn start(_: &mut Command, _: ConfinementRules) -> io::Result<ConfinedProcesses> {
     Err(refused())
 }
 
 /// Always fails.
-pub(crate) fn make_listable(_: &Path) -> io::Result<()> {
+pub fn make_listable(_: &Path) -> io::Result<()> {
     Err(refused())
 }
 
 /// Whether writing below a path can stop other processes.
-pub(crate) fn controls_processes(_: &Path) -> bool {
+pub fn controls_processes(_: &Path) -> bool {
     false
 }
 
 /// The means of confinement, of which there are none.
-pub(crate) struct ConfinementSupport;
+pub struct ConfinementSupport;
 
 impl ConfinementSupport {
-    pub(crate) fn get() -> ConfinementSupport {
+    pub fn get() -> ConfinementSupport {
         ConfinementSupport
     }
 
     /// For a node whose agents got their programs on Linux.
-    pub(crate) fn find_gap(&self, _has_network: bool) -> Option<ConfinementGap> {
+    pub fn find_gap(&self, _has_network: bool) -> Option<ConfinementGap> {
         Some(ConfinementGap::System)
     }
 }
 
 /// The files that a program could reach.
-pub(crate) struct FileAccess;
+pub struct FileAccess;
 
 impl FileAccess {
-    pub(crate) fn new(_: &TaskPaths<'_>) -> FileAccess {
+    pub fn new(_: &TaskPaths<'_>) -> FileAccess {
         FileAccess
     }
 }
 
 /// The processes of a confined program. The type has no values.
-pub(crate) struct ConfinedProcesses(std::convert::Infallible);
+pub struct ConfinedProcesses(std::convert::Infallible);
 
 impl ConfinedProcesses {
-    pub(crate) fn ending(&mut self) -> Option<ExitReason> {
+    pub fn ending(&mut self) -> Option<ExitReason> {
         match self.0 {}
     }
 
-    pub(crate) fn count(&self) -> ResourceUsage {
+    pub fn count(&self) -> ResourceUsage {
         match self.0 {}
     }
 
-    pub(crate) fn measure(&self, _exact_above: u64) -> ResourceUsage {
+    pub fn measure(&self, _exact_above: u64) -> ResourceUsage {
         match self.0 {}
     }
 }

@@ -16,7 +16,7 @@ use std::{
 use rustix::fs::{Mode, OFlags};
 
 use super::directory_of;
-use crate::os::users;
+use crate::users;
 
 /// The longest path in the address of a socket.
 const PATH_BYTES_MAX: usize = 107;

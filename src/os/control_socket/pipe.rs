@@ -28,7 +28,7 @@ use windows_sys::Win32::{
     },
 };
 
-use crate::os::windows::{check, owned};
+use crate::windows::{check, owned};
 
 /// The buffer of each direction, and the most bytes of one read or write (choice: a timeout then measures silence).
 pub(super) const BUFFER_BYTES: u32 = 64 << 10;

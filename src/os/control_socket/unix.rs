@@ -29,22 +29,22 @@ use super::directory_of;
 use super::linux as addresses;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 use super::portable as addresses;
-use crate::os::{platform::Platform, signals, users};
+use crate::{platform::Platform, signals, users};
 
 /// Why a client of a public address is rejected.
-pub(crate) const OTHER_USER: &str = "the daemon accepts commands only from its own user and root\n\
+pub const OTHER_USER: &str = "the daemon accepts commands only from its own user and root\n\
              The file system of the data directory does not support socket files.\n\
              Run the command as the daemon's user, or with sudo";
 
 /// A bound socket.
-pub(crate) type Listener = UnixListener;
+pub type Listener = UnixListener;
 
 /// A connection between a command and the daemon.
-pub(crate) struct Stream(UnixStream);
+pub struct Stream(UnixStream);
 
 impl Stream {
     /// Whether the daemon accepts requests from this client. The kernel has checked the clients of a socket file.
-    pub(crate) fn is_permitted(&self) -> bool {
+    pub fn is_permitted(&self) -> bool {
         let is_file = self.0.local_addr().is_ok_and(|address| {
             address.as_pathname().is_some_and(|path| !addresses::is_public(path))
         });
@@ -52,17 +52,17 @@ impl Stream {
     }
 
     /// The id of the user at the other end.
-    pub(crate) fn peer_user(&self) -> io::Result<u32> {
+    pub fn peer_user(&self) -> io::Result<u32> {
         peer(&self.0).map(|(user, _)| user)
     }
 
     /// Limits the time of each read and write.
-    pub(crate) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
+    pub fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
         self.set_io_timeouts(Some(timeout))
     }
 
     /// Lets reads and writes wait without a limit.
-    pub(crate) fn clear_timeout(&self) -> io::Result<()> {
+    pub fn clear_timeout(&self) -> io::Result<()> {
         self.set_io_timeouts(None)
     }
 
@@ -75,13 +75,13 @@ impl Stream {
     }
 
     /// Ends the connection for all its handles.
-    pub(crate) fn shut_down(&self) {
+    pub fn shut_down(&self) {
         // This fails if the other end has closed it already.
         let _ = self.0.shutdown(std::net::Shutdown::Both);
     }
 
     /// A second handle to the same connection.
-    pub(crate) fn try_clone(&self) -> io::Result<Stream> {
+    pub fn try_clone(&self) -> io::Result<Stream> {
         self.0.try_clone().map(Stream)
     }
 }
@@ -102,24 +102,23 @@ impl Write for Stream {
     }
 }
 
-/// Waits for the next client.
-#[cfg(test)]
-pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
+/// Waits for the next client, for tests that stand in for a daemon.
+pub fn accept(listener: &Listener) -> io::Result<Stream> {
     listener.accept().map(|(stream, _)| Stream(stream))
 }
 
 /// A listener that waits for clients without a thread.
-pub(crate) struct AsyncListener(tokio::net::UnixListener);
+pub struct AsyncListener(tokio::net::UnixListener);
 
 impl AsyncListener {
     /// Registers the socket with the current runtime.
-    pub(crate) fn new(listener: Listener) -> io::Result<AsyncListener> {
+    pub fn new(listener: Listener) -> io::Result<AsyncListener> {
         listener.set_nonblocking(true)?;
         tokio::net::UnixListener::from_std(listener).map(AsyncListener)
     }
 
     /// Waits for the next client. Its stream blocks.
-    pub(crate) async fn accept(&mut self) -> io::Result<Stream> {
+    pub async fn accept(&mut self) -> io::Result<Stream> {
         let stream = self.0.accept().await?.0.into_std()?;
         stream.set_nonblocking(false)?;
         Ok(Stream(stream))
@@ -127,7 +126,7 @@ impl AsyncListener {
 }
 
 /// Binds the socket at this path in a data directory.
-pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
+pub fn bind(path: &Path) -> io::Result<Listener> {
     // A socket of a process that died. If it cannot be removed, binding fails too.
     let _ = fs::remove_file(path);
     let dir_mode = directory_of(path).metadata().map_or(0, |dir| dir.mode());
@@ -151,7 +150,7 @@ fn socket_mode(platform: Platform, dir_mode: u32) -> u32 {
 }
 
 /// Removes what [`bind`] has left in the file system.
-pub(crate) fn remove(path: &Path) {
+pub fn remove(path: &Path) {
     let _ = fs::remove_file(path);
     let public = directory_of(path).metadata().map(|dir| addresses::public(&dir));
     if let Some(file) = public.ok().filter(|address| address.is_absolute()) {
@@ -160,14 +159,14 @@ pub(crate) fn remove(path: &Path) {
 }
 
 /// The number of a user in the control protocol and in stored agents.
-pub(crate) fn user_number(user: users::UserId) -> u32 {
+pub fn user_number(user: users::UserId) -> u32 {
     user
 }
 
 /// Connects to the socket at this path. Returns `None` if no daemon listens.
 ///
 /// The timeout also applies to connecting: the kernel accepts connections for a stopped process until its backlog is full.
-pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Stream>> {
+pub fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Stream>> {
     let connect = |address: &Path| -> io::Result<UnixStream> {
         let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
         socket.set_read_timeout(Some(timeout))?;
@@ -193,13 +192,13 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
 }
 
 /// Sends a request to the daemon at the other end of a connection that [`connect`] has made for this path.
-pub(crate) fn signal(_: &Path, daemon: &Stream, request: signals::SignalRequest) -> io::Result<()> {
+pub fn signal(_: &Path, daemon: &Stream, request: signals::SignalRequest) -> io::Result<()> {
     let hidden = || io::Error::other("its process is in another container");
     signals::send(peer_pid(daemon)?.ok_or_else(hidden)?, request)
 }
 
 /// The id of the process at the other end of a connection. `None` if that process is in another container.
-pub(crate) fn peer_process(daemon: &Stream) -> Option<u32> {
+pub fn peer_process(daemon: &Stream) -> Option<u32> {
     let process = peer_pid(daemon).ok()??;
     u32::try_from(process.as_raw_pid()).ok()
 }
@@ -221,7 +220,7 @@ pub(crate) fn is_open_to(path: &Path, user: u32) -> bool {
 
 /// The user and the group at the other end.
 #[cfg(target_os = "linux")]
-pub(in crate::os) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
+pub(crate) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
     // The process id is 0 for a client outside the daemon's container, which rustix's `UCred` cannot hold.
     let peer = getsockopt(stream, sockopt::PeerCredentials)?;
     Ok((peer.uid(), peer.gid()))
@@ -230,7 +229,7 @@ pub(in crate::os) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
 /// The user and the group at the other end.
 #[cfg(not(target_os = "linux"))]
 #[expect(unsafe_code, reason = "std's wrapper of getpeereid is not stable")]
-pub(in crate::os) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
+pub(crate) fn peer(stream: &UnixStream) -> io::Result<(u32, u32)> {
     let socket = std::os::fd::AsRawFd::as_raw_fd(stream);
     let mut user = 0;
     let mut group = 0;
@@ -263,10 +262,9 @@ fn none_if_absent<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 }
 
 /// A socket without a file, whose other end is neither this user nor root. It is unconnected, because only root could connect as
-/// another user.
-#[cfg(test)]
-pub(crate) fn unknown_user_stream() -> Stream {
-    Stream(OwnedFd::from(Socket::new(Domain::UNIX, Type::STREAM, None).unwrap()).into())
+/// another user. Only tests need it.
+pub fn unknown_user_stream() -> io::Result<Stream> {
+    Ok(Stream(OwnedFd::from(Socket::new(Domain::UNIX, Type::STREAM, None)?).into()))
 }
 
 #[cfg(test)]

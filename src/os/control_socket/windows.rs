@@ -45,9 +45,9 @@ use super::{
     directory_of,
     pipe::{BUFFER_BYTES, Pipe, has_code, milliseconds},
 };
-use crate::os::{
-    file_names, permissions,
-    signals::{self, SignalRequest},
+use crate::{
+    file_names, permissions, signals,
+    signals::SignalRequest,
     users,
     windows::{SecurityDescriptor, Sid, check, is_elevated, owned, wide},
 };
@@ -62,7 +62,7 @@ const TOKEN_DIGITS: usize = 32;
 const OPEN_TRIES: usize = 1000;
 
 /// Why a client is rejected.
-pub(crate) const OTHER_USER: &str =
+pub const OTHER_USER: &str =
     "the daemon accepts commands only from users who may write its data directory";
 
 /// The pipe of a daemon.
@@ -74,17 +74,17 @@ pub struct Listener {
 }
 
 /// A connection between a command and the daemon.
-pub(crate) struct Stream(Arc<Pipe>);
+pub struct Stream(Arc<Pipe>);
 
 impl Stream {
     /// Whether the daemon accepts requests from this client. Windows has checked it against the pipe's access list.
-    pub(crate) fn is_permitted(&self) -> bool {
+    pub fn is_permitted(&self) -> bool {
         true
     }
 
     /// The [`user_number`] of the client. It is 0 for another user with administrator rights, as after sudo. Windows reports it only
     /// after data was read.
-    pub(crate) fn peer_user(&self) -> io::Result<u32> {
+    pub fn peer_user(&self) -> io::Result<u32> {
         let token = self.0.with_handle(client_token)?;
         let user = Sid::from_token(token.as_handle())?;
         let group = Sid::ADMINISTRATORS;
@@ -97,24 +97,24 @@ impl Stream {
     }
 
     /// Limits the time of each read and write.
-    pub(crate) fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
+    pub fn set_timeout(&self, timeout: Duration) -> io::Result<()> {
         self.0.set_timeout(Some(timeout));
         Ok(())
     }
 
     /// Lets reads and writes wait without a limit.
-    pub(crate) fn clear_timeout(&self) -> io::Result<()> {
+    pub fn clear_timeout(&self) -> io::Result<()> {
         self.0.set_timeout(None);
         Ok(())
     }
 
     /// Ends the connection for all its handles.
-    pub(crate) fn shut_down(&self) {
+    pub fn shut_down(&self) {
         self.0.close();
     }
 
     /// A second handle to the same connection.
-    pub(crate) fn try_clone(&self) -> io::Result<Stream> {
+    pub fn try_clone(&self) -> io::Result<Stream> {
         Ok(Stream(self.0.clone()))
     }
 }
@@ -149,7 +149,7 @@ fn client_token(pipe: BorrowedHandle<'_>) -> io::Result<OwnedHandle> {
 }
 
 /// Waits for the next client.
-pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
+pub fn accept(listener: &Listener) -> io::Result<Stream> {
     let mut next = listener.next.lock().unwrap_or_else(PoisonError::into_inner);
     let connected = next.wait_for_client();
     let free = create_instance(&listener.name, &listener.security, 0)?;
@@ -158,15 +158,15 @@ pub(crate) fn accept(listener: &Listener) -> io::Result<Stream> {
 }
 
 /// A listener for a task. A thread of the runtime's pool has the pipe while it waits for a client.
-pub(crate) struct AsyncListener(Option<Listener>);
+pub struct AsyncListener(Option<Listener>);
 
 impl AsyncListener {
-    pub(crate) fn new(listener: Listener) -> io::Result<AsyncListener> {
+    pub fn new(listener: Listener) -> io::Result<AsyncListener> {
         Ok(AsyncListener(Some(listener)))
     }
 
     /// Waits for the next client. Its stream blocks.
-    pub(crate) async fn accept(&mut self) -> io::Result<Stream> {
+    pub async fn accept(&mut self) -> io::Result<Stream> {
         let listener = self.0.take().ok_or(io::ErrorKind::NotConnected)?;
         let waiting = tokio::task::spawn_blocking(move || (accept(&listener), listener));
         let (accepted, listener) = waiting.await?;
@@ -176,7 +176,7 @@ impl AsyncListener {
 }
 
 /// Creates the pipe for this path in a data directory.
-pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
+pub fn bind(path: &Path) -> io::Result<Listener> {
     // The keys of the hasher come from the system's random generator.
     let random = RandomState::new();
     let token = format!("{:016x}{:016x}", random.hash_one(0), random.hash_one(1));
@@ -201,7 +201,7 @@ pub(crate) fn bind(path: &Path) -> io::Result<Listener> {
 }
 
 /// Removes what [`bind`] has left in the file system.
-pub(crate) fn remove(path: &Path) {
+pub fn remove(path: &Path) {
     let _ = fs::remove_file(path);
 }
 
@@ -251,7 +251,7 @@ fn access_list(daemon: Sid, rights: u32, clients: &[Sid]) -> String {
 /// Connects to the pipe for this path. Returns `None` if no daemon listens.
 ///
 /// The timeout also applies to connecting: a stopped process creates no instance for the next client.
-pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Stream>> {
+pub fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Stream>> {
     let Some((token, author)) = read_token(path)? else { return Ok(None) };
     let Some(pipe) = open_pipe(&pipe_name(&daemon_name(path, &token)?), timeout)? else {
         return Ok(None);
@@ -268,12 +268,12 @@ pub(crate) fn connect(path: &Path, timeout: Duration) -> io::Result<Option<Strea
 }
 
 /// Only Linux looks at the daemon's process, to find out how it was started.
-pub(crate) fn peer_process(_: &Stream) -> Option<u32> {
+pub fn peer_process(_: &Stream) -> Option<u32> {
     None
 }
 
 /// Sends a request to the daemon at the other end of a connection that [`connect`] has made for this path.
-pub(crate) fn signal(path: &Path, _: &Stream, request: SignalRequest) -> io::Result<()> {
+pub fn signal(path: &Path, _: &Stream, request: SignalRequest) -> io::Result<()> {
     let (token, _) = read_token(path)?.ok_or(io::ErrorKind::NotFound)?;
     signals::send(&daemon_name(path, &token)?, request)
 }
@@ -323,7 +323,7 @@ pub(crate) fn is_open_to(path: &Path, user: Sid) -> bool {
 }
 
 /// The number of a user in the control protocol and in stored agents: 0 for the system, or else a hash above all typical Unix ids.
-pub(crate) fn user_number(user: Sid) -> u32 {
+pub fn user_number(user: Sid) -> u32 {
     let digest = Sha256::digest(user.to_string());
     match user == users::ROOT {
         true => 0,

@@ -14,12 +14,12 @@ use rustix::{
 };
 
 /// Sets FD_CLOEXEC on all sockets. Call it before any thread is started.
-pub(crate) fn keep_sockets_from_children() {
+pub fn keep_sockets_from_children() {
     close_on_exec(|fd| socket_type(fd).is_ok());
 }
 
 /// Sets FD_CLOEXEC on all descriptors. Call it before any thread is started.
-pub(crate) fn keep_all_from_children() {
+pub fn keep_all_from_children() {
     close_on_exec(|_| true);
 }
 

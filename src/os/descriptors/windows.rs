@@ -18,14 +18,14 @@ use windows_sys::Win32::{
 const CANDIDATES_MAX: usize = 16_384;
 
 /// The same as [`keep_all_from_children`], since sockets are handles.
-pub(crate) fn keep_sockets_from_children() {
+pub fn keep_sockets_from_children() {
     keep_all_from_children();
 }
 
 /// Makes all handles uninheritable. Call it before any thread is started.
 ///
 /// Children can still share the standard streams, because `Command` passes duplicates.
-pub(crate) fn keep_all_from_children() {
+pub fn keep_all_from_children() {
     let input = io::stdin();
     let output = io::stdout();
     let errors = io::stderr();

@@ -9,12 +9,12 @@ pub(super) fn rename_without_replacing(from: &Path, to: &Path) -> io::Result<()>
 }
 
 /// Syncs the bytes and the metadata of a file.
-pub(crate) fn sync_all(file: &File) -> io::Result<()> {
+pub fn sync_all(file: &File) -> io::Result<()> {
     file.sync_all()
 }
 
 /// Syncs the bytes and the length of a file.
-pub(crate) fn sync_data(file: &File) -> io::Result<()> {
+pub fn sync_data(file: &File) -> io::Result<()> {
     file.sync_data()
 }
 
@@ -26,12 +26,12 @@ pub(super) fn begin_sync(file: &File) {
 }
 
 /// Syncs everything below a directory, by syncing its whole file system.
-pub(crate) fn sync_tree(path: &Path) -> io::Result<()> {
+pub fn sync_tree(path: &Path) -> io::Result<()> {
     Ok(syncfs(File::open(path)?)?)
 }
 
 /// Sets the length of a file whose bytes are then written in any order.
-pub(crate) fn allocate(file: &File, bytes: u64) -> io::Result<()> {
+pub fn allocate(file: &File, bytes: u64) -> io::Result<()> {
     file.set_len(bytes)?;
     // Bytes that come into reserved space are written in two thirds of the time. Not every file system reserves it.
     let _ = fallocate(file, FallocateFlags::KEEP_SIZE, 0, bytes);

@@ -17,7 +17,7 @@ pub(super) fn rename_without_replacing(_: &Path, _: &Path) -> io::Result<()> {
 }
 
 /// Syncs the bytes and the metadata of a file, through the drive's cache if the file system can.
-pub(crate) fn sync_all(file: &File) -> io::Result<()> {
+pub fn sync_all(file: &File) -> io::Result<()> {
     file.sync_all().or_else(|error| match Errno::from_io_error(&error) {
         Some(code) if is_unsupported(code) => sync_to_drive(file),
         _ => Err(error),
@@ -25,7 +25,7 @@ pub(crate) fn sync_all(file: &File) -> io::Result<()> {
 }
 
 /// Syncs the bytes and the length of a file.
-pub(crate) fn sync_data(file: &File) -> io::Result<()> {
+pub fn sync_data(file: &File) -> io::Result<()> {
     sync_all(file)
 }
 
@@ -42,7 +42,7 @@ fn sync_to_drive(file: &File) -> io::Result<()> {
 }
 
 /// Syncs everything below a directory. The drive's cache is emptied only once, at the end.
-pub(crate) fn sync_tree(path: &Path) -> io::Result<()> {
+pub fn sync_tree(path: &Path) -> io::Result<()> {
     let sync = |path: &Path| match sync_to_drive(&File::open(path)?) {
         Err(error) if error.kind() == ErrorKind::Unsupported => Ok(()),
         result => result,
@@ -52,6 +52,6 @@ pub(crate) fn sync_tree(path: &Path) -> io::Result<()> {
 }
 
 /// Sets the length of a file whose bytes are then written in any order.
-pub(crate) fn allocate(file: &File, bytes: u64) -> io::Result<()> {
+pub fn allocate(file: &File, bytes: u64) -> io::Result<()> {
     file.set_len(bytes)
 }

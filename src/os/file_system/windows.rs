@@ -32,7 +32,7 @@ use windows_sys::Win32::{
     System::{IO::DeviceIoControl, Ioctl::FSCTL_SET_SPARSE},
 };
 
-use crate::os::windows::{check, wide};
+use crate::windows::{check, wide};
 
 /// The byte that [`try_lock`] locks. Other handles cannot read a locked range, so it lies far behind the end of a lock file.
 const LOCKED_BYTE: u32 = 1 << 30;
@@ -81,7 +81,7 @@ pub(super) fn rename_without_replacing(from: &Path, to: &Path) -> io::Result<()>
 }
 
 /// Syncs the bytes and the metadata of a file that is open for writing.
-pub(crate) fn sync_all(file: &File) -> io::Result<()> {
+pub fn sync_all(file: &File) -> io::Result<()> {
     file.sync_all().map_err(|error| match code(&error) {
         Some(ERROR_INVALID_FUNCTION | ERROR_NOT_SUPPORTED | ERROR_INVALID_PARAMETER) => {
             io::Error::new(ErrorKind::Unsupported, error)
@@ -91,14 +91,14 @@ pub(crate) fn sync_all(file: &File) -> io::Result<()> {
 }
 
 /// Syncs the bytes and the length of a file that is open for writing.
-pub(crate) fn sync_data(file: &File) -> io::Result<()> {
+pub fn sync_data(file: &File) -> io::Result<()> {
     sync_all(file)
 }
 
 /// Syncs a directory, so that its new names survive a power failure. FAT and network shares may not support this.
 ///
 /// NTFS persists the directory structure when a directory is flushed (MS-FSA, "Server Requests Flushing Cached Data").
-pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
+pub fn sync_dir(path: &Path) -> io::Result<()> {
     // Flushing needs one of the two rights. Users have only the second right in the root of a drive.
     let open = || open_any(path, FILE_ADD_FILE).or_else(|_| open_any(path, FILE_ADD_SUBDIRECTORY));
     match super::retry_while_busy(path, open).and_then(|dir| super::sync(&dir)) {
@@ -109,18 +109,18 @@ pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
 }
 
 /// Syncs everything below a directory, file by file. Only an administrator may flush a whole volume.
-pub(crate) fn sync_tree(path: &Path) -> io::Result<()> {
+pub fn sync_tree(path: &Path) -> io::Result<()> {
     super::tree::visit(path, &|file| super::sync(&open_to_sync(file)?), &sync_dir)
 }
 
 /// Opens an existing file in order to sync it or to set its times. Both need write access.
-pub(crate) fn open_to_sync(path: &Path) -> io::Result<File> {
+pub fn open_to_sync(path: &Path) -> io::Result<File> {
     super::retry_while_busy(path, || OpenOptions::new().write(true).open(path))
 }
 
 /// Opens a file or a directory for reading. Refuses a pipe and the console, because reading them may block.
 #[expect(unsafe_code, reason = "the metadata of a pipe looks like the metadata of a file")]
-pub(crate) fn open_without_blocking(path: &Path) -> io::Result<File> {
+pub fn open_without_blocking(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     // The server of a pipe could otherwise act as this user.
     options.security_qos_flags(SECURITY_IDENTIFICATION);
@@ -134,7 +134,7 @@ pub(crate) fn open_without_blocking(path: &Path) -> io::Result<File> {
 
 /// Takes an exclusive lock until the file is closed. Other processes can still read the file.
 #[expect(unsafe_code, reason = "the standard library locks the whole file against reading")]
-pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
+pub fn try_lock(file: &File) -> Result<(), TryLockError> {
     // SAFETY: the handle is open.
     let locked = check(unsafe { LockFile(file.as_raw_handle(), LOCKED_BYTE, 0, 1, 0) });
     locked.map_err(|error| match code(&error) {
@@ -144,10 +144,10 @@ pub(crate) fn try_lock(file: &File) -> Result<(), TryLockError> {
 }
 
 /// Closing the file ends the lock of [`try_lock`], because no child inherits the handle.
-pub(crate) fn unlock_before_closing(_: &File) {}
+pub fn unlock_before_closing(_: &File) {}
 
 /// Takes the exclusive lock of a directory until the result is closed. The lock is a file that exists only meanwhile.
-pub(crate) fn try_lock_dir(path: &Path) -> Result<File, TryLockError> {
+pub fn try_lock_dir(path: &Path) -> Result<File, TryLockError> {
     let path = path.join(".djdns-lock");
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(false);
@@ -169,7 +169,7 @@ pub(super) fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::R
 }
 
 /// Writes all bytes at `offset`. This moves the file's cursor.
-pub(crate) fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
+pub fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
     let mut written = 0;
     while written < bytes.len() {
         match file.seek_write(&bytes[written..], offset + written as u64)? {
@@ -184,7 +184,7 @@ pub(crate) fn write_all_at(file: &File, bytes: &[u8], offset: u64) -> io::Result
 ///
 /// Unless a file is sparse, a write waits until all unwritten bytes before it are filled with zeros.
 #[expect(unsafe_code, reason = "the standard library creates no sparse files")]
-pub(crate) fn allocate(file: &File, bytes: u64) -> io::Result<()> {
+pub fn allocate(file: &File, bytes: u64) -> io::Result<()> {
     if bytes >= SPARSE_BYTES_MIN {
         let handle = file.as_raw_handle();
         let mut count = 0;
@@ -200,7 +200,7 @@ pub(crate) fn allocate(file: &File, bytes: u64) -> io::Result<()> {
 
 /// The bytes that this user may still write to the file system of a path.
 #[expect(unsafe_code, reason = "the standard library does not report free space")]
-pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
+pub fn free_bytes(path: &Path) -> io::Result<u64> {
     // A canonical path may be longer than `MAX_PATH`. Some RAM disks have none.
     let mut dir = fs::canonicalize(path).or_else(|_| path::absolute(path))?;
     if dir.is_file() {
@@ -215,7 +215,7 @@ pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
 }
 
 /// Creates a symbolic link. That needs an administrator or Developer Mode.
-pub(crate) fn create_link(target: &Path, link: &Path) -> io::Result<()> {
+pub fn create_link(target: &Path, link: &Path) -> io::Result<()> {
     match link.parent().unwrap_or(link).join(target).is_dir() {
         true => symlink_dir(target, link),
         false => symlink_file(target, link),
@@ -223,20 +223,20 @@ pub(crate) fn create_link(target: &Path, link: &Path) -> io::Result<()> {
 }
 
 /// The path with these bytes. Bytes that are not UTF-8 are replaced.
-pub(crate) fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
+pub fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
     String::from_utf8_lossy(&bytes).into_owned().into()
 }
 
 /// Identifies one version of one file. It changes when the file is written or replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct FileVersion {
+pub struct FileVersion {
     created: u64,
     length: u64,
     modified: u64,
 }
 
 impl FileVersion {
-    pub(crate) fn from_metadata(file: &Metadata) -> FileVersion {
+    pub fn from_metadata(file: &Metadata) -> FileVersion {
         let created = file.creation_time();
         let modified = file.last_write_time();
         FileVersion { created, length: file.len(), modified }
@@ -244,14 +244,14 @@ impl FileVersion {
 }
 
 /// The version of an open file, and its [`changed_at`].
-pub(crate) fn stamp(file: &File) -> io::Result<(FileVersion, (i64, i64))> {
+pub fn stamp(file: &File) -> io::Result<(FileVersion, (i64, i64))> {
     Ok((FileVersion::from_metadata(&file.metadata()?), last_change(file)?))
 }
 
 /// When a file was created, or its content or metadata last changed, in seconds and nanoseconds since 1970.
 ///
 /// A copy may inherit the change time, and FAT has none, so the creation time counts too. A program can preserve both.
-pub(crate) fn changed_at(path: &Path) -> io::Result<(i64, i64)> {
+pub fn changed_at(path: &Path) -> io::Result<(i64, i64)> {
     last_change(&open_any(path, FILE_READ_ATTRIBUTES)?)
 }
 
@@ -268,17 +268,17 @@ fn last_change(file: &File) -> io::Result<(i64, i64)> {
 }
 
 /// Always 0, because the standard library has no stable number of a file.
-pub(crate) fn file_number(_: &Metadata) -> u64 {
+pub fn file_number(_: &Metadata) -> u64 {
     0
 }
 
 /// Always true, for the same reason. Windows neither moves nor covers a directory with open files.
-pub(crate) fn is_same_file(_: &Metadata, _: &Metadata) -> bool {
+pub fn is_same_file(_: &Metadata, _: &Metadata) -> bool {
     true
 }
 
 /// The modification time of a file, in seconds since 1970.
-pub(crate) fn modified_at(file: &Metadata) -> i64 {
+pub fn modified_at(file: &Metadata) -> i64 {
     since_1970(file.last_write_time().cast_signed()).0
 }
 

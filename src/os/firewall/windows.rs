@@ -5,7 +5,7 @@ use std::env;
 use windows_registry::LOCAL_MACHINE;
 
 use super::PROFILES;
-use crate::os::windows::{com, expanded};
+use crate::windows::{com, expanded};
 
 /// The keys of the local rules, and of the rules of group policy.
 const KEYS: [&str; 2] = [

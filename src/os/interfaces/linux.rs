@@ -2,13 +2,14 @@
 
 use std::{io, net::IpAddr, os::fd::OwnedFd};
 
+use djdns_base::util::octets::to_ip;
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink::SocketAddrNetlink,
 };
 use tokio::{net::UdpSocket, time::sleep};
 
 use super::{AddressState, DefaultRoute};
-use crate::{limits::INTERFACES_SETTLE_DELAY, util::octets::to_ip};
+use crate::limits::INTERFACES_SETTLE_DELAY;
 
 const HEADER_BYTES: usize = 16;
 /// The sizes of `struct rtmsg` and `struct ifaddrmsg`, which precede the attributes.
@@ -18,7 +19,7 @@ const ADDRESS_BYTES: usize = 8;
 const DATAGRAM_BYTES_MAX: usize = 32 * 1024;
 
 /// Whether packets to this address stay on this machine: an interface has it, or a local route covers it.
-pub(crate) fn is_local(address: IpAddr) -> bool {
+pub fn is_local(address: IpAddr) -> bool {
     /// The offset of `rtm_type` in `struct rtmsg`.
     const TYPE: usize = 7;
     request_route(address.to_canonical()).is_some_and(|route| {
@@ -51,7 +52,7 @@ pub(super) fn route_to(destination: IpAddr) -> Option<DefaultRoute> {
 }
 
 /// This machine's IPv6 addresses with their states.
-pub(crate) fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
+pub fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
     let mut body = [0; ADDRESS_BYTES];
     body[0] = libc::AF_INET6 as u8;
     let read = |message: &Vec<u8>| {

@@ -10,7 +10,7 @@ use std::{
 use socket2::{Domain, Socket, Type};
 
 use super::{AddressState, route_messages};
-use crate::os::sysctl;
+use crate::sysctl;
 
 const _: () = assert!(size_of::<libc::rt_msghdr>() == route_messages::HEADER_BYTES);
 
@@ -23,7 +23,7 @@ pub(super) fn gateway(interface: u32, destination: IpAddr) -> Option<IpAddr> {
 }
 
 /// This machine's IPv6 addresses with their states.
-pub(crate) fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
+pub fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
     let Ok(socket) = Socket::new(Domain::IPV6, Type::DGRAM, None) else { return Vec::new() };
     let state = |interface: &if_addrs::Interface| {
         let IpAddr::V6(ip) = interface.ip() else { return None };

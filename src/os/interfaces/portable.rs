@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+pub use native::ipv6_states;
 use tokio::{sync::watch, time::sleep};
 
 use super::DefaultRoute;
@@ -18,8 +19,7 @@ use super::DefaultRoute;
 use super::macos as native;
 #[cfg(windows)]
 use super::windows as native;
-use crate::{limits::INTERFACES_SETTLE_DELAY, os::sockets::is_address_missing};
-pub(crate) use native::ipv6_states;
+use crate::{limits::INTERFACES_SETTLE_DELAY, sockets::is_address_missing};
 
 /// How often the interfaces are compared where the system does not report changes (choice: as for broadcasts).
 const POLL_INTERVAL: Duration = crate::limits::LAN_LOOK_INTERVAL;
@@ -29,13 +29,13 @@ const POLL_INTERVAL: Duration = crate::limits::LAN_LOOK_INTERVAL;
 mod native {
     use std::{io, net::IpAddr};
 
-    use crate::os::interfaces::AddressState;
+    use crate::interfaces::AddressState;
 
     pub(super) fn gateway(_: u32, _: IpAddr) -> Option<IpAddr> {
         None
     }
 
-    pub(crate) fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
+    pub fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
         Vec::new()
     }
 
@@ -60,7 +60,7 @@ pub(super) fn route_to(destination: IpAddr) -> Option<DefaultRoute> {
 }
 
 /// Whether packets to this address stay on this machine. In doubt they do.
-pub(crate) fn is_local(address: IpAddr) -> bool {
+pub fn is_local(address: IpAddr) -> bool {
     !UdpSocket::bind((address.to_canonical(), 0)).is_err_and(|error| is_address_missing(&error))
 }
 

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::os::sysctl::{field, ipv6};
+use crate::sysctl::{field, ipv6};
 
 /// The size of `struct rt_msghdr`, which precedes the addresses.
 pub(super) const HEADER_BYTES: usize = 92;

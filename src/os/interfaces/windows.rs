@@ -22,7 +22,7 @@ use windows_sys::Win32::{
 };
 
 use super::AddressState;
-use crate::os::windows::check_code;
+use crate::windows::check_code;
 
 /// The next hop towards `destination` on an interface. `None` if the destination is on the link, as in a tunnel.
 pub(super) fn gateway(interface: u32, destination: IpAddr) -> Option<IpAddr> {
@@ -50,7 +50,7 @@ fn ip(address: &SOCKADDR_INET) -> Option<IpAddr> {
 }
 
 /// This machine's IPv6 addresses with their states.
-pub(crate) fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
+pub fn ipv6_states() -> Vec<(IpAddr, AddressState)> {
     let state = |row: &MIB_UNICASTIPADDRESS_ROW| {
         let state = AddressState {
             is_tentative: ![IpDadStatePreferred, IpDadStateDeprecated].contains(&row.DadState),

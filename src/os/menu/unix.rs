@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::os::{
+use crate::{
     autostart::{desktop_command, directory, home},
     pending_file::write_generated,
     platform::Platform,
@@ -60,7 +60,7 @@ pub(super) fn starts(file: &Path, program: &Path) -> bool {
 }
 
 /// Removes an entry and its icon.
-pub(crate) fn remove(file: &Path) -> io::Result<()> {
+pub fn remove(file: &Path) -> io::Result<()> {
     // The icon may be gone already.
     let _ = fs::remove_file(icon_file(file));
     fs::remove_file(file)

@@ -17,10 +17,7 @@ use windows_sys::{
     w,
 };
 
-use crate::os::windows::{
-    com::{self, ComObject},
-    from_wide, wide,
-};
+use crate::windows::{com, com::ComObject, from_wide, wide};
 
 const LINK_CLASS: u128 = 0x00021401_0000_0000_c000_000000000046;
 
@@ -71,6 +68,6 @@ pub(super) fn starts(file: &Path, program: &Path) -> bool {
 }
 
 /// Removes an entry.
-pub(crate) fn remove(file: &Path) -> io::Result<()> {
+pub fn remove(file: &Path) -> io::Result<()> {
     fs::remove_file(file)
 }

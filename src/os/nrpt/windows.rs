@@ -15,17 +15,17 @@ const USES_SERVERS: u32 = 8;
 const NOT_FOUND: i32 = 0x8007_0002_u32.cast_signed();
 
 /// Whether the key of the local rules exists.
-pub(crate) fn exists() -> bool {
+pub fn exists() -> bool {
     !matches!(open(TABLE), Ok(None))
 }
 
 /// Whether group policy has a table. Windows then ignores the local rules, even if that table is empty.
-pub(crate) fn is_overridden() -> bool {
+pub fn is_overridden() -> bool {
     !matches!(open(POLICY_TABLE), Ok(None))
 }
 
 /// All local rules. A value that is missing or cannot be read is empty.
-pub(crate) fn rules() -> io::Result<Vec<NrptRule>> {
+pub fn rules() -> io::Result<Vec<NrptRule>> {
     let Some(table) = open(TABLE)? else { return Ok(Vec::new()) };
     let read = |key: String| {
         let rule = table.open(&key).ok();
@@ -40,7 +40,7 @@ pub(crate) fn rules() -> io::Result<Vec<NrptRule>> {
 }
 
 /// Creates or replaces a rule. Its key is volatile, so no rule outlives a restart of the machine.
-pub(crate) fn write(rule: &NrptRule) -> io::Result<()> {
+pub fn write(rule: &NrptRule) -> io::Result<()> {
     let table = LOCAL_MACHINE.create(TABLE)?;
     let key = table.options().read().write().create().volatile().open(&rule.key)?;
     let namespaces: Vec<&str> = rule.namespaces.iter().map(String::as_str).collect();
@@ -51,12 +51,12 @@ pub(crate) fn write(rule: &NrptRule) -> io::Result<()> {
     Ok(key.set_multi_string("Name", &namespaces)?)
 }
 
-pub(crate) fn remove(key: &str) -> io::Result<()> {
+pub fn remove(key: &str) -> io::Result<()> {
     remove_key(&format!(r"{TABLE}\{key}"))
 }
 
 /// Removes the key of the local rules, if it has no rules and no values.
-pub(crate) fn remove_if_empty() -> io::Result<()> {
+pub fn remove_if_empty() -> io::Result<()> {
     let Some(table) = open(TABLE)? else { return Ok(()) };
     let is_empty = table.keys()?.next().is_none() && table.values()?.next().is_none();
     drop(table);

@@ -3,7 +3,7 @@
 //! A private file has one user. SYSTEM and Administrators can use it too, like root on Unix, and so can the djdns service
 //! if the file is in a directory that is shared with the service.
 
-use crate::util::sort::CompactSort as _;
+use djdns_base::util::sort::CompactSort as _;
 
 const SYSTEM: &str = "S-1-5-18";
 const ADMINISTRATORS: &str = "S-1-5-32-544";

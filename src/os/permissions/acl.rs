@@ -36,7 +36,7 @@ use windows_sys::Win32::{
     },
 };
 
-use crate::os::{
+use crate::{
     file_names,
     platform::Platform,
     windows::{SecurityDescriptor, Sid, check, check_code, owned, wide},

@@ -16,77 +16,77 @@ use rustix::{
     io::Errno,
 };
 
-use crate::os::users;
+use crate::users;
 
 /// Options with which a new file is private. The caller adds the kind of access.
-pub(crate) fn private_options() -> OpenOptions {
+pub fn private_options() -> OpenOptions {
     let mut options = OpenOptions::new();
     options.mode(0o600);
     options
 }
 
 /// Creates a private file for writing. It must not exist.
-pub(crate) fn create_private(path: &Path) -> io::Result<File> {
+pub fn create_private(path: &Path) -> io::Result<File> {
     private_options().write(true).create_new(true).open(path)
 }
 
 /// As [`create_private`], for a file that the daemon has no use for.
-pub(crate) fn create_personal(path: &Path) -> io::Result<File> {
+pub fn create_personal(path: &Path) -> io::Result<File> {
     create_private(path)
 }
 
 /// Creates a public file for writing. It must not exist.
-pub(crate) fn create_public(path: &Path) -> io::Result<File> {
+pub fn create_public(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create_new(true).mode(0o644).open(path)
 }
 
 /// Creates a private directory. It must not exist.
-pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
     DirBuilder::new().mode(0o700).create(path)
 }
 
 /// Creates a private directory and its parents, as far as they are missing.
-pub(crate) fn create_private_dirs(path: &Path) -> io::Result<()> {
+pub fn create_private_dirs(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
 /// Creates a public directory and its parents, as far as they are missing.
-pub(crate) fn create_public_dirs(path: &Path) -> io::Result<()> {
+pub fn create_public_dirs(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o755).create(path)
 }
 
 /// Gives the owner full access to a directory, and all other users none.
-pub(crate) fn make_dir_private(path: &Path) -> io::Result<()> {
+pub fn make_dir_private(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o700))
 }
 
 /// Lets every user enter and list a directory.
-pub(crate) fn make_dir_public(path: &Path) -> io::Result<()> {
+pub fn make_dir_public(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o755))
 }
 
 /// Lets every user read a file.
-pub(crate) fn make_public(path: &Path) -> io::Result<()> {
+pub fn make_public(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o644))
 }
 
 /// The permissions of a file as `chmod` takes them, for messages and for [`set_mode`].
-pub(crate) fn mode(file: &Metadata) -> u32 {
+pub fn mode(file: &Metadata) -> u32 {
     file.mode() & 0o7777
 }
 
 /// Restores permissions that [`mode`] returned.
-pub(crate) fn set_mode(file: &File, mode: u32) -> io::Result<()> {
+pub fn set_mode(file: &File, mode: u32) -> io::Result<()> {
     file.set_permissions(Permissions::from_mode(mode))
 }
 
 /// The ids of the user and the group that own a file.
-pub(crate) fn owner(file: &Metadata) -> (u32, u32) {
+pub fn owner(file: &Metadata) -> (u32, u32) {
     (file.uid(), file.gid())
 }
 
 /// Gives a file to an [`owner`]. Does not follow a symbolic link.
-pub(crate) fn set_owner(path: &Path, (user, group): (u32, u32)) -> io::Result<()> {
+pub fn set_owner(path: &Path, (user, group): (u32, u32)) -> io::Result<()> {
     lchown(path, Some(user), Some(group))
 }
 
@@ -96,46 +96,46 @@ pub(crate) fn is_read_denied(path: &Path) -> bool {
 }
 
 /// Whether its permissions forbid this process to write to a path.
-pub(crate) fn is_write_denied(path: &Path) -> bool {
+pub fn is_write_denied(path: &Path) -> bool {
     access(path, Access::WRITE_OK) == Err(Errno::ACCESS)
 }
 
 /// Whether this process may run a file.
-pub(crate) fn is_executable(path: &Path) -> bool {
+pub fn is_executable(path: &Path) -> bool {
     access(path, Access::EXEC_OK).is_ok()
 }
 
 /// Whether this process may write an existing file or directory, which also needs a writable file system.
-pub(crate) fn is_writable(path: &Path) -> bool {
+pub fn is_writable(path: &Path) -> bool {
     access(path, Access::WRITE_OK).is_ok()
 }
 
 /// Whether a file is marked so that not even root can change it (chattr(1)).
 #[cfg(target_os = "linux")]
-pub(crate) fn is_immutable(file: &File) -> bool {
+pub fn is_immutable(file: &File) -> bool {
     use rustix::fs::{IFlags, ioctl_getflags};
     ioctl_getflags(file).is_ok_and(|flags| flags.contains(IFlags::IMMUTABLE))
 }
 
 /// Whether a file is marked so that not even root can change it (chflags(1)).
 #[cfg(target_os = "macos")]
-pub(crate) fn is_immutable(file: &File) -> bool {
+pub fn is_immutable(file: &File) -> bool {
     let immutable = libc::UF_IMMUTABLE | libc::SF_IMMUTABLE;
     rustix::fs::fstat(file).is_ok_and(|found| found.st_flags & immutable != 0)
 }
 
 /// Whether every user may change a file.
-pub(crate) fn is_world_writable(path: &Path) -> bool {
+pub fn is_world_writable(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.mode() & 0o002 != 0)
 }
 
 /// Whether only its owner can use a file.
-pub(crate) fn is_private(path: &Path) -> bool {
+pub fn is_private(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.mode() & 0o077 == 0)
 }
 
 /// Whether a file in a directory of the whole machine can be trusted. Only administrators can create files there.
-pub(crate) fn is_from_administrator(_path: &Path) -> bool {
+pub fn is_from_administrator(_path: &Path) -> bool {
     true
 }
 
@@ -146,7 +146,7 @@ pub(crate) fn ownership(path: &Path) -> Option<String> {
 }
 
 /// The command that makes a file private, in backticks.
-pub(crate) fn private_command(path: &Path) -> String {
+pub fn private_command(path: &Path) -> String {
     let path = path.display().to_string();
     match path.contains([' ', '\'']) {
         true => format!("`chmod 600 '{}'`", path.replace('\'', r"'\''")),
@@ -155,7 +155,7 @@ pub(crate) fn private_command(path: &Path) -> String {
 }
 
 /// The [`mode`] of a secret file, if other users can use the file and `chmod` can change that.
-pub(crate) fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
+pub fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
     Ok(Some(mode(&path.metadata()?)).filter(|mode| is_exposed(path, *mode)))
 }
 
@@ -180,7 +180,7 @@ fn keeps_modes(path: &Path) -> bool {
 /// Whether the file system keeps permissions. FAT, exFAT, NTFS and network shares of Windows show the same mode for every
 /// file (statfs(2)).
 #[cfg(target_os = "linux")]
-pub(crate) fn has_modes(path: &Path) -> bool {
+pub fn has_modes(path: &Path) -> bool {
     const WITHOUT: [u32; 9] = [
         0x4d44,
         0x2011_bab0,
@@ -199,7 +199,7 @@ pub(crate) fn has_modes(path: &Path) -> bool {
 /// Whether the file system keeps permissions. FAT, exFAT, NTFS and network shares of Windows show the same mode for every
 /// file (statfs(2)).
 #[cfg(target_os = "macos")]
-pub(crate) fn has_modes(path: &Path) -> bool {
+pub fn has_modes(path: &Path) -> bool {
     const WITHOUT: [&str; 7] = ["msdos", "exfat", "ntfs", "smbfs", "webdav", "macfuse", "osxfuse"];
     !statfs(path).is_ok_and(|found| {
         let name = found.f_fstypename.map(i8::cast_unsigned);

@@ -22,7 +22,7 @@ use super::{
     accounts::{self, OwnerAndAccounts, ProcessIdentity},
     acl::{self, AclGrant, FileSecurity},
 };
-use crate::os::{
+use crate::{
     users,
     windows::{SecurityDescriptor, Sid, is_elevated},
 };
@@ -34,7 +34,7 @@ const USE: u32 = CHANGE | FILE_READ_DATA | GENERIC_READ;
 
 /// The part of [`OpenOptions`] that djdns needs. That type cannot give a new file an access control list.
 #[derive(Default)]
-pub(crate) struct PrivateOptions {
+pub struct PrivateOptions {
     read: bool,
     write: bool,
     truncate: bool,
@@ -43,32 +43,32 @@ pub(crate) struct PrivateOptions {
 }
 
 impl PrivateOptions {
-    pub(crate) fn read(&mut self, read: bool) -> &mut Self {
+    pub fn read(&mut self, read: bool) -> &mut Self {
         self.read = read;
         self
     }
 
-    pub(crate) fn write(&mut self, write: bool) -> &mut Self {
+    pub fn write(&mut self, write: bool) -> &mut Self {
         self.write = write;
         self
     }
 
-    pub(crate) fn truncate(&mut self, truncate: bool) -> &mut Self {
+    pub fn truncate(&mut self, truncate: bool) -> &mut Self {
         self.truncate = truncate;
         self
     }
 
-    pub(crate) fn create(&mut self, create: bool) -> &mut Self {
+    pub fn create(&mut self, create: bool) -> &mut Self {
         self.create = create;
         self
     }
 
-    pub(crate) fn create_new(&mut self, create_new: bool) -> &mut Self {
+    pub fn create_new(&mut self, create_new: bool) -> &mut Self {
         self.create_new = create_new;
         self
     }
 
-    pub(crate) fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
+    pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = path.as_ref();
         let existing = || {
             OpenOptions::new().read(self.read).write(self.write).truncate(self.truncate).open(path)
@@ -91,32 +91,32 @@ impl PrivateOptions {
 }
 
 /// Options with which a new file is private. The caller adds the kind of access.
-pub(crate) fn private_options() -> PrivateOptions {
+pub fn private_options() -> PrivateOptions {
     PrivateOptions::default()
 }
 
 /// Creates a private file for writing. It must not exist.
-pub(crate) fn create_private(path: &Path) -> io::Result<File> {
+pub fn create_private(path: &Path) -> io::Result<File> {
     private_options().write(true).create_new(true).open(path)
 }
 
 /// As [`create_private`], but only for this user, even in a directory of another user or of the service.
-pub(crate) fn create_personal(path: &Path) -> io::Result<File> {
+pub fn create_personal(path: &Path) -> io::Result<File> {
     acl::create_file(path, GENERIC_WRITE, descriptor(path, PrivateFileKind::PersonalFile)?.as_ref())
 }
 
 /// Creates a file for writing, with the permissions of its directory. It must not exist.
-pub(crate) fn create_public(path: &Path) -> io::Result<File> {
+pub fn create_public(path: &Path) -> io::Result<File> {
     File::create_new(path)
 }
 
 /// Creates a private directory. It must not exist.
-pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
+pub fn create_private_dir(path: &Path) -> io::Result<()> {
     acl::create_dir(path, descriptor(path, PrivateFileKind::Directory)?.as_ref())
 }
 
 /// Creates a private directory and its parents, as far as they are missing.
-pub(crate) fn create_private_dirs(path: &Path) -> io::Result<()> {
+pub fn create_private_dirs(path: &Path) -> io::Result<()> {
     let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.is_dir();
     let missing: Vec<&Path> = path.ancestors().take_while(is_missing).collect();
     missing.into_iter().rev().try_for_each(|dir| match create_private_dir(dir) {
@@ -126,24 +126,24 @@ pub(crate) fn create_private_dirs(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a directory and its parents, as far as they are missing, with the permissions of the directory above them.
-pub(crate) fn create_public_dirs(path: &Path) -> io::Result<()> {
+pub fn create_public_dirs(path: &Path) -> io::Result<()> {
     fs::create_dir_all(path)
 }
 
 /// Gives the user full access to a directory, and all other users none.
-pub(crate) fn make_dir_private(path: &Path) -> io::Result<()> {
+pub fn make_dir_private(path: &Path) -> io::Result<()> {
     let process = process()?;
     let dir = access(parent(path)).unwrap_or_default();
     acl::replace(path, &list(&process.for_new_file(&dir), INHERITED))
 }
 
 /// Lets every user enter and list a directory, and read the files that inherit from it.
-pub(crate) fn make_dir_public(path: &Path) -> io::Result<()> {
+pub fn make_dir_public(path: &Path) -> io::Result<()> {
     publish(path, INHERITED)
 }
 
 /// Lets every user read a file.
-pub(crate) fn make_public(path: &Path) -> io::Result<()> {
+pub fn make_public(path: &Path) -> io::Result<()> {
     publish(path, "")
 }
 
@@ -217,24 +217,24 @@ pub(crate) fn users_of_dir(path: &Path) -> io::Result<Vec<Sid>> {
 }
 
 /// The read-only attribute as a Unix mode, for [`set_mode`].
-pub(crate) fn mode(file: &Metadata) -> u32 {
+pub fn mode(file: &Metadata) -> u32 {
     if file.permissions().readonly() { 0o444 } else { 0o644 }
 }
 
 /// Restores the read-only attribute that [`mode`] returned.
-pub(crate) fn set_mode(file: &File, mode: u32) -> io::Result<()> {
+pub fn set_mode(file: &File, mode: u32) -> io::Result<()> {
     let mut permissions = file.metadata()?.permissions();
     permissions.set_readonly(mode & 0o200 == 0);
     file.set_permissions(permissions)
 }
 
 /// Files have no numeric user and group. All have this same pair, so that callers find no owner to change.
-pub(crate) fn owner(_file: &Metadata) -> (u32, u32) {
+pub fn owner(_file: &Metadata) -> (u32, u32) {
     (0, 0)
 }
 
 /// Fails for any other [`owner`].
-pub(crate) fn set_owner(_path: &Path, owner: (u32, u32)) -> io::Result<()> {
+pub fn set_owner(_path: &Path, owner: (u32, u32)) -> io::Result<()> {
     match owner {
         (0, 0) => Ok(()),
         _ => Err(io::Error::new(ErrorKind::Unsupported, "Windows has no numeric user ids")),
@@ -247,36 +247,36 @@ pub(crate) fn is_read_denied(path: &Path) -> bool {
 }
 
 /// Whether its permissions forbid this process to write to a path.
-pub(crate) fn is_write_denied(path: &Path) -> bool {
+pub fn is_write_denied(path: &Path) -> bool {
     acl::open(path, FILE_WRITE_DATA).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
 }
 
 /// Whether this process may run a file.
-pub(crate) fn is_executable(path: &Path) -> bool {
+pub fn is_executable(path: &Path) -> bool {
     let extension = path.extension().unwrap_or_default();
     ["exe", "com", "bat", "cmd"].iter().any(|program| extension.eq_ignore_ascii_case(program))
         && acl::open(path, FILE_EXECUTE).is_ok()
 }
 
 /// Whether this process may write an existing file or directory, which also needs a writable file system.
-pub(crate) fn is_writable(path: &Path) -> bool {
+pub fn is_writable(path: &Path) -> bool {
     acl::open(path, FILE_WRITE_DATA).is_ok()
 }
 
 /// Whether a file has the read-only attribute, which binds administrators too.
-pub(crate) fn is_immutable(file: &File) -> bool {
+pub fn is_immutable(file: &File) -> bool {
     file.metadata().is_ok_and(|found| found.permissions().readonly())
 }
 
 /// Whether Everyone, Interactive, Authenticated Users or Users may change a file, or its list cannot be read.
-pub(crate) fn is_world_writable(path: &Path) -> bool {
+pub fn is_world_writable(path: &Path) -> bool {
     let all = [acl::EVERYONE, Sid::new(5, &[4]), Sid::new(5, &[11]), Sid::new(5, &[32, 545])];
     let writers = FileSecurity::read(path).and_then(|file| file.admitted(CHANGE));
     !writers.is_ok_and(|writers| writers.iter().all(|writer| !all.contains(writer)))
 }
 
 /// Whether only one user can use a file.
-pub(crate) fn is_private(path: &Path) -> bool {
+pub fn is_private(path: &Path) -> bool {
     let (Ok(mut process), Ok(file)) = (process(), access(path)) else { return false };
     // The server knows this user by another SID.
     process.acts_for_others |= is_remote(path);
@@ -284,7 +284,7 @@ pub(crate) fn is_private(path: &Path) -> bool {
 }
 
 /// Whether a file in a directory of the whole machine can be trusted. Every user can create files in `%ProgramData%`.
-pub(crate) fn is_from_administrator(path: &Path) -> bool {
+pub fn is_from_administrator(path: &Path) -> bool {
     let trusted = [Sid::SYSTEM, Sid::ADMINISTRATORS, users::effective_id()];
     let owner = FileSecurity::read(path).ok().and_then(|file| file.owner());
     owner.is_some_and(|owner| trusted.contains(&owner)) && !is_world_writable(path)
@@ -300,7 +300,7 @@ pub(crate) fn ownership(path: &Path) -> Option<String> {
 }
 
 /// The commands that make a file private, in backticks. They work in cmd and in PowerShell.
-pub(crate) fn private_command(path: &Path) -> String {
+pub fn private_command(path: &Path) -> String {
     let dir = access(parent(path)).unwrap_or_default();
     let grants = |process: ProcessIdentity| -> String {
         process.for_new_file(&dir).iter().map(|account| format!(" *{account}:F")).collect()
@@ -311,13 +311,13 @@ pub(crate) fn private_command(path: &Path) -> String {
 }
 
 /// The [`mode`] of a secret file, if other users can use the file and its file system can change that.
-pub(crate) fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
+pub fn exposed_mode(path: &Path) -> io::Result<Option<u32>> {
     let mode = mode(&path.metadata()?);
     Ok((has_modes(path) && !is_private(path)).then_some(mode))
 }
 
 /// Whether the file system keeps permissions. FAT and exFAT do not.
-pub(crate) fn has_modes(path: &Path) -> bool {
+pub fn has_modes(path: &Path) -> bool {
     acl::open(path, READ_CONTROL).and_then(|file| acl::is_supported(&file)).unwrap_or(true)
 }
 

@@ -23,7 +23,7 @@ use rustix::net::{
 };
 use socket2::{Domain, Socket, Type};
 
-use crate::{limits::HTTPS_HELPER_TIMEOUT, os::control_socket};
+use crate::{control_socket, limits::HTTPS_HELPER_TIMEOUT};
 
 const SEND_PORTS: u8 = b'p';
 const STOP: u8 = b'q';
@@ -36,13 +36,13 @@ const FLAGS: (SendFlags, RecvFlags) = (SendFlags::NOSIGNAL, RecvFlags::CMSG_CLOE
 const FLAGS: (SendFlags, RecvFlags) = (SendFlags::empty(), RecvFlags::empty());
 
 /// Listens for connections from this machine. On Linux the address need not exist yet.
-pub(crate) fn listen_locally(address: SocketAddr) -> io::Result<TcpListener> {
+pub fn listen_locally(address: SocketAddr) -> io::Result<TcpListener> {
     listen(local_socket(address)?, address)
 }
 
 fn local_socket(address: SocketAddr) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
-    crate::os::sockets::allow_absent_address(&socket, address)?;
+    crate::sockets::allow_absent_address(&socket, address)?;
     // Before Linux 5.7 this needs CAP_NET_RAW. The daemon also checks the address of each client.
     #[cfg(target_os = "linux")]
     let _ = socket.bind_device(Some(b"lo"));
@@ -57,13 +57,13 @@ fn listen(socket: Socket, address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Keeps other users from a port while nothing listens on it. Linux shares a port with SO_REUSEPORT only within one user.
-pub(crate) struct PortReservation {
+pub struct PortReservation {
     address: SocketAddr,
     _bound: Socket,
 }
 
 impl PortReservation {
-    pub(crate) fn new(address: SocketAddr) -> io::Result<PortReservation> {
+    pub fn new(address: SocketAddr) -> io::Result<PortReservation> {
         let socket = local_socket(address)?;
         socket.set_reuse_port(true)?;
         socket.bind(&address.into())?;
@@ -71,7 +71,7 @@ impl PortReservation {
     }
 
     /// [`listen_locally`] on the reserved port.
-    pub(crate) fn listen(&self) -> io::Result<TcpListener> {
+    pub fn listen(&self) -> io::Result<TcpListener> {
         let socket = local_socket(self.address)?;
         socket.set_reuse_port(true)?;
         listen(socket, self.address)
@@ -79,11 +79,11 @@ impl PortReservation {
 }
 
 /// The helper's socket.
-pub(crate) struct PortHelperSocket(UnixListener);
+pub struct PortHelperSocket(UnixListener);
 
 impl PortHelperSocket {
     /// Binds the socket, in place of the socket of a helper that died.
-    pub(crate) fn bind(path: &Path) -> io::Result<PortHelperSocket> {
+    pub fn bind(path: &Path) -> io::Result<PortHelperSocket> {
         if let Some(dir) = path.parent() {
             fs::create_dir_all(dir)?;
             fs::set_permissions(dir, fs::Permissions::from_mode(0o755))?;
@@ -96,7 +96,7 @@ impl PortHelperSocket {
     }
 
     /// Sends the sockets that `open` returns to `user` and to root, until root calls [`stop`].
-    pub(crate) fn serve(
+    pub fn serve(
         &self,
         user: u32,
         open: &dyn Fn() -> Result<[TcpListener; 2], String>,
@@ -163,17 +163,17 @@ fn request(path: &Path, byte: u8) -> io::Result<UnixStream> {
 }
 
 /// Whether a helper listens at this path.
-pub(crate) fn is_running(path: &Path) -> bool {
+pub fn is_running(path: &Path) -> bool {
     UnixStream::connect(path).is_ok()
 }
 
 /// Stops the helper, and waits until it has removed its socket.
-pub(crate) fn stop(path: &Path) -> io::Result<()> {
+pub fn stop(path: &Path) -> io::Result<()> {
     request(path, STOP)?.read(&mut [0]).map(drop)
 }
 
 /// Requests the sockets of the address in the helper's settings. The inner error is the helper's explanation.
-pub(crate) fn receive(path: &Path, _: Ipv4Addr) -> io::Result<Result<[TcpListener; 2], String>> {
+pub fn receive(path: &Path, _: Ipv4Addr) -> io::Result<Result<[TcpListener; 2], String>> {
     let stream = request(path, SEND_PORTS)?;
     let mut text = [0; ERROR_BYTES_MAX];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(2))];
@@ -211,7 +211,7 @@ mod tests {
         std::thread::spawn(move || {
             let port = || listen_locally(([127, 0, 0, 1], 0).into()).unwrap();
             let is_taken = Cell::new(true);
-            helper.serve(crate::os::users::effective_id(), &|| match is_taken.replace(false) {
+            helper.serve(crate::users::effective_id(), &|| match is_taken.replace(false) {
                 true => Err("the port is in use".to_owned()),
                 false => Ok([port(), port()]),
             })

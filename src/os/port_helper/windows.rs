@@ -8,10 +8,7 @@ use std::{
     thread,
 };
 
-use crate::{
-    limits::HTTPS_HELPER_TIMEOUT,
-    os::{port_owner, sockets},
-};
+use crate::{limits::HTTPS_HELPER_TIMEOUT, port_owner, sockets};
 
 const BACKLOG: i32 = 1024;
 
@@ -23,7 +20,7 @@ fn refused<T>() -> io::Result<T> {
 }
 
 /// Listens on an address of the loopback interface, to which Windows delivers no packets from a network.
-pub(crate) fn listen_locally(address: SocketAddr) -> io::Result<TcpListener> {
+pub fn listen_locally(address: SocketAddr) -> io::Result<TcpListener> {
     let socket = sockets::for_listening(address)?;
     socket.bind(&address.into())?;
     socket.listen(BACKLOG)?;
@@ -62,27 +59,27 @@ fn explain(address: SocketAddr, error: &io::Error) -> String {
 }
 
 /// A port that is kept from other users. The type has no values.
-pub(crate) struct PortReservation(Infallible);
+pub struct PortReservation(Infallible);
 
 impl PortReservation {
-    pub(crate) fn new(_: SocketAddr) -> io::Result<PortReservation> {
+    pub fn new(_: SocketAddr) -> io::Result<PortReservation> {
         refused()
     }
 
-    pub(crate) fn listen(&self) -> io::Result<TcpListener> {
+    pub fn listen(&self) -> io::Result<TcpListener> {
         match self.0 {}
     }
 }
 
 /// The helper's socket. The type has no values.
-pub(crate) struct PortHelperSocket(Infallible);
+pub struct PortHelperSocket(Infallible);
 
 impl PortHelperSocket {
-    pub(crate) fn bind(_: &Path) -> io::Result<PortHelperSocket> {
+    pub fn bind(_: &Path) -> io::Result<PortHelperSocket> {
         refused()
     }
 
-    pub(crate) fn serve(
+    pub fn serve(
         &self,
         _user: u32,
         _open: &dyn Fn() -> Result<[TcpListener; 2], String>,
@@ -91,15 +88,15 @@ impl PortHelperSocket {
     }
 }
 
-pub(crate) fn is_running(_: &Path) -> bool {
+pub fn is_running(_: &Path) -> bool {
     false
 }
 
-pub(crate) fn stop(_: &Path) -> io::Result<()> {
+pub fn stop(_: &Path) -> io::Result<()> {
     refused()
 }
 
 /// Opens ports 80 and 443, or says why that is not possible.
-pub(crate) fn receive(_: &Path, ip: Ipv4Addr) -> io::Result<Result<[TcpListener; 2], String>> {
+pub fn receive(_: &Path, ip: Ipv4Addr) -> io::Result<Result<[TcpListener; 2], String>> {
     Ok(listen((ip, 80).into()).and_then(|http| Ok([http, listen((ip, 443).into())?])))
 }

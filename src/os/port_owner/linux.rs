@@ -8,10 +8,10 @@ use std::{
 };
 
 use super::Holder;
-use crate::os::socket_table::{conflicts, procfs::read_ip};
+use crate::socket_table::{conflicts, procfs::read_ip};
 
 /// The process with a socket on this local address, or on its port on all addresses.
-pub(crate) fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
+pub fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
     let tables = [format!("/proc/net/{transport}"), format!("/proc/net/{transport}6")];
     let inodes: Vec<String> = tables
         .iter()
@@ -29,7 +29,7 @@ pub(crate) fn of(transport: &str, address: SocketAddr) -> Option<Holder> {
 }
 
 /// Whether a process has the socket with this inode, or a visible process with the same program name. `process` is an id or `self`.
-pub(in crate::os) fn is_held_by_program(process: &str, inode: u64) -> bool {
+pub(crate) fn is_held_by_program(process: &str, inode: u64) -> bool {
     let own = &Path::new("/proc").join(process);
     let socket = [format!("socket:[{inode}]")];
     let name = |process: &Path| fs::read(process.join("comm")).ok();
@@ -44,7 +44,7 @@ pub(in crate::os) fn is_held_by_program(process: &str, inode: u64) -> bool {
 }
 
 /// The inodes of listening sockets that block this address, from a table as in `proc(5)`.
-pub(in crate::os) fn listening_inodes(table: &str, address: SocketAddr) -> Vec<String> {
+pub(crate) fn listening_inodes(table: &str, address: SocketAddr) -> Vec<String> {
     let inode = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let (ip, port) = fields.get(1)?.rsplit_once(':')?;

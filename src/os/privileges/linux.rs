@@ -16,7 +16,7 @@ use rustix::thread::{
 ///
 /// # Errors
 /// When the system refuses.
-pub(crate) fn give_up() -> io::Result<()> {
+pub fn give_up() -> io::Result<()> {
     // Only CAP_SETPCAP allows narrowing the bounding set. With no_new_privs that set has no effect
     // anyway.
     if capabilities(None)?.effective.contains(CapabilitySet::SETPCAP) {

@@ -14,14 +14,14 @@ use windows_sys::Win32::{
     System::Threading::{GetCurrentProcess, OpenProcessToken},
 };
 
-use crate::os::windows::{check, owned};
+use crate::windows::{check, owned};
 
 /// Removes all privileges for good, except `SeChangeNotifyPrivilege`. Every user has that privilege, and needs it to reach
 /// a directory below directories of other users. An administrator stays a member of Administrators.
 ///
 /// # Errors
 /// When the system refuses.
-pub(crate) fn give_up() -> io::Result<()> {
+pub fn give_up() -> io::Result<()> {
     let mut token = ptr::null_mut();
     let mut kept = LUID { LowPart: 0, HighPart: 0 };
     // SAFETY: the name ends with a NUL. On success `token` is a new handle.

@@ -25,13 +25,13 @@ use windows_sys::{
     w,
 };
 
-use crate::os::windows::{check, wide};
+use crate::windows::{check, wide};
 
 /// As on Linux and macOS. Only the pages in use take memory.
 const MAIN_STACK_BYTES: usize = 8 << 20;
 
 /// Runs the program's main function with enough stack. The main thread may have only 1 MiB.
-pub(crate) fn with_main_stack<T: Send + 'static>(main: fn() -> T) -> T {
+pub fn with_main_stack<T: Send + 'static>(main: fn() -> T) -> T {
     match thread::Builder::new().name("main".to_owned()).stack_size(MAIN_STACK_BYTES).spawn(main) {
         Ok(thread) => thread.join().unwrap_or_else(|panic| panic::resume_unwind(panic)),
         Err(_) => main(),
@@ -39,7 +39,7 @@ pub(crate) fn with_main_stack<T: Send + 'static>(main: fn() -> T) -> T {
 }
 
 /// A command whose process survives the end of this terminal. It has a console of its own, without a window.
-pub(crate) fn detached(program: impl AsRef<OsStr>) -> Command {
+pub fn detached(program: impl AsRef<OsStr>) -> Command {
     // An SSH server ends all processes in the job of a session.
     let leave_job = if may_leave_job() { CREATE_BREAKAWAY_FROM_JOB } else { 0 };
     let mut command = Command::new(program);
@@ -62,7 +62,7 @@ fn may_leave_job() -> bool {
 /// The command in a variable such as `%PAGER%`: the path of a program, or a program with arguments.
 ///
 /// cmd.exe is not used, because its exit code does not show that the program is missing.
-pub(crate) fn from_command_line(line: &str) -> Command {
+pub fn from_command_line(line: &str) -> Command {
     let line = line.trim();
     let (program, arguments) = match line.strip_prefix('"') {
         Some(quoted) => quoted.split_once('"').unwrap_or((quoted, "")),
@@ -75,7 +75,7 @@ pub(crate) fn from_command_line(line: &str) -> Command {
 }
 
 /// Opens a web address in the user's browser. Returns false if there is none.
-pub(crate) fn start_browser(address: &str) -> bool {
+pub fn start_browser(address: &str) -> bool {
     /// ShellExecuteW returns a larger number if it succeeds.
     const LAST_ERROR_CODE: usize = 32;
     let Ok(address) = wide(address) else { return false };
@@ -91,7 +91,7 @@ pub(crate) fn start_browser(address: &str) -> bool {
 }
 
 /// The working set of this process, if known.
-pub(crate) fn resident_bytes() -> Option<u64> {
+pub fn resident_bytes() -> Option<u64> {
     let size = size_of::<PROCESS_MEMORY_COUNTERS>() as u32;
     let mut counters = PROCESS_MEMORY_COUNTERS { cb: size, ..Default::default() };
     // SAFETY: the pseudo handle is always valid, and the buffer has `size` bytes.

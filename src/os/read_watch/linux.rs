@@ -10,24 +10,24 @@ use std::{
 use tokio::io::{Interest, unix::AsyncFd};
 
 /// Watches a non-blocking socket.
-pub(crate) struct ReadWatch {
+pub struct ReadWatch {
     socket: Arc<UdpSocket>,
     registered: Option<AsyncFd<Arc<UdpSocket>>>,
 }
 
 impl ReadWatch {
     /// A watch that is not started. A socket can have only one.
-    pub(crate) fn new(socket: &Arc<UdpSocket>) -> io::Result<ReadWatch> {
+    pub fn new(socket: &Arc<UdpSocket>) -> io::Result<ReadWatch> {
         Ok(ReadWatch { socket: socket.clone(), registered: None })
     }
 
-    pub(crate) fn is_started(&self) -> bool {
+    pub fn is_started(&self) -> bool {
         self.registered.is_some()
     }
 
     /// Registers the socket with the current runtime, unless it is registered.
     #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
-    pub(crate) fn start(&mut self) -> io::Result<()> {
+    pub fn start(&mut self) -> io::Result<()> {
         if self.registered.is_none() {
             let socket = self.socket.clone();
             // SAFETY: the `Arc` keeps the descriptor open and the same for as long as it is registered.
@@ -37,18 +37,18 @@ impl ReadWatch {
         Ok(())
     }
 
-    pub(crate) fn stop(&mut self) {
+    pub fn stop(&mut self) {
         self.registered = None;
     }
 
     /// Ready if a datagram may be waiting, and so always if the watch is not started.
-    pub(crate) fn poll_ready(&self, context: &mut Context<'_>) -> Poll<()> {
+    pub fn poll_ready(&self, context: &mut Context<'_>) -> Poll<()> {
         let registered = self.registered.as_ref();
         registered.map_or(Poll::Ready(()), |socket| socket.poll_read_ready(context).map(drop))
     }
 
     /// Calls `read` if a datagram may be waiting. After `WouldBlock`, the watch waits for the next datagram.
-    pub(crate) fn try_read(&self, read: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub fn try_read(&self, read: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         match &self.registered {
             Some(socket) => socket.try_io(Interest::READABLE, |_| read()),
             None => read(),

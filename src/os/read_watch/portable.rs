@@ -10,7 +10,7 @@ use std::{
 use tokio::io::Interest;
 
 /// Watches a non-blocking socket. The methods are described in `linux.rs`.
-pub(crate) struct ReadWatch {
+pub struct ReadWatch {
     socket: Arc<UdpSocket>,
     registered: Option<tokio::net::UdpSocket>,
     /// The duplicate, while it is not registered.
@@ -18,15 +18,15 @@ pub(crate) struct ReadWatch {
 }
 
 impl ReadWatch {
-    pub(crate) fn new(socket: &Arc<UdpSocket>) -> io::Result<ReadWatch> {
+    pub fn new(socket: &Arc<UdpSocket>) -> io::Result<ReadWatch> {
         Ok(ReadWatch { socket: socket.clone(), registered: None, spare: Some(socket.try_clone()?) })
     }
 
-    pub(crate) fn is_started(&self) -> bool {
+    pub fn is_started(&self) -> bool {
         self.registered.is_some()
     }
 
-    pub(crate) fn start(&mut self) -> io::Result<()> {
+    pub fn start(&mut self) -> io::Result<()> {
         if self.registered.is_none() {
             let socket = self.spare.take().map_or_else(|| self.socket.try_clone(), Ok)?;
             self.registered = Some(tokio::net::UdpSocket::from_std(socket)?);
@@ -34,18 +34,18 @@ impl ReadWatch {
         Ok(())
     }
 
-    pub(crate) fn stop(&mut self) {
+    pub fn stop(&mut self) {
         if let Some(registered) = self.registered.take() {
             self.spare = registered.into_std().ok();
         }
     }
 
-    pub(crate) fn poll_ready(&self, context: &mut Context<'_>) -> Poll<()> {
+    pub fn poll_ready(&self, context: &mut Context<'_>) -> Poll<()> {
         let registered = self.registered.as_ref();
         registered.map_or(Poll::Ready(()), |socket| socket.poll_recv_ready(context).map(drop))
     }
 
-    pub(crate) fn try_read(&self, read: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    pub fn try_read(&self, read: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         match &self.registered {
             Some(socket) => socket.try_io(Interest::READABLE, read),
             None => read(),

@@ -2,14 +2,14 @@
 
 use std::io;
 
-pub(crate) fn add(_certificate: &[u8]) -> io::Result<()> {
+pub fn add(_certificate: &[u8]) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-pub(crate) fn remove(_certificate: &[u8]) -> io::Result<()> {
+pub fn remove(_certificate: &[u8]) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-pub(crate) fn has(_certificate: &[u8]) -> bool {
+pub fn has(_certificate: &[u8]) -> bool {
     false
 }

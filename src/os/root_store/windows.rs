@@ -15,10 +15,10 @@ use windows_sys::{
     w,
 };
 
-use crate::os::windows::check;
+use crate::windows::check;
 
 /// Adds a certificate, unless the store has it.
-pub(crate) fn add(certificate: &[u8]) -> io::Result<()> {
+pub fn add(certificate: &[u8]) -> io::Result<()> {
     let store = CertificateStore::open(0)?;
     let length = certificate.len() as u32;
     // SAFETY: the store is open, the certificate has this length, and the last argument may be null.
@@ -35,7 +35,7 @@ pub(crate) fn add(certificate: &[u8]) -> io::Result<()> {
 }
 
 /// Removes a certificate, if the store has it.
-pub(crate) fn remove(certificate: &[u8]) -> io::Result<()> {
+pub fn remove(certificate: &[u8]) -> io::Result<()> {
     let store = CertificateStore::open(0)?;
     let Some(context) = store.find(certificate) else { return Ok(()) };
     // SAFETY: the context is valid, and the first function frees it. The store is open, and a commit takes no argument.
@@ -48,7 +48,7 @@ pub(crate) fn remove(certificate: &[u8]) -> io::Result<()> {
 }
 
 /// Whether the store has a certificate. Every user may ask.
-pub(crate) fn has(certificate: &[u8]) -> bool {
+pub fn has(certificate: &[u8]) -> bool {
     let Ok(store) = CertificateStore::open(CERT_STORE_READONLY_FLAG) else { return false };
     // SAFETY: the context is valid, and is not used again.
     store.find(certificate).map(|context| unsafe { CertFreeCertificateContext(context) }).is_some()

@@ -15,7 +15,7 @@ use crate::limits::{DNS_WORKER_TURN, NICE_OF_IMPORTS};
 const LOW_PRIORITY_TIME_SLICE: Duration = Duration::from_millis(100);
 
 /// Pins the calling thread to the `n`th processor of this process, and shortens its time slices.
-pub(crate) fn claim_processor(n: usize) {
+pub fn claim_processor(n: usize) {
     pin(n);
     // Applying an update to a page takes part of a millisecond, for which a query would have to wait otherwise.
     if let Err(error) = set_time_slice(DNS_WORKER_TURN) {
@@ -24,7 +24,7 @@ pub(crate) fn claim_processor(n: usize) {
 }
 
 /// Permanently lowers the priority of the calling thread and of the threads that it starts (setpriority(2)).
-pub(crate) fn lower_priority() -> io::Result<()> {
+pub fn lower_priority() -> io::Result<()> {
     // On Linux this affects the calling thread only.
     setpriority_process(None, NICE_OF_IMPORTS)?;
     // Whatever its nice value, a thread near the end of its slice is not preempted, and then runs until the next tick of
@@ -35,12 +35,12 @@ pub(crate) fn lower_priority() -> io::Result<()> {
 
 /// Lets the timeouts of the calling thread end late, until this is dropped. Threads that it starts meanwhile keep that
 /// slack for good (PR_SET_TIMERSLACK in prctl(2)). Notifications wake a thread without delay.
-pub(crate) struct TimerSlack {
+pub struct TimerSlack {
     before: Option<NonZeroU64>,
 }
 
 impl TimerSlack {
-    pub(crate) fn set(slack: Duration) -> TimerSlack {
+    pub fn set(slack: Duration) -> TimerSlack {
         let before = current_timer_slack().ok().and_then(NonZeroU64::new);
         let nanoseconds = slack.as_nanos() as u64;
         // With 32 bits, prctl(2) takes four seconds at most.

@@ -3,23 +3,23 @@
 use std::{io, time::Duration};
 
 /// These systems have no timer slack that new threads inherit, so this has no effect.
-pub(crate) struct TimerSlack;
+pub struct TimerSlack;
 
 impl TimerSlack {
-    pub(crate) fn set(_: Duration) -> TimerSlack {
+    pub fn set(_: Duration) -> TimerSlack {
         TimerSlack
     }
 }
 
 /// Gives the calling thread precedence over the other threads. The system chooses its processor.
-pub(crate) fn claim_processor(_: usize) {
+pub fn claim_processor(_: usize) {
     if let Err(error) = set_priority(true) {
         tracing::debug!(%error, "cannot raise a DNS worker's priority; responses may be slower");
     }
 }
 
 /// Permanently lowers the priority of the calling thread. On Windows the threads that it starts have the default priority.
-pub(crate) fn lower_priority() -> io::Result<()> {
+pub fn lower_priority() -> io::Result<()> {
     set_priority(false)
 }
 
@@ -44,7 +44,7 @@ fn set_priority(is_high: bool) -> io::Result<()> {
     };
     let level = if is_high { THREAD_PRIORITY_ABOVE_NORMAL } else { THREAD_PRIORITY_BELOW_NORMAL };
     // SAFETY: the functions take no pointer, and the pseudo handle needs no closing.
-    crate::os::windows::check(unsafe { SetThreadPriority(GetCurrentThread(), level) })
+    crate::windows::check(unsafe { SetThreadPriority(GetCurrentThread(), level) })
 }
 
 #[cfg(not(any(target_os = "macos", windows)))]

@@ -33,7 +33,7 @@ const FIRST_PASSED_FD: RawFd = 3;
 /// # Errors
 /// When a passed descriptor is neither an unconnected UDP socket nor a listening TCP socket of IP,
 /// or when there is no UDP socket.
-pub(crate) fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
+pub fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
     let number = |name| env::var(name).ok().and_then(|value| value.parse::<u32>().ok());
     let count = match number("LISTEN_PID") {
         Some(pid) if pid == std::process::id() => number("LISTEN_FDS").unwrap_or(0),
@@ -78,7 +78,7 @@ fn take(fd: RawFd) -> OwnedFd {
 
 /// The longest time between two reports to systemd's watchdog, if it is on
 /// (sd_watchdog_enabled(3)).
-pub(crate) fn watchdog() -> Option<Duration> {
+pub fn watchdog() -> Option<Duration> {
     let number = |name| env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let for_another = env::var_os("WATCHDOG_PID").is_some()
         && number("WATCHDOG_PID") != Some(std::process::id().into());
@@ -90,7 +90,7 @@ pub(crate) fn watchdog() -> Option<Duration> {
 ///
 /// # Errors
 /// When the socket cannot be reached.
-pub(crate) fn notify(path: &OsStr, state: &[u8]) -> io::Result<()> {
+pub fn notify(path: &OsStr, state: &[u8]) -> io::Result<()> {
     let socket = UnixDatagram::unbound()?;
     let address = match path.as_bytes().strip_prefix(b"@") {
         Some(name) => SocketAddr::from_abstract_name(name)?,

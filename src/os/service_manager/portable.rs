@@ -8,16 +8,16 @@ use std::{
 };
 
 /// The passed UDP and TCP sockets.
-pub(crate) fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
+pub fn sockets() -> io::Result<(Vec<UdpSocket>, Vec<TcpListener>)> {
     Ok((Vec::new(), Vec::new()))
 }
 
 /// The longest time between two reports to the watchdog.
-pub(crate) fn watchdog() -> Option<Duration> {
+pub fn watchdog() -> Option<Duration> {
     None
 }
 
 /// Always fails. It is called only if the environment names a socket of systemd.
-pub(crate) fn notify(_path: &OsStr, _state: &[u8]) -> io::Result<()> {
+pub fn notify(_path: &OsStr, _state: &[u8]) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }

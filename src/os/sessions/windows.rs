@@ -8,22 +8,19 @@ use windows_sys::Win32::System::RemoteDesktop::{
 };
 
 use super::{FILE, listed_user};
-use crate::os::{
+use crate::{
     platform::Platform,
-    windows::{
-        Sid, check, owned,
-        processes::{self, Process},
-    },
+    windows::{Sid, check, owned, processes, processes::Process},
 };
 
 /// The sessions that have a user. Only LocalSystem gets any.
-pub(crate) fn signed_in() -> Vec<(u32, Sid)> {
+pub fn signed_in() -> Vec<(u32, Sid)> {
     let with_user = |session| Some((session, query_user(session).ok()?));
     session_numbers().unwrap_or_default().into_iter().filter_map(with_user).collect()
 }
 
 /// The text of [`FILE`].
-pub(crate) fn list() -> io::Result<String> {
+pub fn list() -> io::Result<String> {
     // The processes come first. If a session is replaced in between, its line has a process that has ended.
     let processes = processes::all()?;
 
@@ -37,7 +34,7 @@ pub(crate) fn list() -> io::Result<String> {
 }
 
 /// The user of a session, if the privileged service has listed it.
-pub(in crate::os) fn user_of(session: u32, processes: &[Process]) -> Option<Sid> {
+pub(crate) fn user_of(session: u32, processes: &[Process]) -> Option<Sid> {
     let home = Platform::Windows.service_home().ok()??;
     let list = fs::read_to_string(Path::new(&home).join(FILE)).ok()?;
 

@@ -8,11 +8,11 @@ use rustix::process::{self, Pid};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::SignalRequest;
-use crate::os::terminal;
+use crate::terminal;
 
 /// The handler of SIGHUP. It is installed early, so that the signal never kills the process, and
 /// read later.
-pub(crate) struct HangupHandler {
+pub struct HangupHandler {
     signal: Signal,
     /// Whether the process was started in a terminal, and ends with it.
     ends_with_terminal: bool,
@@ -23,7 +23,7 @@ impl HangupHandler {
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
-    pub(crate) fn listen() -> io::Result<HangupHandler> {
+    pub fn listen() -> io::Result<HangupHandler> {
         // This must be read before the handler is installed.
         let ends_with_terminal = terminal::is_attached() && !ignores_hangup();
         Ok(HangupHandler { signal: signal(SignalKind::hangup())?, ends_with_terminal })
@@ -31,7 +31,7 @@ impl HangupHandler {
 }
 
 /// The handlers of SIGTERM, SIGINT and SIGHUP.
-pub(crate) struct SignalHandlers {
+pub struct SignalHandlers {
     hangup: HangupHandler,
     terminate: Signal,
     interrupt: Signal,
@@ -42,14 +42,14 @@ impl SignalHandlers {
     ///
     /// # Errors
     /// If the system cannot register a signal handler.
-    pub(crate) fn listen(hangup: HangupHandler) -> io::Result<SignalHandlers> {
+    pub fn listen(hangup: HangupHandler) -> io::Result<SignalHandlers> {
         let terminate = signal(SignalKind::terminate())?;
         let interrupt = signal(SignalKind::interrupt())?;
         Ok(SignalHandlers { hangup, terminate, interrupt })
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
-    pub(crate) async fn stop(&mut self) {
+    pub async fn stop(&mut self) {
         tokio::select! {
             _ = self.terminate.recv() => {}
             _ = self.interrupt.recv() => {}
@@ -57,7 +57,7 @@ impl SignalHandlers {
     }
 
     /// Waits for the next request.
-    pub(crate) async fn next(&mut self) -> SignalRequest {
+    pub async fn next(&mut self) -> SignalRequest {
         tokio::select! {
             biased;
             _ = self.terminate.recv() => SignalRequest::Stop,
@@ -84,7 +84,7 @@ pub(crate) fn send(daemon: Pid, request: SignalRequest) -> io::Result<()> {
 /// The signal is caught, not ignored, because child processes would inherit an ignored signal. tokio's handler would need a
 /// runtime, which most commands do not have.
 #[expect(unsafe_code, reason = "signal has no safe wrapper")]
-pub(crate) fn survive_file_size_limit() -> io::Result<()> {
+pub fn survive_file_size_limit() -> io::Result<()> {
     extern "C" fn do_nothing(_: c_int) {}
 
     let handler: extern "C" fn(c_int) = do_nothing;

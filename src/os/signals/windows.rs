@@ -30,7 +30,7 @@ use windows_sys::{
 };
 
 use super::SignalRequest;
-use crate::os::windows::{SecurityDescriptor, check, owned, wide};
+use crate::windows::{SecurityDescriptor, check, owned, wide};
 
 static RELOAD: Notify = Notify::const_new();
 static STOP: Notify = Notify::const_new();
@@ -87,23 +87,23 @@ fn event_name(daemon: &str, request: SignalRequest) -> io::Result<Vec<u16>> {
 }
 
 /// The source of requests to reload. On Windows it needs no handler.
-pub(crate) struct HangupHandler;
+pub struct HangupHandler;
 
 impl HangupHandler {
-    pub(crate) fn listen() -> io::Result<HangupHandler> {
+    pub fn listen() -> io::Result<HangupHandler> {
         Ok(HangupHandler)
     }
 }
 
 /// The handlers of the console's events and of the session's end.
-pub(crate) struct SignalHandlers(());
+pub struct SignalHandlers(());
 
 impl SignalHandlers {
     /// Installs the handlers.
     ///
     /// # Errors
     /// If the system cannot register a handler or start a thread.
-    pub(crate) fn listen(_: HangupHandler) -> io::Result<SignalHandlers> {
+    pub fn listen(_: HangupHandler) -> io::Result<SignalHandlers> {
         // SAFETY: the handler is a function, so it lives as long as the process.
         check(unsafe { SetConsoleCtrlHandler(Some(on_console_event), 1) })?;
         thread::Builder::new().name("session".to_owned()).spawn(watch_session)?;
@@ -111,12 +111,12 @@ impl SignalHandlers {
     }
 
     /// Waits for a request to stop. A request to reload stays pending.
-    pub(crate) async fn stop(&mut self) {
+    pub async fn stop(&mut self) {
         STOP.notified().await;
     }
 
     /// Waits for the next request.
-    pub(crate) async fn next(&mut self) -> SignalRequest {
+    pub async fn next(&mut self) -> SignalRequest {
         tokio::select! {
             () = STOP.notified() => SignalRequest::Stop,
             () = RELOAD.notified() => SignalRequest::Reload,
@@ -125,7 +125,7 @@ impl SignalHandlers {
 }
 
 /// Windows has no limit on the size of a process's files.
-pub(crate) fn survive_file_size_limit() -> io::Result<()> {
+pub fn survive_file_size_limit() -> io::Result<()> {
     Ok(())
 }
 

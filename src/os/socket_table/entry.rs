@@ -6,7 +6,7 @@ use super::conflicts;
 
 /// A socket that a process has open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::os) struct SocketEntry {
+pub(crate) struct SocketEntry {
     /// IPv4 addresses are never mapped to IPv6.
     pub local: SocketAddr,
     /// `None` unless the socket is connected.
@@ -22,17 +22,14 @@ pub(in crate::os) struct SocketEntry {
 #[cfg(unix)]
 impl SocketEntry {
     /// The user who created the socket.
-    pub(in crate::os) fn user(&self) -> Option<u32> {
+    pub(crate) fn user(&self) -> Option<u32> {
         Some(self.user)
     }
 }
 
 /// The unconnected socket that serves or blocks an address. On macOS and Windows, a socket on that address can exist
 /// together with a socket on all addresses, and then has precedence.
-pub(in crate::os) fn bound_to(
-    sockets: &[SocketEntry],
-    address: SocketAddr,
-) -> Option<&SocketEntry> {
+pub(crate) fn bound_to(sockets: &[SocketEntry], address: SocketAddr) -> Option<&SocketEntry> {
     let blocking = sockets.iter().filter(|socket| {
         socket.remote.is_none()
             && socket.local.port() == address.port()

@@ -9,20 +9,17 @@ use std::{
 };
 
 use super::{entry::SocketEntry, pcb_list, socket_info};
-use crate::os::{
-    sysctl::{self, field},
-    users,
-};
+use crate::{sysctl, sysctl::field, users};
 
 /// From `sys/proc_info.h`.
 const PROC_UID_ONLY: u32 = 4;
 const PROC_PIDFDSOCKETINFO: i32 = 3;
 
-pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
+pub(crate) fn tcp() -> io::Result<Vec<SocketEntry>> {
     sockets(c"net.inet.tcp.pcblist_n", socket_info::TCP)
 }
 
-pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
+pub(crate) fn udp() -> io::Result<Vec<SocketEntry>> {
     sockets(c"net.inet.udp.pcblist_n", socket_info::UDP)
 }
 
@@ -88,7 +85,7 @@ fn sockets_of(process: i32, protocol: u32, user: u32) -> Vec<SocketEntry> {
 
 /// The first 15 characters of the name of a process's program.
 #[expect(unsafe_code, reason = "no library of this program has proc_pidinfo")]
-pub(in crate::os) fn program_name(process: u32) -> Option<String> {
+pub(crate) fn program_name(process: u32) -> Option<String> {
     // SAFETY: all zeros is a value of this type, which has only numbers.
     let mut info: libc::proc_bsdshortinfo = unsafe { std::mem::zeroed() };
     let process = process.try_into().ok()?;

@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use super::entry::SocketEntry;
-use crate::os::sysctl::{field, ipv6};
+use crate::sysctl::{field, ipv6};
 
 /// The size of `struct xinpgen`, which begins and ends the list.
 const FRAME_BYTES: usize = 24;

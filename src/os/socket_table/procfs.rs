@@ -6,7 +6,7 @@ use std::{
 };
 
 /// One socket of a table.
-pub(in crate::os) struct ProcSocketRow {
+pub(crate) struct ProcSocketRow {
     pub local: SocketAddr,
     pub remote: SocketAddr,
     pub user: u32,
@@ -15,12 +15,12 @@ pub(in crate::os) struct ProcSocketRow {
 }
 
 /// The sockets of `tcp` or `udp`, for IPv4 and, if the machine has it, for IPv6.
-pub(in crate::os) fn tables(transport: &str) -> io::Result<[String; 2]> {
+pub(crate) fn tables(transport: &str) -> io::Result<[String; 2]> {
     let second = fs::read_to_string(format!("/proc/self/net/{transport}6")).unwrap_or_default();
     Ok([fs::read_to_string(format!("/proc/self/net/{transport}"))?, second])
 }
 
-pub(in crate::os) fn read_line(line: &str) -> Option<ProcSocketRow> {
+pub(crate) fn read_line(line: &str) -> Option<ProcSocketRow> {
     let address = |field: &str| {
         let (ip, port) = field.split_once(':')?;
         Some(SocketAddr::new(read_ip(ip)?.to_canonical(), u16::from_str_radix(port, 16).ok()?))
@@ -33,7 +33,7 @@ pub(in crate::os) fn read_line(line: &str) -> Option<ProcSocketRow> {
 }
 
 /// Parses an address as the kernel prints it: 32-bit words in native byte order.
-pub(in crate::os) fn read_ip(hex: &str) -> Option<IpAddr> {
+pub(crate) fn read_ip(hex: &str) -> Option<IpAddr> {
     let word = |at: usize| u32::from_str_radix(hex.get(at..at + 8)?, 16).ok().map(u32::to_ne_bytes);
     match hex.len() {
         8 => word(0).map(|bytes| Ipv4Addr::from(bytes).into()),

@@ -4,11 +4,11 @@ use std::{collections::HashMap, fs, io};
 
 use super::{entry::SocketEntry, procfs};
 
-pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
+pub(crate) fn tcp() -> io::Result<Vec<SocketEntry>> {
     list("tcp")
 }
 
-pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
+pub(crate) fn udp() -> io::Result<Vec<SocketEntry>> {
     list("udp")
 }
 
@@ -43,6 +43,6 @@ fn processes_by_inode() -> io::Result<HashMap<u64, u32>> {
     Ok(processes)
 }
 
-pub(in crate::os) fn program_name(process: u32) -> Option<String> {
+pub(crate) fn program_name(process: u32) -> Option<String> {
     Some(fs::read_to_string(format!("/proc/{process}/comm")).ok()?.trim().to_owned())
 }

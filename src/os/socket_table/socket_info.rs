@@ -1,7 +1,7 @@
 //! Reads `struct socket_fdinfo`, with which libproc on macOS describes a socket that a process has open.
 
 use super::{entry::SocketEntry, pcb_list::address};
-use crate::os::sysctl::field;
+use crate::sysctl::field;
 
 /// The size of the structure.
 pub(super) const BYTES: usize = 792;

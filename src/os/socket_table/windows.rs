@@ -19,7 +19,7 @@ use windows_sys::Win32::{
 };
 
 use super::entry::SocketEntry;
-use crate::os::{
+use crate::{
     sessions,
     windows::{Sid, check_code, processes},
 };
@@ -28,7 +28,7 @@ use crate::os::{
 const TRIES: usize = 6;
 
 /// The listening and the established sockets. In later states a socket may have outlived its process.
-pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
+pub(crate) fn tcp() -> io::Result<Vec<SocketEntry>> {
     let entry = |state: u32, local, remote, process, created: i64| {
         let remote = match state.cast_signed() {
             MIB_TCP_STATE_LISTEN => None,
@@ -56,7 +56,7 @@ pub(in crate::os) fn tcp() -> io::Result<Vec<SocketEntry>> {
     Ok(v4.chain(v6).collect())
 }
 
-pub(in crate::os) fn udp() -> io::Result<Vec<SocketEntry>> {
+pub(crate) fn udp() -> io::Result<Vec<SocketEntry>> {
     let entry =
         |local, process| SocketEntry { local, remote: None, process: Some(process), serial: 0 };
     // SAFETY: this class of table has these rows, for IPv4 and for IPv6.
@@ -118,7 +118,7 @@ const ERROR_NOT_SUPPORTED: i32 = 50;
 impl SocketEntry {
     /// The user of the socket's process. A service may not read the tokens of other accounts. For a service, it is therefore
     /// the user who is signed in to the session of that process, as the privileged service has listed that user.
-    pub(in crate::os) fn user(&self) -> Option<Sid> {
+    pub(crate) fn user(&self) -> Option<Sid> {
         let id = self.process?;
         let user = Sid::for_process(id);
         let processes = processes::all().ok()?;
@@ -142,7 +142,7 @@ impl SocketEntry {
 }
 
 /// The file name of a process's program.
-pub(in crate::os) fn program_name(id: u32) -> Option<String> {
+pub(crate) fn program_name(id: u32) -> Option<String> {
     let process = processes::all().ok()?.into_iter().find(|process| process.id == id)?;
     Some(process.name)
 }

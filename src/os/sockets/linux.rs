@@ -7,11 +7,11 @@ use socket2::{SockRef, Socket};
 use tokio::net::TcpStream;
 
 /// Whether [`share_port`] works.
-pub(crate) const CAN_SHARE_PORT: bool = true;
+pub const CAN_SHARE_PORT: bool = true;
 
 /// Lets a socket bind an address that this machine does not have yet (IP_FREEBIND, ip(7)). The address may come later,
 /// from DHCP or from a VPN.
-pub(crate) fn allow_absent_address(socket: &Socket, address: SocketAddr) -> io::Result<()> {
+pub fn allow_absent_address(socket: &Socket, address: SocketAddr) -> io::Result<()> {
     match address {
         SocketAddr::V4(_) => socket.set_freebind_v4(true),
         // qemu-user and kernels before 4.15 have only the option of IPv4, which applies to both families.
@@ -20,13 +20,13 @@ pub(crate) fn allow_absent_address(socket: &Socket, address: SocketAddr) -> io::
 }
 
 /// Lets several sockets bind the same port. The kernel spreads clients over them (SO_REUSEPORT).
-pub(crate) fn share_port(socket: &Socket) -> io::Result<()> {
+pub fn share_port(socket: &Socket) -> io::Result<()> {
     socket.set_reuse_port(true)
 }
 
 /// Sets the sizes of the receive and send buffers, in bytes. Without CAP_NET_ADMIN the kernel caps them
 /// (net.core.rmem_max, wmem_max).
-pub(crate) fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> io::Result<()> {
+pub fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> io::Result<()> {
     if sockopt::set_socket_recv_buffer_size_force(socket, receive).is_err() {
         socket.set_recv_buffer_size(receive)?;
     }
@@ -37,17 +37,17 @@ pub(crate) fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> i
 }
 
 /// Sends a delayed ACK now (TCP_QUICKACK). If that fails, the ACK only comes later.
-pub(crate) fn acknowledge_now(stream: &TcpStream) {
+pub fn acknowledge_now(stream: &TcpStream) {
     let _ = stream.set_quickack(true);
 }
 
 /// Makes writes wait while this many bytes are unsent (TCP_NOTSENT_LOWAT). If that fails, the send buffer is the limit.
-pub(crate) fn limit_unsent(stream: &TcpStream, bytes: u32) {
+pub fn limit_unsent(stream: &TcpStream, bytes: u32) {
     let _ = SockRef::from(stream).set_tcp_notsent_lowat(bytes);
 }
 
 /// Sends at most `count` bytes of a file from `offset`, without copying them (sendfile(2)). Returns their number.
-pub(crate) fn send_file(
+pub fn send_file(
     socket: &TcpStream,
     file: &File,
     mut offset: u64,

@@ -6,17 +6,17 @@ use socket2::Socket;
 use tokio::net::TcpStream;
 
 /// Whether [`share_port`] works. macOS and Windows give all datagrams of a port to one of its sockets.
-pub(crate) const CAN_SHARE_PORT: bool = false;
+pub const CAN_SHARE_PORT: bool = false;
 
 /// Bytes of a file that are read for one write (choice: what a socket takes in one call).
 const COPY_BYTES: usize = 64 * 1024;
 
 /// Changes nothing: binding an address that this machine does not have fails with `AddrNotAvailable`.
-pub(crate) fn allow_absent_address(_: &Socket, _: SocketAddr) -> io::Result<()> {
+pub fn allow_absent_address(_: &Socket, _: SocketAddr) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn share_port(_: &Socket) -> io::Result<()> {
+pub fn share_port(_: &Socket) -> io::Result<()> {
     Err(io::Error::new(
         io::ErrorKind::Unsupported,
         "this system does not spread clients over sockets",
@@ -24,7 +24,7 @@ pub(crate) fn share_port(_: &Socket) -> io::Result<()> {
 }
 
 /// Sets the sizes of the receive and send buffers, in bytes, or smaller sizes: macOS refuses more than `kern.ipc.maxsockbuf`.
-pub(crate) fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> io::Result<()> {
+pub fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> io::Result<()> {
     let enlarge = |own: usize, mut wanted: usize, set: fn(&Socket, usize) -> io::Result<()>| {
         while wanted > own && set(socket, wanted).is_err() {
             wanted /= 2;
@@ -36,18 +36,13 @@ pub(crate) fn enlarge_buffers(socket: &Socket, receive: usize, send: usize) -> i
 }
 
 /// Changes nothing: a delayed ACK leaves when the system's timer ends.
-pub(crate) fn acknowledge_now(_: &TcpStream) {}
+pub fn acknowledge_now(_: &TcpStream) {}
 
 /// Changes nothing: writes wait when the send buffer is full.
-pub(crate) fn limit_unsent(_: &TcpStream, _: u32) {}
+pub fn limit_unsent(_: &TcpStream, _: u32) {}
 
 /// Sends at most `count` bytes of a file from `offset`, and does not block. Returns their number.
-pub(crate) fn send_file(
-    socket: &TcpStream,
-    file: &File,
-    offset: u64,
-    count: usize,
-) -> io::Result<usize> {
+pub fn send_file(socket: &TcpStream, file: &File, offset: u64, count: usize) -> io::Result<usize> {
     let mut buffer = vec![0; count.min(COPY_BYTES)];
     #[cfg(unix)]
     let length = std::os::unix::fs::FileExt::read_at(file, &mut buffer, offset)?;

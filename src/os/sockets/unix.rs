@@ -14,6 +14,6 @@ pub(super) fn prepare_listener(socket: &Socket, _: SocketAddr) -> io::Result<()>
 }
 
 /// Opens a TCP connection.
-pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+pub async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     TcpStream::connect(address).await
 }

@@ -9,7 +9,7 @@ use windows_sys::Win32::Networking::WinSock::{
     WSAENOBUFS,
 };
 
-use crate::os::winsock;
+use crate::winsock;
 
 pub(super) const NO_SUCH_FAMILY: i32 = WSAEAFNOSUPPORT;
 pub(super) const SHORTAGES: [i32; 4] =
@@ -27,7 +27,7 @@ pub(super) fn prepare_listener(socket: &Socket, address: SocketAddr) -> io::Resu
 
 /// Opens a TCP connection. A closed port of this machine is reported immediately; by default Windows retries for two seconds.
 #[expect(unsafe_code, reason = "socket2 does not have SIO_TCP_INITIAL_RTO")]
-pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+pub async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     /// `TCP_INITIAL_RTO_PARAMETERS`: TCP_INITIAL_RTO_UNSPECIFIED_RTT, TCP_INITIAL_RTO_NO_SYN_RETRANSMISSIONS, and padding.
     const NO_RETRIES: [u8; 4] = [0xff, 0xff, 0xfe, 0];
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;

@@ -19,7 +19,7 @@ use windows_sys::Win32::{
     },
 };
 
-use crate::os::windows::{check, owned};
+use crate::windows::{check, owned};
 
 /// A second handle to a standard stream.
 pub(super) fn duplicate(stream: &impl AsHandle) -> io::Result<File> {
@@ -27,7 +27,7 @@ pub(super) fn duplicate(stream: &impl AsHandle) -> io::Result<File> {
 }
 
 /// Shows the reader of standard output the end of the data. Later output is discarded.
-pub(crate) fn close_output() -> io::Result<()> {
+pub fn close_output() -> io::Result<()> {
     let sink = File::options().write(true).open("NUL")?;
     let output = io::stdout().lock();
     let before = output.as_raw_handle();
@@ -42,13 +42,13 @@ pub(crate) fn close_output() -> io::Result<()> {
 }
 
 /// Whether standard input is a pipe.
-pub(crate) fn is_input_piped() -> bool {
+pub fn is_input_piped() -> bool {
     // SAFETY: the function accepts any handle.
     unsafe { GetFileType(io::stdin().as_raw_handle()) == FILE_TYPE_PIPE }
 }
 
 /// Waits until standard input, which is a pipe, has data or is closed. Returns false after the timeout.
-pub(crate) fn wait_for_input(timeout: Duration) -> bool {
+pub fn wait_for_input(timeout: Duration) -> bool {
     let is_ready = || {
         let input = io::stdin().as_raw_handle();
         let mut bytes = 0;

@@ -13,7 +13,7 @@ use rustix::net::{
 };
 
 use super::canonical;
-use crate::os::{port_owner::linux as port_owner, socket_table::procfs};
+use crate::{port_owner::linux as port_owner, socket_table::procfs};
 
 /// A socket, as the kernel reports it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,29 +25,29 @@ struct SocketOwnerInfo {
 
 /// Identifies a listening socket for as long as it is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ListenerId(u64);
+pub struct ListenerId(u64);
 
 impl ListenerId {
     /// Whether this process has the socket, or another visible process of the same program. Reads many files.
-    pub(crate) fn is_of_this_program(self) -> bool {
+    pub fn is_of_this_program(self) -> bool {
         port_owner::is_held_by_program("self", self.0)
     }
 
     /// As [`ListenerId::is_of_this_program`], for the process with this id.
-    pub(in crate::os) fn is_of_program(self, process: u32) -> bool {
+    pub(crate) fn is_of_program(self, process: u32) -> bool {
         port_owner::is_held_by_program(&process.to_string(), self.0)
     }
 }
 
 /// The id of the user whose program has connected from `peer` to `local`. `None` if the peer is another machine, or has
 /// closed its socket.
-pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<u32> {
+pub fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<u32> {
     let socket = find(peer, local)?;
     (socket.inode != 0).then_some(socket.user)
 }
 
 /// Whether this machine has a socket with these two ends, also if its server has not accepted it yet.
-pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
+pub fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
     find(local, remote).is_some()
 }
 
@@ -60,7 +60,7 @@ fn find(local: SocketAddr, remote: SocketAddr) -> Option<SocketOwnerInfo> {
 }
 
 /// Whether the kernel still has the socket of a program that has connected from `peer` to `local`, and has closed it.
-pub(crate) fn is_orphan(peer: SocketAddr, local: SocketAddr) -> bool {
+pub fn is_orphan(peer: SocketAddr, local: SocketAddr) -> bool {
     look_up(canonical(peer), canonical(local)).is_some_and(|socket| socket.inode == 0)
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn is_orphan(peer: SocketAddr, local: SocketAddr) -> bool {
 ///
 /// # Errors
 /// If the system does not show its sockets.
-pub(crate) fn listener(address: SocketAddr) -> io::Result<Option<ListenerId>> {
+pub fn listener(address: SocketAddr) -> io::Result<Option<ListenerId>> {
     let any: IpAddr = match address {
         SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
@@ -142,7 +142,7 @@ mod tests {
     use std::net::{TcpListener, TcpStream};
 
     use super::*;
-    use crate::os::users;
+    use crate::users;
 
     #[test]
     fn the_tables_agree_with_the_kernel() {

@@ -3,11 +3,11 @@
 use std::{io, net::SocketAddr};
 
 use super::canonical;
-use crate::os::{socket_table, users::UserId};
+use crate::{socket_table, users::UserId};
 
 /// Identifies a listening socket for as long as it is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ListenerId {
+pub struct ListenerId {
     process: Option<u32>,
     serial: u64,
 }
@@ -15,7 +15,7 @@ pub(crate) struct ListenerId {
 impl ListenerId {
     /// Whether this process has the socket, or another process of the same program. If that process has ended, the socket
     /// may belong to any program, and counts as this program's.
-    pub(crate) fn is_of_this_program(self) -> bool {
+    pub fn is_of_this_program(self) -> bool {
         self.process.is_some_and(|process| {
             let names = [process, std::process::id()].map(socket_table::program_name);
             let [Some(name), Some(own)] = names else { return true };
@@ -31,20 +31,20 @@ fn is_same_program(name: &str, own: &str) -> bool {
 
 /// The user whose program has connected from `peer` to `local`. `None` if the peer is another machine or has closed its
 /// socket, or if the system does not report it.
-pub(crate) fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<UserId> {
+pub fn connected_user(peer: SocketAddr, local: SocketAddr) -> Option<UserId> {
     let ends = (canonical(peer), Some(canonical(local)));
     socket_table::tcp().ok()?.iter().find(|socket| (socket.local, socket.remote) == ends)?.user()
 }
 
 /// Whether this machine has a socket with these two ends.
-pub(crate) fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
+pub fn has_socket(local: SocketAddr, remote: SocketAddr) -> bool {
     let ends = (canonical(local), Some(canonical(remote)));
     socket_table::tcp()
         .is_ok_and(|all| all.iter().any(|socket| (socket.local, socket.remote) == ends))
 }
 
 /// Always false: the list does not tell a closed socket from the socket of a program that may not be inspected.
-pub(crate) fn is_orphan(_: SocketAddr, _: SocketAddr) -> bool {
+pub fn is_orphan(_: SocketAddr, _: SocketAddr) -> bool {
     false
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn is_orphan(_: SocketAddr, _: SocketAddr) -> bool {
 ///
 /// # Errors
 /// If the system does not show its sockets.
-pub(crate) fn listener(address: SocketAddr) -> io::Result<Option<ListenerId>> {
+pub fn listener(address: SocketAddr) -> io::Result<Option<ListenerId>> {
     let sockets = socket_table::tcp()?;
     let found = socket_table::bound_to(&sockets, address);
     Ok(found.map(|socket| ListenerId { process: socket.process, serial: socket.serial }))

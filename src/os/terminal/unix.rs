@@ -27,7 +27,7 @@ impl<T: IsTerminal + AsFd> TerminalOutput for T {
 }
 
 /// Whether the terminal closes when this process ends, before the user can read it. Terminal.app keeps its window.
-pub(crate) fn closes_with_process() -> bool {
+pub fn closes_with_process() -> bool {
     false
 }
 
@@ -37,12 +37,12 @@ pub(crate) fn is_attached() -> bool {
 }
 
 /// Opens the controlling terminal, which is available even if standard input and output are redirected.
-pub(crate) fn open() -> io::Result<File> {
+pub fn open() -> io::Result<File> {
     OpenOptions::new().read(true).write(true).open(CONTROLLING_TTY_PATH)
 }
 
 /// Prints a prompt on a terminal, and reads a line without echo. The line ending is removed.
-pub(crate) fn read_hidden(mut tty: &File, prompt: &str) -> io::Result<Zeroizing<String>> {
+pub fn read_hidden(mut tty: &File, prompt: &str) -> io::Result<Zeroizing<String>> {
     let _shown_again = EchoOffGuard::new(tty)?;
     tty.write_all(prompt.as_bytes())?;
     let mut line = Zeroizing::new(String::new());

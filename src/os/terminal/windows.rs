@@ -20,7 +20,7 @@ use windows_sys::Win32::System::Console::{
 use zeroize::Zeroizing;
 
 use super::{Size, TerminalOutput};
-use crate::{limits::PROMPT_BYTES_MAX, os::windows::check};
+use crate::{limits::PROMPT_BYTES_MAX, windows::check};
 
 impl<T: IsTerminal + AsHandle> TerminalOutput for T {
     fn size(&self) -> Option<Size> {
@@ -49,7 +49,7 @@ impl<T: IsTerminal + AsHandle> TerminalOutput for T {
 }
 
 /// Whether the terminal closes when this process ends, before the user can read it. That is so after a double click in Explorer.
-pub(crate) fn closes_with_process() -> bool {
+pub fn closes_with_process() -> bool {
     let mut processes = [0; 2];
     // SAFETY: the buffer has the stated length.
     let sharing = unsafe { GetConsoleProcessList(processes.as_mut_ptr(), 2) };
@@ -57,13 +57,13 @@ pub(crate) fn closes_with_process() -> bool {
 }
 
 /// The console of this process.
-pub(crate) struct Console {
+pub struct Console {
     input: File,
     output: File,
 }
 
 /// Opens the console, which is available even if standard input and output are redirected.
-pub(crate) fn open() -> io::Result<Console> {
+pub fn open() -> io::Result<Console> {
     // SAFETY: the function has no preconditions.
     let has_window = !unsafe { GetConsoleWindow() }.is_null();
     // A process that was started without a window has a console in which the user cannot type.
@@ -75,7 +75,7 @@ pub(crate) fn open() -> io::Result<Console> {
 }
 
 /// Prints a prompt on the console, and reads a line without echo. The line ending is removed.
-pub(crate) fn read_hidden(console: &Console, prompt: &str) -> io::Result<Zeroizing<String>> {
+pub fn read_hidden(console: &Console, prompt: &str) -> io::Result<Zeroizing<String>> {
     let input = console.input.as_handle();
     let before = mode(input)?;
     set_mode(input, (before | ENABLE_LINE_INPUT | ENABLE_PROCESSED_INPUT) & !ENABLE_ECHO_INPUT)?;

@@ -17,7 +17,7 @@ use super::TIME_EXCEEDED;
 
 /// Sends one octet that passes at most `ttl - 1` routers. The socket's own TTL does not change.
 #[cfg(not(feature = "portable"))]
-pub(crate) fn send_with_ttl(
+pub fn send_with_ttl(
     socket: &socket2::Socket,
     to: std::net::SocketAddrV4,
     ttl: u8,
@@ -33,11 +33,7 @@ pub(crate) fn send_with_ttl(
 }
 
 /// Sends one octet on a connected IPv4 socket, and returns the router at which its TTL ran out, as traceroute does.
-pub(crate) fn router_at(
-    socket: &UdpSocket,
-    ttl: u8,
-    timeout: Duration,
-) -> io::Result<Option<Ipv4Addr>> {
+pub fn router_at(socket: &UdpSocket, ttl: u8, timeout: Duration) -> io::Result<Option<Ipv4Addr>> {
     setsockopt(socket, sockopt::Ipv4RecvErr, &true)?;
     socket.set_ttl(ttl.into())?;
     socket.send(&[0])?;

@@ -6,7 +6,7 @@ use super::TIME_EXCEEDED;
 
 /// Sends one octet on a connected IPv4 socket, and returns the router at which its TTL ran out, as traceroute does.
 #[cfg(target_os = "macos")]
-pub(crate) fn router_at(
+pub fn router_at(
     socket: &std::net::UdpSocket,
     ttl: u8,
     timeout: std::time::Duration,

@@ -2,13 +2,12 @@
 
 use std::{io, net::SocketAddrV4, sync::Mutex};
 
+use djdns_base::util::mutex::lock;
 use socket2::Socket;
-
-use crate::util::mutex::lock;
 
 /// Sends one octet that passes at most `ttl - 1` routers, and restores the socket's TTL. A datagram that another thread
 /// sends in between may be lost.
-pub(crate) fn send_with_ttl(socket: &Socket, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
+pub fn send_with_ttl(socket: &Socket, to: SocketAddrV4, ttl: u8) -> io::Result<()> {
     // Otherwise a second call could take the lowered TTL for the socket's own.
     static LOWERED: Mutex<()> = Mutex::new(());
     let _lowered = lock(&LOWERED);

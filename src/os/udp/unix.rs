@@ -16,7 +16,7 @@ use super::ReceivedDatagramInfo;
 
 /// The address of this machine to which a datagram was sent (ip(7), ipv6(7)).
 #[derive(Clone, Copy)]
-pub(crate) struct LocalAddress(PacketInfo);
+pub struct LocalAddress(PacketInfo);
 
 #[derive(Clone, Copy)]
 enum PacketInfo {
@@ -33,10 +33,7 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram, and does not block. A datagram that is longer than the buffer is cut.
-pub(in crate::os) fn try_receive(
-    socket: &Socket,
-    buffer: &mut [u8],
-) -> io::Result<ReceivedDatagramInfo> {
+pub(crate) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<ReceivedDatagramInfo> {
     let mut parts = [IoSliceMut::new(buffer)];
     let mut control = nix::cmsg_space!(libc::in6_pktinfo);
     let socket = socket.as_raw_fd();
@@ -73,7 +70,7 @@ fn source_of_response(control: ControlMessageOwned) -> Option<PacketInfo> {
 }
 
 /// Sends a datagram, from this address if there is one, and does not block.
-pub(in crate::os) fn try_send(
+pub(crate) fn try_send(
     socket: &Socket,
     datagram: &[u8],
     to: SocketAddr,
@@ -90,11 +87,11 @@ pub(in crate::os) fn try_send(
 }
 
 /// Binds a socket to a port that the system picks at random.
-pub(crate) async fn bind_random_port(any: SocketAddr) -> io::Result<tokio::net::UdpSocket> {
+pub async fn bind_random_port(any: SocketAddr) -> io::Result<tokio::net::UdpSocket> {
     tokio::net::UdpSocket::bind(any).await
 }
 
 /// Whether receiving failed because the datagram was longer than the buffer. Unix cuts such a datagram instead.
-pub(crate) fn is_too_long(_: &io::Error) -> bool {
+pub fn is_too_long(_: &io::Error) -> bool {
     false
 }

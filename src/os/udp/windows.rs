@@ -25,12 +25,12 @@ use windows_sys::Win32::{
 };
 
 use super::ReceivedDatagramInfo;
-use crate::os::winsock;
+use crate::winsock;
 
 /// The address of this machine to which a datagram was sent, as the control message for the response.
 #[derive(Clone, Copy)]
 #[repr(C, align(8))]
-pub(crate) struct LocalAddress {
+pub struct LocalAddress {
     /// A `CMSGHDR`, and an `IN_PKTINFO` or `IN6_PKTINFO`: the address, then the index of the interface.
     control: [u8; HEADER + 24],
     length: usize,
@@ -70,10 +70,7 @@ pub(super) fn request_packet_info(socket: &UdpSocket) -> io::Result<()> {
 }
 
 /// Receives a datagram on a non-blocking socket. A datagram that is longer than the buffer is cut.
-pub(in crate::os) fn try_receive(
-    socket: &Socket,
-    buffer: &mut [u8],
-) -> io::Result<ReceivedDatagramInfo> {
+pub(crate) fn try_receive(socket: &Socket, buffer: &mut [u8]) -> io::Result<ReceivedDatagramInfo> {
     let receive = receive_function(socket)?.ok_or(io::ErrorKind::Unsupported)?;
     let mut local = LocalAddress { control: [0; HEADER + 24], length: 0 };
     let capacity = u32::try_from(buffer.len()).unwrap_or(u32::MAX);
@@ -127,7 +124,7 @@ fn receive_function(socket: &Socket) -> io::Result<LPFN_WSARECVMSG> {
 }
 
 /// Sends a datagram on a non-blocking socket, from this address if there is one.
-pub(in crate::os) fn try_send(
+pub(crate) fn try_send(
     socket: &Socket,
     datagram: &[u8],
     to: SocketAddr,
@@ -141,7 +138,7 @@ pub(in crate::os) fn try_send(
 }
 
 /// Binds a socket to a port that the system picks at random. By default Windows may count its ports up.
-pub(crate) async fn bind_random_port(any: SocketAddr) -> io::Result<tokio::net::UdpSocket> {
+pub async fn bind_random_port(any: SocketAddr) -> io::Result<tokio::net::UdpSocket> {
     let socket = Socket::new(Domain::for_address(any), Type::DGRAM, None)?;
     // wine does not have the option. There Linux picks the port, at random.
     let _ = winsock::enable(&socket, SOL_SOCKET, SO_RANDOMIZE_PORT);
@@ -151,16 +148,12 @@ pub(crate) async fn bind_random_port(any: SocketAddr) -> io::Result<tokio::net::
 }
 
 /// Whether receiving failed because the datagram was longer than the buffer. The datagram is gone then.
-pub(crate) fn is_too_long(error: &io::Error) -> bool {
+pub fn is_too_long(error: &io::Error) -> bool {
     error.raw_os_error() == Some(WSAEMSGSIZE)
 }
 
 /// Sends an ICMP echo to the peer of a connected IPv4 socket, and returns the router at which its TTL ran out, as tracert does.
-pub(crate) fn router_at(
-    socket: &UdpSocket,
-    ttl: u8,
-    timeout: Duration,
-) -> io::Result<Option<Ipv4Addr>> {
+pub fn router_at(socket: &UdpSocket, ttl: u8, timeout: Duration) -> io::Result<Option<Ipv4Addr>> {
     let IpAddr::V4(to) = socket.peer_addr()?.ip() else { return Ok(None) };
     let options = IP_OPTION_INFORMATION { Ttl: ttl, ..Default::default() };
     // The replies after the first are the space for the echoed octet and for an ICMP error.

@@ -34,7 +34,7 @@ use crate::limits::{DNS_UDP_BATCH, DNS_UDP_QUERY_BYTES_MAX, UDP_ANSWER_BYTES_MAX
 ///
 /// Addresses and lengths are stored apart from the answer buffers, so that a call for one datagram touches
 /// little memory.
-pub(crate) struct Batch {
+pub struct Batch {
     slots: Box<[DatagramSlot]>,
     parts: Box<[libc::iovec]>,
     headers: Box<[libc::mmsghdr]>,
@@ -48,15 +48,15 @@ pub(crate) struct Batch {
 }
 
 /// A received datagram, with the buffer for its answer.
-pub(crate) struct Datagram<'b> {
-    pub(crate) query: &'b [u8],
-    pub(crate) buffer: &'b mut Room,
+pub struct Datagram<'b> {
+    pub query: &'b [u8],
+    pub buffer: &'b mut Room,
     slot: &'b mut DatagramSlot,
     control: &'b ControlMessage,
 }
 
 /// The two addresses of an answer that is sent after its batch.
-pub(crate) struct ReturnPath {
+pub struct ReturnPath {
     slot: DatagramSlot,
     control: ControlMessage,
 }
@@ -115,7 +115,7 @@ unsafe impl Send for Batch {}
 
 impl Batch {
     /// Allocates buffers for [`DNS_UDP_BATCH`] datagrams.
-    pub(crate) fn new() -> Batch {
+    pub fn new() -> Batch {
         // SAFETY: all zeros is a value of each of these types: numbers and null pointers.
         let (slot, part, header, control) = unsafe { (zeroed(), zeroed(), zeroed(), zeroed()) };
         Batch {
@@ -136,7 +136,7 @@ impl Batch {
     /// # Errors
     /// The errors of recvmmsg(2), including [`io::ErrorKind::WouldBlock`] when there is no datagram.
     #[inline]
-    pub(crate) fn receive(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
+    pub fn receive(&mut self, socket: &UdpSocket, most: usize) -> io::Result<usize> {
         let socket = socket.as_raw_fd();
         self.received = 0;
         for n in 0..most {
@@ -176,7 +176,7 @@ impl Batch {
 
     /// The received datagrams, and the buffers for their answers.
     #[inline]
-    pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
+    pub fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
         let queries = &self.queries;
         let controls = &self.controls;
         let mut slots = self.slots[..self.received].iter_mut().enumerate();
@@ -196,7 +196,7 @@ impl Batch {
     /// Sends each answer to the source of its query. Returns how many packets could not be sent; when the socket's
     /// send buffer is full, that includes all remaining ones.
     #[inline]
-    pub(crate) fn send(&mut self, socket: &UdpSocket) -> usize {
+    pub fn send(&mut self, socket: &UdpSocket) -> usize {
         let socket = socket.as_raw_fd();
         let mut total = 0;
         let mut first = 0;
@@ -279,18 +279,18 @@ fn can_segment() -> bool {
 impl Datagram<'_> {
     /// The source address.
     #[inline]
-    pub(crate) fn source(&self) -> Option<SocketAddr> {
+    pub fn source(&self) -> Option<SocketAddr> {
         self.slot.from.read(self.slot.from_len)
     }
 
     /// Sets the length of the answer, in octets.
     #[inline]
-    pub(crate) fn answer(&mut self, len: usize) {
+    pub fn answer(&mut self, len: usize) {
         self.slot.answer_len = len.min(self.buffer.len());
     }
 
     /// The addresses for an answer that comes later.
-    pub(crate) fn return_path(&self) -> ReturnPath {
+    pub fn return_path(&self) -> ReturnPath {
         ReturnPath { slot: *self.slot, control: *self.control }
     }
 }
@@ -300,7 +300,7 @@ impl ReturnPath {
     ///
     /// # Errors
     /// The errors of sendmmsg(2) for the first answer.
-    pub(crate) fn send_some(
+    pub fn send_some(
         socket: &UdpSocket,
         answers: &mut [(ReturnPath, Vec<u8>)],
     ) -> io::Result<usize> {

@@ -10,7 +10,8 @@ use socket2::{SockRef, Socket};
 use super::Room;
 use crate::{
     limits::{DNS_UDP_BATCH, DNS_UDP_QUERY_BYTES_MAX},
-    os::udp::{self, LocalAddress},
+    udp,
+    udp::LocalAddress,
 };
 
 /// Datagrams that were received together, and the answers to them. On Windows the socket has to be non-blocking.
@@ -21,15 +22,15 @@ pub struct Batch {
 }
 
 /// A received datagram, with the buffer for its answer.
-pub(crate) struct Datagram<'b> {
-    pub(crate) query: &'b [u8],
-    pub(crate) buffer: &'b mut Room,
+pub struct Datagram<'b> {
+    pub query: &'b [u8],
+    pub buffer: &'b mut Room,
     slot: &'b mut DatagramSlot,
 }
 
 /// The two addresses of an answer.
 #[derive(Clone, Copy)]
-pub(crate) struct ReturnPath {
+pub struct ReturnPath {
     to: SocketAddr,
     from: Option<LocalAddress>,
 }
@@ -79,7 +80,7 @@ impl Batch {
     }
 
     /// The received datagrams, and the buffers for their answers.
-    pub(crate) fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
+    pub fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
         let all = self.slots.iter_mut().zip(&mut self.buffers);
         all.map(|(slot, (query, buffer))| Datagram {
             query: &query[..slot.query_len],
@@ -100,24 +101,24 @@ impl Batch {
 
 impl Datagram<'_> {
     /// The source address.
-    pub(crate) fn source(&self) -> Option<SocketAddr> {
+    pub fn source(&self) -> Option<SocketAddr> {
         Some(self.slot.path.to)
     }
 
     /// Sets the length of the answer, in octets.
-    pub(crate) fn answer(&mut self, len: usize) {
+    pub fn answer(&mut self, len: usize) {
         self.slot.answer_len = len.min(size_of::<Room>());
     }
 
     /// The addresses for an answer that comes later.
-    pub(crate) fn return_path(&self) -> ReturnPath {
+    pub fn return_path(&self) -> ReturnPath {
         self.slot.path
     }
 }
 
 impl ReturnPath {
     /// Sends the first answer, and does not block. Returns the number of sent answers.
-    pub(crate) fn send_some(
+    pub fn send_some(
         socket: &UdpSocket,
         answers: &mut [(ReturnPath, Vec<u8>)],
     ) -> io::Result<usize> {

@@ -5,7 +5,7 @@ use std::fs;
 use super::User;
 
 /// All users, except users of a directory service.
-pub(crate) fn all() -> Vec<User> {
+pub fn all() -> Vec<User> {
     let user = |line: &str| {
         let fields: Vec<&str> = line.split(':').collect();
         let [name, _, id, _, _, home, _] = fields[..] else { return None };

@@ -11,7 +11,7 @@ use std::{
 use super::{User, effective_id};
 
 /// The user of this process, and all users that the system lists. A directory service may list none of its users.
-pub(crate) fn all() -> Vec<User> {
+pub fn all() -> Vec<User> {
     /// The C library has one position in the list, and one buffer for the entry.
     static DATABASE: Mutex<()> = Mutex::new(());
     let _reading = DATABASE.lock().unwrap_or_else(PoisonError::into_inner);

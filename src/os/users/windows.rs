@@ -1,17 +1,17 @@
 //! Users from the list of profiles in the registry.
 
 use super::User;
-use crate::os::windows::{Sid, expanded};
+use crate::windows::{Sid, expanded};
 
 const PROFILES: &str = r"SOFTWARE\Microsoft\Windows NT\CurrentVersion\ProfileList";
 
 /// The user of this process. If Windows does not report it, it is the null SID, which no account has.
-pub(crate) fn effective_id() -> Sid {
+pub fn effective_id() -> Sid {
     Sid::current().unwrap_or(Sid::new(0, &[0]))
 }
 
 /// All users who have logged on to this machine. Each has the name of their profile directory.
-pub(crate) fn all() -> Vec<User> {
+pub fn all() -> Vec<User> {
     let Ok(profiles) = windows_registry::LOCAL_MACHINE.open(PROFILES) else { return Vec::new() };
     let user = |id: String| {
         let home = expanded(&profiles.open(&id).ok()?.get_string("ProfileImagePath").ok()?)?;

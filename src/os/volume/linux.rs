@@ -8,7 +8,7 @@ use std::{
 
 use rustix::fs::{Mode, OFlags, open, statfs, statvfs};
 
-use crate::os::file_system::MOUNT_TABLE;
+use crate::file_system::MOUNT_TABLE;
 
 /// The types whose `f_fsid` comes from a UUID. Most others report their device's number, which the next disk can get.
 const TYPES_WITH_ID: [u32; 6] = [

@@ -13,7 +13,7 @@ use windows_sys::Win32::Storage::FileSystem::{
     GetVolumeInformationByHandleW, VOLUME_NAME_GUID,
 };
 
-use crate::os::windows::check;
+use crate::windows::check;
 
 pub(super) fn identity(dir: &Path) -> Option<String> {
     if !is_local(dir) {

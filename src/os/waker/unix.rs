@@ -15,16 +15,16 @@ use rustix::{
     io::Errno,
 };
 
-use crate::os::event::PollableEvent;
+use crate::event::PollableEvent;
 
 /// Wakes the thread that has the [`Waiter`]. Dropping it stops that thread.
-pub(crate) struct Waker(Arc<WakeState>);
+pub struct Waker(Arc<WakeState>);
 
 /// The side that waits.
-pub(crate) struct Waiter(Arc<WakeState>);
+pub struct Waiter(Arc<WakeState>);
 
 /// A [`Waiter`], followed by the sockets that it waits for.
-pub(crate) struct SocketSet<'s>(Vec<PollFd<'s>>);
+pub struct SocketSet<'s>(Vec<PollFd<'s>>);
 
 struct WakeState {
     event: PollableEvent,
@@ -32,7 +32,7 @@ struct WakeState {
 }
 
 /// Creates both sides.
-pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
+pub fn pair() -> io::Result<(Waker, Waiter)> {
     let signal =
         Arc::new(WakeState { event: PollableEvent::new()?, is_stopped: AtomicBool::new(false) });
     Ok((Waker(signal.clone()), Waiter(signal)))
@@ -40,7 +40,7 @@ pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
 
 impl Waker {
     /// Ends the current or the next wait. Does not block.
-    pub(crate) fn wake(&self) {
+    pub fn wake(&self) {
         self.0.event.set();
     }
 }
@@ -54,7 +54,7 @@ impl Drop for Waker {
 
 impl Waiter {
     /// Waits for a datagram, a wake-up or the timeout, and may return earlier. Returns false once the [`Waker`] is dropped.
-    pub(crate) fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
+    pub fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
         let timeout = timeout.and_then(|span| Timespec::try_from(span).ok());
         let WakeState { event, is_stopped } = &*self.0;
         let mut ready = [PollFd::new(socket, PollFlags::IN), PollFd::new(event, PollFlags::IN)];
@@ -67,10 +67,7 @@ impl Waiter {
     }
 
     /// Prepares for waiting for several sockets.
-    pub(crate) fn with<'s>(
-        &'s self,
-        sockets: &mut dyn Iterator<Item = &'s UdpSocket>,
-    ) -> SocketSet<'s> {
+    pub fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
         let mut polled = vec![PollFd::new(&self.0.event, PollFlags::IN)];
         polled.extend(sockets.map(|socket| PollFd::new(socket, PollFlags::IN)));
         SocketSet(polled)
@@ -81,14 +78,14 @@ impl SocketSet<'_> {
     /// Waits for a datagram, and may return earlier. Returns false after a wake-up, after the [`Waker`] is dropped, and if the
     /// system cannot wait.
     #[inline]
-    pub(crate) fn wait(&mut self) -> bool {
+    pub fn wait(&mut self) -> bool {
         matches!(poll(&mut self.0, None), Ok(_) | Err(Errno::INTR))
             && self.0[0].revents().is_empty()
     }
 
     /// Whether the last wait found a datagram or an error at the socket with this index.
     #[inline]
-    pub(crate) fn is_ready(&self, index: usize) -> bool {
+    pub fn is_ready(&self, index: usize) -> bool {
         !self.0[index + 1].revents().is_empty()
     }
 }

@@ -15,13 +15,13 @@ use std::{
 use windows_sys::Win32::Networking::WinSock::{POLLRDNORM, WSAPOLLFD, WSAPoll};
 
 /// Wakes the thread that has the [`Waiter`]. Dropping it stops that thread.
-pub(crate) struct Waker(Arc<WakeState>);
+pub struct Waker(Arc<WakeState>);
 
 /// The side that waits.
-pub(crate) struct Waiter(Arc<WakeState>);
+pub struct Waiter(Arc<WakeState>);
 
 /// A [`Waiter`], followed by the sockets that it waits for.
-pub(crate) struct SocketSet<'s>(Vec<WSAPOLLFD>, PhantomData<&'s UdpSocket>);
+pub struct SocketSet<'s>(Vec<WSAPOLLFD>, PhantomData<&'s UdpSocket>);
 
 struct WakeState {
     socket: UdpSocket,
@@ -29,7 +29,7 @@ struct WakeState {
 }
 
 /// Creates both sides.
-pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
+pub fn pair() -> io::Result<(Waker, Waiter)> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
     socket.connect(socket.local_addr()?)?;
     socket.set_nonblocking(true)?;
@@ -39,7 +39,7 @@ pub(crate) fn pair() -> io::Result<(Waker, Waiter)> {
 
 impl Waker {
     /// Ends the current or the next wait. Does not block.
-    pub(crate) fn wake(&self) {
+    pub fn wake(&self) {
         // If the buffer is full, the thread wakes anyway.
         let _ = self.0.socket.send(&[0]);
     }
@@ -55,7 +55,7 @@ impl Drop for Waker {
 impl Waiter {
     /// Waits for a datagram, a wake-up or the timeout, and may return earlier. Returns false once the [`Waker`] is dropped.
     #[expect(unsafe_code, reason = "std cannot wait for two sockets")]
-    pub(crate) fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
+    pub fn wait(&mut self, socket: &UdpSocket, timeout: Option<Duration>) -> bool {
         let milliseconds =
             |span: Duration| span.as_micros().div_ceil(1000).try_into().unwrap_or(i32::MAX);
         let mut ready = [socket, &self.0.socket].map(entry);
@@ -66,10 +66,7 @@ impl Waiter {
     }
 
     /// Prepares for waiting for several sockets.
-    pub(crate) fn with<'s>(
-        &'s self,
-        sockets: &mut dyn Iterator<Item = &'s UdpSocket>,
-    ) -> SocketSet<'s> {
+    pub fn with<'s>(&'s self, sockets: &mut dyn Iterator<Item = &'s UdpSocket>) -> SocketSet<'s> {
         let mut polled = vec![entry(&self.0.socket)];
         polled.extend(sockets.map(entry));
         SocketSet(polled, PhantomData)
@@ -80,14 +77,14 @@ impl SocketSet<'_> {
     /// Waits for a datagram, and may return earlier. Returns false after a wake-up, after the [`Waker`] is dropped, and if the
     /// system cannot wait.
     #[expect(unsafe_code, reason = "std cannot wait for several sockets")]
-    pub(crate) fn wait(&mut self) -> bool {
+    pub fn wait(&mut self) -> bool {
         // SAFETY: the list has this many entries, and their sockets are borrowed.
         let ready = unsafe { WSAPoll(self.0.as_mut_ptr(), self.0.len() as u32, -1) };
         ready >= 0 && self.0[0].revents == 0
     }
 
     /// Whether the last wait found a datagram or an error at the socket with this index.
-    pub(crate) fn is_ready(&self, index: usize) -> bool {
+    pub fn is_ready(&self, index: usize) -> bool {
         self.0[index + 1].revents != 0
     }
 }

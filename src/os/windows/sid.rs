@@ -29,7 +29,7 @@ const MAX_PARTS: usize = 15;
 /// A security identifier, in the layout of Windows' `SID`. Its text, such as `S-1-5-18`, is valid in SDDL.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(C)]
-pub(crate) struct Sid {
+pub struct Sid {
     revision: u8,
     count: u8,
     authority: [u8; 6],
@@ -44,7 +44,7 @@ impl Sid {
     pub(crate) const ADMINISTRATORS: Sid = Sid::new(5, &[32, 544]);
 
     /// Keeps at most [`MAX_PARTS`] parts.
-    pub(crate) const fn new(authority: u8, given: &[u32]) -> Sid {
+    pub const fn new(authority: u8, given: &[u32]) -> Sid {
         let mut parts = [0; MAX_PARTS];
         let mut count = 0;
         while count < given.len() && count < MAX_PARTS {
@@ -63,7 +63,7 @@ impl Sid {
     }
 
     /// The user of this process.
-    pub(crate) fn current() -> io::Result<Sid> {
+    pub fn current() -> io::Result<Sid> {
         static CURRENT: OnceLock<Sid> = OnceLock::new();
         if let Some(known) = CURRENT.get() {
             return Ok(*known);
@@ -100,7 +100,7 @@ impl Sid {
     ///
     /// # Safety
     /// `sid` points to a valid SID.
-    pub(crate) unsafe fn copy(sid: PSID) -> Sid {
+    pub unsafe fn copy(sid: PSID) -> Sid {
         let from = sid.cast::<u8>();
         let mut copy = Sid::new(0, &[]);
         // SAFETY: a SID is 8 bytes, of which the second counts the 4-byte parts that follow. `Sid` has that layout.
@@ -112,12 +112,12 @@ impl Sid {
     }
 
     /// For functions that only read a SID. It is valid while `self` is borrowed.
-    pub(crate) fn as_ptr(&self) -> PSID {
+    pub fn as_ptr(&self) -> PSID {
         ptr::from_ref(self).cast_mut().cast()
     }
 
     /// The name of the account, as `DOMAIN\name`. It may ask a domain controller, so it is for messages only.
-    pub(crate) fn name(&self) -> Option<String> {
+    pub fn name(&self) -> Option<String> {
         let mut name = [0_u16; 257];
         let mut domain = [0_u16; 257];
         let mut name_size = 257;
@@ -156,7 +156,7 @@ fn token_of(process: HANDLE) -> io::Result<OwnedHandle> {
 }
 
 /// Whether this process has administrator rights. Under User Account Control that takes "Run as administrator".
-pub(crate) fn is_elevated() -> bool {
+pub fn is_elevated() -> bool {
     let group = Sid::ADMINISTRATORS;
     let mut is_member = 0;
     // SAFETY: a null token means the token of this thread, and both pointers outlive the call.

@@ -12,15 +12,15 @@ pub(crate) fn program_files() -> io::Result<String> {
     unsupported()
 }
 
-pub(crate) fn system_program(_name: &str) -> io::Result<String> {
+pub fn system_program(_name: &str) -> io::Result<String> {
     unsupported()
 }
 
-pub(crate) fn is_running(_name: &str) -> io::Result<Option<bool>> {
+pub fn is_running(_name: &str) -> io::Result<Option<bool>> {
     Ok(None)
 }
 
-pub(crate) fn install(
+pub fn install(
     _name: &str,
     _description: &str,
     _command: &[String],
@@ -30,29 +30,22 @@ pub(crate) fn install(
     unsupported()
 }
 
-pub(crate) fn uninstall(_name: &str) -> io::Result<()> {
+pub fn uninstall(_name: &str) -> io::Result<()> {
     unsupported()
 }
 
-pub(crate) fn start(_name: &str) -> io::Result<()> {
+pub fn start(_name: &str) -> io::Result<()> {
     unsupported()
 }
 
-pub(crate) fn request_stop(_name: &str) -> io::Result<()> {
+pub fn request_stop(_name: &str) -> io::Result<()> {
     unsupported()
 }
 
-pub(crate) fn set_access(
-    _name: &str,
-    _path: &Path,
-    _access: Option<ServicePathAccess>,
-) -> io::Result<()> {
+pub fn set_access(_name: &str, _path: &Path, _access: Option<ServicePathAccess>) -> io::Result<()> {
     unsupported()
 }
 
-pub(crate) fn run(
-    _name: &'static str,
-    work: impl FnOnce() -> bool + Send + 'static,
-) -> io::Result<bool> {
+pub fn run(_name: &'static str, work: impl FnOnce() -> bool + Send + 'static) -> io::Result<bool> {
     Ok(work())
 }

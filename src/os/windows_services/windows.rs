@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::mutex::lock;
 use windows_registry::LOCAL_MACHINE;
 use windows_service::{
     service::{
@@ -39,11 +40,8 @@ use windows_sys::Win32::{
 use super::ServicePathAccess;
 use crate::{
     limits::SERVICE_CHANGE_TIMEOUT,
-    os::{
-        permissions, signals,
-        windows::{Sid, check, wide},
-    },
-    util::mutex::lock,
+    permissions, signals,
+    windows::{Sid, check, wide},
 };
 
 const WINDOWS_NT: &str = r"SOFTWARE\Microsoft\Windows NT\CurrentVersion";
@@ -55,13 +53,13 @@ pub(crate) fn program_files() -> io::Result<String> {
 }
 
 /// The path of a program of Windows. A search would also find a file next to djdns.exe, such as in the Downloads folder.
-pub(crate) fn system_program(name: &str) -> io::Result<String> {
+pub fn system_program(name: &str) -> io::Result<String> {
     let key = LOCAL_MACHINE.open(WINDOWS_NT)?;
     Ok(format!(r"{}\System32\{name}.exe", key.get_string("SystemRoot")?))
 }
 
 /// Whether a service has a process. `None` if the service is not installed. Every user may ask.
-pub(crate) fn is_running(name: &str) -> io::Result<Option<bool>> {
+pub fn is_running(name: &str) -> io::Result<Option<bool>> {
     let Some(service) = open(name, ServiceAccess::QUERY_STATUS)? else { return Ok(None) };
     Ok(Some(service.query_status().map_err(cause)?.current_state != ServiceState::Stopped))
 }
@@ -69,7 +67,7 @@ pub(crate) fn is_running(name: &str) -> io::Result<Option<bool>> {
 /// Creates or updates a service that starts with the machine, and again after it fails.
 ///
 /// A privileged service runs as LocalSystem. Any other service runs as its virtual account, `NT SERVICE\<name>`.
-pub(crate) fn install(
+pub fn install(
     name: &str,
     description: &str,
     command: &[String],
@@ -125,7 +123,7 @@ fn limit_privileges(service: &Service) -> io::Result<()> {
 }
 
 /// Removes a service, if it is installed, and the user profile that Windows has created for its virtual account.
-pub(crate) fn uninstall(name: &str) -> io::Result<()> {
+pub fn uninstall(name: &str) -> io::Result<()> {
     let Some(service) = open(name, ServiceAccess::DELETE)? else { return Ok(()) };
     // This fails if there is no profile, or Windows has not unloaded it yet. djdns stores nothing there.
     let _ = delete_profile(Sid::for_service(name));
@@ -141,23 +139,19 @@ fn delete_profile(account: Sid) -> io::Result<()> {
     check(unsafe { DeleteProfileW(account.as_ptr(), ptr::null(), ptr::null()) })
 }
 
-pub(crate) fn start(name: &str) -> io::Result<()> {
+pub fn start(name: &str) -> io::Result<()> {
     let service = open(name, ServiceAccess::START)?.ok_or(io::ErrorKind::NotFound)?;
     ignoring(ERROR_SERVICE_ALREADY_RUNNING, service.start::<&str>(&[]).map_err(cause))
 }
 
 /// Does not wait. Fails while the service is starting or stopping.
-pub(crate) fn request_stop(name: &str) -> io::Result<()> {
+pub fn request_stop(name: &str) -> io::Result<()> {
     let service = open(name, ServiceAccess::STOP)?.ok_or(io::ErrorKind::NotFound)?;
     service.stop().map(drop).map_err(cause)
 }
 
 /// Gives the virtual account of a service access to a path. `None` removes the access.
-pub(crate) fn set_access(
-    name: &str,
-    path: &Path,
-    access: Option<ServicePathAccess>,
-) -> io::Result<()> {
+pub fn set_access(name: &str, path: &Path, access: Option<ServicePathAccess>) -> io::Result<()> {
     let account = Sid::for_service(name);
     match access {
         Some(ServicePathAccess::Full) => permissions::share_dir(path, account),
@@ -206,10 +200,7 @@ static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
 ///
 /// # Errors
 /// [`io::ErrorKind::NotConnected`] if the service control manager has not started this process.
-pub(crate) fn run(
-    name: &'static str,
-    work: impl FnOnce() -> bool + Send + 'static,
-) -> io::Result<bool> {
+pub fn run(name: &'static str, work: impl FnOnce() -> bool + Send + 'static) -> io::Result<bool> {
     *lock(&WORK) = Some((name, Box::new(work)));
     match service_dispatcher::start(name, service_main).map_err(cause) {
         Err(error) if has_code(&error, ERROR_FAILED_SERVICE_CONTROLLER_CONNECT) => {

@@ -28,12 +28,12 @@ pub struct ReadError(String);
 ///
 /// # Errors
 /// If they are not the encoding of such a value. What follows the value is ignored.
-pub(crate) fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
+pub fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
     T::deserialize(&mut MessagePackReader::<false> { rest: bytes, depth: 0 })
 }
 
 /// [`from_slice`] for a value whose structs are maps with the names of their fields.
-pub(crate) fn from_named_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
+pub fn from_named_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
     T::deserialize(&mut MessagePackReader::<true> { rest: bytes, depth: 0 })
 }
 

@@ -5,21 +5,19 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::collect::CollectTree as _;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    page::{
-        delta::find_record_set,
-        entry::{Rdata, RecordSet},
-        record::RecordType,
-        zonefile::TTL_DEFAULT,
-    },
-    util::collect::CollectTree as _,
+    delta::find_record_set,
+    entry::{Rdata, RecordSet},
+    record::RecordType,
+    zonefile::TTL_DEFAULT,
 };
 
 /// The state of a name from which a revision starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RevisionBasis {
+pub struct RevisionBasis {
     pub served: Vec<RecordSet>,
     /// The records that the author sees: the served records with her open change.
     pub shown: Vec<RecordSet>,
@@ -27,18 +25,18 @@ pub(crate) struct RevisionBasis {
 
 /// The records that an author has seen, and the records that she wants.
 #[derive(Clone, Debug)]
-pub(crate) struct Revision {
+pub struct Revision {
     pub basis: RevisionBasis,
     pub wanted: Vec<RecordSet>,
 }
 
 /// Another member has changed records of this type that the author changes too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RevisionConflict(pub RecordType);
+pub struct RevisionConflict(pub RecordType);
 
 impl Revision {
     /// The present records with the author's decisions.
-    pub(crate) fn merge(&self, present: &[RecordSet]) -> Result<Vec<RecordSet>, RevisionConflict> {
+    pub fn merge(&self, present: &[RecordSet]) -> Result<Vec<RecordSet>, RevisionConflict> {
         let all = self.basis.served.iter().chain(&self.basis.shown).chain(&self.wanted);
         let types: BTreeSet<RecordType> = all.chain(present).map(|set| set.rtype).collect_tree();
 

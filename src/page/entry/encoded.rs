@@ -3,10 +3,13 @@
 //! A page may have millions of entries. [`Entry`](super::Entry) copies each record out of one, this copies nothing.
 //! Only the one encoding of P1 is read.
 
+use djdns_base::id::Id;
+
 use crate::{
-    id::Id,
     limits::{ENTRY_BYTES_MAX, NAME_BYTES_MAX, TTL_SECONDS_MAX},
-    page::{name::Name, rdata, record::RecordType},
+    name::Name,
+    rdata,
+    record::RecordType,
 };
 
 /// A reader of MessagePack that stops at anything but the shortest encoding.
@@ -290,7 +293,7 @@ impl<'e> Iterator for RdataIter<'e> {
 pub(crate) type Visit<'v> = dyn FnMut(RecordType, u32, &mut dyn Iterator<Item = &[u8]>) + 'v;
 
 /// Record sets, decoded or not.
-pub(crate) trait Records {
+pub trait Records {
     /// Calls `visit` for each set.
     fn visit(&self, visit: &mut Visit);
 }
@@ -306,7 +309,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::page::{
+    use crate::{
         entry::{Entry, Rdata, RecordSet, RecordSets},
         name::Owner,
     };

@@ -1,14 +1,15 @@
 //! The data of an AGENT record: a program that acts for people, and what it can do (A1).
 
+use djdns_base::key::PublicKey;
+
 use super::web::read_strings;
-use crate::key::PublicKey;
 
 /// The data of an AGENT record.
 ///
 /// Wire form: character-strings (RFC 1035 section 3.3): the identity as `did:key`, a beacon of the agent's node, and one or
-/// more capabilities. The agent's card (`crate::features::agents::Card`) says what is current.
+/// more capabilities. The agent's card (`djdns::features::agents::Card`) says what is current.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct AgentEntry {
+pub struct AgentEntry {
     pub agent: PublicKey,
     pub beacon: String,
     pub capabilities: Vec<String>,
@@ -16,14 +17,14 @@ pub(crate) struct AgentEntry {
 
 impl AgentEntry {
     /// The capability of an agent that only receives messages.
-    pub(crate) const MESSAGE: &str = "message";
+    pub const MESSAGE: &str = "message";
 
-    pub(crate) fn is_mailbox(&self) -> bool {
+    pub fn is_mailbox(&self) -> bool {
         self.capabilities == [AgentEntry::MESSAGE]
     }
 
     /// Reads the data of an AGENT record. `None` if it is malformed.
-    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
+    pub fn from_rdata(rdata: &[u8]) -> Option<AgentEntry> {
         let mut texts = read_strings(rdata)?.into_iter().map(str::to_owned);
         let agent = PublicKey::parse(&texts.next()?).ok()?;
         let beacon = texts.next()?;
@@ -32,7 +33,7 @@ impl AgentEntry {
     }
 
     /// The record's data. `None` if a text is longer than the 255 octets that a string has.
-    pub(crate) fn to_rdata(&self) -> Option<Vec<u8>> {
+    pub fn to_rdata(&self) -> Option<Vec<u8>> {
         let agent = self.agent.to_string();
         let mut rdata = Vec::new();
         for text in [&agent, &self.beacon].into_iter().chain(&self.capabilities) {
@@ -45,11 +46,10 @@ impl AgentEntry {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{
-        key::SecretKey,
-        page::{rdata, record::RecordType},
-    };
+    use crate::{rdata, record::RecordType};
 
     #[test]
     fn entries_are_valid_records() {

@@ -1,6 +1,6 @@
 //! The data of an ALBUM record: tracks in their order, with what they have in common (C1).
 
-use crate::id::Id;
+use djdns_base::id::Id;
 
 /// The data of an ALBUM record.
 ///
@@ -8,7 +8,7 @@ use crate::id::Id;
 /// content hash or nothing, and the content hash of each track. Version 0.1 nodes keep any octets here, so
 /// malformed ones are valid and mean nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Album {
+pub struct Album {
     pub title: String,
     pub artist: String,
     /// A year or a whole date; may be empty.
@@ -19,7 +19,7 @@ pub(crate) struct Album {
 
 impl Album {
     /// Reads the data of an ALBUM record. `None` if it is malformed.
-    pub(crate) fn from_rdata(mut rdata: &[u8]) -> Option<Album> {
+    pub fn from_rdata(mut rdata: &[u8]) -> Option<Album> {
         let mut next = || {
             let (length, rest) = rdata.split_first()?;
             let (text, rest) = rest.split_at_checked(usize::from(*length))?;
@@ -36,7 +36,7 @@ impl Album {
     }
 
     /// The record's data. Texts are cut to the 255 octets that a string has.
-    pub(crate) fn to_rdata(&self) -> Vec<u8> {
+    pub fn to_rdata(&self) -> Vec<u8> {
         let mut rdata = Vec::new();
         let mut push = |text: &str| {
             let text = &text[..text.floor_char_boundary(usize::from(u8::MAX))];

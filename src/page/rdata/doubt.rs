@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use super::{Token, schema, schema::RdataFieldKind};
-use crate::page::{icann, name::Name, record::RecordType};
+use crate::{icann, name::Name, record::RecordType};
 
 /// Says what the data of a record means where its text suggests something else. `origin` completes relative names.
-pub(crate) fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Option<String> {
+pub fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Option<String> {
     match rtype {
         // Most records of a large file.
         RecordType::A | RecordType::AAAA => None,
@@ -21,7 +21,7 @@ pub(crate) fn doubt(rtype: RecordType, data: &[Token<'_>], origin: &Name) -> Opt
 
 /// Says what a relative name means if it looks like an absolute one, since it ends in the origin itself, or like a typing
 /// error.
-pub(crate) fn of_owner(text: &str, origin: &Name) -> Option<String> {
+pub fn of_owner(text: &str, origin: &Name) -> Option<String> {
     // Reverse zones have slashes (RFC 2317).
     let odd = text.bytes().find(|octet| {
         matches!(octet, b',' | b';' | b':' | b'"' | b'\'' | b'`' | b'@' | b'(' | b')' | b'<' | b'>')
@@ -84,7 +84,7 @@ fn warn_about_joined_strings(data: &[Token<'_>]) -> Option<String> {
 }
 
 /// Shows the text that readers make of several strings.
-pub(crate) fn joining_hint(strings: &[Vec<u8>]) -> String {
+pub fn joining_hint(strings: &[Vec<u8>]) -> String {
     let text = String::from_utf8_lossy(&strings.concat()).into_owned();
     let short: String = text.chars().take(WORD_BYTES_MAX).collect();
     let more = if short == text { "" } else { "…" };
@@ -95,12 +95,12 @@ pub(crate) fn joining_hint(strings: &[Vec<u8>]) -> String {
 }
 
 /// Octets that a word of a text has at most; keys in several strings are longer (choice).
-pub(crate) const WORD_BYTES_MAX: usize = 64;
+pub const WORD_BYTES_MAX: usize = 64;
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::rdata::token;
+    use crate::rdata::token;
 
     fn check(page: &str, record: &str, expect: Option<&str>) {
         let (rtype, data) = record.split_once(' ').unwrap();

@@ -1,9 +1,9 @@
 //! Faults in one field of a record's data.
 
+use djdns_base::key::KeyRefusal;
+
 use crate::{
-    key::KeyRefusal,
-    limits::PAGE_BEACONS_MAX,
-    page::{codec::CodecRefusal, name::NameRefusal, record::UnknownType},
+    codec::CodecRefusal, limits::PAGE_BEACONS_MAX, name::NameRefusal, record::UnknownType,
 };
 
 /// Why octets or text do not fit a field of their record type.

@@ -5,7 +5,7 @@ use super::{
     schema::{self, RdataFieldKind},
     wire::RdataReader,
 };
-use crate::page::record::RecordType;
+use crate::record::RecordType;
 
 /// The type of gateway or relay that is a domain name (RFC 4025 section 2.3, RFC 8777 section 4.2.3).
 const GATEWAY_TYPE_NAME: u8 = 3;

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use crate::{
     limits::{LABEL_BYTES_MAX, NAME_BYTES_MAX},
-    page::name::NameRefusal,
+    name::NameRefusal,
 };
 
 /// Big-endian octets, at most four.

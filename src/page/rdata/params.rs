@@ -2,14 +2,13 @@
 
 use data_encoding::BASE64;
 
-use crate::page::record::RecordType;
-
 use super::{
     Fault,
     octets::{self, iter_character_strings, name_len},
     text::{write_quoted, write_word},
     words::{self, TokenCursor, parse_ipv4, parse_ipv6, parse_u32},
 };
+use crate::record::RecordType;
 
 const MANDATORY: u16 = 0;
 const ALPN: u16 = 1;

@@ -13,10 +13,8 @@ use super::{
 };
 use crate::{
     limits::{NAME_BYTES_MAX, RDATA_BYTES_MAX},
-    page::{
-        name::{Name, NameRefusal, close_label, unescape},
-        record::RecordType,
-    },
+    name::{Name, NameRefusal, close_label, unescape},
+    record::RecordType,
 };
 
 impl TokenCursor<'_> {

@@ -9,7 +9,7 @@ use super::{
         TokenCursor, parse_ipv4, parse_ipv6, parse_u32, push_character_string, to_lossy_string,
     },
 };
-use crate::page::{name::Name, record::RecordType};
+use crate::{name::Name, record::RecordType};
 
 /// Reads the data of such a type; `None` for all others.
 pub(super) fn parse_rare_type(

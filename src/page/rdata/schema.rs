@@ -1,6 +1,6 @@
 //! The fields in the data of each record type, in order.
 
-use crate::{limits::PAGE_BEACONS_MAX, page::record::RecordType};
+use crate::{limits::PAGE_BEACONS_MAX, record::RecordType};
 
 /// One field of a record's data.
 pub(super) struct RdataFieldSpec {

@@ -6,7 +6,7 @@ use super::web::{read_strings, write_strings};
 
 /// The data of a TAGS record. Wire form: character-strings (RFC 1035 section 3.3), the subject and then each `key=value`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TagsRecord<'t> {
+pub struct TagsRecord<'t> {
     /// The track that the tags describe. Empty: every track of the entry.
     pub subject: &'t str,
     /// Keys and values. A key can occur several times.
@@ -15,7 +15,7 @@ pub(crate) struct TagsRecord<'t> {
 
 impl<'t> TagsRecord<'t> {
     /// Reads the data of a TAGS record. `None` if it is malformed.
-    pub(crate) fn from_rdata(rdata: &'t [u8]) -> Option<TagsRecord<'t>> {
+    pub fn from_rdata(rdata: &'t [u8]) -> Option<TagsRecord<'t>> {
         let mut strings = read_strings(rdata)?.into_iter();
         let subject = strings.next()?;
         let tags = strings.map(|text| text.split_once('=')).collect::<Option<_>>()?;
@@ -23,7 +23,7 @@ impl<'t> TagsRecord<'t> {
     }
 
     /// The record's data. Texts are cut to the 255 octets that a string has.
-    pub(crate) fn to_rdata(&self) -> Vec<u8> {
+    pub fn to_rdata(&self) -> Vec<u8> {
         let tags = self.tags.iter().map(|(key, value)| format!("{key}={value}"));
         let mut strings: Vec<String> = [self.subject.to_owned()].into_iter().chain(tags).collect();
         for string in &mut strings {
@@ -36,11 +36,7 @@ impl<'t> TagsRecord<'t> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::{
-        name::Name,
-        rdata::{self, Style},
-        record::RecordType,
-    };
+    use crate::{name::Name, rdata, rdata::Style, record::RecordType};
 
     #[test]
     fn tags_records_round_trip() {

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
+use djdns_base::time;
 use jiff::civil::DateTime;
 
 use super::{fault::Fault, words::parse_u32};
-use crate::time;
 
 const FORMAT: &str = "%Y%m%d%H%M%S";
 

@@ -6,7 +6,7 @@ use super::RdataRefusal;
 
 /// One word or quoted string.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Token<'a> {
+pub struct Token<'a> {
     /// As written, without the quotes around it.
     pub raw: &'a [u8],
     /// Whether it was in quotes.
@@ -17,7 +17,7 @@ pub(crate) struct Token<'a> {
 
 /// The next element of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step<'a> {
+pub enum Step<'a> {
     Token(Token<'a>),
     /// The end of a line, outside parentheses.
     EndOfLine,
@@ -30,7 +30,7 @@ pub(crate) enum Step<'a> {
 
 /// Splits a text into tokens and ends of lines.
 #[derive(Clone, Debug)]
-pub(crate) struct Tokens<'a> {
+pub struct Tokens<'a> {
     text: &'a [u8],
     at: usize,
     /// Offset of the outermost open parenthesis.
@@ -39,22 +39,22 @@ pub(crate) struct Tokens<'a> {
 }
 
 impl<'a> Tokens<'a> {
-    pub(crate) fn new(text: &'a [u8]) -> Tokens<'a> {
+    pub fn new(text: &'a [u8]) -> Tokens<'a> {
         Tokens { text, at: 0, open: None, depth: 0 }
     }
 
     /// Offset of the next byte.
-    pub(crate) fn at(&self) -> usize {
+    pub fn at(&self) -> usize {
         self.at
     }
 
     /// Whether a blank is next: at the start of a line it means that the owner is the previous one.
-    pub(crate) fn at_blank(&self) -> bool {
+    pub fn at_blank(&self) -> bool {
         matches!(self.text.get(self.at), Some(b' ' | b'\t'))
     }
 
     /// Skips `prefix` if it is next; returns whether it was.
-    pub(crate) fn skip(&mut self, prefix: &[u8]) -> bool {
+    pub fn skip(&mut self, prefix: &[u8]) -> bool {
         let found = self.text[self.at..].starts_with(prefix);
         if found {
             self.at += prefix.len();
@@ -63,7 +63,7 @@ impl<'a> Tokens<'a> {
     }
 
     /// The next token or end. Inside parentheses, ends of lines are blanks.
-    pub(crate) fn step(&mut self) -> Step<'a> {
+    pub fn step(&mut self) -> Step<'a> {
         loop {
             let Some(&byte) = self.text.get(self.at) else {
                 return self.open.map_or(Step::EndOfText, Step::Parenthesis);

@@ -1,5 +1,6 @@
 //! The data of a TRACK record (C1): a piece of content, with the hashes that prove it.
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -7,11 +8,11 @@ use super::{
     text::{write_quoted, write_word},
     words::{self, TokenCursor},
 };
-use crate::{id::Id, limits::RDATA_BYTES_MAX, page::codec};
+use crate::{codec, limits::RDATA_BYTES_MAX};
 
 /// The data of a TRACK record. Wire form: one strict MessagePack array in this order (P1).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Track {
+pub struct Track {
     pub title: String,
     pub artist: String,
     /// Empty when there is no album.
@@ -32,12 +33,12 @@ pub(crate) struct Track {
 
 impl Track {
     /// Reads the data of a TRACK record. `None` unless it is the one encoding of a track.
-    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<Track> {
+    pub fn from_rdata(rdata: &[u8]) -> Option<Track> {
         codec::decode(rdata, RDATA_BYTES_MAX).ok()
     }
 
     /// The record's data.
-    pub(crate) fn to_rdata(&self) -> Vec<u8> {
+    pub fn to_rdata(&self) -> Vec<u8> {
         codec::encode(self)
     }
 }

@@ -3,16 +3,15 @@
 //! Both are character-strings (RFC 1035 section 3.3). Nodes accept any octets for these types, so malformed
 //! data is valid and means nothing. Additional strings are ignored.
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
 };
+use serde::{Deserialize, Serialize};
 
 /// The data of a SITE record: one version of a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct SiteRecord {
+pub struct SiteRecord {
     /// The root (C1) of the manifest, which lists the parts of this version.
     pub root: Id,
     /// Bytes of the manifest.
@@ -25,13 +24,13 @@ pub(crate) struct SiteRecord {
 
 /// The data of a SERVICE record: the node that serves a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ServiceRecord {
+pub struct ServiceRecord {
     pub node: RawKey,
 }
 
 impl SiteRecord {
     /// Reads the data of a SITE record. `None` if it is malformed.
-    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<SiteRecord> {
+    pub fn from_rdata(rdata: &[u8]) -> Option<SiteRecord> {
         let [root, manifest_bytes, files, bytes, ..] = read_strings(rdata)?[..] else {
             return None;
         };
@@ -44,7 +43,7 @@ impl SiteRecord {
     }
 
     /// The record's data.
-    pub(crate) fn to_rdata(self) -> Vec<u8> {
+    pub fn to_rdata(self) -> Vec<u8> {
         let SiteRecord { root, manifest_bytes, files, bytes } = self;
         write_strings(&[
             root.to_string(),
@@ -55,7 +54,7 @@ impl SiteRecord {
     }
 
     /// A DNS label that only this version has: the first label of its preview's address.
-    pub(crate) fn preview_label(self) -> String {
+    pub fn preview_label(self) -> String {
         let mut label = Id::hash(&[b"djdns/1/site/", &self.to_rdata()]).to_string();
         label.truncate(32);
         label
@@ -64,14 +63,14 @@ impl SiteRecord {
 
 impl ServiceRecord {
     /// Reads the data of a SERVICE record. `None` if it is malformed.
-    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<ServiceRecord> {
+    pub fn from_rdata(rdata: &[u8]) -> Option<ServiceRecord> {
         let strings = read_strings(rdata)?;
         let node = PublicKey::parse(strings.first()?).ok()?.raw();
         Some(ServiceRecord { node })
     }
 
     /// The record's data.
-    pub(crate) fn to_rdata(&self) -> Vec<u8> {
+    pub fn to_rdata(&self) -> Vec<u8> {
         let node = PublicKey::admit(self.node).map_or_default(|key| key.to_string());
         write_strings(&[node])
     }
@@ -99,15 +98,10 @@ pub(super) fn write_strings(strings: &[String]) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{
-        key::SecretKey,
-        page::{
-            name::Name,
-            rdata::{self, Style},
-            record::RecordType,
-        },
-    };
+    use crate::{name::Name, rdata, rdata::Style, record::RecordType};
 
     #[test]
     fn site_and_service_records_round_trip() {

@@ -1,5 +1,7 @@
 //! Reads the octets of record data, field by field, and refuses malformed ones.
 
+use djdns_base::key::PublicKey;
+
 use super::{
     Fault, apl, loc,
     octets::{iter_character_strings, name_len},
@@ -7,7 +9,6 @@ use super::{
     schema::RdataFieldKind,
     track,
 };
-use crate::key::PublicKey;
 
 /// Reads one record's data from its first octet to its last.
 pub(super) struct RdataReader<'a> {

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{fault::Fault, token::Token};
-use crate::page::name::unescape;
+use crate::name::unescape;
 
 /// The tokens of one record's data, taken one after the other.
 pub(super) struct TokenCursor<'a> {

@@ -13,7 +13,7 @@ use super::{
     timestamp::SignatureTime,
     track,
 };
-use crate::page::record::RecordType;
+use crate::record::RecordType;
 
 /// Appends one checked field, after a blank unless it is the first. `None` when the octets have no
 /// text that reads back as the same octets.

@@ -2,15 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::collect::CollectTree as _;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    page::{
-        entry::RecordSet,
-        name::{Name, Owner},
-        renaming,
-    },
-    util::collect::CollectTree as _,
+    entry::RecordSet,
+    name::{Name, Owner},
+    renaming,
 };
 
 /// A rename that waits for votes.
@@ -23,14 +21,14 @@ pub struct OpenRename {
 }
 
 /// The change of one name.
-pub(crate) struct EntryChange<'a> {
+pub struct EntryChange<'a> {
     pub owner: Owner,
     pub before: Vec<RecordSet>,
     pub after: &'a [RecordSet],
 }
 
 /// The changes of a batch or a request.
-pub(crate) struct ChangeGroup<'a> {
+pub struct ChangeGroup<'a> {
     pub page: &'a Name,
     pub changes: Vec<EntryChange<'a>>,
     /// A zone file removes and creates names that have nothing in common.
@@ -42,13 +40,13 @@ pub(crate) type EarlierVersions<'a> = &'a dyn Fn(&Owner) -> Vec<Vec<RecordSet>>;
 
 impl OpenRename {
     /// Whether a name is its old or its new name, or below one of them.
-    pub(crate) fn moves(&self, owner: &Owner) -> bool {
+    pub fn moves(&self, owner: &Owner) -> bool {
         let mut path = std::iter::successors(Some(owner.clone()), Owner::parent);
         path.any(|above| above == self.from || above == self.to)
     }
 
     /// Lets records that point to the new name point to the old name again.
-    pub(crate) fn restore_targets(&self, page: &Name, sets: &mut [RecordSet]) {
+    pub fn restore_targets(&self, page: &Name, sets: &mut [RecordSet]) {
         if let (Ok(old), Ok(new)) = (self.from.at(page), self.to.at(page)) {
             sets.iter_mut().for_each(|set| renaming::rebase_names_in_set(set, &new, &old));
         }
@@ -71,11 +69,7 @@ impl EntryChange<'_> {
 
 impl<'a> ChangeGroup<'a> {
     /// The rename that has `owner` as its old or its new name.
-    pub(crate) fn find_rename(
-        &self,
-        owner: &Owner,
-        earlier: EarlierVersions<'_>,
-    ) -> Option<OpenRename> {
+    pub fn find_rename(&self, owner: &Owner, earlier: EarlierVersions<'_>) -> Option<OpenRename> {
         let removed = self.select_topmost(EntryChange::is_removal);
         let created = self.select_topmost(EntryChange::is_creation);
 

@@ -5,13 +5,14 @@
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, util::chunks::RecordArena};
+
 use super::{
     Trie, build_subtree,
     edit::build_from_children,
     nibble,
     node::{LeafKeyValue, TrieNode},
 };
-use crate::{id::Id, util::chunks::RecordArena};
 
 /// Leaves from which on there are several heaps (choice: fewer are sorted at once as fast).
 const PARTITION_LEAVES_MIN: usize = 4096;
@@ -21,7 +22,7 @@ const PARTITION_SPLIT_LEAVES: usize = 10_000;
 
 /// Leaves that become a [`Trie`].
 #[derive(Default)]
-pub(crate) struct Builder {
+pub struct Builder {
     /// One heap, or one for each first byte. A record is a key and its value.
     heaps: Vec<RecordArena>,
     len: usize,
@@ -29,7 +30,7 @@ pub(crate) struct Builder {
 
 impl Builder {
     /// Adds a leaf, whose value is the concatenation of `parts`. Of equal keys the later leaf counts.
-    pub(crate) fn push(&mut self, key: Id, parts: &[&[u8]]) {
+    pub fn push(&mut self, key: Id, parts: &[&[u8]]) {
         if self.len == PARTITION_LEAVES_MIN {
             self.split_into_partitions();
         }
@@ -46,12 +47,12 @@ impl Builder {
     }
 
     /// How many leaves were added.
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.len
     }
 
     /// Whether no leaf was added.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
@@ -65,7 +66,7 @@ impl Builder {
     }
 
     /// The trie of all leaves.
-    pub(crate) fn finish(self) -> Trie {
+    pub fn finish(self) -> Trie {
         if self.heaps.len() <= 1 {
             return Trie {
                 root: self.heaps.into_iter().next().and_then(|heap| build_from_partition(&heap, 0)),

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+
 use super::{
     DEPTH_MAX, nibble,
     node::{BranchNode, LeafKeyValue, SubtreeSize, TrieNode},
     shape::build_subtree,
     subtree::Subtree,
 };
-use crate::id::Id;
 
 /// The subtree at `depth` with these children, at least one.
 pub(crate) fn build_from_children(

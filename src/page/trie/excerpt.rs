@@ -11,11 +11,11 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::SerializeSeq};
 
 pub(crate) use self::node::{ExcerptNode, branch_digest, nibbles_in_mask};
 use super::{DEPTH_MAX, Part, Path, ProofRefusal, Subtree, Trie, nibble};
-use crate::{id::Id, util::collect::CollectTree as _};
 
 /// Some leaves of a trie, checked by [`Excerpt::read`]. Cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl Excerpt {
 
     /// The same excerpt reduced to these `keys`. Checks nothing.
     #[must_use]
-    pub(crate) fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
+    pub fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
         let keys: BTreeSet<Id> = keys.into_iter().collect_tree();
         let root = self
             .root
@@ -110,14 +110,14 @@ impl Excerpt {
     }
 
     /// The excerpt of the trie in which these shown leaves have other values.
-    pub(crate) fn with_values(&self, value: impl Fn(&Id, &[u8]) -> Option<Box<[u8]>>) -> Excerpt {
+    pub fn with_values(&self, value: impl Fn(&Id, &[u8]) -> Option<Box<[u8]>>) -> Excerpt {
         Excerpt::from_root(self.root.map_leaves(&|leaf| {
             Some(ExcerptNode::new_leaf(leaf.key, value(&leaf.key, &leaf.value)?))
         }))
     }
 
     /// The same excerpt, which shares its memory with `like` wherever they are equal.
-    pub(crate) fn share_memory_with(&self, like: &Excerpt) -> Excerpt {
+    pub fn share_memory_with(&self, like: &Excerpt) -> Excerpt {
         Excerpt {
             root: self.root.share_nodes_with(Some(&like.root), 0),
             malformed: self.malformed.clone(),
@@ -125,35 +125,35 @@ impl Excerpt {
     }
 
     /// The caller has checked the places of the leaves.
-    pub(in crate::page) fn from_root(root: ExcerptNode) -> Excerpt {
+    pub(crate) fn from_root(root: ExcerptNode) -> Excerpt {
         Excerpt { root, malformed: None }
     }
 
-    pub(in crate::page) fn root(&self) -> &ExcerptNode {
+    pub fn root(&self) -> &ExcerptNode {
         &self.root
     }
 
     /// Equal for two excerpts only if they show the same leaves of the same trie (N20).
-    pub(crate) fn digest(&self) -> Id {
+    pub fn digest(&self) -> Id {
         self.root.digest()
     }
 
     /// About the bytes of its encoding.
-    pub(crate) fn approximate_encoded_size(&self) -> usize {
+    pub fn approximate_encoded_size(&self) -> usize {
         self.root.approximate_encoded_size()
     }
 
     /// The bytes of the shown values.
-    pub(crate) fn value_bytes(&self) -> usize {
+    pub fn value_bytes(&self) -> usize {
         self.root.value_bytes()
     }
 
-    pub(crate) fn leaf_count(&self) -> usize {
+    pub fn leaf_count(&self) -> usize {
         self.root.leaf_count()
     }
 
     /// The value of a shown leaf. Checks nothing.
-    pub(crate) fn get(&self, key: &Id) -> Option<&[u8]> {
+    pub fn get(&self, key: &Id) -> Option<&[u8]> {
         let mut node = &self.root;
         for depth in 0..=DEPTH_MAX {
             match node {
@@ -166,12 +166,12 @@ impl Excerpt {
     }
 
     /// The shown leaves, in the order of their keys. Checks nothing.
-    pub(crate) fn leaves(&self) -> Vec<(&Id, &[u8])> {
+    pub fn leaves(&self) -> Vec<(&Id, &[u8])> {
         self.leaves_not_in(&Excerpt::default())
     }
 
     /// The shown leaves that another excerpt lacks, and a few leaves that it has in a deeper place.
-    pub(crate) fn leaves_not_in(&self, other: &Excerpt) -> Vec<(&Id, &[u8])> {
+    pub fn leaves_not_in(&self, other: &Excerpt) -> Vec<(&Id, &[u8])> {
         let mut leaves = Vec::new();
         self.root.visit_nodes_not_in_base(Some(&other.root), 0, &mut |node| {
             if let ExcerptNode::Leaf(leaf) = node {
@@ -182,7 +182,7 @@ impl Excerpt {
     }
 
     /// The memory that it needs in addition to another excerpt, if they share all equal nodes.
-    pub(crate) fn unshared_memory(&self, other: &Excerpt) -> usize {
+    pub fn unshared_memory(&self, other: &Excerpt) -> usize {
         let mut memory = 0;
         self.root
             .visit_nodes_not_in_base(Some(&other.root), 0, &mut |node| memory += node.own_memory());
@@ -190,7 +190,7 @@ impl Excerpt {
     }
 
     /// The paths to its leaves, as a sample of the trie. Checks nothing.
-    pub(crate) fn sample_paths(&self) -> PathSample {
+    pub fn sample_paths(&self) -> PathSample {
         PathSample { siblings: count_siblings(&self.root), paths: self.leaf_count() as u64 }
     }
 
@@ -297,7 +297,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::page::{codec, entry::Rdata};
+    use crate::{codec, entry::Rdata};
 
     fn parts(excerpt: &Excerpt) -> Vec<Part> {
         codec::decode::<EncodedExcerpt<Vec<Part>>>(&codec::encode(excerpt), usize::MAX)

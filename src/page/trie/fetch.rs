@@ -6,13 +6,14 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
 
 use super::{
     LeafIter, Nodes, Path, Piece, ProofRefusal, Subtree, Trie, TrieNode, edit::build_from_children,
     insert_subtree, nibble, node::SubtreeSize, piece::verify_and_build_subtrees,
 };
-use crate::{id::Id, limits::PIECE_BYTES_MAX};
+use crate::limits::PIECE_BYTES_MAX;
 
 /// A subtree to request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +65,7 @@ impl FetchedLeaves {
     }
 
     /// The number of leaves.
-    pub(crate) fn leaf_count(&self) -> usize {
+    pub fn leaf_count(&self) -> usize {
         self.parts.iter().map(|(_, node)| node.size().leaves).sum()
     }
 
@@ -82,13 +83,13 @@ impl Trie {
     }
 
     /// Adds all leaves of another trie. Of equal keys the new one counts.
-    pub(crate) fn add_all(&mut self, other: &Trie) {
+    pub fn add_all(&mut self, other: &Trie) {
         other.root.iter().for_each(|node| self.insert_subtree(0, node));
     }
 }
 
 /// The value of [`Fetch::share`] for the whole trie.
-pub(crate) const WHOLE: u64 = 1 << 60;
+pub const WHOLE: u64 = 1 << 60;
 
 impl Fetch {
     /// Starts the download of the trie with this root. Subtrees of `mine` are not requested.
@@ -97,7 +98,7 @@ impl Fetch {
     }
 
     /// [`Fetch::new`] with leaves that were fetched and stored before, for this root or another.
-    pub(crate) fn resumed(root: Id, mine: Trie, stashed: Trie) -> Fetch {
+    pub fn resumed(root: Id, mine: Trie, stashed: Trie) -> Fetch {
         let mut fetch = Fetch {
             root,
             sources: [mine, stashed],
@@ -150,7 +151,7 @@ impl Fetch {
     ///
     /// # Errors
     /// As [`Fetch::take`], and when the nodes cannot be read.
-    pub(crate) fn take_nodes<N: Nodes>(
+    pub fn take_nodes<N: Nodes>(
         &mut self,
         path: &Path,
         nodes: &mut N,
@@ -197,7 +198,7 @@ impl Fetch {
 
     /// Continues with another root, and keeps all local and fetched subtrees.
     #[must_use]
-    pub(crate) fn retarget(self, root: Id) -> Fetch {
+    pub fn retarget(self, root: Id) -> Fetch {
         let [mine, mut fetched] = self.sources;
         fetched.add_all(&Trie { root: assemble_subtrees(&self.parts) });
         let fetched_bytes = self.fetched_bytes;
@@ -228,12 +229,12 @@ impl Fetch {
     }
 
     /// Whether there is nothing local to compare with, so that the whole trie is requested.
-    pub(crate) fn is_new_copy(&self) -> bool {
+    pub fn is_new_copy(&self) -> bool {
         self.sources.iter().all(Trie::is_empty)
     }
 
     /// Bytes of verified keys, values and hashes, for this root and earlier ones.
-    pub(crate) fn done_bytes(&self) -> u64 {
+    pub fn done_bytes(&self) -> u64 {
         self.fetched_bytes
     }
 

@@ -2,7 +2,7 @@
 
 use std::{array, sync::LazyLock};
 
-use crate::{
+use djdns_base::{
     id::{
         Id,
         sha256::{Block, HashEngine, Midstate, pad},

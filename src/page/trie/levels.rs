@@ -2,14 +2,15 @@
 //!
 //! The hashes of one level are independent, so a processor without SHA instructions computes 16 of them at once.
 
+use djdns_base::id::{
+    Id,
+    sha256::{BatchHasher, HashEngine},
+};
+
 use super::{
     hash::NodeHashInput,
     nibble,
     node::{LeafKeyValue, hash_sorted_leaves},
-};
-use crate::id::{
-    Id,
-    sha256::{BatchHasher, HashEngine},
 };
 
 /// The fewest leaves that are hashed by levels (choice: with fewer, most lanes stay unused).

@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+
 use super::{leaf_hash, nibble, node_hash};
-use crate::id::Id;
 
 /// Most leaves in a bucket (choice: a change hashes all of them, and a page of a million names has 15 in each).
 pub(crate) const BUCKET_LEAVES_MAX: usize = 32;

@@ -1,9 +1,8 @@
 //! A node of an excerpt or a piece, owned or borrowed (P9).
 
-use crate::{
-    id::Id,
-    page::{codec::tagged, entry::Rdata},
-};
+use djdns_base::id::Id;
+
+use crate::{codec::tagged, entry::Rdata};
 
 tagged! {
     /// A node of an excerpt.

@@ -16,14 +16,11 @@ use std::{
     },
 };
 
+use djdns_base::{id::Id, time::Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::{Path, Piece, ProofRefusal, Trie, Want, excerpt::PathSample, nibble};
-use crate::{
-    id::Id,
-    limits::{BUCKET_BITS_MAX, BUCKET_BYTES_MAX, BUCKET_NAMES_LOG2, PIECE_BYTES_MAX},
-    time::Timestamp,
-};
+use crate::limits::{BUCKET_BITS_MAX, BUCKET_BYTES_MAX, BUCKET_NAMES_LOG2, PIECE_BYTES_MAX};
 
 /// The size of a piece with two full levels: 17 branches of 16 hashes, each counted as 36 bytes.
 const TWO_LEVELS_BYTES: u32 = 17 * 16 * 36;
@@ -55,7 +52,7 @@ impl KeyPrefix {
     }
 
     /// A quarter of this prefix that has the key. None if prefixes cannot be longer.
-    pub(crate) fn narrowed(self, key: &Id) -> Option<KeyPrefix> {
+    pub fn narrowed(self, key: &Id) -> Option<KeyPrefix> {
         (self.bits < BUCKET_BITS_MAX).then(|| KeyPrefix::of(key, self.bits + 2))
     }
 
@@ -169,13 +166,13 @@ impl PartialTrie {
 
     /// Whether the sample has found all 256 subtrees of depth 4 that it has looked for. Below 200,000 leaves that
     /// happens less than once in 100,000 tries.
-    pub(crate) fn is_dense(&self) -> bool {
+    pub fn is_dense(&self) -> bool {
         let start = Path::of(&Id::ZERO, 2);
         self.missing_subtrees_below(&start).filter(|(path, _)| path.len() == 4).count() == 256
     }
 
     /// The next two levels towards a key, if the request shows no more than the key's first 8 bits.
-    pub(crate) fn upper_levels(&self, key: &Id) -> Option<Want> {
+    pub fn upper_levels(&self, key: &Id) -> Option<Want> {
         let (path, hash) = (0..=2).find_map(|at| self.hidden.get_key_value(&Path::of(key, at)))?;
         Some(Want { path: path.clone(), hash: *hash, bytes_max: TWO_LEVELS_BYTES })
     }
@@ -258,7 +255,7 @@ impl StoredBuckets {
     }
 
     /// The leaves of one bucket.
-    pub(crate) fn leaves_of(&self, prefix: KeyPrefix) -> Vec<(Id, Box<[u8]>)> {
+    pub fn leaves_of(&self, prefix: KeyPrefix) -> Vec<(Id, Box<[u8]>)> {
         leaves_with_prefix(&self.leaves, prefix)
     }
 
@@ -274,7 +271,7 @@ impl StoredBuckets {
     }
 
     /// [`StoredBuckets::covers`] for a query. Marks the bucket as used.
-    pub(crate) fn use_key(&self, key: &Id) -> bool {
+    pub fn use_key(&self, key: &Id) -> bool {
         let Some(bucket) = self.bucket_for_key(key) else { return false };
         // Written only if it changes, because other processors read the same cache line.
         if !bucket.is_queried.load(Ordering::Relaxed) {
@@ -284,12 +281,12 @@ impl StoredBuckets {
     }
 
     /// Whether a query has used a bucket since [`StoredBuckets::date_uses`].
-    pub(crate) fn is_queried(&self, prefix: &KeyPrefix) -> bool {
+    pub fn is_queried(&self, prefix: &KeyPrefix) -> bool {
         self.held.get(prefix).is_some_and(|bucket| bucket.is_queried.load(Ordering::Relaxed))
     }
 
     /// Dates the buckets that were used since the last call, and buckets whose date is in the future.
-    pub(crate) fn date_uses(&mut self, now: Timestamp) {
+    pub fn date_uses(&mut self, now: Timestamp) {
         for bucket in self.held.values_mut() {
             if bucket.is_queried.swap(false, Ordering::Relaxed) || bucket.used > now {
                 bucket.used = now;
@@ -307,7 +304,7 @@ impl StoredBuckets {
     }
 
     /// The number of leaves of the whole trie, if there are enough buckets to estimate it.
-    pub(crate) fn estimate(&self) -> Option<u64> {
+    pub fn estimate(&self) -> Option<u64> {
         let is_enough = self.leaves.len() >= ESTIMATE_LEAVES_MIN || self.is_complete();
         let leaves = is_enough
             .then(|| ((self.leaves.len() as u128) << 64) / self.covered_key_range_size())?;
@@ -320,7 +317,7 @@ impl StoredBuckets {
     }
 
     /// Notes that there is a new root.
-    pub(crate) fn outdate_all(&mut self) {
+    pub fn outdate_all(&mut self) {
         self.held.values_mut().for_each(|bucket| bucket.is_current = false);
     }
 

@@ -6,6 +6,7 @@
 
 use std::{fmt, sync::Arc};
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{
@@ -17,7 +18,7 @@ use super::{
     part::{Part, VisitedNode},
     subtree::{LeafIter, Subtree},
 };
-use crate::{id::Id, page::entry::Rdata};
+use crate::entry::Rdata;
 
 /// The way from the root to a subtree: the first nibbles of all keys below it. Sent as `bin`, one
 /// octet for each nibble.
@@ -32,7 +33,7 @@ pub struct Piece {
 }
 
 /// The nodes of a piece in preorder, each to be used before the next one is read.
-pub(crate) trait Nodes {
+pub trait Nodes {
     /// Why the piece is refused.
     type Refusal: From<ProofRefusal>;
 
@@ -98,11 +99,11 @@ impl Path {
     }
 
     /// The first nibble; none for the root.
-    pub(crate) fn first_nibble(&self) -> Option<u8> {
+    pub fn first_nibble(&self) -> Option<u8> {
         self.0.first().copied()
     }
 
-    pub(in crate::page) fn nibbles(&self) -> impl Iterator<Item = usize> {
+    pub(crate) fn nibbles(&self) -> impl Iterator<Item = usize> {
         self.0.iter().map(|n| usize::from(*n))
     }
 }

@@ -3,10 +3,10 @@
 //! A proof is checked without the trie. It contains the end of the key's path: the key's own leaf,
 //! nothing, or a single other leaf whose key shares the path so far.
 
+use djdns_base::id::Id;
 use serde::{Deserialize, Serialize};
 
 use super::{DEPTH_MAX, empty_hash, leaf_hash, nibble, node_hash};
-use crate::id::Id;
 
 /// Why a proof is not valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,7 +33,7 @@ pub enum ProofRefusal {
 
 /// The nodes on the way from the root to the place of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Proof {
+pub struct Proof {
     pub(super) steps: Vec<ProofStep>,
     /// Empty, or the key and the value's hash of the leaf that ends the path.
     pub(super) end: Vec<Id>,
@@ -55,12 +55,7 @@ impl Proof {
     ///
     /// # Errors
     /// Any [`ProofRefusal`].
-    pub(crate) fn check(
-        &self,
-        root: &Id,
-        key: &Id,
-        value: Option<&[u8]>,
-    ) -> Result<(), ProofRefusal> {
+    pub fn check(&self, root: &Id, key: &Id, value: Option<&[u8]>) -> Result<(), ProofRefusal> {
         let shown = self.proven_value_hash(root, key)?;
         if shown == value.map(|value| Id::hash(&[value])) {
             return Ok(());

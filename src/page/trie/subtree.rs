@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+
 use super::{
     nibble,
     node::{LeafBucket, LeafKeyValue, SubtreeSize, TrieNode, hash_sorted_leaves},
     shape::build_subtree,
 };
-use crate::id::Id;
 
 /// All leaves below one place of a trie, at least one. Its depth is known to the caller.
 #[derive(Clone, Copy)]

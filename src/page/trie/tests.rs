@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
-use crate::page::{codec, entry::Rdata};
+use crate::{codec, entry::Rdata};
 
 type Map = BTreeMap<Id, Vec<u8>>;
 

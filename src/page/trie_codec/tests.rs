@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::page::{
+use crate::{
     entry_key,
     name::{Name, Owner},
     trie::{Fetch, Path, Trie},

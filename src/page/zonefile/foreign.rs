@@ -8,7 +8,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::order;
-use crate::page::{
+use crate::{
     apex,
     entry::{Rdata, RecordSets},
     name::{Name, Owner},
@@ -25,7 +25,7 @@ const OBSOLETE_TYPES: [u16; 9] = [3, 4, 11, 19, 30, 34, 38, 40, 57];
 /// The names of a page in canonical order, with the records that only their neighbours make useless.
 ///
 /// `S` gives the record sets of an entry. They need not be decoded, so that a large page takes little memory.
-pub(crate) struct Neighbours<S> {
+pub struct Neighbours<S> {
     entries: Vec<NeighbourEntry<S>>,
     has_dname: bool,
     /// NS records whose server cannot be found, as index of the entry and of the record in the set.
@@ -66,7 +66,7 @@ impl RecordTypeFlags {
 impl<S> Neighbours<S> {
     /// The neighbours in a page with these entries: owner, record types, and record sets. `servers` returns the
     /// targets of their NS records.
-    pub(crate) fn new<T: IntoIterator<Item = RecordType>>(
+    pub fn new<T: IntoIterator<Item = RecordType>>(
         page: &Name,
         entries: impl Iterator<Item = (Owner, T, S)>,
         servers: &dyn Fn(&S) -> Vec<Name>,
@@ -90,23 +90,23 @@ impl<S> Neighbours<S> {
     }
 
     /// The number of names.
-    pub(crate) fn len(&self) -> usize {
+    pub fn name_count(&self) -> usize {
         self.entries.len()
     }
 
     /// The entry with this index.
-    pub(crate) fn get(&self, index: usize) -> Option<(&Owner, &S)> {
+    pub fn get(&self, index: usize) -> Option<(&Owner, &S)> {
         self.entries.get(index).map(|entry| (&entry.owner, &entry.sets))
     }
 
     /// The index of the first name after this one.
-    pub(crate) fn after(&self, owner: &Owner) -> usize {
+    pub fn after(&self, owner: &Owner) -> usize {
         self.entries.partition_point(|entry| order::compare_owners(&entry.owner, owner).is_le())
     }
 
     /// Whether other software would refuse the zone because of the `nth` record of this type at an entry, given the
     /// other entries.
-    pub(crate) fn refuse(&self, index: usize, rtype: RecordType, nth: usize) -> bool {
+    pub fn refuse(&self, index: usize, rtype: RecordType, nth: usize) -> bool {
         rtype == RecordType::NS && self.dead_ends.contains(&(index, nth))
             || self.has_dname
                 && self.get(index).is_some_and(|(owner, _)| self.is_below_dname(owner))
@@ -247,7 +247,7 @@ impl<S> DeadNsSearch<'_, S> {
 
 /// Whether other software would refuse a whole zone because of this record of an entry, whatever
 /// the rest of the zone.
-pub(crate) fn refused_alone(
+pub fn refused_alone(
     page: &Name,
     owner: &Owner,
     sets: &RecordSets,
@@ -285,20 +285,22 @@ pub(super) fn is_refused_given_ns(
 }
 
 /// The names that the NS records of an entry point to.
-pub(crate) fn servers_of(sets: &RecordSets) -> Vec<Name> {
+pub fn servers_of(sets: &RecordSets) -> Vec<Name> {
     let records = sets.get(RecordType::NS).map_or(&[][..], |set| &set.rdata);
     records.iter().map(|data| Name::from_wire(&data.0).unwrap_or_else(|_| Name::root())).collect()
 }
 
 /// The generated name server of the root page, as the wire form of an owner.
-pub(crate) fn server() -> &'static [u8] {
+pub fn server() -> &'static [u8] {
     apex::SERVER.strip_suffix(&[0]).unwrap_or_default()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{read, write};
-    use super::*;
+    use super::{
+        super::{read, write},
+        *,
+    };
 
     /// Owners and types of the records that are written as comments, for a page with these records.
     /// Read with its comments, the text gives the same page.

@@ -2,10 +2,10 @@
 
 use std::cmp::Ordering;
 
-use crate::page::name::Owner;
+use crate::name::Owner;
 
 /// Compares two owners as their keys do.
-pub(crate) fn compare_owners(one: &Owner, other: &Owner) -> Ordering {
+pub fn compare_owners(one: &Owner, other: &Owner) -> Ordering {
     one.labels().rev().cmp(other.labels().rev())
 }
 

@@ -1,16 +1,16 @@
 //! Finds the zone that a file says it is, so that the file does not go into another page.
 
+use djdns_base::util::text_file;
+
 use crate::{
-    page::{
-        name::Name,
-        rdata::{self, Step, Token, Tokens},
-    },
-    util::text_file,
+    name::Name,
+    rdata,
+    rdata::{Step, Token, Tokens},
 };
 
 /// The name that a zone file gives itself before its other records.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum DeclaredOrigin {
+pub enum DeclaredOrigin {
     /// The owner of its SOA record, which is the top of the zone.
     Soa(Name),
     /// Its `$ORIGIN`, which may also be above or below the top of the zone.
@@ -19,7 +19,7 @@ pub(crate) enum DeclaredOrigin {
 
 impl DeclaredOrigin {
     /// `None` if all names at the start of the file are relative. The reader of the file reports its errors.
-    pub(crate) fn find(text: &[u8]) -> Option<DeclaredOrigin> {
+    pub fn find(text: &[u8]) -> Option<DeclaredOrigin> {
         let text = text_file::decode(text).ok()?;
         let mut tokens = Tokens::new(&text);
         let mut origin = None;
@@ -47,7 +47,7 @@ impl DeclaredOrigin {
         origin.map(DeclaredOrigin::Directive)
     }
 
-    pub(crate) fn name(&self) -> &Name {
+    pub fn name(&self) -> &Name {
         let (DeclaredOrigin::Soa(name) | DeclaredOrigin::Directive(name)) = self;
         name
     }

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use djdns_base::util::text_file::{find_control_character, look_alike};
+
 use super::{
     EntryCallback, FaultAtOffset, GENERATED_MAX, TTL_DEFAULT, WARNINGS_MAX, ZoneContents,
     ZoneFault,
@@ -11,14 +13,12 @@ use super::{
     records::RecordCollector,
 };
 use crate::{
+    apex,
     limits::TTL_SECONDS_MAX,
-    page::{
-        apex,
-        name::{Name, NameRefusal},
-        rdata::{self, Token},
-        record::RecordType,
-    },
-    util::text_file::{find_control_character, look_alike},
+    name::{Name, NameRefusal},
+    rdata,
+    rdata::Token,
+    record::RecordType,
 };
 
 /// The state after the lines read so far.

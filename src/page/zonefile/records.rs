@@ -6,7 +6,7 @@
 use super::{
     EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, line_and_column, order,
 };
-use crate::page::{
+use crate::{
     entry::{EntryRef, RecordSets, copy_sets, encoded},
     name::{Name, Owner},
     record::RecordType,

@@ -6,11 +6,13 @@ use super::{
     foreign::{COMMENTED_RECORD_PREFIX, Neighbours, is_refused_given_ns, server, servers_of},
     order,
 };
-use crate::page::{
-    apex::{self, Nameservers},
+use crate::{
+    apex,
+    apex::Nameservers,
     entry::{RecordSet, RecordSets},
     name::{Name, Owner},
-    rdata::{self, Style},
+    rdata,
+    rdata::Style,
     record::RecordType,
 };
 
@@ -19,8 +21,8 @@ const EXPORT_HEADER_PREFIX: &str = "; The page";
 const EXPORT_HEADER_SUFFIX: &str = "as djdns wrote it.";
 
 /// Whether a zone file began as an export, and so speaks for all records of its page.
-pub(crate) fn is_export(text: &[u8]) -> bool {
-    let Ok(text) = crate::util::text_file::decode(text) else { return false };
+pub fn is_export(text: &[u8]) -> bool {
+    let Ok(text) = djdns_base::util::text_file::decode(text) else { return false };
     let first =
         String::from_utf8_lossy(text.split(|octet| *octet == b'\n').next().unwrap_or_default());
     first.starts_with(EXPORT_HEADER_PREFIX) && first.contains(EXPORT_HEADER_SUFFIX)
@@ -40,7 +42,7 @@ pub fn write<S: Borrow<RecordSets>>(
     let entries = entries.map(|(owner, sets)| (owner, types(sets.borrow()), sets));
     let neighbours = Neighbours::new(page, entries, &|sets: &S| servers_of(sets.borrow()));
     let mut writer = Writer::begin(page, &Nameservers::default(), serial, out);
-    for index in 0..neighbours.len() {
+    for index in 0..neighbours.name_count() {
         let Some((owner, sets)) = neighbours.get(index) else { break };
         let refuse = |rtype, nth| neighbours.refuse(index, rtype, nth);
         writer.entry(owner, sets.borrow().as_slice(), &refuse, out);
@@ -49,7 +51,7 @@ pub fn write<S: Borrow<RecordSets>>(
 }
 
 /// Writes a zone file entry by entry.
-pub(crate) struct Writer {
+pub struct Writer {
     page: Name,
     /// The generated name server, until its addresses are written. In the root page its NS lies within the
     /// zone, so it needs them there.
@@ -58,12 +60,7 @@ pub(crate) struct Writer {
 
 impl Writer {
     /// Writes the head of the file, with SOA and NS.
-    pub(crate) fn begin(
-        page: &Name,
-        servers: &Nameservers,
-        serial: u32,
-        out: &mut String,
-    ) -> Writer {
+    pub fn begin(page: &Name, servers: &Nameservers, serial: u32, out: &mut String) -> Writer {
         let mut origin = String::new();
         rdata::write_name(page.wire(), &mut origin);
         // Writing into a String cannot fail.
@@ -88,7 +85,7 @@ impl Writer {
 
     /// Writes an entry. Entries come in canonical order. `refuse` says of a type and the number of its record
     /// whether other software would refuse it because of other entries.
-    pub(crate) fn entry(
+    pub fn entry(
         &mut self,
         owner: &Owner,
         sets: &[RecordSet],
@@ -117,7 +114,7 @@ impl Writer {
     }
 
     /// Writes what no entry gave an occasion for.
-    pub(crate) fn end(mut self, out: &mut String) {
+    pub fn end(mut self, out: &mut String) {
         if self.server.is_some() {
             self.write_nameserver_addresses(&[], out);
         }

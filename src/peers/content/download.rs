@@ -16,6 +16,8 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{time::Tick, util::mutex::lock};
+use djdns_content::limits::CONTENT_PIECE_BYTES;
 use tokio::{
     sync::{Notify, watch},
     time::sleep,
@@ -24,10 +26,8 @@ use tokio::{
 use super::{Ask, ContentFetchStatus, ContentTransfer, Pin, Track};
 use crate::{
     clock,
-    limits::{CONTENT_PIECE_BYTES, CONTENT_SILENCE},
+    limits::CONTENT_SILENCE,
     peers::{PeersContext, PeersService},
-    time::Tick,
-    util::mutex::lock,
 };
 
 /// How long a transfer goes on without a reader. A player that seeks opens another connection (choice).

@@ -6,6 +6,13 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::util::octets;
+use djdns_discovery::{
+    dht::{Dht, as_ipv4, is_global, message},
+    limits::*,
+};
+use djdns_dns::{OutsideQuery, Resolver, answer::Part, query_name::QueryName};
+use djdns_page::{name::Name, record::RecordType};
 use futures_util::future::join_all;
 use tokio::{
     net::lookup_host,
@@ -18,14 +25,9 @@ use crate::{
     api::{failure::Failure, peers::DhtState},
     clock,
     config::dht::{DhtNode, USUAL},
-    discovery,
-    discovery::dht::{Dht, as_ipv4, is_global, message},
-    dns::{OutsideQuery, Resolver, answer::Part, query_name::QueryName},
     limits::*,
     node::dht_memory::PublicDhtPermission,
-    page::{name::Name, record::RecordType},
     peers::{PeersContext, PeersService, ability::RequestFamily, lock},
-    util::octets,
 };
 
 /// The notice that the user gets once, when the node enters the public DHT.
@@ -233,6 +235,6 @@ impl PeersContext {
 
 /// The addresses of this machine at which the DHT listens.
 pub(super) fn own_dht_addresses(listening: SocketAddrV4) -> Vec<Ipv4Addr> {
-    let own = discovery::own_addresses(&[listening.into()]);
+    let own = djdns_discovery::own_addresses(&[listening.into()]);
     own.into_iter().filter_map(as_ipv4).map(|address| *address.ip()).collect()
 }

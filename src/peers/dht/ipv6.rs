@@ -4,23 +4,28 @@
 
 use std::net::{Ipv6Addr, SocketAddr};
 
+use djdns_base::{
+    id::Id,
+    time::{MonotonicClock, Tick},
+    util::backoff::Backoff,
+};
+use djdns_beacon::{Beacon, limits::*};
+use djdns_discovery::{
+    dht::{Dht, DhtRole, topic::Topic},
+    limits::*,
+};
+use djdns_page::record::RecordType;
 use tokio::time::timeout;
 
 use super::DhtSettings;
 use crate::{
-    beacon::Beacon,
     clock,
-    discovery::dht::{Dht, DhtRole, topic::Topic},
-    id::Id,
     limits::*,
-    page::record::RecordType,
     peers::{
         PeersContext, lock,
         reachability::{RouterKind, is_global},
     },
     random,
-    time::{MonotonicClock, Tick},
-    util::backoff::Backoff,
 };
 
 impl PeersContext {

@@ -9,26 +9,24 @@ use std::{
     },
 };
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_beacon::{Beacon, Short, limits::*};
+use djdns_discovery::dht::{
+    Dht, JobPriority,
+    agenda::{Facts, PageFacts, Task},
+    topic::Topic,
+};
+use djdns_network::{Network, Peer};
+use djdns_sync::{How, Input, LookupTerms, Replica, limits::*};
 use futures_util::future::join_all;
 use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
 
 use crate::{
     api::report::StorageReason,
-    beacon::{Beacon, Short},
     clock,
-    discovery::dht::{
-        Dht, JobPriority,
-        agenda::{Facts, PageFacts, Task},
-        topic::Topic,
-    },
-    id::Id,
-    key::PublicKey,
     limits::*,
-    network::{Network, Peer},
     peers::{PeersContext, doorbell::DialTarget, lock, reachability::is_global},
     random,
-    sync::{How, Input, LookupTerms, Replica},
-    util::collect::CollectTree as _,
 };
 
 impl PeersContext {
@@ -279,8 +277,9 @@ fn is_page_in_use(wanted: Option<&LookupTerms>, kept: Option<StorageReason>) -> 
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     /// D3 refuses: pages that only DNS queries want, and demonstrations.
     #[test]

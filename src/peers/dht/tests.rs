@@ -2,8 +2,11 @@
 
 use std::net::Ipv4Addr;
 
+use djdns_base::{key::SecretKey, time::MonotonicClock};
+use djdns_beacon::Beacon;
+use djdns_discovery::dht::topic::Topic;
+
 use super::*;
-use crate::{beacon::Beacon, discovery::dht::topic::Topic, key::SecretKey, time::MonotonicClock};
 
 /// A server that has asked these nodes.
 async fn start_server(seed: u8, nodes: &[SocketAddrV4]) -> Dht {

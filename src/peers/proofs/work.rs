@@ -12,35 +12,31 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort as _};
+use djdns_dns::MissingPage;
+use djdns_governance::{
+    chain::TrustedSeal,
+    known_seal::{KnownSeal, KnownSealAgreement},
+};
+use djdns_sync::{
+    Pace, Replica, ResponseProgress, local_seat_excerpts,
+    proofs::{PeerRequestFn, known_seal},
+    request_kind::RequestKind,
+    transfer_timeout::time_at_minimum_rate,
+};
+
 use crate::{
     clock,
-    dns::MissingPage,
-    governance::{
-        chain::TrustedSeal,
-        known_seal::{KnownSeal, KnownSealAgreement},
-    },
-    id::Id,
-    key::PublicKey,
     limits::PEERS_LOOK_PATIENCE,
     node::{
         Node,
-        history::{
-            backfill::{self, Backfill},
-            holes,
-        },
-        known_seals::{self, recall},
+        history::{backfill, backfill::Backfill, holes},
+        known_seals,
+        known_seals::recall,
         log::replay::Cause,
         retention::choice::PageChooser,
     },
     peers::{PeersContext, PeersService, ability::RequestFamily, wanted::FetchReason},
-    sync::{
-        Pace, Replica, ResponseProgress, local_seat_excerpts,
-        proofs::{PeerRequestFn, known_seal},
-        request_kind::RequestKind,
-        transfer_timeout::time_at_minimum_rate,
-    },
-    time::Tick,
-    util::sort::CompactSort as _,
 };
 
 /// The peers that one attempt asks (choice). Nodes with seats come first, and the other peers in random order.

@@ -2,7 +2,11 @@
 
 use std::time::Duration;
 
-use crate::{dns::MissingPage, id::Id, limits::*, sync::LookupTerms, util::backoff::Backoff};
+use djdns_base::{id::Id, util::backoff::Backoff};
+use djdns_dns::MissingPage;
+use djdns_sync::{LookupTerms, limits::*};
+
+use crate::limits::*;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FetchReason {

@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, time::Tick, util::collect::CollectTree as _};
+use djdns_content::budget::RetentionPriority;
+use djdns_dns::MissingPage;
+use djdns_page::Page;
 use tokio::{
     task::spawn_blocking,
     time::{sleep, timeout},
@@ -10,15 +14,9 @@ use tokio::{
 use super::{FetchReason, PageDemand};
 use crate::{
     clock,
-    content::budget::RetentionPriority,
-    dns::MissingPage,
-    id::Id,
     limits::*,
     node::successors::successor_size_limit,
-    page::Page,
     peers::{PeersContext, current_moment},
-    time::Tick,
-    util::collect::CollectTree as _,
 };
 
 /// The pause after a pass is at least this multiple of its duration, so that a large tree takes little of a processor.

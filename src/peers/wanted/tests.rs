@@ -2,8 +2,9 @@
 
 use std::{collections::HashSet, time::Duration};
 
+use djdns_dns::MissingPage;
+
 use super::*;
-use crate::dns::MissingPage;
 
 const NOW: Tick = Tick(0);
 

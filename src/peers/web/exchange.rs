@@ -6,17 +6,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{key::PublicKey, limits::*, util::backoff::Backoff};
+use djdns_beacon::{limits::*, scope::is_global, web_address::WebAddress};
+use djdns_os::runtime::spawn_blocking;
+use djdns_page::{codec, codec::tagged};
+use djdns_sync::{WebAddressSource, introduction::ConnectionPath, limits::*};
 use tokio::{net::lookup_host, time::sleep};
 
 use crate::{
-    beacon::{scope::is_global, web_address::WebAddress},
-    key::PublicKey,
     limits::*,
-    page::codec::{self, tagged},
     peers::{PeersContext, ability::RequestFamily},
-    runtime::spawn_blocking,
-    sync::{WebAddressSource, introduction::ConnectionPath},
-    util::backoff::Backoff,
 };
 
 const RESPONSE_BYTES_MAX: usize = 2048;

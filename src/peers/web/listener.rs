@@ -8,21 +8,17 @@ use std::{
     sync::Arc,
 };
 
+use djdns_beacon::scope::is_global;
+use djdns_http::{
+    RunningServer,
+    accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
+    proxy::forwarded_for,
+};
+use djdns_network::{Network, limits::*};
+use djdns_os::runtime::Spawner;
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use tokio::time::timeout;
-
-use crate::{
-    beacon::scope::is_global,
-    http::{
-        RunningServer,
-        accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
-        proxy::forwarded_for,
-    },
-    limits::*,
-    network::Network,
-    runtime::Spawner,
-};
 
 /// The smallest buffer that hyper allows.
 const REQUEST_HEAD_BYTES_MAX: usize = 8192;

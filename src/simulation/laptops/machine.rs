@@ -2,15 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    governance::{
-        rounds::{
-            Action, Electorate, Judgement, RoundProposal, Rounds, Vote, waiting::OnlineNodes,
-        },
-        seal::Step,
-    },
-    id::Id,
-    key::RawKey,
+use djdns_base::{id::Id, key::RawKey};
+use djdns_governance::{
+    rounds::{Action, Electorate, Judgement, RoundProposal, Rounds, Vote, waiting::OnlineNodes},
+    seal::Step,
 };
 
 /// A message, with the node that signed it.

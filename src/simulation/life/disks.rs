@@ -5,18 +5,19 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::key::PublicKey;
+use djdns_store::{
+    Store,
+    backup::{Part, SavedFile, mark_restored},
+    disk::Disk as _,
+    fake::FakeDisk,
+    files,
+};
+
 use super::RunFailure;
 use crate::{
     api::files::OldMachineSetup,
-    key::PublicKey,
     simulation::{actions::clean_shutdown_disk_state, member::DATA_DIR},
-    store::{
-        Store,
-        backup::{Part, SavedFile, mark_restored},
-        disk::Disk as _,
-        fake::FakeDisk,
-        files,
-    },
 };
 
 /// The disk that `djdns restore` makes from a backup of `old_node`. Only `--same-node` restores the node key and its votes.

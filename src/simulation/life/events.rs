@@ -2,15 +2,15 @@
 
 use std::{net::Ipv4Addr, sync::atomic::Ordering, time::Duration};
 
-use super::{CONNECT_TIME, ClubSimulation, FOUNDERS_MIN, PERSON_NAMES, RunFailure};
-use crate::{
-    governance::{
-        ballot::Choice,
-        operation::{self, NewParticipant, RosterChange},
-    },
-    simulation::people,
-    time::to_millis,
+use djdns_base::time::to_millis;
+use djdns_governance::{
+    ballot::Choice,
+    operation,
+    operation::{NewParticipant, RosterChange},
 };
+
+use super::{CONNECT_TIME, ClubSimulation, FOUNDERS_MIN, PERSON_NAMES, RunFailure};
+use crate::simulation::people;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How long a meeting waits for the next vote on a seal (choice: longer than the timers of the first rounds).

@@ -2,16 +2,16 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
+use djdns_base::{key::PublicKey, time::to_millis};
+use djdns_governance::{ballot::Choice, seal::quorum};
+use djdns_page::genesis::Parameters;
+
 use super::{ClubSimulation, RunFailure};
 use crate::{
     api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall},
     daemon::handlers::problems,
-    governance::{ballot::Choice, seal::quorum},
-    key::PublicKey,
     node::Node,
-    page::genesis::Parameters,
     simulation::people,
-    time::to_millis,
 };
 
 /// The time in which the new change has to become final.

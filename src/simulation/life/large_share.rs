@@ -4,13 +4,12 @@
 
 use std::time::Duration;
 
+use djdns_governance::{Governance, ballot::Choice, seal::Step};
+
 use super::{CONNECT_TIME, ClubSimulation, FOUNDING_TIMEOUT, RunFailure};
-use crate::{
-    governance::{Governance, ballot::Choice, seal::Step},
-    simulation::member::{
-        late::{LateMessage, LateMessages},
-        watch::states::RareState,
-    },
+use crate::simulation::member::{
+    late::{LateMessage, LateMessages},
+    watch::states::RareState,
 };
 
 /// How long a meeting waits for a vote or a seal (choice: the page's interval between seals, and some rounds).

@@ -5,19 +5,18 @@
 
 use std::time::Duration;
 
+use djdns_base::key::RawKey;
+use djdns_governance::{
+    ballot::Choice,
+    rounds::{Electorate, Vote},
+    seal::Step,
+};
+use djdns_store::fake::{Bytes, Names, Survival};
+
 use super::{CONNECT_TIME, ClubSimulation, RunFailure};
-use crate::{
-    governance::{
-        ballot::Choice,
-        rounds::{Electorate, Vote},
-        seal::Step,
-    },
-    key::RawKey,
-    simulation::member::{
-        late::{LateMessage, LateMessages},
-        watch::states::RareState,
-    },
-    store::fake::{Bytes, Names, Survival},
+use crate::simulation::member::{
+    late::{LateMessage, LateMessages},
+    watch::states::RareState,
 };
 
 /// How long the meeting waits for the first vote (choice: the page's interval between seals, and a round).

@@ -2,19 +2,19 @@
 
 use std::net::Ipv4Addr;
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_beacon::Beacon;
+use djdns_governance::{
+    Governance,
+    ballot::Choice,
+    operation::{Change, Operation, Register, RosterChange, SetRoster},
+    presence::Presence,
+    speakers::OLD_NODE_LOST,
+    statement::{Body, Statement},
+};
+
 use super::{ClubSimulation, RunFailure};
 use crate::{
-    beacon::Beacon,
-    governance::{
-        Governance,
-        ballot::Choice,
-        operation::{Change, Operation, Register, RosterChange, SetRoster},
-        presence::Presence,
-        speakers::OLD_NODE_LOST,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
     node::Node,
     simulation::{
         actions::{build_proposal, clean_shutdown_disk_state, sign},
@@ -47,7 +47,7 @@ impl ClubSimulation<'_> {
         }
 
         // As in a real draft, the seal clock dates the ballot (S6).
-        let time = node.milliseconds() - crate::time::to_millis(node.clock_lag(&page));
+        let time = node.milliseconds() - djdns_base::time::to_millis(node.clock_lag(&page));
         let sequence = time.max(page.next_sequence(&key.public()));
         let statements = draft(SigningMember { node: &node, page: &page, key: &key, sequence })?;
 

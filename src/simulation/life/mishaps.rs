@@ -3,12 +3,11 @@
 
 use std::time::Duration;
 
+use djdns_governance::{Governance, speakers::Speaker};
+use djdns_store::fake::FakeDisk;
+
 use super::{ClubSimulation, RunFailure, SimulatedPerson, disks};
-use crate::{
-    governance::{Governance, speakers::Speaker},
-    simulation::people,
-    store::fake::FakeDisk,
-};
+use crate::simulation::people;
 
 /// The share of faulty seats from which a page may fork (S2).
 const FAULTY_PERCENT: usize = 40;

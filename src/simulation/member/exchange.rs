@@ -1,13 +1,14 @@
 //! Passes messages and files to and from a node, under the eyes of its watch.
 
+use djdns_base::id::Id;
+use djdns_governance::{increment::IncrementalBundle, rounds::messages::RoundMessages};
+use djdns_page::codec;
+use djdns_sync::{Input, Moment, Output, Replica, answer, message::Request};
+
 use super::{SimulatedNode, watch::MessageChannel};
 use crate::{
-    governance::{increment::IncrementalBundle, rounds::messages::RoundMessages},
-    id::Id,
     node::{Node, visit},
-    page::codec,
     simulation::byzantine::LyingReplica,
-    sync::{Input, Moment, Output, Replica, answer, message::Request},
 };
 
 impl SimulatedNode {

@@ -4,10 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    governance::{rounds::messages::RoundMessages, seal::Step},
-    key::RawKey,
-};
+use djdns_base::key::RawKey;
+use djdns_governance::{rounds::messages::RoundMessages, seal::Step};
 
 /// A message of one round.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

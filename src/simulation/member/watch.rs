@@ -18,21 +18,22 @@ mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    height::{OpenHeight, carried::MessagesRevision},
+    rounds::{Electorate, messages::RoundMessages, place::PageHeight},
+};
+use djdns_store::{atomic_file::HEAD_BYTES, fake::FakeDisk};
+use djdns_sync::Replica;
+
 use self::{
     record::{HeightObservation, HeightRecord, RuleViolation},
     states::RareState,
 };
-use crate::{
-    governance::{
-        height::{OpenHeight, carried::MessagesRevision},
-        rounds::{Electorate, messages::RoundMessages, place::PageHeight},
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
-    node::Node,
-    store::{atomic_file::HEAD_BYTES, fake::FakeDisk},
-    sync::Replica,
-};
+use crate::node::Node;
 
 /// How messages have reached a node.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,5 +1,7 @@
 //! Attackers with many keys: some surround one node, or most nodes withhold all news (N7).
 
+use djdns_base::key::PublicKey;
+use djdns_sync::{How, limits::PEERS_MAX};
 use serde::Serialize;
 
 use super::{
@@ -7,7 +9,6 @@ use super::{
     network::{START_WINDOW_MS, ScaleNetwork},
     page::{ChangeStage, HOST_COUNT},
 };
-use crate::{key::PublicKey, limits::PEERS_MAX, sync::How};
 
 /// The attacker's keys in other networks, each in its own (choice: rented machines).
 const ECLIPSE_SPREAD_KEYS: usize = 16;

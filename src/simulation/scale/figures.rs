@@ -2,10 +2,10 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
+use djdns_base::util::sort::CompactSort as _;
 use serde::Serialize;
 
 use super::network::{ChangeArrival, NodeTraffic, ScaleNetwork, ScaleNode, size_on_wire};
-use crate::util::sort::CompactSort as _;
 
 /// How a change reached the nodes.
 #[derive(Clone, Debug, Serialize)]

@@ -7,23 +7,23 @@ use std::{
     rc::Rc,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    time::to_millis,
+};
+use djdns_beacon::{Beacon, limits::BEACON_LIFE};
+use djdns_discovery::limits::DOORBELL_POLL_INTERVAL;
+use djdns_sync::{
+    Book, Event, How, Input, Moment, NetworkFacts, Output, SharedPeerData, SourceReport,
+    SyncEngine, answer,
+    limits::{PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
+    message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
+};
+
 use super::{
     super::{people::SIMULATION_START_TIME, rng::SeededRng},
     page::{ChangeStage, HOST_COUNT, PrecomputedPage, SinglePageReplica},
-};
-use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::{
-        BEACON_LIFE, DOORBELL_POLL_INTERVAL, PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX,
-    },
-    sync::{
-        Book, Event, How, Input, Moment, NetworkFacts, Output, SharedPeerData, SourceReport,
-        SyncEngine, answer,
-        message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
-    },
-    time::to_millis,
 };
 
 /// One-way latency between two nodes, in ms: least and most (choice: within a city, and between continents).
@@ -146,7 +146,7 @@ fn honest_address(n: usize, seed: u64) -> [u8; 4] {
 }
 
 fn make_address_and_beacon(key: &SecretKey, ip: [u8; 4]) -> Result<(SocketAddr, Beacon), String> {
-    let address = SocketAddr::from((ip, crate::limits::PEERS_PORT));
+    let address = SocketAddr::from((ip, djdns_sync::limits::PEERS_PORT));
     let beacon = Beacon::sign(key, &[address], SIMULATION_START_TIME + BEACON_LIFE.as_secs());
     beacon.map(|beacon| (address, beacon)).map_err(|why| why.to_string())
 }
@@ -567,10 +567,10 @@ impl ScaleNetwork {
             version: VERSION,
             program: concat!("djdns/", env!("CARGO_PKG_VERSION")).to_owned(),
             time: SIMULATION_START_TIME + self.now / 1000,
-            beacon: vec![crate::page::entry::Rdata(node.beacon.bytes().into())],
+            beacon: vec![djdns_page::entry::Rdata(node.beacon.bytes().into())],
             seen_as: Address::of(*address),
         };
-        let held = crate::sync::Replica::held(&node.replica, &self.page.id);
+        let held = djdns_sync::Replica::held(&node.replica, &self.page.id);
         let standings = held.iter().map(Standing::of).collect();
         for notice in [Notice::Hello(hello), Notice::Follow(Follow { live: true, standings })] {
             let notice = notice.encode();

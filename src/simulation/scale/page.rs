@@ -9,35 +9,36 @@ use std::{
     rc::Rc,
 };
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_beacon::Beacon;
+use djdns_governance::{
+    Governance,
+    ballot::Choice,
+    chain::certificate_chain::CertificateChain,
+    forks::Forks,
+    height::{News, OpenRounds},
+    rounds::messages::RoundMessages,
+    seal::SealRecord,
+    snapshot::{Snapshot, Window},
+    statement::Statement,
+};
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    roster_rows,
+};
+use djdns_sync::{
+    FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
+    delta_codec::statement_id, message::PetitionAnswer, open_set,
+};
+
 use super::{
     super::people::{self, SIMULATION_START_TIME},
     votes::{VoteGossipState, build_round_messages},
-};
-use crate::{
-    beacon::Beacon,
-    governance::{
-        Governance,
-        ballot::Choice,
-        chain::certificate_chain::CertificateChain,
-        forks::Forks,
-        height::{News, OpenRounds},
-        rounds::messages::RoundMessages,
-        seal::SealRecord,
-        snapshot::{Snapshot, Window},
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        roster_rows,
-    },
-    sync::{
-        FetchedSeal, HistoryRefusal, LocalPage, Replica, StashedParts, Verdict,
-        delta_codec::statement_id, message::PetitionAnswer, open_set,
-    },
 };
 
 /// Participants of the page, each with a node of their own that the page names (choice: a small community).
@@ -112,7 +113,7 @@ impl PrecomputedPage {
             Ok::<Id, String>(said.id())
         };
         for (n, (host, _)) in hosts.iter().enumerate() {
-            let name_node = |presence: &mut crate::governance::presence::Presence| {
+            let name_node = |presence: &mut djdns_governance::presence::Presence| {
                 presence.node = vec![host.public().raw()];
             };
             let body = people::build_presence(&page, &participant(n), name_node, 1);

@@ -2,17 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    governance::{
-        height::{News, OpenRounds},
-        rounds::{
-            RoundProposal, Vote,
-            messages::{RoundMessages, SignedProposal, SignedVote, Value},
-            place::PageHeight,
-        },
-        seal::{SealRecord, Step},
+use djdns_base::key::{PublicKey, SecretKey};
+use djdns_governance::{
+    height::{News, OpenRounds},
+    rounds::{
+        RoundProposal, Vote,
+        messages::{RoundMessages, SignedProposal, SignedVote, Value},
+        place::PageHeight,
     },
-    key::{PublicKey, SecretKey},
+    seal::{SealRecord, Step},
 };
 
 /// All messages of the round. The first host proposes.

@@ -6,31 +6,26 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_content::tree::single_piece_root;
+use djdns_os::file_system;
 use zeroize::Zeroizing;
 
-use super::{Part, SavedFile, list_expected_files};
+use super::{FeaturePaths, Part, SavedFile, list_expected_files};
 use crate::{
-    content::tree::single_piece_root,
-    hooks::Features,
-    id::Id,
-    os::file_system,
-    store::{
-        PetitionBox, Store, atomic_file,
-        disk::RealDisk,
-        files::{
-            FileClass, FileFormat, FileLossKind, FileSpec, LostFile,
-            inventory::Inventory,
-            ledger::{FileOnDisk, REPAIRED_SUFFIX, path_with_suffix},
-        },
-        hooks::StoreHooks,
-        journal,
-        report::StoreError,
+    PetitionBox, Store, atomic_file,
+    disk::RealDisk,
+    files::{
+        FileClass, FileFormat, FileLossKind, FileSpec, LostFile,
+        inventory::Inventory,
+        ledger::{FileOnDisk, REPAIRED_SUFFIX, path_with_suffix},
     },
-    util::sort::CompactSort as _,
+    journal,
+    report::StoreError,
 };
 
 /// A backup's verdict on a file.
-pub(crate) enum FileVerdict {
+pub enum FileVerdict {
     /// These verified bytes.
     Bytes(Zeroizing<Vec<u8>>),
     /// The log of a page, which the caller verifies.
@@ -46,7 +41,7 @@ pub(crate) enum FileVerdict {
 }
 
 /// A data directory that is read for a backup.
-pub(crate) struct BackupSurvey {
+pub struct BackupSurvey {
     pub store: Store,
     dir: PathBuf,
     inventory: Inventory,
@@ -55,7 +50,7 @@ pub(crate) struct BackupSurvey {
 impl BackupSurvey {
     /// # Errors
     /// If there is no data directory.
-    pub(crate) fn open(dir: &Path) -> Result<BackupSurvey, StoreError> {
+    pub fn open(dir: &Path) -> Result<BackupSurvey, StoreError> {
         let store = Store::open_read_only(Arc::new(RealDisk), dir)?;
         let inventory = Inventory::read(&RealDisk, dir).unwrap_or_default();
         Ok(BackupSurvey { store, dir: dir.to_owned(), inventory })
@@ -65,12 +60,15 @@ impl BackupSurvey {
     ///
     /// # Errors
     /// The path that cannot be read, and the system's error.
-    pub(crate) fn expected_files(&self) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
-        list_expected_files(&self.dir)
+    pub fn expected_files(
+        &self,
+        feature_paths: FeaturePaths,
+    ) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+        list_expected_files(&self.dir, feature_paths)
     }
 
     /// The recorded loss of a file. The file may exist again, without what it held before.
-    pub(crate) fn recorded_loss(&self, file: &SavedFile) -> Option<&LostFile> {
+    pub fn recorded_loss(&self, file: &SavedFile) -> Option<&LostFile> {
         self.inventory.lost.get(file.name.as_str())
     }
 
@@ -78,7 +76,7 @@ impl BackupSurvey {
     ///
     /// # Errors
     /// The system's, if the file exists.
-    pub(crate) fn verify_file(&self, file: &SavedFile) -> io::Result<FileVerdict> {
+    pub fn verify_file(&self, file: &SavedFile) -> io::Result<FileVerdict> {
         let path = self.dir.join(&file.path);
         let declared = FileSpec::all_checked().find(|declared| declared.name == file.name);
         if let Part::Log(page) = file.part {
@@ -88,7 +86,7 @@ impl BackupSurvey {
         if let Some(declared) = declared {
             let loss = match FileOnDisk::read(&RealDisk, &path, declared) {
                 FileOnDisk::Sound(_) if declared.format == FileFormat::Mail => {
-                    match Features::verify_log(&self.store) {
+                    match self.store.verify_mail_log() {
                         Ok(length) => return Ok(FileVerdict::Prefix(length)),
                         Err(_) => fs::File::open(&path).map(|_| FileLossKind::Damaged)?,
                     }
@@ -139,7 +137,7 @@ impl BackupSurvey {
     }
 
     /// The files of the directory that the table does not declare, except temporary files.
-    pub(crate) fn unknown_files(&self) -> Vec<String> {
+    pub fn unknown_files(&self) -> Vec<String> {
         let mut unknown = Vec::new();
         let mut folders = vec![String::new()];
         while let Some(folder) = folders.pop() {
@@ -172,6 +170,6 @@ fn describe_site_file_loss(loss: &FileLossKind) -> String {
 ///
 /// # Errors
 /// A disk error.
-pub(crate) fn stage_repair(dir: &Path, file: &FileSpec, bytes: &[u8]) -> Result<(), StoreError> {
+pub fn stage_repair(dir: &Path, file: &FileSpec, bytes: &[u8]) -> Result<(), StoreError> {
     atomic_file::replace(&RealDisk, &path_with_suffix(dir, file, REPAIRED_SUFFIX), bytes)
 }

@@ -14,19 +14,20 @@ use std::{
     thread,
 };
 
+use djdns_base::id::Id;
+use djdns_content::tree::{ContentHashes, Tree};
+
 use super::{
     ContentError, ContentStore, IncomingFile, Pin, StoredContent, encode_tree, io_error_at,
 };
 use crate::{
-    content::tree::{ContentHashes, Tree},
-    id::Id,
+    disk::{Access, Disk, RealDisk},
     limits::{CONTENT_BATCH_BYTES_MAX, CONTENT_BATCH_FILES_MAX, CONTENT_SYNCS_MAX},
-    store::disk::{Access, Disk, RealDisk},
 };
 
 /// Complete files that are not stored yet. Dropping the batch removes them.
 #[derive(Default)]
-pub(crate) struct StagedFileBatch {
+pub struct StagedFileBatch {
     files: BTreeMap<Id, (IncomingFile, Tree)>,
     bytes: u64,
 }
@@ -37,7 +38,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`]. Files of the batch may have been dropped.
-    pub(crate) fn stage(
+    pub fn stage(
         &self,
         batch: &mut StagedFileBatch,
         mut incoming: IncomingFile,
@@ -73,7 +74,7 @@ impl ContentStore {
     ///
     /// # Errors
     /// [`ContentError`].
-    pub(crate) fn commit(&self, batch: &mut StagedFileBatch, now: u64) -> Result<(), ContentError> {
+    pub fn commit(&self, batch: &mut StagedFileBatch, now: u64) -> Result<(), ContentError> {
         let StagedFileBatch { files, bytes } = std::mem::take(batch);
         if files.is_empty() {
             return Ok(());

@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::{ContentError, ContentStore, ContentTable, Pin};
-use crate::{
-    content::{
-        budget::{self, ItemKind, RetentionPriority, StoredItem},
-        claims::{self, FileClaim},
-    },
-    id::Id,
+use djdns_base::id::Id;
+use djdns_content::{
+    budget,
+    budget::{ItemKind, RetentionPriority, StoredItem},
+    claims,
+    claims::FileClaim,
 };
+
+use super::{ContentError, ContentStore, ContentTable, Pin};
 
 impl Pin {
     /// The highest priority that gives way to a download with this pin.
-    pub(crate) fn evictable_priority(self) -> RetentionPriority {
+    pub fn evictable_priority(self) -> RetentionPriority {
         match self {
             Pin::None => RetentionPriority::Cached,
             // Copies that displaced each other would be fetched in a loop.
@@ -51,7 +52,7 @@ impl ContentTable {
 
 impl ContentStore {
     /// All contents with their priorities, except the running downloads.
-    pub(crate) fn stored_items(&self) -> Vec<StoredItem> {
+    pub fn stored_items(&self) -> Vec<StoredItem> {
         let contents = self.lock();
         let mut items: Vec<StoredItem> = contents.abandoned_downloads().collect();
         for (id, stored) in &contents.by_hash {
@@ -67,7 +68,7 @@ impl ContentStore {
     }
 
     /// What this node tells peers about each whole content, by the head of its root.
-    pub(crate) fn claims_for_peers(&self) -> HashMap<[u8; 8], FileClaim> {
+    pub fn claims_for_peers(&self) -> HashMap<[u8; 8], FileClaim> {
         let contents = self.lock();
         let mut all = HashMap::new();
         for (id, stored) in &contents.by_hash {
@@ -82,25 +83,25 @@ impl ContentStore {
     }
 
     /// The bytes of all contents, also of unfinished contents.
-    pub(crate) fn disk_bytes(&self) -> u64 {
+    pub fn disk_bytes(&self) -> u64 {
         let contents = self.lock();
         contents.bytes + contents.unfinished.values().map(|(bytes, _)| bytes).sum::<u64>()
     }
 
     /// The bytes that the configured limit leaves if items up to the priority `highest` give way, and `reused` more bytes.
-    pub(crate) fn available_bytes(&self, highest: RetentionPriority, reused: u64) -> u64 {
+    pub fn available_bytes(&self, highest: RetentionPriority, reused: u64) -> u64 {
         let staying = self.stored_items().into_iter().filter(|item| item.priority > highest);
         let staying: u64 = staying.map(|item| item.bytes).sum();
         self.room().1.saturating_add(reused).saturating_sub(staying)
     }
 
     /// Ends the promise to keep exactly these copies. Writes nothing, so it works on a full disk.
-    pub(crate) fn set_released_copies(&self, copies: BTreeSet<Id>) {
+    pub fn set_released_copies(&self, copies: BTreeSet<Id>) {
         self.lock().released = copies;
     }
 
     /// Says whether a copy can be fetched again from another keeper.
-    pub(crate) fn set_refetchable(&self, content: Id, is_spare: bool) {
+    pub fn set_refetchable(&self, content: Id, is_spare: bool) {
         let mut contents = self.lock();
         if is_spare {
             contents.spare.insert(content);
@@ -138,7 +139,7 @@ impl ContentStore {
     }
 
     /// Removes a content, unless it has become needed since it was selected.
-    pub(crate) fn evict(&self, content: &Id) -> Result<(), ContentError> {
+    pub fn evict(&self, content: &Id) -> Result<(), ContentError> {
         let pin = self.get(content).map_or(Pin::None, |stored| stored.pin);
         if self.lock().eviction_priority(content, pin) == RetentionPriority::Needed {
             return Ok(());
@@ -147,14 +148,14 @@ impl ContentStore {
     }
 
     /// Removes a copy that was kept for other nodes, unless the user has pinned it since it was selected.
-    pub(crate) fn drop_copy(&self, root: &Id) -> Result<(), ContentError> {
+    pub fn drop_copy(&self, root: &Id) -> Result<(), ContentError> {
         match self.by_root(root) {
             Some((content, stored)) if stored.pin == Pin::Copy => self.forget_if_present(&content),
             _ => Ok(()),
         }
     }
 
-    pub(crate) fn forget_if_present(&self, content: &Id) -> Result<(), ContentError> {
+    pub fn forget_if_present(&self, content: &Id) -> Result<(), ContentError> {
         match self.forget(content) {
             Err(ContentError::Absent(_)) => Ok(()),
             result => result,

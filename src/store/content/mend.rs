@@ -6,12 +6,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::{ContentError, Pin, hash_file, read_tree, write_tree};
-use crate::{
-    content::tree::{Digester, Tree},
-    id::Id,
+use djdns_base::id::Id;
+use djdns_content::{
     limits::CONTENT_PIECE_BYTES,
+    tree::{Digester, Tree},
 };
+
+use super::{ContentError, Pin, hash_file, read_tree, write_tree};
 
 /// The content that a file is named after, if the file has no tree that fits its size.
 pub(super) fn content_id_if_tree_missing(file: &Path) -> Option<Id> {

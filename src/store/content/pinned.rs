@@ -6,14 +6,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::id::Id;
+
 use super::{
     ContentError, ContentStore, Pin, list_dir, mend::content_id_if_tree_missing, read_tree,
 };
-use crate::id::Id;
 
 /// A whole content that a person added or pinned.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct PinnedContent {
+pub struct PinnedContent {
     pub content: Id,
     pub path: PathBuf,
     pub bytes: u64,
@@ -25,7 +26,7 @@ pub(crate) struct PinnedContent {
 ///
 /// # Errors
 /// When the directory cannot be read.
-pub(crate) fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
+pub fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError> {
     let mut found = Vec::new();
     for folder in list_dir(&data_dir.join("content"))? {
         for file in list_dir(&folder)? {
@@ -52,7 +53,7 @@ pub(crate) fn pinned(data_dir: &Path) -> Result<Vec<PinnedContent>, ContentError
 }
 
 /// The number of contents that a person added or pinned, and whose files are missing.
-pub(crate) fn count_lost_pinned(data_dir: &Path) -> usize {
+pub fn count_lost_pinned(data_dir: &Path) -> usize {
     let folders = list_dir(&data_dir.join("content")).unwrap_or_default();
     let files = folders.iter().flat_map(|folder| list_dir(folder).unwrap_or_default());
     let is_lost = |file: &PathBuf| {
@@ -65,12 +66,12 @@ pub(crate) fn count_lost_pinned(data_dir: &Path) -> usize {
 
 impl ContentStore {
     /// The contents that a person wants here, and whose files were found missing or changed.
-    pub(crate) fn lost_pinned_contents(&self) -> BTreeSet<Id> {
+    pub fn lost_pinned_contents(&self) -> BTreeSet<Id> {
         self.lock().lost.clone()
     }
 
     /// Why a content was kept that has been found missing or changed. `None` if it needs no repair.
-    pub(crate) fn pin_before_damage(&self, content: &Id) -> Option<Pin> {
+    pub fn pin_before_damage(&self, content: &Id) -> Option<Pin> {
         let contents = self.lock();
         if contents.lost.contains(content) {
             return Some(Pin::Person);

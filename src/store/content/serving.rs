@@ -7,20 +7,21 @@ use std::{
     io::{self, Read, Seek, SeekFrom},
 };
 
-use super::ContentStore;
-use crate::{
-    content::tree::{Tree, length},
-    id::Id,
+use djdns_base::id::Id;
+use djdns_content::{
     limits::CONTENT_PIECE_BYTES,
+    tree::{Tree, length},
 };
+
+use super::ContentStore;
 
 /// A stored content was found damaged, and now waits for its repair.
 #[derive(Debug)]
-pub(crate) struct DamagedContent;
+pub struct DamagedContent;
 
 impl ContentStore {
     /// Some pieces of the whole content with this root, as far as it has them. A damaged content is demoted.
-    pub(crate) fn read_verified_pieces(
+    pub fn read_verified_pieces(
         &self,
         root: &Id,
         first: u32,

@@ -6,13 +6,13 @@ use std::{
     time::Duration,
 };
 
-use crate::{time::Tick, util::mutex::lock};
+use djdns_base::{time::Tick, util::mutex::lock};
 
 /// The calls of [`RealDisk`](super::RealDisk) and its files in this process.
-pub(crate) static DISK_CALLS: PendingCalls = PendingCalls::new();
+pub static DISK_CALLS: PendingCalls = PendingCalls::new();
 
 /// Calls that have begun and not ended, at most one for each thread.
-pub(crate) struct PendingCalls {
+pub struct PendingCalls {
     clock: OnceLock<fn() -> Tick>,
     /// When each call began, by a number that grows with each call.
     starts: Mutex<BTreeMap<u64, Tick>>,
@@ -30,12 +30,12 @@ impl PendingCalls {
     }
 
     /// Times all later calls by this clock. Until then, nothing is recorded.
-    pub(crate) fn start_timing(&self, clock: fn() -> Tick) {
+    pub fn start_timing(&self, clock: fn() -> Tick) {
         self.clock.get_or_init(|| clock);
     }
 
     /// For how long the oldest call has not returned.
-    pub(crate) fn longest_wait(&self) -> Duration {
+    pub fn longest_wait(&self) -> Duration {
         let Some(clock) = self.clock.get() else { return Duration::ZERO };
         let oldest = lock(&self.starts).values().next().copied();
         oldest.map_or(Duration::ZERO, |start| clock().since(start))

@@ -128,7 +128,7 @@ mod tests {
     use std::io::ErrorKind::{InvalidFilename, PermissionDenied, ResourceBusy};
 
     use super::*;
-    use crate::store::{
+    use crate::{
         disk::{Access, Disk},
         fake::FakeDisk,
     };

@@ -7,15 +7,10 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use djdns_base::id::Id;
+
 use super::{FileLossKind, FileSpec, INVENTORY, LostFile};
-use crate::{
-    id::Id,
-    store::{
-        atomic_file::{self, Magic},
-        disk::Disk,
-        report::StoreError,
-    },
-};
+use crate::{atomic_file, atomic_file::Magic, disk::Disk, report::StoreError};
 
 const MAGIC: Magic = *b"djdnsin1";
 const LOSS_NAMES: [(&str, FileLossKind); 3] = [
@@ -25,7 +20,7 @@ const LOSS_NAMES: [(&str, FileLossKind); 3] = [
 ];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::store) struct Inventory {
+pub(crate) struct Inventory {
     /// The files that exist, with their fingerprints.
     pub has: BTreeMap<&'static str, Option<Id>>,
     pub lost: BTreeMap<&'static str, LostFile>,

@@ -10,6 +10,7 @@ use std::{
     sync::MutexGuard,
 };
 
+use djdns_base::{limits::NOTE_BYTES_MAX, util::mutex::lock};
 use zeroize::Zeroizing;
 
 use super::{
@@ -17,23 +18,20 @@ use super::{
     inventory::Inventory, spare,
 };
 use crate::{
-    limits::{DAMAGED_FILES_KEPT, NOTE_BYTES_MAX},
-    store::{
-        Store, atomic_file,
-        disk::{Access, Disk},
-        report::{StoreError, io_error_context},
-    },
-    util::mutex::lock,
+    Store, atomic_file,
+    disk::{Access, Disk},
+    limits::DAMAGED_FILES_KEPT,
+    report::{StoreError, io_error_context},
 };
 
 /// The ending of a file that `djdns repair` has taken from a backup. It replaces the lost file at the next start.
-pub(in crate::store) const REPAIRED_SUFFIX: &str = ".repaired";
+pub(crate) const REPAIRED_SUFFIX: &str = ".repaired";
 
 type Bytes = Zeroizing<Vec<u8>>;
 
 /// A process's record of the small files.
 #[derive(Default)]
-pub(in crate::store) struct FileLedger {
+pub(crate) struct FileLedger {
     inventory: Inventory,
     /// The inventory as the disk has it. `None` before the first check.
     written: Option<Inventory>,
@@ -50,13 +48,13 @@ pub(in crate::store) struct FileLedger {
 }
 
 /// A file as it is on the disk.
-pub(crate) enum FileOnDisk {
+pub enum FileOnDisk {
     Sound(Bytes),
     Lost(FileLossKind),
 }
 
 impl FileOnDisk {
-    pub(crate) fn read(disk: &dyn Disk, path: &Path, file: &FileSpec) -> FileOnDisk {
+    pub fn read(disk: &dyn Disk, path: &Path, file: &FileSpec) -> FileOnDisk {
         let read = || -> io::Result<FileOnDisk> {
             if !disk.exists(path)? {
                 return Ok(FileOnDisk::Lost(FileLossKind::Missing));
@@ -114,7 +112,7 @@ impl Store {
     }
 
     /// The content of a choice or a cache. It is empty if the file was never written, or is lost.
-    pub(crate) fn load(&self, file: &'static FileSpec) -> Vec<u8> {
+    pub fn load(&self, file: &'static FileSpec) -> Vec<u8> {
         self.load_secret(file).map_or_else(|_| Vec::new(), |content| content.to_vec())
     }
 
@@ -122,7 +120,7 @@ impl Store {
     ///
     /// # Errors
     /// The file is lost.
-    pub(crate) fn load_secret(&self, file: &'static FileSpec) -> Result<Bytes, LostFile> {
+    pub fn load_secret(&self, file: &'static FileSpec) -> Result<Bytes, LostFile> {
         let ledger = self.lock_ledger();
         let content = |bytes: &[u8]| Zeroizing::new(bytes[atomic_file::HEAD_BYTES..].to_vec());
         if let Some(bytes) = ledger.sound.get(file.name) {
@@ -142,12 +140,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`]. The old content remains, unless only the last sync failed.
-    pub(crate) fn save(&self, file: &'static FileSpec, content: &[u8]) -> Result<(), StoreError> {
+    pub fn save(&self, file: &'static FileSpec, content: &[u8]) -> Result<(), StoreError> {
         self.save_with(file, content, SpareUse::UnlessGrowing)
     }
 
     /// [`Store::save`] for a change that may close access. On a full disk it works even if the file grows.
-    pub(crate) fn save_restriction(
+    pub fn save_restriction(
         &self,
         file: &'static FileSpec,
         content: &[u8],
@@ -185,7 +183,7 @@ impl Store {
     }
 
     /// Keeps a content that [`Store::save`] could not write. [`Store::save_pending`] tries again.
-    pub(crate) fn save_later(&self, file: &'static FileSpec, content: &[u8]) {
+    pub fn save_later(&self, file: &'static FileSpec, content: &[u8]) {
         let Ok(bytes) = encode_for_disk(file, content) else { return };
         let mut ledger = self.lock_ledger();
         ledger.sound.insert(file.name, bytes);
@@ -193,7 +191,7 @@ impl Store {
     }
 
     /// Writes what waits for disk space. Returns the files that still wait.
-    pub(crate) fn save_pending(&self) -> Vec<&'static FileSpec> {
+    pub fn save_pending(&self) -> Vec<&'static FileSpec> {
         let FileLedger { sound, unsaved, .. } = &mut *self.lock_ledger();
         let waiting = std::mem::take(unsaved).into_iter().filter_map(FileSpec::for_path);
         let fails = |file: &&FileSpec| {
@@ -206,7 +204,7 @@ impl Store {
 
     /// Checks all small files, and handles each loss by its class. Returns a notice for each file that was mended or
     /// dropped. [`Store::lost_files`] has the other losses.
-    pub(crate) fn check_files(&self) -> Vec<FileNotice> {
+    pub fn check_files(&self) -> Vec<FileNotice> {
         let mut ledger = self.lock_ledger();
         let mut messages = Vec::new();
         if ledger.written.is_none() {
@@ -322,7 +320,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error. The file is then still in its place.
-    pub(crate) fn quarantine_file(&self, file: &'static FileSpec) -> Result<(), StoreError> {
+    pub fn quarantine_file(&self, file: &'static FileSpec) -> Result<(), StoreError> {
         self.record_loss_and_quarantine(&mut self.lock_ledger(), file)
     }
 
@@ -341,7 +339,7 @@ impl Store {
     ///
     /// # Errors
     /// A disk error.
-    pub(crate) fn reset_lost_file(&self, file: &'static FileSpec) -> Result<(), StoreError> {
+    pub fn reset_lost_file(&self, file: &'static FileSpec) -> Result<(), StoreError> {
         let mut ledger = self.lock_ledger();
         if ledger.blocked.contains_key(file.name) {
             self.rename_as_damaged(file)?;
@@ -379,7 +377,7 @@ impl Store {
     }
 
     /// The secrets and choices that are lost.
-    pub(crate) fn lost_files(&self) -> Vec<LostFile> {
+    pub fn lost_files(&self) -> Vec<LostFile> {
         let ledger = self.lock_ledger();
         let lost = |file: &FileSpec| {
             ledger.blocked.get(file.name).or_else(|| ledger.inventory.lost.get(file.name)).cloned()
@@ -388,30 +386,30 @@ impl Store {
     }
 
     /// Whether a secret or a choice is lost, or this process has dropped a cache.
-    pub(crate) fn is_file_lost(&self, file: &FileSpec) -> bool {
+    pub fn is_file_lost(&self, file: &FileSpec) -> bool {
         let FileLedger { inventory, blocked, dropped, .. } = &*self.lock_ledger();
         let name = file.name;
         blocked.contains_key(name) || inventory.lost.contains_key(name) || dropped.contains(name)
     }
 
     /// Whether the inventory has this line, which names no file.
-    pub(crate) fn has_inventory_line(&self, line: &str) -> bool {
+    pub fn has_inventory_line(&self, line: &str) -> bool {
         self.lock_ledger().inventory.other_lines.iter().any(|other| other == line)
     }
 
     /// Whether a file exists by the last check, or waits for disk space.
-    pub(crate) fn has_file(&self, file: &FileSpec) -> bool {
+    pub fn has_file(&self, file: &FileSpec) -> bool {
         let ledger = self.lock_ledger();
         ledger.inventory.has.contains_key(file.name) || ledger.unsaved.contains(file.name)
     }
 
     /// Whether this process has put a file from `djdns repair` in place.
-    pub(crate) fn was_repaired(&self, file: &FileSpec) -> bool {
+    pub fn was_repaired(&self, file: &FileSpec) -> bool {
         self.lock_ledger().repaired.contains(file.name)
     }
 
     /// Whether a file from `djdns repair` waits for the next start.
-    pub(crate) fn is_repair_waiting(&self, file: &FileSpec) -> bool {
+    pub fn is_repair_waiting(&self, file: &FileSpec) -> bool {
         self.disk.exists(&self.path_with_suffix(file, REPAIRED_SUFFIX)).unwrap_or(false)
     }
 
@@ -460,14 +458,11 @@ impl Store {
 }
 
 /// A path at the top of a data directory that has the name of a file and an ending.
-pub(in crate::store) fn path_with_suffix(dir: &Path, file: &FileSpec, ending: &str) -> PathBuf {
+pub(crate) fn path_with_suffix(dir: &Path, file: &FileSpec, ending: &str) -> PathBuf {
     dir.join(file.name.replace('/', "-") + ending)
 }
 
-pub(in crate::store) fn encode_for_disk(
-    file: &FileSpec,
-    content: &[u8],
-) -> Result<Bytes, StoreError> {
+pub(crate) fn encode_for_disk(file: &FileSpec, content: &[u8]) -> Result<Bytes, StoreError> {
     if content.len() + atomic_file::HEAD_BYTES > NOTE_BYTES_MAX {
         return Err(StoreError::NoteTooLarge(content.len()));
     }

@@ -7,15 +7,14 @@
 
 use std::{io, path::Path};
 
+use djdns_base::id::Id;
 use zeroize::Zeroizing;
 
 use super::{FileFormat, FileSpec, SPARE};
 use crate::{
-    id::Id,
-    store::{
-        atomic_file::{self, Magic},
-        disk::{Access, Disk},
-    },
+    atomic_file,
+    atomic_file::Magic,
+    disk::{Access, Disk},
 };
 
 /// Begins the note of a write, which follows its length. The note has the file's name, a newline, and the file's bytes.
@@ -55,7 +54,7 @@ pub(super) fn replace(disk: &dyn Disk, dir: &Path, file: &FileSpec, bytes: &[u8]
 }
 
 /// Completes a [`replace`] that a crash has interrupted.
-pub(in crate::store) fn complete_write(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+pub(crate) fn complete_write(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
     let Some(note) = read_note(disk, &dir.join(SPARE.name))? else { return Ok(()) };
     let mut parts = note.splitn(2, |byte| *byte == b'\n');
     let file = parts.next().and_then(|name| FileSpec::for_path(str::from_utf8(name).ok()?));

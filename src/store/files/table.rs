@@ -1,25 +1,24 @@
-//! Declares the core's files in a data directory. Each feature declares its files in its module `store`.
+//! Declares the files of a data directory.
 //!
-//! Checks, backups, restores, messages and `docs/internals/files.md` follow from these tables. `text::error::files`, or the
-//! feature's `text`, says for each row what happens when the file is lost.
+//! Checks, backups, restores, messages and `docs/internals/files.md` follow from these tables. [`super::loss`] says for each row
+//! what happens when the file is lost.
 
 /// Declares a constant for each file that has a name, and the list `FILES`.
 macro_rules! files {
     ($($($constant:ident =)? $name:literal $class:ident $format:expr, $saved:ident, $holds:literal;)*) => {
         $(files!(@constant $($constant)? = $name $class $format, $saved, $holds);)*
 
-        pub(crate) const FILES: &[$crate::store::files::FileSpec] = &[$(files!(@row $name $class $format, $saved, $holds)),*];
+        pub const FILES: &[$crate::files::FileSpec] = &[$(files!(@row $name $class $format, $saved, $holds)),*];
     };
     (@constant = $($row:tt)*) => {};
     (@constant $constant:ident = $($row:tt)*) => {
-        pub(crate) const $constant: &$crate::store::files::FileSpec = &files!(@row $($row)*);
+        pub const $constant: &$crate::files::FileSpec = &files!(@row $($row)*);
     };
     (@row $name:literal $class:ident $format:expr, $saved:ident, $holds:literal) => {{
-        use $crate::store::files::{FileClass, FileSpec, FileFormat::*, BackupPolicy};
+        use $crate::files::{FileClass, FileSpec, FileFormat::*, BackupPolicy};
         FileSpec { name: $name, class: FileClass::$class, format: $format, saved: BackupPolicy::$saved, holds: $holds }
     }};
 }
-pub(crate) use files;
 
 files! {
     NODE_KEY = "node.key" Secret NodeKey, SameNode, "the node key, which signs seals";
@@ -92,10 +91,40 @@ files! {
     "lock" Other Own, Never, "the running daemon's lock";
     "control.sock" Other Own, Never, "the socket for commands, or on Windows the name of a pipe";
     "restore.*/**" Other Own, Never, "an interrupted restore";
+
+    // The feature `updates`.
+    UPDATE_SECRETS = "update-secrets" Secret Framed(*b"djdnsus1"), WithKeys, "the secrets for updates";
+    UPDATE_TIMES = "update-times" Cache Own, Never, "the time of the newest signed update of each secret";
+
+    // The feature `agents`.
+    AGENTS = "agents" Secret Framed(*b"djdnsag1"), WithKeys, "the keys and permissions of agents";
+    MAIL = "mail" Choice Mail, WithKeys, "the messages and tasks of agents";
+    "tasks/**" Other Own, Never, "the folders of running tasks";
+
+    // The feature `music`.
+    PLAYER_PASSWORD = "player-password" Secret Password, WithKeys, "the password for music players";
+    KEEPS = "keeps" Choice Framed(*b"djdnske1"), Always, "the pages whose music is kept";
+    UNLISTED_COPIES = "unlisted-copies" Cache Framed(*b"djdnsuc1"), Never, "since when no page lists each kept music file";
+    "player-stars" Choice Framed(*b"djdnspl1"), Always, "the stars of players";
+    "player-history" Choice Framed(*b"djdnspl1"), Always, "the play counts";
+    "player-playlists" Choice Framed(*b"djdnspl1"), Always, "the playlists";
+    "player-queue" Choice Framed(*b"djdnspl1"), Always, "the play queue";
+
+    // The feature `services`.
+    SERVICES = "services" Choice Framed(*b"djdnssv1"), Always, "the shared services";
+
+    // The feature `sites`.
+    SITE_VERSIONS = "sites/versions" Choice Framed(*b"djdnssv1"), Always, "the list of published sites";
+    "sites/*/*" Data Own, Own, "the parts of sites, by hash";
+    "sites/versions.damaged-*" Other Own, Never, "the same for the list of sites";
+
+    // The feature `gateway`.
+    PASSES = "passes" Choice Framed(*b"djdnspa1"), Always, "the date of each member's newest pass";
+    VISITED = "visited" Cache Framed(*b"djdnsvi1"), Never, "the page of each visited site";
 }
 
 /// The user's files in the key directory, in the order of `UserFile`.
-pub(crate) mod beside_keys {
+pub mod beside_keys {
     files! {
         "people" Choice Own, Always, "your names for people";
         "known-keys" Choice Own, Never, "the list of your keys";

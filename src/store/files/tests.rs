@@ -2,14 +2,13 @@
 
 use std::{path::Path, sync::Arc};
 
+use djdns_base::limits::NOTE_BYTES_MAX;
+
 use super::*;
 use crate::{
-    features::{agents::store::AGENTS, services::store::SERVICES},
-    limits::NOTE_BYTES_MAX,
-    store::{
-        Store, StoreError,
-        fake::{FakeDisk, Survival},
-    },
+    Store, StoreError,
+    fake::{FakeDisk, Survival},
+    files::{AGENTS, SERVICES},
 };
 
 fn open(disk: &FakeDisk) -> Store {

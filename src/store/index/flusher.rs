@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use crate::util::mutex::lock;
+use djdns_base::util::mutex::lock;
 
 /// Schedules flushes. Dropping it cancels a pending flush, and waits for a running one.
 pub(crate) struct Flusher {

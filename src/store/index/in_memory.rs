@@ -1,12 +1,13 @@
 //! The index in memory, for stores without a real disk. It is rebuilt at each opening.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard};
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard},
+};
 
-use crate::id::Id;
-use crate::store::frame::LogPosition;
-use crate::store::log::RecordLocation;
-use crate::util::mutex::lock;
+use djdns_base::{id::Id, util::mutex::lock};
+
+use crate::{frame::LogPosition, log::RecordLocation};
 
 #[derive(Default)]
 pub(crate) struct MemoryIndex(Mutex<Tables>);

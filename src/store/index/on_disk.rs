@@ -9,18 +9,20 @@
 //! sled's own flushing thread is off, because it syncs the file at each turn, also without a write. It would compact the file
 //! too, but so do the writes: whenever sled rewrites a node of the tree, it moves another node out of a sparse segment.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
-use std::{fs, io};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    panic::{AssertUnwindSafe, catch_unwind},
+    path::Path,
+    sync::atomic::{AtomicU64, Ordering},
+    time::Duration,
+};
+
+use djdns_base::id::Id;
+use djdns_os::{file_system, permissions, runtime::panic_message, scheduling::TimerSlack};
 
 use super::{IndexAge, IndexFault, flusher::Flusher};
-use crate::os::{file_system, permissions, scheduling::TimerSlack};
-use crate::store::frame::LogPosition;
-use crate::store::log::RecordLocation;
-use crate::{id::Id, runtime::panic_message};
+use crate::{frame::LogPosition, log::RecordLocation};
 
 /// An open database.
 pub(crate) struct SledIndex {

@@ -4,20 +4,16 @@
 
 use std::{collections::BTreeSet, net::SocketAddr};
 
+use djdns_base::{
+    key::{KeyRefusal, PublicKey, RawKey},
+    util::octets,
+};
+use djdns_beacon::{Beacon, BeaconRefusal};
+use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{Book, DialAttempts, KnownNode, Lie, Source, UnkeyedAddress};
-use crate::{
-    beacon::{Beacon, BeaconRefusal},
-    key::{KeyRefusal, PublicKey, RawKey},
-    limits::*,
-    page::{
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-    },
-    sync::How,
-    util::octets,
-};
+use crate::{How, limits::*};
 
 const VERSION: u8 = 1;
 

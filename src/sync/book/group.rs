@@ -4,14 +4,14 @@ use std::net::{IpAddr, SocketAddr};
 
 /// A network: an IPv4 /16 or an IPv6 /32, the typical allocation of a provider (like Bitcoin Core's netgroups).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum NetworkGroup {
+pub enum NetworkGroup {
     V4([u8; 2]),
     V6([u8; 4]),
 }
 
 impl NetworkGroup {
     /// The network of an address.
-    pub(crate) fn from_address(address: &SocketAddr) -> NetworkGroup {
+    pub fn from_address(address: &SocketAddr) -> NetworkGroup {
         match address.ip().to_canonical() {
             IpAddr::V4(ip) => {
                 let [a, b, ..] = ip.octets();

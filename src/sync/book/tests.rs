@@ -2,10 +2,12 @@
 
 use std::sync::OnceLock;
 
+use djdns_base::key::SecretKey;
 use proptest::prelude::*;
 
 use super::{file::BookRefusal, *};
-use crate::key::SecretKey;
+use djdns_base::limits::NOTE_BYTES_MAX;
+use djdns_beacon::limits::*;
 
 const NOW: Moment = Moment { unix: 1_000_000, ticks: 1000 };
 

@@ -2,13 +2,13 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, net::IpAddr, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort as _};
+use djdns_beacon::web_address::WebAddress;
+use djdns_page::codec;
 use serde::{Deserialize, Serialize};
 
 use super::{Book, DialAttempts};
-use crate::{
-    beacon::web_address::WebAddress, id::Id, key::PublicKey, limits::WEB_ADDRESSES_MAX,
-    page::codec, sync::Moment, time::Tick, util::sort::CompactSort as _,
-};
+use crate::{Moment, limits::WEB_ADDRESSES_MAX};
 
 /// How long a node is believed to lack a page (choice: a gateway may join the page later).
 const PAGE_LIST_LIFETIME: Duration = Duration::from_secs(900);
@@ -25,7 +25,7 @@ pub enum WebAddressSource {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct WebAddressEntry {
+pub struct WebAddressEntry {
     pub address: WebAddress,
     pub source: WebAddressSource,
     /// The node that has named the address as its own, or was reached there.
@@ -53,7 +53,7 @@ pub(crate) struct WebAddressEntry {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct WebAddressBook {
+pub struct WebAddressBook {
     /// The most trusted first, and among equals the newest.
     pub all: Vec<WebAddressEntry>,
 }
@@ -65,7 +65,7 @@ impl WebAddressEntry {
             .is_none_or(|(pages, at)| pages.contains(page) || now.since(*at) >= PAGE_LIST_LIFETIME)
     }
 
-    pub(crate) fn failures(&self) -> u32 {
+    pub fn failures(&self) -> u32 {
         self.tries.failures
     }
 
@@ -74,7 +74,7 @@ impl WebAddressEntry {
     }
 
     /// Notes that the node is connected. Only a connection that has lasted ends the backoff.
-    pub(crate) fn on_connected(&mut self, pages: BTreeSet<Id>, has_lasted: bool, now: Tick) {
+    pub fn on_connected(&mut self, pages: BTreeSet<Id>, has_lasted: bool, now: Tick) {
         self.pages = Some((pages, now));
         self.error = None;
         if has_lasted {
@@ -104,7 +104,7 @@ impl Book {
 
 impl WebAddressBook {
     /// A damaged file has no entries. The settings name the user's addresses again.
-    pub(crate) fn decode(bytes: &[u8]) -> WebAddressBook {
+    pub fn decode(bytes: &[u8]) -> WebAddressBook {
         let mut all: Vec<WebAddressEntry> = codec::reader::from_slice(bytes).unwrap_or_default();
         for entry in &mut all {
             entry.source = entry.source.min(WebAddressSource::Club);
@@ -112,15 +112,15 @@ impl WebAddressBook {
         WebAddressBook { all }
     }
 
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         if self.all.is_empty() { Vec::new() } else { codec::encode(&self.all) }
     }
 
-    pub(crate) fn get(&mut self, address: &WebAddress) -> Option<&mut WebAddressEntry> {
+    pub fn get(&mut self, address: &WebAddress) -> Option<&mut WebAddressEntry> {
         self.all.iter_mut().find(|entry| entry.address == *address)
     }
 
-    pub(crate) fn add(&mut self, address: WebAddress, source: WebAddressSource) {
+    pub fn add(&mut self, address: WebAddress, source: WebAddressSource) {
         if let Some(entry) = self.get(&address) {
             entry.source = entry.source.max(source);
         } else {
@@ -144,7 +144,7 @@ impl WebAddressBook {
     }
 
     /// Replaces the address that a node has named as its own.
-    pub(crate) fn set_own_address(
+    pub fn set_own_address(
         &mut self,
         node: PublicKey,
         address: Option<WebAddress>,
@@ -167,7 +167,7 @@ impl WebAddressBook {
     }
 
     /// The addresses that this node knows at first hand, and passes on.
-    pub(crate) fn first_hand_addresses(&self) -> Vec<(WebAddress, PublicKey)> {
+    pub fn first_hand_addresses(&self) -> Vec<(WebAddress, PublicKey)> {
         let trusted = self.all.iter().filter(|known| known.source > WebAddressSource::Stranger);
         trusted.filter_map(|known| Some((known.address.clone(), known.node?))).collect()
     }
@@ -182,7 +182,7 @@ impl WebAddressBook {
     }
 
     /// Ends all pauses, and forgets which pages the nodes lacked.
-    pub(crate) fn reset_backoffs(&mut self) {
+    pub fn reset_backoffs(&mut self) {
         for entry in &mut self.all {
             entry.tries.reset();
             entry.error = None;
@@ -193,8 +193,9 @@ impl WebAddressBook {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn address(n: usize) -> WebAddress {
         format!("https://n{n}.example").parse().unwrap()

@@ -1,17 +1,19 @@
 //! Tests of delta compression: items round-trip byte for byte, and repetitions cost little.
 
+use djdns_base::key::SecretKey;
+use djdns_governance::{
+    ballot::Batch,
+    operation::{Change, Operation, SetEntry},
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::Name,
+    record::RecordType,
+};
 use proptest::prelude::*;
 
 use super::*;
-use crate::{
-    governance::{
-        ballot::Batch,
-        operation::{Change, Operation, SetEntry},
-        statement::{Body, Statement},
-    },
-    key::SecretKey,
-    page::{entry::Rdata, entry::RecordSet, name::Name, record::RecordType},
-};
 
 const MAX: usize = 1 << 20;
 

@@ -5,13 +5,10 @@
 //! A host with a full disk is an example: it still responds, but gets no new seals. A linked page that no query uses causes no calls,
 //! and the check needs no DHT.
 
-use crate::{
-    key::PublicKey,
-    limits::{
-        CONNECT_PATIENCE, HOST_CHECK_CALLS_MAX, HOST_CROSS_CHECK_INTERVAL, STALE_CHECK_PAUSE,
-    },
-    time::Tick,
-    util::backoff::Backoff,
+use djdns_base::{key::PublicKey, time::Tick, util::backoff::Backoff};
+
+use crate::limits::{
+    CONNECT_PATIENCE, HOST_CHECK_CALLS_MAX, HOST_CROSS_CHECK_INTERVAL, STALE_CHECK_PAUSE,
 };
 
 /// The checks of one page.
@@ -145,8 +142,9 @@ impl HostCheck {
 mod tests {
     use std::time::Duration;
 
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     /// The minutes at which checks begin within four hours. Each reaches a host, and `query` says what happens in a minute.
     fn checks(query: impl Fn(u64) -> Option<bool>) -> Vec<u64> {

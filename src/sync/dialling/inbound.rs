@@ -6,15 +6,13 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, net::SocketAddr, time::Duration};
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::scope::rate_limit_subnet;
+
 use super::turnover::pick_lowest_ranked;
 use crate::{
-    beacon::scope::rate_limit_subnet,
-    key::PublicKey,
-    limits::*,
-    sync::{
-        book::NetworkGroup, engine::SyncEngine, introduction::is_relayed, named_nodes::NamedBy,
-        peer_manager::ConnectedPeer,
-    },
+    book::NetworkGroup, engine::SyncEngine, introduction::is_relayed, limits::*,
+    named_nodes::NamedBy, peer_manager::ConnectedPeer,
 };
 
 const NO_CAPACITY_REASON: &str = "this node is full, and needs the place for another peer";
@@ -28,7 +26,7 @@ pub(crate) enum InboundAdmission {
 
 impl SyncEngine {
     /// Sets how many inbound peers may stay.
-    pub(crate) fn set_inbound_capacity(&mut self, places: usize) {
+    pub fn set_inbound_capacity(&mut self, places: usize) {
         self.dialler.places = places;
     }
 

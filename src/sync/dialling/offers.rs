@@ -2,20 +2,18 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::{Beacon, scope::is_global};
+
 use super::policy::PeerDemand;
 use crate::{
-    beacon::{Beacon, scope::is_global},
-    id::Id,
-    key::PublicKey,
-    sync::{
-        How, Output,
-        book::{BeaconOutcome, Candidate, Source},
-        engine::SyncEngine,
-    },
+    How, Output,
+    book::{BeaconOutcome, Candidate, Source},
+    engine::SyncEngine,
 };
 
 impl SyncEngine {
-    pub(in crate::sync) fn on_beacon_discovered(&mut self, beacon: &Beacon, how: How) {
+    pub fn on_beacon_discovered(&mut self, beacon: &Beacon, how: How) {
         self.add_beacon_to_book(beacon, how, None);
         let key = beacon.key();
         if how == How::Told {
@@ -39,7 +37,7 @@ impl SyncEngine {
         }
     }
 
-    pub(in crate::sync) fn on_address_discovered(&mut self, address: SocketAddr, how: How) {
+    pub(crate) fn on_address_discovered(&mut self, address: SocketAddr, how: How) {
         self.manager.book.hear_place(address, how);
         if how == How::Told {
             self.manager.add_user_named_node(None, &[address]);
@@ -55,7 +53,7 @@ impl SyncEngine {
     }
 
     /// Takes an address that has announced a page in the DHT. A parent's host also searches for pages that it lacks (D11).
-    pub(crate) fn on_dht_announcement(&mut self, page: &Id, address: SocketAddr) {
+    pub fn on_dht_announcement(&mut self, page: &Id, address: SocketAddr) {
         self.on_address_discovered(address, How::Dht);
         if self.pages.get(page).is_none_or(|page| page.supply.wants_hole_punching()) {
             self.manager
@@ -64,7 +62,7 @@ impl SyncEngine {
     }
 
     /// Calls the former hosts of a linked page that a reader wants, so that this node can introduce them (D11).
-    pub(crate) fn on_lost_hosts(&mut self, beacons: &[Beacon]) {
+    pub fn on_lost_hosts(&mut self, beacons: &[Beacon]) {
         for beacon in beacons {
             let key = beacon.key();
             let addresses = beacon.addresses().to_vec();
@@ -80,7 +78,7 @@ impl SyncEngine {
     }
 
     /// Rings the absent machines of the members, because this machine has woken up or moved.
-    pub(crate) fn signal_absent_members(&mut self, is_member: &dyn Fn(&PublicKey) -> bool) {
+    pub fn signal_absent_members(&mut self, is_member: &dyn Fn(&PublicKey) -> bool) {
         if self.is_passive_reader() {
             return;
         }
@@ -94,11 +92,7 @@ impl SyncEngine {
     }
 
     /// Whether a node that does not respond to a direct call is worth an introduction or a relay (N9, N11).
-    pub(crate) fn may_dial_indirectly(
-        &self,
-        key: Option<&PublicKey>,
-        addresses: &[SocketAddr],
-    ) -> bool {
+    pub fn may_dial_indirectly(&self, key: Option<&PublicKey>, addresses: &[SocketAddr]) -> bool {
         let is_named =
             addresses.first().is_some_and(|at| self.manager.named.named_by(key, at).is_some());
         let is_supplied = match self.dialler.demand {
@@ -135,12 +129,7 @@ impl SyncEngine {
     }
 
     /// Adds a beacon to the address book.
-    pub(crate) fn add_beacon_to_book(
-        &mut self,
-        beacon: &Beacon,
-        how: How,
-        introducer: Option<PublicKey>,
-    ) {
+    pub fn add_beacon_to_book(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
         let now = self.manager.now;
         let outcome = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
         if matches!(outcome, BeaconOutcome::New | BeaconOutcome::Newer) {

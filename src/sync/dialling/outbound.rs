@@ -2,22 +2,20 @@
 
 use std::{collections::BTreeSet, net::SocketAddr};
 
+use djdns_base::{key::PublicKey, time::Tick};
+use djdns_beacon::scope::is_global;
+
 use super::{inbound::InboundAdmission, policy::LocalPageRole, state::PeerLinkState};
 use crate::{
-    beacon::scope::is_global,
-    key::PublicKey,
+    How, Output,
+    book::{Candidate, Link},
+    engine::SyncEngine,
     limits::*,
-    sync::{
-        How, Output,
-        book::{Candidate, Link},
-        engine::SyncEngine,
-    },
-    time::Tick,
 };
 
 impl SyncEngine {
     /// Calls the known nodes again, because the earlier calls have failed on another way.
-    pub(crate) fn redial_known_nodes(&mut self) {
+    pub fn redial_known_nodes(&mut self) {
         self.manager.book.reset_backoffs();
         self.dialler.connecting.clear();
         self.dialler.has_called = false;
@@ -25,7 +23,7 @@ impl SyncEngine {
     }
 
     /// Opens more connections while there are too few.
-    pub(in crate::sync) fn fill_outbound_slots(&mut self) {
+    pub(crate) fn fill_outbound_slots(&mut self) {
         let now = self.manager.now;
         self.dialler.connecting.retain(|_, (_, until)| *until > now.tick());
         let links = self.connections_and_attempts();
@@ -179,11 +177,7 @@ impl SyncEngine {
     }
 
     /// Calls a node, unless it is being called.
-    pub(in crate::sync) fn try_connect(
-        &mut self,
-        key: Option<PublicKey>,
-        addresses: Vec<SocketAddr>,
-    ) {
+    pub(crate) fn try_connect(&mut self, key: Option<PublicKey>, addresses: Vec<SocketAddr>) {
         if let Some(node) = &key {
             if self.dialler.connecting.values().any(|(other, _)| *other == key) {
                 return;
@@ -194,7 +188,7 @@ impl SyncEngine {
     }
 
     /// Calls a node, even while a call to an earlier address of it waits for its timeout.
-    pub(in crate::sync) fn try_new_address(&mut self, key: PublicKey, addresses: Vec<SocketAddr>) {
+    pub(crate) fn try_new_address(&mut self, key: PublicKey, addresses: Vec<SocketAddr>) {
         self.begin_attempt(Some(key), addresses);
     }
 
@@ -238,7 +232,7 @@ impl SyncEngine {
     }
 
     /// Adds a node that has connected, in either direction. Returns false if it is refused.
-    pub(in crate::sync) fn add_connected_peer(
+    pub(crate) fn add_connected_peer(
         &mut self,
         key: PublicKey,
         address: SocketAddr,

@@ -1,11 +1,10 @@
 //! Whether a page has the sources that this node's role needs, and which of them it keeps (N19).
 
+use djdns_base::{key::PublicKey, time::Tick, util::sort::CompactSort as _};
+
 use crate::{
-    key::PublicKey,
+    introduction::ConnectionPath,
     limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED},
-    sync::introduction::ConnectionPath,
-    time::Tick,
-    util::sort::CompactSort as _,
 };
 
 /// What this node is on a page.

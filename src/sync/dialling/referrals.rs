@@ -4,12 +4,12 @@
 
 use std::collections::VecDeque;
 
+use djdns_base::{id::Id, time::Tick};
+use djdns_beacon::Beacon;
+
 use crate::{
-    beacon::Beacon,
-    id::Id,
+    book::NetworkGroup,
     limits::{RECENT_READER_RETENTION, RECENT_READERS_MAX},
-    sync::book::NetworkGroup,
-    time::Tick,
 };
 
 /// Oldest first.

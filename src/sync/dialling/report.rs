@@ -1,24 +1,17 @@
 //! The report in which a node tells a peer what it is worth as a source (N19).
 
+use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
+use djdns_beacon::limits::{BEACON_BYTES_MAX, HOSTS_PER_REFERRAL};
+use djdns_page::{codec, codec::tagged, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    id::Id,
-    limits::{
-        BEACON_BYTES_MAX, HOSTS_PER_REFERRAL, READERS_PER_REFERRAL, REPORTED_PAGES_MAX,
-        REQUEST_BYTES_MAX,
-    },
-    page::{
-        codec::{self, tagged},
-        entry::Rdata,
-    },
-};
+use crate::limits::{READERS_PER_REFERRAL, REPORTED_PAGES_MAX};
 
 /// The distance of a node that knows no way to a host.
 pub(crate) const NO_DISTANCE: u8 = u8::MAX;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SourceReport {
+pub struct SourceReport {
     /// Requests may overtake each other, so the highest number counts.
     pub sequence: u64,
     pub status: SourceStatus,
@@ -28,7 +21,7 @@ pub(crate) struct SourceReport {
 
 /// The part of a report that holds until the next report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SourceStatus {
+pub struct SourceStatus {
     /// Whether other nodes can call the sender without help.
     pub is_reachable: bool,
     pub is_crowded: bool,
@@ -42,7 +35,7 @@ pub(crate) struct SourceStatus {
 
 /// The signed beacons of other nodes with a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Referral {
+pub struct Referral {
     pub page: Id,
     pub hosts: Vec<Rdata>,
     /// Readers that can be called without help.
@@ -57,14 +50,14 @@ tagged! {
 
 impl SourceReport {
     /// Attempts to deliver a report (choice: the peer may be busy).
-    pub(crate) const ATTEMPTS: usize = 3;
+    pub const ATTEMPTS: usize = 3;
 
-    pub(crate) fn encode(self) -> Vec<u8> {
+    pub fn encode(self) -> Vec<u8> {
         codec::encode(&RawRequest::Report(self))
     }
 
     /// `None` if the report is malformed or breaks a limit.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<SourceReport> {
+    pub fn decode(bytes: &[u8]) -> Option<SourceReport> {
         let RawRequest::Report(report) = codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let pages = report.status.distances.len().max(report.referrals.len());
         let is_sorted = report.status.distances.is_sorted_by(|a, b| a.0 < b.0);

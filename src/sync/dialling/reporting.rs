@@ -2,6 +2,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
+use djdns_beacon::{Beacon, limits::*};
+use djdns_page::entry::Rdata;
+
 use super::{
     policy::LocalPageRole,
     referrals::RecentReader,
@@ -9,16 +13,8 @@ use super::{
     state::ReferralRequest,
 };
 use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    page::entry::Rdata,
-    sync::{
-        How, Output, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath,
-        peer_manager::ConnectedPeer,
-    },
-    util::backoff::Backoff,
+    How, Output, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath, limits::*,
+    peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {
@@ -184,7 +180,7 @@ impl SyncEngine {
     }
 
     /// The beacons of the nodes with seats on a page, as far as this node has them.
-    pub(in crate::sync) fn known_hosts(&self, id: &Id) -> Vec<Beacon> {
+    pub(crate) fn known_hosts(&self, id: &Id) -> Vec<Beacon> {
         if let Some(page) = self.pages.get(id).filter(|page| page.light.has_light_copy()) {
             return page.seat_calls.hosts.clone();
         }
@@ -195,7 +191,7 @@ impl SyncEngine {
     }
 
     /// Takes the report of a peer.
-    pub(crate) fn on_report(&mut self, key: &PublicKey, report: SourceReport) {
+    pub fn on_report(&mut self, key: &PublicKey, report: SourceReport) {
         let now = self.manager.now.tick();
         let SourceReport { sequence, status, wants_referrals, referrals } = report;
         let Some(peer) = self.manager.peers.get_mut(key) else { return };

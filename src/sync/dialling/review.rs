@@ -5,26 +5,26 @@ use std::{
     mem::replace,
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Tick,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_beacon::scope::is_global;
+
 use super::{
     policy::{LocalPageRole, PeerDemand, SourcePeer, SourceSummary, choose_sources_to_keep},
     state::NetworkFacts,
 };
 use crate::{
-    beacon::scope::is_global,
-    id::Id,
-    key::PublicKey,
-    limits::*,
-    sync::{
-        Pace, engine::SyncEngine, introduction::ConnectionPath, named_nodes::NamedBy,
-        page::PageSync, peer_manager::ConnectedPeer,
-    },
-    time::Tick,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
+    Pace, engine::SyncEngine, introduction::ConnectionPath, limits::*, named_nodes::NamedBy,
+    page::PageSync, peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {
     /// Takes what the driver sees of the network.
-    pub(crate) fn set_network_facts(&mut self, facts: NetworkFacts) {
+    pub fn set_network_facts(&mut self, facts: NetworkFacts) {
         let now = self.manager.now.tick();
         for (key, peer) in &mut self.manager.peers {
             if facts.busy.contains(key) {
@@ -48,17 +48,17 @@ impl SyncEngine {
     }
 
     /// Whether this node only reads, and no node has to find it.
-    pub(crate) fn is_passive_reader(&self) -> bool {
+    pub fn is_passive_reader(&self) -> bool {
         self.dialler.demand == PeerDemand::Settled
     }
 
     /// Whether this node wants peers that have none of its pages, for introductions and as relays.
-    pub(crate) fn wants_relay_peers(&self) -> bool {
+    pub fn wants_relay_peers(&self) -> bool {
         !self.dialler.demand.keeps_only_needed_peers()
     }
 
     /// Whether the absent hosts of a page are worth a search in the DHT.
-    pub(crate) fn seeks_hosts(&self, id: &Id) -> bool {
+    pub fn seeks_hosts(&self, id: &Id) -> bool {
         self.pages.get(id).is_some_and(|page| {
             page.context.source_peers().count() < PAGE_SOURCES_WANTED
                 && !page.supply.receives_updates()
@@ -70,7 +70,7 @@ impl SyncEngine {
     }
 
     /// The peers whose loss may go unnoticed for half a minute, so that rare keep-alives are enough (N1).
-    pub(crate) fn slow_keepalive_peers(&self) -> BTreeSet<PublicKey> {
+    pub fn slow_keepalive_peers(&self) -> BTreeSet<PublicKey> {
         let watched = self.fast_keepalive_peers();
         let is_relaxed = |key: &PublicKey, peer: &ConnectedPeer| {
             let is_spare_stranger =
@@ -125,18 +125,18 @@ impl SyncEngine {
     }
 
     /// Keeps a connection that a service, an agent or a request uses, as after a transfer.
-    pub(crate) fn mark_connection_used(&mut self, key: &PublicKey) {
+    pub fn mark_connection_used(&mut self, key: &PublicKey) {
         let now = self.manager.now.tick();
         self.manager.peers.entry(*key).and_modify(|peer| peer.ties.busy_at = Some(now));
     }
 
     /// Events come in bursts, and one review covers them all.
-    pub(in crate::sync) fn schedule_peer_review(&mut self) {
+    pub(crate) fn schedule_peer_review(&mut self) {
         self.dialler.review_at =
             self.dialler.review_at.min(self.manager.now.tick() + SOURCE_REVIEW_DELAY);
     }
 
-    pub(in crate::sync) fn review_peers(&mut self) {
+    pub(crate) fn review_peers(&mut self) {
         self.dialler.review_at = self.manager.now.tick() + SOURCE_REVIEW_INTERVAL;
         self.promote_or_drop_visitors();
 

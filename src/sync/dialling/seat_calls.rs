@@ -9,27 +9,28 @@ use std::{
     time::Duration,
 };
 
-use super::{policy::LocalPageRole, turnover::pick_lowest_ranked};
-use crate::{
-    beacon::{Beacon, find_host_names, find_web_addresses},
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
-    sync::{
-        How, Output, Pace, Replica,
-        book::{KnownNode, WebAddressSource},
-        engine::SyncEngine,
-        message::Request,
-        named_nodes::NamedBy,
-        peer_manager::ConnectedPeer,
-    },
     time::Tick,
     util::{backoff::Backoff, collect::CollectTree as _},
+};
+use djdns_beacon::{Beacon, find_host_names, find_web_addresses};
+
+use super::{policy::LocalPageRole, turnover::pick_lowest_ranked};
+use crate::{
+    How, Output, Pace, Replica,
+    book::{KnownNode, WebAddressSource},
+    engine::SyncEngine,
+    limits::*,
+    message::Request,
+    named_nodes::NamedBy,
+    peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {
     /// Updates the named nodes of a page that has changed.
-    pub(in crate::sync) fn update_seat_nodes(&mut self, id: &Id, replica: &dyn Replica) {
+    pub(crate) fn update_seat_nodes(&mut self, id: &Id, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get_mut(id) else { return };
         let standing = page.context.local_standing();
@@ -50,7 +51,7 @@ impl SyncEngine {
     }
 
     /// Wakes the pages that have a seat or a recommendation for a node that connected, left, failed or moved.
-    pub(in crate::sync) fn wake_seat_dialling(&mut self, key: &PublicKey) {
+    pub(crate) fn wake_seat_dialling(&mut self, key: &PublicKey) {
         let soon = self.manager.now.tick().next();
         for (id, page) in &mut self.pages {
             let calls = &mut page.seat_calls;
@@ -68,7 +69,7 @@ impl SyncEngine {
     }
 
     /// Makes the calls and requests of a page that are due.
-    pub(in crate::sync) fn dial_seat_nodes(&mut self, id: &Id, replica: &dyn Replica) {
+    pub(crate) fn dial_seat_nodes(&mut self, id: &Id, replica: &dyn Replica) {
         let now = self.manager.now.tick();
         let Some(page) = self.pages.get(id).filter(|page| page.seat_calls.at <= now) else {
             return;
@@ -237,7 +238,7 @@ impl SyncEngine {
     }
 
     /// Takes the pages that queries have used, each with whether it is stale.
-    pub(crate) fn on_pages_queried(&mut self, queried: BTreeMap<Id, bool>) {
+    pub fn on_pages_queried(&mut self, queried: BTreeMap<Id, bool>) {
         let now = self.manager.now.tick();
         for (id, is_stale) in queried {
             let Some(page) = self.pages.get_mut(&id) else { continue };
@@ -433,7 +434,7 @@ impl SyncEngine {
     }
 
     /// Takes the peers of a node with a seat as its referral, if the page needs no other search (D5).
-    pub(in crate::sync) fn record_recommended_peers(
+    pub(crate) fn record_recommended_peers(
         &mut self,
         id: &Id,
         by: &PublicKey,

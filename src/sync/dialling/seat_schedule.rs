@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 
+use djdns_base::{key::PublicKey, time::Tick};
+use djdns_beacon::Beacon;
+use djdns_page::name::Name;
+
 use super::host_check::HostCheck;
-use crate::{
-    beacon::Beacon, key::PublicKey, limits::VISITS_FAILED_MAX, page::name::Name,
-    sync::message::Standing, time::Tick,
-};
+use crate::{limits::VISITS_FAILED_MAX, message::Standing};
 
 /// The calls of one page. Times are ticks.
 pub(crate) struct SeatDialSchedule {

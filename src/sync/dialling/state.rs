@@ -6,19 +6,20 @@ use std::{
     time::Duration,
 };
 
-use super::{policy::PeerDemand, referrals::RecentReaders, report::SourceStatus};
-use crate::{
-    beacon::web_address::WebAddress,
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
+use djdns_beacon::web_address::WebAddress;
+
+use super::{policy::PeerDemand, referrals::RecentReaders, report::SourceStatus};
+use crate::limits::*;
 
 /// What only the driver can see.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct NetworkFacts {
+pub struct NetworkFacts {
     /// Whether other nodes can call this node without help (D9).
     pub is_reachable: bool,
     /// A campus may have peers with public addresses inside, but then the DHT is silent.
@@ -37,9 +38,9 @@ pub(crate) struct NetworkFacts {
 
 impl NetworkFacts {
     /// The interval at which the driver observes the network while there are peers (choice).
-    pub(crate) const INTERVAL: Duration = Duration::from_secs(3);
+    pub const INTERVAL: Duration = Duration::from_secs(3);
     /// The bytes between two observations that show a transfer (choice: more than a handshake or a change takes).
-    pub(crate) const BUSY_BYTES: u64 = 24 * 1024;
+    pub const BUSY_BYTES: u64 = 24 * 1024;
 }
 
 pub(crate) struct DiallerState {

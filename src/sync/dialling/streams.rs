@@ -2,36 +2,33 @@
 
 use std::collections::BTreeSet;
 
-use super::policy::LocalPageRole;
-use crate::{
-    beacon::{scope::is_global, web_address::WebAddress},
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
-    sync::{
-        How, Output,
-        book::{WebAddressBook, WebAddressEntry, WebAddressSource},
-        engine::SyncEngine,
-        introduction::ConnectionPath,
-        page::PageSync,
-        peer_manager::ConnectedPeer,
-    },
     util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_beacon::{scope::is_global, web_address::WebAddress};
+
+use super::policy::LocalPageRole;
+use crate::{
+    How, Output,
+    book::{WebAddressBook, WebAddressEntry, WebAddressSource},
+    engine::SyncEngine,
+    introduction::ConnectionPath,
+    limits::*,
+    page::PageSync,
+    peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {
     /// The web addresses of the address book, for a change.
-    pub(crate) fn web_addresses_mut(&mut self) -> &mut WebAddressBook {
+    pub fn web_addresses_mut(&mut self) -> &mut WebAddressBook {
         self.schedule_peer_review();
         &mut self.manager.book.web
     }
 
     /// Takes the result of an [`Output::Stream`], or of the user's own call.
-    pub(crate) fn on_stream_result(
-        &mut self,
-        address: &WebAddress,
-        result: Result<PublicKey, String>,
-    ) {
+    pub fn on_stream_result(&mut self, address: &WebAddress, result: Result<PublicKey, String>) {
         let now = self.manager.now;
         if let Ok(key) = result {
             self.manager.peers.entry(key).and_modify(|peer| peer.ties.is_called = true);
@@ -185,7 +182,7 @@ impl SyncEngine {
     }
 
     /// The user's pages that have nodes on the internet, and no responding peer there.
-    pub(crate) fn cut_off_pages(&self) -> Vec<Id> {
+    pub fn cut_off_pages(&self) -> Vec<Id> {
         let pages = self.pages.values().filter(|page| page.supply.role != LocalPageRole::Guest);
         let cut_off = pages
             .filter(|page| !self.has_internet_peer(page) && self.has_absent_internet_node(page));
@@ -221,7 +218,7 @@ impl SyncEngine {
     }
 
     /// The most trusted web address that has failed, with the cause. `page` leaves out the addresses of other pages.
-    pub(crate) fn describe_web_dial_failure(&self, page: Option<&Id>) -> Option<String> {
+    pub fn describe_web_dial_failure(&self, page: Option<&Id>) -> Option<String> {
         let is_meant = |entry: &&WebAddressEntry| {
             page.is_none_or(|id| {
                 entry.source > WebAddressSource::Stranger

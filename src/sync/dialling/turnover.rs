@@ -9,22 +9,23 @@ use std::{
     time::Duration,
 };
 
-use super::state::PeerReplacement;
-use crate::{
-    beacon::scope::is_global,
+use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::*,
-    sync::{
-        How, Output,
-        book::{KnownNode, Link, NetworkGroup},
-        engine::SyncEngine,
-        named_nodes::NamedBy,
-        page::PageSync,
-        peer_manager::{ConnectedPeer, PeerManager},
-    },
     time::Tick,
     util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_beacon::scope::is_global;
+
+use super::state::PeerReplacement;
+use crate::{
+    How, Output,
+    book::{KnownNode, Link, NetworkGroup},
+    engine::SyncEngine,
+    limits::*,
+    named_nodes::NamedBy,
+    page::PageSync,
+    peer_manager::{ConnectedPeer, PeerManager},
 };
 
 /// Why a peer is disconnected for a new peer.
@@ -185,11 +186,7 @@ impl SyncEngine {
 
     /// Whether the end of an outbound connection after `lasted` milliseconds counts as a failed attempt. A full node has
     /// probably given the place to the next newcomer, and this node does not need it.
-    pub(in crate::sync) fn counts_as_failed_attempt(
-        &self,
-        key: &PublicKey,
-        lasted: Duration,
-    ) -> bool {
+    pub(crate) fn counts_as_failed_attempt(&self, key: &PublicKey, lasted: Duration) -> bool {
         if self.manager.peers.get(key).is_some_and(|peer| peer.ties.is_short_term_connection()) {
             return true;
         }
@@ -264,7 +261,7 @@ impl SyncEngine {
         pages.filter(|peers| peers.len() <= PAGE_SOURCES_WANTED).flat_map(BTreeMap::keys)
     }
 
-    pub(in crate::sync) fn disconnect_peer(&mut self, peer: PublicKey, why: &str) {
+    pub(crate) fn disconnect_peer(&mut self, peer: PublicKey, why: &str) {
         self.manager.push_output(Output::Close { peer, why: why.to_owned() });
         self.on_peer_disconnected(&peer);
     }

@@ -2,13 +2,19 @@
 
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
+use djdns_base::{
+    key::PublicKey,
+    util::{backoff::Backoff, collect::CollectTree as _},
+};
+use djdns_beacon::Beacon;
+
 use super::state::UpgradeRetry;
 use crate::{
-    beacon::Beacon,
-    key::PublicKey,
+    Output,
+    book::KnownNode,
+    engine::SyncEngine,
+    introduction::ConnectionPath,
     limits::{RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX},
-    sync::{Output, book::KnownNode, engine::SyncEngine, introduction::ConnectionPath},
-    util::{backoff::Backoff, collect::CollectTree as _},
 };
 
 const RELAY_BACKOFF: Backoff = Backoff::new(RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX);

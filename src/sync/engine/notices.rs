@@ -5,26 +5,21 @@ use std::{
     mem::replace,
 };
 
+use djdns_base::key::PublicKey;
+
 use super::SyncEngine;
 use crate::{
-    key::PublicKey,
+    Pace, Replica,
+    context::PageContext,
     limits::{FOLLOW_ROWS_MAX, PAGES_TOLD_MAX},
-    sync::{
-        Pace, Replica,
-        context::PageContext,
-        masking::Direction,
-        message::{Follow, News, Notice, Standing},
-        page::PageSync,
-    },
+    masking::Direction,
+    message::{Follow, News, Notice, Standing},
+    page::PageSync,
 };
 
 impl SyncEngine {
     /// Sends a peer the standings of this node on the pages that `is_meant` chooses.
-    pub(in crate::sync) fn send_standings(
-        &mut self,
-        key: &PublicKey,
-        is_meant: &dyn Fn(&PageSync) -> bool,
-    ) {
+    pub(crate) fn send_standings(&mut self, key: &PublicKey, is_meant: &dyn Fn(&PageSync) -> bool) {
         for live in [true, false] {
             let pages = self.pages.values().filter(|page| is_meant(page)).map(|page| &page.context);
             let pages = pages.filter(|page| (page.policy.pace == Pace::Live) == live);

@@ -1,24 +1,22 @@
 //! Decodes the responses of peers, and passes each response to the page that requested it.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::entry::Rdata;
+
 use super::SyncEngine;
 use crate::{
-    id::Id,
-    key::PublicKey,
-    page::entry::Rdata,
-    sync::{
-        AskFailed, AskId, Replica, ResponseProgress, delta_codec::Common, long_responses,
-        message::Request, peer_manager::OpenRequest, rounds, seal_delta,
-    },
+    AskFailed, AskId, Replica, ResponseProgress, delta_codec::Common, long_responses,
+    message::Request, peer_manager::OpenRequest, rounds, seal_delta,
 };
 
 impl SyncEngine {
     /// A request that is under way, before it was masked or encoded.
-    pub(crate) fn open_request(&self, ask: AskId) -> Option<&Request> {
+    pub fn open_request(&self, ask: AskId) -> Option<&Request> {
         self.manager.open_request(ask).map(|asked| &asked.request)
     }
 
     /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.
-    pub(crate) fn on_response_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
+    pub fn on_response_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
         self.manager.on_progress(ask, progress);
         let Some(asked) = self.manager.open_request(ask).filter(|asked| !asked.is_cancelled) else {
             return false;
@@ -74,7 +72,7 @@ impl SyncEngine {
     }
 
     /// Passes a response to its page. `answer` is `None` if the request failed.
-    pub(in crate::sync) fn dispatch_response(
+    pub(crate) fn dispatch_response(
         &mut self,
         asked: &OpenRequest,
         answer: Option<&[u8]>,

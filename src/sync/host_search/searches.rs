@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 
 /// The running searches.
 #[derive(Default)]
-pub(in crate::sync) struct HostSearches {
+pub(crate) struct HostSearches {
     pub(super) pages: BTreeMap<Id, HostSearchState>,
     /// Whether there may be a peer to ask before the next round.
     pub has_news: bool,

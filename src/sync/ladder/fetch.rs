@@ -2,30 +2,35 @@
 //!
 //! This only assembles the proofs. Their checks (T1, T9) follow, as for a ladder that came whole.
 
+use djdns_base::id::Id;
+use djdns_governance::{
+    chain::{
+        ChainProof,
+        compact::{ExcerptsByDigest, ProofHead},
+    },
+    limits::PLAIN_LADDER_BYTES_MAX,
+};
+use djdns_page::{
+    codec,
+    codec::CodecRefusal,
+    entry::Rdata,
+    excerpt_parts::ExcerptFetch,
+    trie::Excerpt,
+    trie_codec::{PartsRefusal, PieceRefusal},
+};
+
 use super::message::{
     HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest, WantedExcerpt, excerpt_digests,
     want_full_excerpts,
 };
 use crate::{
-    governance::chain::{
-        ChainProof,
-        compact::{ExcerptsByDigest, ProofHead},
-    },
-    id::Id,
-    limits::{ANSWER_BYTES_MAX, LADDER_MEMORY_MAX, PLAIN_LADDER_BYTES_MAX},
-    page::{
-        codec::{self, CodecRefusal},
-        entry::Rdata,
-        excerpt_parts::ExcerptFetch,
-        trie::Excerpt,
-        trie_codec::{PartsRefusal, PieceRefusal},
-    },
-    sync::LocalPage,
+    LocalPage,
+    limits::{ANSWER_BYTES_MAX, LADDER_MEMORY_MAX},
 };
 
 /// Why a ladder was not fetched.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum LadderFailure {
+pub enum LadderFailure {
     #[error("invalid certificate proof: {0}")]
     Encoding(#[from] CodecRefusal),
     #[error("a part of a certificate proof is invalid: {0}")]
@@ -38,12 +43,12 @@ pub(crate) enum LadderFailure {
 }
 
 /// What the response to a request for heads leads to.
-pub(crate) enum HeadsOutcome {
+pub enum HeadsOutcome {
     Whole(Vec<ChainProof>),
     Parts(Box<LadderFetch>),
 }
 
-pub(crate) struct LadderFetch {
+pub struct LadderFetch {
     page: Id,
     heads: Vec<ProofHead>,
     /// The excerpts that the heads name.
@@ -59,14 +64,14 @@ pub(crate) struct LadderFetch {
 }
 
 /// The seats of a whole copy with which a fetch begins. Empty on a small page.
-pub(crate) fn local_seat_excerpts(held: &LocalPage) -> Vec<Excerpt> {
+pub fn local_seat_excerpts(held: &LocalPage) -> Vec<Excerpt> {
     let roll = held.ladder.recent_roll();
     if roll.approximate_encoded_size() > PLAIN_LADDER_BYTES_MAX { vec![roll] } else { Vec::new() }
 }
 
 impl LadderFetch {
     /// Reads the response to a request for heads. `sources` are the seats that this node has.
-    pub(crate) fn begin(
+    pub fn begin(
         page: Id,
         response: &[u8],
         sources: Vec<Excerpt>,
@@ -124,7 +129,7 @@ impl LadderFetch {
     }
 
     /// The next request. `None` if nothing is missing.
-    pub(crate) fn next_request(&self) -> Option<Vec<u8>> {
+    pub fn next_request(&self) -> Option<Vec<u8>> {
         self.current.as_ref()?;
         Some(
             LadderRequest::Parts(PartsRequest { page: self.page, excerpts: self.wanted_parts() })
@@ -133,7 +138,7 @@ impl LadderFetch {
     }
 
     /// Takes the response to [`LadderFetch::next_request`].
-    pub(crate) fn on_response(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
+    pub fn on_response(&mut self, response: &[u8]) -> Result<(), LadderFailure> {
         let parts: Vec<Rdata> = codec::decode(response, ANSWER_BYTES_MAX)?;
         if parts.is_empty() {
             return Err(LadderFailure::Gone);
@@ -169,16 +174,16 @@ impl LadderFetch {
         Ok(())
     }
 
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.current.is_none()
     }
 
-    pub(crate) fn memory_bytes(&self) -> usize {
+    pub fn memory_bytes(&self) -> usize {
         self.memory
     }
 
     /// The proofs of a complete fetch.
-    pub(crate) fn proofs(&self) -> Result<Vec<ChainProof>, LadderFailure> {
+    pub fn proofs(&self) -> Result<Vec<ChainProof>, LadderFailure> {
         let excerpts = ExcerptsByDigest::new(self.sources[self.earlier..].to_vec());
         excerpts.expand_proofs(&self.heads).ok_or(LadderFailure::TooLarge)
     }

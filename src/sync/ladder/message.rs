@@ -2,34 +2,38 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
-use crate::{
-    governance::chain::{
+use djdns_base::{
+    id::Id,
+    limits::{CHAIN_PROOF_BYTES_MAX, REQUEST_BYTES_MAX},
+};
+use djdns_governance::{
+    chain::{
         ChainProof,
         compact::{GenericProof, ProofHead},
     },
-    id::Id,
-    limits::{CHAIN_PROOF_BYTES_MAX, LADDER_RUNGS_MAX, REQUEST_BYTES_MAX},
-    page::{
-        codec::{self, CodecRefusal, tagged},
-        entry::Rdata,
-        excerpt_parts::MissingSubtree,
-        trie::Path,
-    },
-    sync::message::{CertificatesRequest, Request},
+    limits::LADDER_RUNGS_MAX,
 };
+use djdns_page::{
+    codec,
+    codec::{CodecRefusal, tagged},
+    entry::Rdata,
+    excerpt_parts::MissingSubtree,
+    trie::Path,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::message::{CertificatesRequest, Request};
 
 /// The parts in one request (choice: with the longest paths, it still fits the limit of a request).
 pub(super) const PARTS_MAX: usize = 400;
 /// The seals through which one ladder is requested: the old and the new known seal of a link.
-pub(in crate::sync) const HEIGHTS_MAX: usize = 2;
+pub(crate) const HEIGHTS_MAX: usize = 2;
 
 /// The first byte of a response with heads: MessagePack's integer 1. A response with whole proofs is an array.
 const HEADS_TAG: u8 = 1;
 
 tagged! {
-    pub(crate) enum LadderRequest {
+    pub enum LadderRequest {
         44 => Heads(HeadsRequest),
         45 => Parts(PartsRequest),
     }
@@ -37,7 +41,7 @@ tagged! {
 
 /// A request for the ladder above a height.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct HeadsRequest {
+pub struct HeadsRequest {
     pub page: Id,
     pub above: u64,
     /// The heights of seals that the ladder has to pass through.
@@ -70,7 +74,7 @@ pub(super) enum HeadsResponse {
 }
 
 impl LadderRequest {
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 }
@@ -100,7 +104,7 @@ impl HeadsResponse {
 /// Decodes a request of the engine. A request for heads stands for [`Request::Chain`], and a small ladder has the same response to both.
 ///
 /// `None` for a request for parts, and for a malformed request.
-pub(crate) fn decode_underlying_request(bytes: &[u8]) -> Option<Request> {
+pub fn decode_underlying_request(bytes: &[u8]) -> Option<Request> {
     match codec::decode(bytes, REQUEST_BYTES_MAX) {
         Ok(LadderRequest::Heads(HeadsRequest { page, above, .. })) => {
             Some(Request::Chain(CertificatesRequest { page, height: above }))

@@ -1,21 +1,25 @@
 //! Answers the requests for a ladder, in parts or whole (N20, T1, T9).
 
+use djdns_base::{
+    id::Id,
+    limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB, REQUEST_BYTES_MAX},
+};
+use djdns_governance::{
+    chain::compact::{CompactProof, ExcerptsByDigest, GenericProof, ProofHead},
+    limits::PLAIN_LADDER_BYTES_MAX,
+};
+use djdns_page::{codec, entry::Rdata, excerpt_parts::write_part, trie::Excerpt};
+
 use super::message::{
     HEIGHTS_MAX, HeadsRequest, HeadsResponse, LadderRequest, PARTS_MAX, PartsRequest,
     WantedExcerpt, excerpt_digests, want_full_excerpts,
 };
-use crate::{
-    governance::chain::compact::{CompactProof, ExcerptsByDigest, GenericProof, ProofHead},
-    id::Id,
-    limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB, PLAIN_LADDER_BYTES_MAX, REQUEST_BYTES_MAX},
-    page::{codec, entry::Rdata, excerpt_parts::write_part, trie::Excerpt},
-    sync::{LocalPage, Replica},
-};
+use crate::{LocalPage, Replica};
 
 /// The bytes of the parts that come with the heads (choice: a second peer may be asked for the heads too).
 const FIRST_PARTS_BYTES: usize = 256 * KIB;
 /// The bytes of the parts in a later response (choice: some seconds on a slow line).
-pub(crate) const PARTS_BYTES: usize = MIB;
+pub const PARTS_BYTES: usize = MIB;
 
 /// `None` if the request is malformed.
 pub(crate) fn respond(request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> {
@@ -27,7 +31,7 @@ pub(crate) fn respond(request: &[u8], replica: &dyn Replica) -> Option<Vec<u8>> 
 }
 
 /// The ladder above a height, through the seals at these heights as far as their milestones are at hand.
-pub(in crate::sync) fn build_ladder_via_heights(
+pub(crate) fn build_ladder_via_heights(
     held: &LocalPage,
     above: u64,
     through: &[u64],
@@ -42,7 +46,7 @@ pub(in crate::sync) fn build_ladder_via_heights(
 
 /// The response to the requests 3 and 37, which nodes of 0.9 send. Half of a ladder would prove no state that this node has, so it is empty
 /// if the ladder does not fit.
-pub(in crate::sync) fn full_ladder_response(
+pub(crate) fn full_ladder_response(
     page: &Id,
     above: u64,
     through: &[u64],
@@ -62,7 +66,7 @@ pub(in crate::sync) fn full_ladder_response(
     encode_full_ladder(&ladder)
 }
 
-pub(in crate::sync) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
+pub(crate) fn expanded_bytes(ladder: &[CompactProof]) -> usize {
     ladder.iter().map(CompactProof::full_proof_bytes).fold(0, usize::saturating_add)
 }
 
@@ -84,7 +88,7 @@ fn heads_response(request: &HeadsRequest, replica: &dyn Replica) -> Vec<u8> {
     encode_heads(&ladder, request.has_seats)
 }
 
-pub(in crate::sync) fn encode_heads(ladder: &[CompactProof], has_seats: bool) -> Vec<u8> {
+pub(crate) fn encode_heads(ladder: &[CompactProof], has_seats: bool) -> Vec<u8> {
     let heads: Vec<ProofHead> = ladder.iter().map(CompactProof::to_head).collect();
 
     let mut parts = Vec::new();
@@ -104,7 +108,7 @@ fn parts_response(request: &PartsRequest, replica: &dyn Replica) -> Vec<Rdata> {
 }
 
 /// The wanted parts in order, up to the first part that is missing or fills the response. The newest excerpt is the last.
-pub(in crate::sync) fn write_parts(
+pub(crate) fn write_parts(
     wanted: &[WantedExcerpt],
     excerpts: Vec<Excerpt>,
     mut free_bytes: usize,

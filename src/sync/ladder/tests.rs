@@ -2,27 +2,28 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
+use djdns_governance::{
+    chain::{
+        TrustedSeal,
+        compact::{CompactProof, GenericProof, reusable_seats},
+        testing::ladders_with_churn,
+    },
+    limits::LADDER_RUNGS_MAX,
+};
+use djdns_page::{codec, entry::Rdata, trie::Excerpt};
+
 use super::{
     fetch::{HeadsOutcome, LadderFailure, LadderFetch},
     message::{HeadsResponse, LadderRequest},
     serve::{encode_heads, write_parts},
-};
-use crate::{
-    governance::chain::{
-        TrustedSeal,
-        compact::{CompactProof, GenericProof, reusable_seats},
-        tests::compact::ladders_with_churn,
-    },
-    id::Id,
-    limits::{LADDER_RUNGS_MAX, REQUEST_BYTES_MAX},
-    page::{codec, entry::Rdata, trie::Excerpt},
 };
 
 /// So few bytes that a small ladder needs many responses.
 const RESPONSE_BYTES: usize = 2000;
 
 /// Rewrites the response with a small ladder, so that its excerpts have to be fetched in parts.
-pub(in crate::sync) fn as_heads(response: &[u8]) -> Vec<u8> {
+pub(crate) fn as_heads(response: &[u8]) -> Vec<u8> {
     let Ok(HeadsResponse::Whole(proofs)) = HeadsResponse::decode(response) else {
         panic!("the ladder is not whole");
     };

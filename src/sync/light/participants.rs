@@ -2,21 +2,18 @@
 
 use std::sync::Arc;
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_governance::statement::Statement;
+use djdns_page::{Page, participant_key, trie};
+
 use super::{LightSync, WantedBucket};
 use crate::{
-    governance::statement::Statement,
-    id::Id,
-    key::PublicKey,
+    LookupTerms,
+    context::PageContext,
+    light_copy::{CopyPolicy, LightCopy, LightStore},
     limits::{LIGHT_FETCH_BUCKETS_MAX, LIGHT_FULL_FETCH_RETRY_DELAY, MISS_SOUGHT},
-    page::{Page, participant_key, trie},
-    sync::{
-        LookupTerms,
-        context::PageContext,
-        light_copy::{CopyPolicy, LightCopy, LightStore},
-        page_lookup::PageLookup,
-        peer_manager::PeerManager,
-    },
-    util::collect::CollectTree as _,
+    page_lookup::PageLookup,
+    peer_manager::PeerManager,
 };
 
 impl LightSync {

@@ -7,10 +7,8 @@
 
 use std::sync::Arc;
 
-use crate::{
-    governance::chain::{ChainProof, compact::reusable_seats},
-    page::{excerpt_parts, trie::Excerpt},
-};
+use djdns_governance::chain::{ChainProof, compact::reusable_seats};
+use djdns_page::{excerpt_parts, trie::Excerpt};
 
 /// The share of the seats that has to change before their file is written again (choice: a restart fetches that much again).
 const UNSAVED_SEATS_DIVISOR: usize = 16;
@@ -39,7 +37,7 @@ impl LightSeats {
         LightSeats { excerpts: excerpts.into(), memory }
     }
 
-    pub(crate) fn excerpts(&self) -> &[Excerpt] {
+    pub fn excerpts(&self) -> &[Excerpt] {
         &self.excerpts
     }
 
@@ -48,7 +46,7 @@ impl LightSeats {
     }
 
     /// Whether a file with the `saved` seats lacks enough to be written again.
-    pub(crate) fn outdates(&self, saved: &LightSeats) -> bool {
+    pub fn outdates(&self, saved: &LightSeats) -> bool {
         match (self.excerpts.last(), saved.excerpts.last()) {
             (Some(own), Some(saved)) => {
                 own.unshared_memory(saved) > self.memory / UNSAVED_SEATS_DIVISOR

@@ -1,7 +1,8 @@
 //! Tests of what a parent's host remembers and passes on.
 
+use djdns_base::key::SecretKey;
+
 use super::*;
-use crate::key::SecretKey;
 
 const NOW: Moment = Moment { unix: 1_800_000_000, ticks: 1000 };
 const PAGE: Id = Id::ZERO;

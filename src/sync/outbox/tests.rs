@@ -1,17 +1,15 @@
 //! Tests of outboxes in virtual time: the schedule of requests, and the evaluation of answers.
 
-use super::*;
-use crate::{
-    governance::petition::{PetitionBody, RefusalBody},
-    key::SecretKey,
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        roster_rows,
-    },
-    time::Timestamp,
+use djdns_base::{key::SecretKey, time::Timestamp};
+use djdns_governance::petition::{PetitionBody, RefusalBody};
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    roster_rows,
 };
+
+use super::*;
 
 const NOW: u64 = 1_800_000_000;
 const LIFE: u64 = PETITION_LIFE.as_secs();

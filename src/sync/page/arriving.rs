@@ -2,13 +2,11 @@
 
 use super::PageSync;
 use crate::{
+    Event, Pace,
     limits::NEW_PAGE_HOLD_BACK_TIMEOUT,
-    sync::{
-        Event, Pace,
-        message::{Follow, Notice},
-        peer_manager::PeerManager,
-        serve::SharedPeerData,
-    },
+    message::{Follow, Notice},
+    peer_manager::PeerManager,
+    serve::SharedPeerData,
 };
 
 impl PageSync {

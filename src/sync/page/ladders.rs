@@ -1,14 +1,13 @@
 //! Passes the responses about a ladder to its transfer, and the proofs to the light copy or the snapshot (T1, N20).
 
+use djdns_base::key::PublicKey;
+
 use super::PageSync;
 use crate::{
-    key::PublicKey,
-    sync::{
-        LocalPage, Pace, Replica,
-        ladder::{LadderOutcome, local_seat_excerpts},
-        message::{CertificatesRequest, Request},
-        peer_manager::{PeerManager, RequestEncoding},
-    },
+    LocalPage, Pace, Replica,
+    ladder::{LadderOutcome, local_seat_excerpts},
+    message::{CertificatesRequest, Request},
+    peer_manager::{PeerManager, RequestEncoding},
 };
 
 impl PageSync {
@@ -37,7 +36,7 @@ impl PageSync {
     }
 
     /// Takes the response to a request for a ladder, or for a part of it. `None` if the request has failed.
-    pub(in crate::sync) fn on_ladder(
+    pub(crate) fn on_ladder(
         &mut self,
         peer: &PublicKey,
         above: CertificatesRequest,

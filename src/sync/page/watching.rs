@@ -1,20 +1,19 @@
 //! Finds out whether a page lacks something that a peer has shown (N3).
 
+use djdns_base::{key::PublicKey, time::Tick};
+
 use super::PageSync;
 use crate::{
-    key::PublicKey,
-    sync::{
-        Pace,
-        peer_manager::PeerManager,
-        peer_state::PeerState,
-        stall::{self, MissingDataKind, ProgressCounters, Stall},
-    },
-    time::Tick,
+    Pace,
+    peer_manager::PeerManager,
+    peer_state::PeerState,
+    stall,
+    stall::{MissingDataKind, ProgressCounters, Stall},
 };
 
 impl PageSync {
     /// Updates the watches on the page's progress.
-    pub(in crate::sync) fn update_stall_watches(&mut self, manager: &PeerManager) {
+    pub(crate) fn update_stall_watches(&mut self, manager: &PeerManager) {
         // The user's limits and a fork stop a page on purpose, and have reports of their own.
         let is_followed = self.context.policy.pace != Pace::Paused && self.too_large.is_none();
         let local = self.context.local.as_ref().filter(|local| is_followed && !local.is_forked);
@@ -52,7 +51,7 @@ impl PageSync {
     }
 
     /// The fetch that has made no progress for long. The word of a node with a seat comes before a claim.
-    pub(in crate::sync) fn find_stall(&self, now: Tick) -> Option<Stall> {
+    pub(crate) fn find_stall(&self, now: Tick) -> Option<Stall> {
         self.seat_watch.current_stall(now).or_else(|| self.claim_watch.current_stall(now))
     }
 

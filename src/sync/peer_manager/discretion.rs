@@ -2,14 +2,12 @@
 //!
 //! Every notice and request of the engine passes through here. Standings are masked, and anything else is not sent.
 
+use djdns_base::{id::Id, key::PublicKey};
+
 use super::PeerManager;
 use crate::{
-    id::Id,
-    key::PublicKey,
-    sync::{
-        masking::Direction,
-        message::{Follow, MaskedFollow, Notice, Request},
-    },
+    masking::Direction,
+    message::{Follow, MaskedFollow, Notice, Request},
 };
 
 impl PeerManager {

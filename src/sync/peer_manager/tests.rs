@@ -1,7 +1,8 @@
 //! Tests of the requests to peers, and of their credit.
 
+use djdns_base::{id::Id, key::SecretKey};
+
 use super::*;
-use crate::{id::Id, key::SecretKey};
 
 fn key(n: u8) -> PublicKey {
     SecretKey::from_seed(&[n; 32]).public()

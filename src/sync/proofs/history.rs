@@ -5,25 +5,26 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_base::{
+    id::Id, key::KnownKeys, limits::RECORD_OVERHEAD_BYTES, util::sort::CompactSort as _,
+};
+use djdns_governance::{
+    covered::BatchCoverage, known_seal::KnownSeal, limits::SEAL_BYTES_MAX, seal::SealRecord,
+    statement::Statement,
+};
+use djdns_page::{Page, RawPage, codec, entry::Entry, entry_key, genesis::Genesis, trie::Trie};
+
 use super::{GenesisEntriesChunk, PeerRequestFn, ProofRequest, SEALS_BYTES, SEALS_MAX};
 use crate::{
-    governance::{
-        covered::BatchCoverage, known_seal::KnownSeal, seal::SealRecord, statement::Statement,
-    },
-    id::Id,
-    key::KnownKeys,
-    limits::{RECORD_OVERHEAD_BYTES, SEAL_BYTES_MAX, STATEMENTS_IDS_MAX},
-    page::{Page, RawPage, codec, entry::Entry, entry_key, genesis::Genesis, trie::Trie},
-    sync::{
-        delta_codec::{self, Common, statement_id},
-        message::{Request, StatementsRequest},
-    },
-    util::sort::CompactSort as _,
+    delta_codec,
+    delta_codec::{Common, statement_id},
+    limits::STATEMENTS_IDS_MAX,
+    message::{Request, StatementsRequest},
 };
 
 /// Why a history was not collected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CollectError {
+pub enum CollectError {
     /// The source lacks a part, withholds it, or has sent an invalid part.
     Missing,
     TooLarge,
@@ -32,13 +33,13 @@ pub(crate) enum CollectError {
 }
 
 /// Consecutive seals, lowest first, and their statements. The statements' signatures are verified, but no certificate is.
-pub(crate) struct HistorySegment {
+pub struct HistorySegment {
     pub seals: Vec<SealRecord>,
     pub statements: HashMap<Id, Statement>,
 }
 
 /// Collects history from this machine and from one peer.
-pub(crate) struct HistoryCollector<'a> {
+pub struct HistoryCollector<'a> {
     pub genesis: &'a Genesis,
     /// Finds a seal or a statement that need not be requested.
     pub local: &'a dyn Fn(&Id) -> Option<Vec<u8>>,
@@ -50,13 +51,13 @@ pub(crate) struct HistoryCollector<'a> {
 }
 
 /// The entry in a leaf, if it is unchanged since the founding.
-pub(crate) fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
+pub fn founding_entry(leaf: &[u8]) -> Option<&[u8]> {
     Page::entry_of(leaf).filter(|entry| Entry::is_unchanged_since_genesis(entry))
 }
 
 impl HistoryCollector<'_> {
     /// The history above a height, up to the seal `top`.
-    pub(crate) fn collect_segment(
+    pub fn collect_segment(
         &mut self,
         above: u64,
         top: KnownSeal,
@@ -208,7 +209,7 @@ impl HistoryCollector<'_> {
     }
 
     /// The page as it was founded. Nothing is requested if a later `state` still has all founding entries.
-    pub(crate) fn collect_genesis_page(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
+    pub fn collect_genesis_page(&mut self, state: &Trie) -> Result<RawPage, CollectError> {
         let mut entries: BTreeMap<Id, Box<[u8]>> = BTreeMap::new();
         for (key, value) in state.iter() {
             entries.extend(founding_entry(value).map(|entry| (*key, entry.into())));

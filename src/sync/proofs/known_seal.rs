@@ -1,24 +1,24 @@
 //! Gets the proof of a known seal from a peer, and compares a stored copy with it (T9).
 
+use djdns_base::limits::CHAIN_PROOF_BYTES_MAX;
+use djdns_governance::{
+    chain::{ChainProof, TrustedSeal, certificate_chain::climb},
+    known_seal::{KnownSeal, KnownSealAgreement},
+    seal::Seal,
+};
+use djdns_page::{Roll, codec, trie::Excerpt};
+
 use super::{PeerRequestFn, ProofRequest};
 use crate::{
-    governance::{
-        chain::{ChainProof, TrustedSeal, certificate_chain::climb},
-        known_seal::{KnownSeal, KnownSealAgreement},
-        seal::Seal,
-    },
-    limits::{ANSWER_BYTES_MAX, CHAIN_PROOF_BYTES_MAX},
-    page::{Roll, codec, trie::Excerpt},
-    sync::{
-        LocalPage,
-        ladder::{HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, local_seat_excerpts},
-        light_copy::LightCopy,
-        message::{CertificatesRequest, Request},
-    },
+    LocalPage,
+    ladder::{HeadsOutcome, HeadsRequest, LadderFetch, LadderRequest, local_seat_excerpts},
+    light_copy::LightCopy,
+    limits::ANSWER_BYTES_MAX,
+    message::{CertificatesRequest, Request},
 };
 
 /// A verified ladder from the genesis that has all of these seals as rungs. `seats` are the seats of the stored copy.
-pub(crate) fn fetch_ladder(
+pub fn fetch_ladder(
     genesis: TrustedSeal,
     seals: &[KnownSeal],
     seats: &[Excerpt],
@@ -57,7 +57,7 @@ fn fetch_roll(seal: &Seal, source: PeerRequestFn) -> Option<(Excerpt, Roll)> {
 }
 
 /// Compares a whole copy with a known seal. `None` if this peer's proofs do not decide it.
-pub(crate) fn compare_full_copy(
+pub fn compare_full_copy(
     held: &LocalPage,
     known: KnownSeal,
     source: PeerRequestFn,
@@ -93,7 +93,7 @@ pub(crate) fn compare_full_copy(
 }
 
 /// [`compare_full_copy`] for a light copy, which knows only the signers of its newest seal.
-pub(crate) fn compare_light_copy(
+pub fn compare_light_copy(
     copy: &LightCopy,
     known: KnownSeal,
     source: PeerRequestFn,

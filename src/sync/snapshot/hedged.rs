@@ -1,11 +1,8 @@
 //! Decides when a request of a state transfer goes to one more peer (N5).
 
-use crate::{
-    key::PublicKey,
-    limits::ASK_PATIENCE,
-    sync::{context::PageContext, peer_manager::PeerManager},
-    time::Tick,
-};
+use djdns_base::{key::PublicKey, time::Tick};
+
+use crate::{context::PageContext, limits::ASK_PATIENCE, peer_manager::PeerManager};
 
 /// A hedged request: one peer is asked, and another one if that is late.
 #[derive(Clone, Copy, Default)]

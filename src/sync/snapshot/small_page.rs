@@ -1,16 +1,15 @@
 //! Passes the items of a small page through the steps of a state transfer (N16).
 
+use djdns_base::key::PublicKey;
+
 use super::SnapshotSync;
 use crate::{
-    key::PublicKey,
-    sync::{
-        Replica,
-        context::PageContext,
-        ladder::decode_proofs,
-        message::{CertificatesRequest, Part, Parts, WindowRequest},
-        peer_manager::PeerManager,
-        small_page::{STATE_BYTES_MAX, SmallPage},
-    },
+    Replica,
+    context::PageContext,
+    ladder::decode_proofs,
+    message::{CertificatesRequest, Part, Parts, WindowRequest},
+    peer_manager::PeerManager,
+    small_page::{STATE_BYTES_MAX, SmallPage},
 };
 
 impl SnapshotSync {

@@ -1,7 +1,7 @@
 //! A page that is fetched while its host changes it (N2).
 
 use super::{people::*, town::*};
-use crate::sync::Input;
+use crate::Input;
 
 #[test]
 fn a_seal_during_the_arrival_hides_no_name() {

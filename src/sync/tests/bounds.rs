@@ -1,13 +1,13 @@
 //! Limits on peers that send too much (N6).
 
+use djdns_base::id::Id;
+use djdns_governance::limits::*;
+
 use super::{people::*, stories::seal_often, town::*};
 use crate::{
-    id::Id,
+    Event, Input, Replica,
     limits::*,
-    sync::{
-        Event, Input, Replica,
-        message::{Follow, News, Notice, Standing},
-    },
+    message::{Follow, News, Notice, Standing},
 };
 
 fn ids(from: u32, count: u32) -> Vec<Id> {
@@ -87,18 +87,17 @@ fn inbound_peers_are_limited() {
     let mut town = Town::new(1, 44);
     let house = &mut town.houses[0];
     for n in 0..=PEERS_MAX + VISITORS_MAX {
-        let peer =
-            crate::key::SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes()).public();
-        let now = crate::sync::Moment { unix: BEGIN, ticks: n as u64 };
+        let peer = djdns_base::key::SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes())
+            .public();
+        let now = crate::Moment { unix: BEGIN, ticks: n as u64 };
         let joined = Input::Joined { peer, address: address(n), outbound: false };
         let outputs = house.sync.handle(now, joined, &house.shelf);
-        let is_closed =
-            outputs.iter().any(|output| matches!(output, crate::sync::Output::Close { .. }));
+        let is_closed = outputs.iter().any(|output| matches!(output, crate::Output::Close { .. }));
         assert_eq!(is_closed, n == PEERS_MAX + VISITORS_MAX, "{n}");
     }
     assert_eq!(house.sync.peers().len(), PEERS_MAX + VISITORS_MAX);
     // Outbound peers have their own limit (N7).
-    let now = crate::sync::Moment { unix: BEGIN, ticks: 1000 };
+    let now = crate::Moment { unix: BEGIN, ticks: 1000 };
     let joined = Input::Joined { peer: node_key(1).public(), address: address(1), outbound: true };
     house.sync.handle(now, joined, &house.shelf);
     assert_eq!(house.sync.peers().len(), PEERS_MAX + VISITORS_MAX + 1);
@@ -114,22 +113,20 @@ fn reconnecting_does_not_restore_credit() {
     let mut ticks = 0;
     let mut feed = |input| {
         ticks += 10;
-        let now = crate::sync::Moment { unix: BEGIN, ticks };
+        let now = crate::Moment { unix: BEGIN, ticks };
         house.sync.handle(now, input, &house.shelf)
     };
     let mut visit = |is_honest: bool| {
         let joined = Input::Joined { peer, address: address(1), outbound: false };
         let outputs = feed(joined);
-        let is_let_in =
-            !outputs.iter().any(|output| matches!(output, crate::sync::Output::Close { .. }));
+        let is_let_in = !outputs.iter().any(|output| matches!(output, crate::Output::Close { .. }));
         let mut outputs = Vec::new();
         if !is_honest {
             outputs = feed(Input::Misbehaved { peer, what: "too many requests".to_owned() });
         }
         feed(Input::Left { peer });
-        let is_expected = |output: &crate::sync::Output| {
-            matches!(output, crate::sync::Output::Event(Event::LetGo { .. }))
-        };
+        let is_expected =
+            |output: &crate::Output| matches!(output, crate::Output::Event(Event::LetGo { .. }));
         (is_let_in, outputs.iter().any(is_expected))
     };
     for _ in 0..10 {

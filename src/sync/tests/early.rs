@@ -1,11 +1,12 @@
 //! Seals dated ahead: they are held back until they are due, and statements pass in both directions (T7, N3, N4).
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, limits::SEAL_AHEAD, statement::Statement};
+
 use super::{people::*, town::*};
 use crate::{
-    governance::{Governance, statement::Statement},
-    id::Id,
-    limits::{BEHIND_TIME, CLOCK_LOOK, SEAL_AHEAD},
-    sync::{HeldSeal, Input},
+    HeldSeal, Input,
+    limits::{BEHIND_TIME, CLOCK_LOOK},
 };
 
 /// Seconds by which the clock of the host was ahead.

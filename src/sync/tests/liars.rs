@@ -1,17 +1,16 @@
 //! Peers that send false data (T5): they are reported with the reason and disconnected, and another peer is asked at
 //! once.
 
+use djdns_base::id::Id;
+use djdns_governance::seal::SealRecord;
+use djdns_page::{codec, entry::Rdata};
+
 use super::{people::*, stories::seal_often, town::*};
 use crate::{
-    governance::seal::SealRecord,
-    id::Id,
-    page::{codec, entry::Rdata},
-    sync::{
-        Input, Replica,
-        delta_codec::{self, Common, SharedEntryVersions},
-        ladder::{LadderRequest, tests::as_heads},
-        message::{Request, write_items},
-    },
+    Input, Replica, delta_codec,
+    delta_codec::{Common, SharedEntryVersions},
+    ladder::{LadderRequest, tests::as_heads},
+    message::{Request, write_items},
 };
 
 /// The context of packed answers; none for other requests. There are no open batches here, and entries have their origin
@@ -121,7 +120,7 @@ fn check_with(seals: u64, is_new: bool, word: &str, make_liar: impl FnOnce(&mut 
 fn a_bad_signature() {
     // The id of a presence covers its signature, so a changed one would be another statement.
     let change = |bytes: &mut Vec<u8>| {
-        if bytes.get(1) == Some(&(crate::id::Kind::Operation as u8)) {
+        if bytes.get(1) == Some(&(djdns_base::id::Kind::Operation as u8)) {
             flip_last(bytes);
         }
     };
@@ -190,9 +189,9 @@ fn a_genesis_of_another_page() {
 /// T5 refuses: a wrong part of the state, wrong certificates, and the window of another seal.
 #[test]
 fn a_forged_snapshot() {
-    let wrong = crate::page::trie_codec::write(
-        &crate::page::trie::Trie::from_pairs([(Id::hash(&[b"x"]), Box::from(*b"x"))])
-            .piece(&crate::page::trie::Path::ROOT, 1000)
+    let wrong = djdns_page::trie_codec::write(
+        &djdns_page::trie::Trie::from_pairs([(Id::hash(&[b"x"]), Box::from(*b"x"))])
+            .piece(&djdns_page::trie::Path::ROOT, 1000)
             .unwrap(),
     );
     let part = changing(
@@ -203,7 +202,7 @@ fn a_forged_snapshot() {
     let chain = changing(
         |request| matches!(request, Request::Chain(_)),
         |bytes| {
-            let mut proof = crate::governance::chain::ChainProof::decode(bytes).unwrap();
+            let mut proof = djdns_governance::chain::ChainProof::decode(bytes).unwrap();
             proof.seal.time += 1;
             *bytes = proof.encode();
         },
@@ -212,7 +211,7 @@ fn a_forged_snapshot() {
     let window = changing(
         |request| matches!(request, Request::Window(_)),
         |bytes| {
-            let mut window = crate::governance::snapshot::Window::decode(bytes).unwrap();
+            let mut window = djdns_governance::snapshot::Window::decode(bytes).unwrap();
             window.seals.truncate(3);
             *bytes = window.encode();
         },

@@ -1,23 +1,20 @@
 //! A page and statements of its participants, for the other tests.
 
-use crate::{
-    governance::{
-        Governance,
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, SetEntry},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
-    page::{
-        Page,
-        entry::RecordSets,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-    },
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    Governance,
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, SetEntry},
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page,
+    entry::RecordSets,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
 };
 
 use super::town::{BEGIN, node_key};

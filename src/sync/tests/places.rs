@@ -2,24 +2,25 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_beacon::Beacon;
+use djdns_governance::{
+    presence::Presence,
+    statement::{Body, Statement},
+};
+
 use super::{
     people::*,
     town::*,
     turnover::{Lone, closed},
 };
 use crate::{
-    beacon::Beacon,
-    governance::{
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
+    How, Input, LookupTerms, NetworkFacts, Output, Replica,
     limits::*,
-    sync::{
-        How, Input, LookupTerms, NetworkFacts, Output, Replica,
-        message::{Follow, Notice, Request, Standing, write_items},
-    },
+    message::{Follow, Notice, Request, Standing, write_items},
 };
 
 pub(crate) const MINUTE: u64 = 60_000;

@@ -1,19 +1,17 @@
 //! Wanted pages, snapshots, peer exchange and clock comparison (N2, N5, P6, D5, D6).
 
+use djdns_base::id::Id;
+use djdns_governance::Governance;
+use djdns_page::name::Name;
+
 use super::{
     people::*,
     stories::{seal_again, seal_often},
     town::*,
 };
 use crate::{
-    governance::Governance,
-    id::Id,
-    limits::*,
-    page::name::Name,
-    sync::{
-        Book, Event, Input, LookupTerms, Moment, Output, Pace, Replica, SyncEngine, Wish,
-        message::Request,
-    },
+    Book, Event, Input, LookupTerms, Moment, Output, Pace, Replica, SyncEngine, Wish, limits::*,
+    message::Request,
 };
 
 fn want(town: &mut Town, at: usize, page: Id, name: Name) {
@@ -304,13 +302,13 @@ fn misnamed_pages_and_demonstrations_are_refused() {
         town.houses[0].lie = page.page().is_demonstration().then(|| {
             let genesis = page.page().genesis().encode();
             let standing =
-                crate::sync::message::Standing { page: id, height: 0, seal: id, open: Id::ZERO };
+                crate::message::Standing { page: id, height: 0, seal: id, open: Id::ZERO };
             let lie: Lie = Box::new(move |request, answer| match request {
                 Request::Standings(_) | Request::MaskedStandings(_) => {
-                    Some(crate::page::codec::encode(&vec![standing]))
+                    Some(djdns_page::codec::encode(&vec![standing]))
                 }
                 Request::Genesis(_) => {
-                    Some(crate::sync::message::write_items([genesis.clone()], usize::MAX))
+                    Some(crate::message::write_items([genesis.clone()], usize::MAX))
                 }
                 _ => Some(answer),
             });
@@ -448,7 +446,7 @@ fn forged_beacons_are_the_fault_of_their_sender() {
             let mut forged = beacon(2).bytes().to_vec();
             let last = forged.len() - 1;
             forged[last] ^= 1;
-            Some(crate::sync::message::write_items([forged], usize::MAX))
+            Some(crate::message::write_items([forged], usize::MAX))
         }
         _ => Some(answer),
     }));
@@ -466,14 +464,14 @@ fn a_wrong_clock_is_reported_once() {
         let mut town = Town::new(1, 30);
         for (n, off) in off.iter().enumerate() {
             let peer = node_key(n + 1).public();
-            let hello = crate::sync::message::Hello {
+            let hello = crate::message::Hello {
                 version: 1,
                 program: "x".to_owned(),
                 time: BEGIN + off,
                 beacon: vec![],
-                seen_as: crate::sync::message::Address::of(address(0)),
+                seen_as: crate::message::Address::of(address(0)),
             };
-            let notice = crate::sync::message::Notice::Hello(hello).encode();
+            let notice = crate::message::Notice::Hello(hello).encode();
             town.houses.truncate(1);
             let now = Moment { unix: BEGIN, ticks: 1000 };
             let house = &mut town.houses[0];
@@ -535,9 +533,9 @@ fn few_of_many_unverified_beacons_are_tried() {
     for n in 0..2000_u32 {
         let mut seed = [7; 32];
         seed[..4].copy_from_slice(&n.to_be_bytes());
-        let key = crate::key::SecretKey::from_seed(&seed);
-        let beacon = crate::beacon::Beacon::sign(&key, &victim, BEGIN + 86_400).unwrap();
-        town.input(0, Input::Found { beacon, how: crate::sync::How::Lan });
+        let key = djdns_base::key::SecretKey::from_seed(&seed);
+        let beacon = djdns_beacon::Beacon::sign(&key, &victim, BEGIN + 86_400).unwrap();
+        town.input(0, Input::Found { beacon, how: crate::How::Lan });
         town.run(10);
         tried = town.tried;
     }

@@ -2,6 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::{Beacon, web_address::WebAddress};
+use djdns_governance::{
+    Governance,
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{entry::Rdata, name::Name};
+
 use super::{
     people::{host, page, person},
     places::{MINUTE, called, remote},
@@ -9,22 +18,11 @@ use super::{
     turnover::{Lone, closed},
 };
 use crate::{
-    beacon::{Beacon, web_address::WebAddress},
-    governance::{
-        Governance,
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::PublicKey,
+    How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
+    dialling::Referral,
+    introduction::STREAM_PORT,
     limits::*,
-    page::{entry::Rdata, name::Name},
-    sync::{
-        How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
-        dialling::Referral,
-        introduction::STREAM_PORT,
-        message::{Follow, Notice, Standing},
-    },
+    message::{Follow, Notice, Standing},
 };
 
 impl Lone {

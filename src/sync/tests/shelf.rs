@@ -7,28 +7,29 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, SecretKey},
+};
+use djdns_beacon::{Beacon, BeaconCache, beacons_of};
+use djdns_governance::{
+    Governance, Refusal,
+    attest::Attestation,
+    attestations::Attestations,
+    chain::certificate_chain::CertificateChain,
+    forks::Forks,
+    seal::SealRecord,
+    sealing::SealRefusal,
+    snapshot::{Snapshot, Window},
+    statement::Statement,
+};
+use djdns_page::{Head, Page, genesis::Genesis, trie::Trie};
+
 use super::super::{
     FetchedSeal, HistoryRefusal, LocalPage, StashedParts, Verdict, message::PetitionAnswer,
     open_set,
 };
-use crate::{
-    beacon::{Beacon, BeaconCache, beacons_of},
-    governance::{
-        Governance, Refusal,
-        attest::Attestation,
-        attestations::Attestations,
-        chain::certificate_chain::CertificateChain,
-        forks::Forks,
-        seal::SealRecord,
-        sealing::SealRefusal,
-        snapshot::{Snapshot, Window},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    key::{PublicKey, SecretKey},
-    page::{Head, Page, genesis::Genesis, trie::Trie},
-    sync::Replica,
-};
+use crate::Replica;
 
 pub(crate) struct Shelf {
     me: PublicKey,

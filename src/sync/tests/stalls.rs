@@ -1,7 +1,9 @@
 //! Which peers' word counts when nothing arrives (N3).
 
+use djdns_governance::Governance;
+
 use super::{people::*, town::*};
-use crate::{governance::Governance, limits::SYNC_STALL_TIMEOUT, sync::Input};
+use crate::{Input, limits::SYNC_STALL_TIMEOUT};
 
 const HOST: usize = 0;
 const MAILBOX: usize = 1;

@@ -2,17 +2,15 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, attest::Attestation, statement::Statement};
 use proptest::prelude::*;
 
 use super::{people::*, town::*};
 use crate::{
-    governance::{Governance, attest::Attestation, statement::Statement},
-    id::Id,
+    Event, Input, Moment, Pace, Replica, Wish,
     limits::{ASKS_PER_PEER_MAX, NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL},
-    sync::{
-        Event, Input, Moment, Pace, Replica, Wish,
-        message::{Follow, Notice, Standing},
-    },
+    message::{Follow, Notice, Standing},
 };
 
 /// A town whose houses all hold the page.
@@ -225,7 +223,7 @@ fn peers_that_do_not_follow_get_no_news() {
 fn is_in(town: &Town, at: usize, page: &Governance, owner_text: &str) -> bool {
     let page = town.houses[at].shelf.page(&page.page().id());
     page.proposals().any(|proposal| {
-        proposal.register() == crate::governance::operation::Register::Entry(owner(owner_text))
+        proposal.register() == djdns_governance::operation::Register::Entry(owner(owner_text))
     })
 }
 

@@ -1,15 +1,13 @@
 //! What a node tells peers that do not know its pages (N21).
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::codec;
+
 use super::{people::*, town::*, turnover::Lone};
 use crate::{
-    id::Id,
-    key::PublicKey,
+    Event, Input, LookupTerms, Output, answer,
     limits::TELL_AGAIN,
-    page::codec,
-    sync::{
-        Event, Input, LookupTerms, Output, answer,
-        message::{Follow, Notice, Request, Standing},
-    },
+    message::{Follow, Notice, Request, Standing},
 };
 
 /// The messages for one peer.

@@ -5,6 +5,10 @@ use std::{
     net::SocketAddr,
 };
 
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_beacon::Beacon;
+use djdns_page::{codec, name::Name};
+
 use super::{
     super::{
         AskFailed, AskId, Event, Input, Moment, Output, SharedPeerData, answer,
@@ -13,15 +17,9 @@ use super::{
     shelf::Shelf,
 };
 use crate::{
-    beacon::Beacon,
-    id::Id,
-    key::SecretKey,
-    page::{codec, name::Name},
-    sync::{
-        LookupTerms, SourceReport, SyncEngine,
-        ladder::{LadderRequest, decode_underlying_request},
-        page_rate::wire_bytes_with_overhead,
-    },
+    LookupTerms, SourceReport, SyncEngine,
+    ladder::{LadderRequest, decode_underlying_request},
+    page_rate::wire_bytes_with_overhead,
 };
 
 /// Replaces the answer of a liar; `None`: it does not answer.
@@ -144,7 +142,7 @@ impl Town {
         self.queue.insert((self.ticks + delay, self.serial), delivery);
     }
 
-    fn who(&self, key: &crate::key::PublicKey) -> usize {
+    fn who(&self, key: &djdns_base::key::PublicKey) -> usize {
         self.houses.iter().position(|house| house.key.public() == *key).unwrap()
     }
 
@@ -306,9 +304,8 @@ impl Town {
                 };
                 if let Request::Statements(named) = &read {
                     let items = super::liars::items(&read, &given);
-                    let ids = items
-                        .iter()
-                        .filter_map(|item| crate::sync::delta_codec::statement_id(item));
+                    let ids =
+                        items.iter().filter_map(|item| crate::delta_codec::statement_id(item));
                     for id in ids.filter(|id| named.ids.contains(id)) {
                         *self.houses[from].came.entry(id).or_default() += 1;
                     }

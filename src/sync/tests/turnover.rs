@@ -2,14 +2,13 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::key::PublicKey;
+
 use super::{people::*, town::*};
 use crate::{
-    key::PublicKey,
+    How, Input, Moment, Output, Replica,
     limits::*,
-    sync::{
-        How, Input, Moment, Output, Replica,
-        message::{Follow, News, Notice, Standing},
-    },
+    message::{Follow, News, Notice, Standing},
 };
 
 /// A node whose peers are not simulated.

@@ -2,6 +2,16 @@
 
 use std::fmt;
 
+use djdns_base::util::plural::{format_count, format_percent, size};
+use djdns_page::{
+    change::ChangeKind,
+    entry::{RecordSet, RecordSets, rdata_for_type},
+    name::Owner,
+    rdata,
+    rdata::{Album, Style, Track},
+    record::RecordType,
+};
+
 use crate::{
     api::{
         change::{ChangeDiff, DiffLine, EntryChange, FileChanges, SiteChange, SiteExternalHosts},
@@ -11,18 +21,10 @@ use crate::{
         api::SiteError,
         hosts::{ExternalHosts, ListExcerpt},
     },
-    page::{
-        change::ChangeKind,
-        entry::{RecordSet, RecordSets, rdata_for_type},
-        name::Owner,
-        rdata::{self, Album, Style, Track},
-        record::RecordType,
-    },
     text::{
         shell_word::{quote_page_name, shell_quote},
         truncate_with_length,
     },
-    util::plural::{format_count, format_percent, size},
 };
 
 /// Lines of a diff, and characters of each (choice: a large entry must keep a list readable and a
@@ -285,12 +287,11 @@ pub(crate) fn list_changed_files(changes: &FileChanges) -> Vec<DiffLine> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::{entry::RecordSets, name::Name};
+
     use super::*;
-    use crate::{
-        api::change::PageContext,
-        id::Id,
-        page::{entry::RecordSets, name::Name},
-    };
+    use crate::api::change::PageContext;
 
     fn diff(before: &[(RecordType, &[u8])], after: &[(RecordType, &[u8])]) -> ChangeDiff {
         let page = Name::parse("club.").unwrap();

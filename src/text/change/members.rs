@@ -1,19 +1,19 @@
 //! Describes a batch that admits or removes many people as one change.
 
+use djdns_base::{key::PublicKey, util::plural::singular_or_plural};
+use djdns_governance::operation::RosterChange;
+use djdns_page::name::Owner;
+
 use super::{domain_name_part, roster::add_forecast_notes};
 use crate::{
     api::{
         change::{ActiveRemovedMembers, ChangeDetails, OperationEffect},
         sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
-    governance::operation::RosterChange,
-    key::PublicKey,
-    page::name::Owner,
     text::{
         grants, member_batch, seats,
         sentence::{format_number, words},
     },
-    util::plural::singular_or_plural,
 };
 
 /// The most people that the sentence itself names (choice: one line). More people are listed below it.

@@ -1,5 +1,7 @@
 //! Explains to authors why a proposal has failed, or needs more than they expect.
 
+use djdns_base::util::plural::singular_or_plural;
+
 use super::describe;
 use crate::{
     api::{
@@ -7,7 +9,6 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
     },
     text::{sentence::words, shell_word::quote_page_name},
-    util::plural::singular_or_plural,
 };
 
 /// The sentences about a setback: first what happened, then why. Who has voted is left to the [`build_review`].

@@ -2,26 +2,29 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    key::PublicKey,
+    time::lasted,
+    util::{
+        collect::CollectTree as _,
+        plural::{format_percent, singular_or_plural, size},
+    },
+};
+use djdns_page::{
+    entry::RecordSets,
+    name::Owner,
+    rdata::{AgentEntry, ServiceRecord, SiteRecord},
+    record::{PageLink, RecordType},
+};
+
 use super::{diff::format_rdata, display_domain_ascii, domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::{EntryChange, EntryEffect, PageContext},
         sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
-    key::PublicKey,
     limits::REVIEW_VALUES_MAX,
-    page::{
-        entry::RecordSets,
-        name::Owner,
-        rdata::{AgentEntry, ServiceRecord, SiteRecord},
-        record::{PageLink, RecordType},
-    },
     text::sentence::{format_number, format_number_with_noun, words},
-    time::lasted,
-    util::{
-        collect::CollectTree as _,
-        plural::{format_percent, singular_or_plural, size},
-    },
 };
 
 /// A new record that is cached for longer than this many seconds gets a note (choice: a day is the longest common TTL).

@@ -1,13 +1,14 @@
 //! Describes a removal and a new name with the same records as a rename.
 
+use djdns_governance::owners::owned_name_for_record;
+use djdns_page::entry::RecordSets;
+
 use super::{domain_name_part, records};
 use crate::{
     api::{
         change::{EntryChange, OperationEffect, PageContext},
         sentence::{ChangeDescription, Clause},
     },
-    governance::owners::owned_name_for_record,
-    page::entry::RecordSets,
     text::sentence::words,
 };
 

@@ -1,23 +1,23 @@
 //! Describes who asked for a change, and changes of the owners of names (G13, G15).
 
+use djdns_base::{key::PublicKey, util::plural::singular_or_plural};
+use djdns_governance::{
+    corrections::REPLACED_REASON,
+    owners::{OwnerRecord, owned_name_for_record},
+};
+use djdns_page::{entry::RecordSets, name::Name};
+
 use super::{domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::{CitedRequests, EntryChange, RequestObjection, RequestOrigin},
         sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
     },
-    governance::{
-        corrections::REPLACED_REASON,
-        owners::{OwnerRecord, owned_name_for_record},
-    },
-    key::PublicKey,
     limits::REVIEW_VALUES_MAX,
-    page::{entry::RecordSets, name::Name},
     text::{
         request::zone_sender_note,
         sentence::{format_number_with_noun, words},
     },
-    util::plural::singular_or_plural,
 };
 
 /// Adds a note for each request, and for the votes by rule.

@@ -1,5 +1,12 @@
 //! Describes changes of participants, rules and links, and what they do to the number of votes that changes need (G4).
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    util::plural::format_percent,
+};
+use djdns_governance::operation::{RosterChange, SetLink};
+use djdns_page::{genesis::Parameters, name::Owner};
+
 use super::{
     abbreviate_key, domain_name_part,
     records::{format_exact_duration, warn_of_link},
@@ -12,15 +19,10 @@ use crate::{
         },
         sentence::{ChangeDescription, Clause, RichText, SentencePart},
     },
-    governance::operation::{RosterChange, SetLink},
-    key::PublicKey,
-    key::RawKey,
-    page::{genesis::Parameters, name::Owner},
     text::{
         grants,
         sentence::{format_number, format_number_with_noun, words},
     },
-    util::plural::format_percent,
 };
 
 pub(super) fn describe_link_change(page: &PageContext, link: &SetLink) -> ChangeDescription {

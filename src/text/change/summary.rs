@@ -2,12 +2,13 @@
 
 use std::fmt;
 
-use crate::{
-    api::change::OperationSubject,
-    governance::operation::RosterChange,
+use djdns_base::{
     key::{PublicKey, RawKey},
-    text::people::DisplayNames,
+    util::people::DisplayNames,
 };
+use djdns_governance::operation::RosterChange;
+
+use crate::api::change::OperationSubject;
 
 impl OperationSubject {
     /// The summary with the names of people. The audit log hashes the summary without names, so the words must not change.

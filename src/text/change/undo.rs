@@ -1,16 +1,20 @@
 //! Names the command that undoes a change of a link, of participants or of rules.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::people::DisplayNames,
+};
+use djdns_governance::operation::RosterChange;
+use djdns_page::genesis::Parameters;
+
 use crate::{
     api::{
         change::OperationSubject,
         effect::{AppliedChanges, IrreversibleReason, PreviousValues},
         error::proposal::ProposalError,
     },
-    governance::operation::RosterChange,
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::genesis::Parameters,
-    text::{people::DisplayNames, shell_word::shell_quote},
+    text::shell_word::shell_quote,
 };
 
 impl AppliedChanges {
@@ -95,12 +99,11 @@ fn format_undo_command(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+    use djdns_governance::operation::Power;
+    use djdns_page::name::{Name, Owner};
+
     use super::*;
-    use crate::{
-        governance::operation::Power,
-        key::SecretKey,
-        page::name::{Name, Owner},
-    };
 
     #[test]
     fn other_changes_name_the_command_that_undoes_them() {

@@ -1,19 +1,22 @@
 //! Names the work of other people that a proposal undoes.
 
+use djdns_base::{
+    key::PublicKey,
+    util::{plural::singular_or_plural, sort::CompactSort as _},
+};
+use djdns_page::name::Name;
+
 use super::{domain_name_part, quote_user_text};
 use crate::{
     api::{
         change::UndoneWork,
         sentence::{RichText, SentencePart},
     },
-    key::PublicKey,
     limits::{REVIEW_PEOPLE_MAX, REVIEW_VALUES_MAX},
-    page::name::Name,
     text::{
         sentence::{format_number_with_noun, words},
         shell_word::quote_page_name,
     },
-    util::{plural::singular_or_plural, sort::CompactSort as _},
 };
 
 /// The people that the first line of a warning names (choice: the line stays short).

@@ -2,6 +2,10 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::plural::{format_count, format_percent};
+use djdns_governance::founding::FRIENDS_MAX;
+use djdns_page::{entry::EntryRefusal, name::Name};
+
 use crate::{
     api::{
         error::action::{ActionError, ExhaustedSlots, FinalityEstimate, SlotIncreaseProposal},
@@ -10,13 +14,8 @@ use crate::{
         proposal::ProposalState,
         report::peers::PEERS_OFF_MESSAGE,
     },
-    governance::founding::FRIENDS_MAX,
-    page::{entry::EntryRefusal, name::Name},
-    text::{
-        self,
-        shell_word::{quote_full_name, quote_page_name, shell_quote},
-    },
-    util::plural::{format_count, format_percent},
+    text,
+    text::shell_word::{quote_full_name, quote_page_name, shell_quote},
 };
 
 /// How other processes name the holder of a lock.

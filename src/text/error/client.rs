@@ -5,12 +5,13 @@ use std::{
     path::Path,
 };
 
+use djdns_os::systemd;
+
 use crate::{
     api::{
         error::{client::ClientError, daemon::DaemonError},
         files::SERVICE_DATA_DIR,
     },
-    os::systemd,
     text::problem::RESTART_COMMAND,
 };
 

@@ -2,11 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{
-    api::error::daemon::DaemonError,
-    http::{ConsoleRefusal, HandlerPanicError},
-    time::lasted,
-};
+use djdns_base::time::lasted;
+
+use crate::api::error::daemon::DaemonError;
 
 impl Display for DaemonError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -56,22 +54,6 @@ impl Display for DaemonError {
                 write!(f, "no file named `{name}` is lost\n`djdns repair` lists the lost files")
             }
         }
-    }
-}
-
-impl Display for HandlerPanicError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        writeln!(f, "The response could not be created. See `djdns logs` for the cause.")
-    }
-}
-
-impl Display for ConsoleRefusal {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "Only the daemon's account and group may open this console, on the daemon's machine.\n\
-             With such an account, you can also run `djdns open`. /health and /metrics are open to you."
-        )
     }
 }
 

@@ -2,11 +2,12 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::plural::size;
+use djdns_governance::limits::INCREMENTAL_BUNDLE_BYTES_MAX;
+
 use crate::{
     api::error::increment::IncrementError,
-    limits::INCREMENTAL_BUNDLE_BYTES_MAX,
     text::{display_page_name, shell_word::quote_page_name},
-    util::plural::size,
 };
 
 impl Display for IncrementError {

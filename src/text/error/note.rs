@@ -1,14 +1,19 @@
 //! The sentences of [`ActionNote`].
 
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        advice::{Advice, advice},
+        plural::singular_or_plural,
+    },
+};
+
 use crate::{
     api::error::note::{ActionNote, DuplicateApproval, HostingRemedy, NodeOwnership},
-    key::PublicKey,
     text::{
-        advice::{Advice, advice},
         display_domain,
         shell_word::{quote_page_name, shell_quote},
     },
-    util::plural::singular_or_plural,
 };
 
 /// A note as text. `person` returns the reader's name for a key.

@@ -2,22 +2,20 @@
 
 use std::fmt;
 
+use djdns_base::util::people::{DisplayNames, DisplayWithNames, display_unnamed};
+use djdns_governance::owners::{
+    AuthorRelation,
+    direct::OwnerRecordChange,
+    plan::RequestSkipReason,
+    rule::{
+        DATA_BYTES_MAX, ManualReviewReason, OWNER_APPROVALS_MAX, RECORDS_MAX, TOTAL_APPROVALS_MAX,
+    },
+};
+use djdns_page::record::RecordType;
+
 use crate::{
     api::error::owner::{OwnerError, OwnerNote},
-    governance::owners::{
-        AuthorRelation,
-        direct::OwnerRecordChange,
-        plan::RequestSkipReason,
-        rule::{
-            DATA_BYTES_MAX, ManualReviewReason, OWNER_APPROVALS_MAX, RECORDS_MAX,
-            TOTAL_APPROVALS_MAX,
-        },
-    },
-    page::record::RecordType,
-    text::{
-        people::{DisplayNames, DisplayWithNames, display_unnamed},
-        shell_word::{quote_page_name, shell_quote},
-    },
+    text::shell_word::{quote_page_name, shell_quote},
 };
 
 impl fmt::Display for OwnerError {

@@ -2,12 +2,13 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::id::Id;
+
 use crate::{
     api::{
         error::page::{FullCopyReason, PageError},
         report::peers::PEERS_OFF_MESSAGE,
     },
-    id::Id,
     limits::{TREES_MAX, WISHES_MAX},
     text::shell_word::{quote_page_name, shell_quote},
 };

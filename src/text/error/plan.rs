@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use djdns_page::{record::RecordType, relations::NameReference};
+
 use crate::{
     api::error::plan::{PlanError, PlanNote},
-    page::{record::RecordType, relations::NameReference},
     text::{change::full_name, display_domain, shell_word::quote_page_name},
 };
 

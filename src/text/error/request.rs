@@ -2,12 +2,12 @@
 
 use std::fmt;
 
+use djdns_base::{id::Id, util::plural::singular_or_plural};
+use djdns_governance::petition::request::PARTS_MAX;
+
 use crate::{
     api::error::request::{Objector, RequestError, RequestNote},
-    governance::petition::request::PARTS_MAX,
-    id::Id,
     text::{plain_text::sanitize, shell_word::shell_quote},
-    util::plural::singular_or_plural,
 };
 
 /// The participants whose rejections are quoted (choice: a few lines).

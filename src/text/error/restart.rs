@@ -2,11 +2,12 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::plural::join_displayed;
+use djdns_os::systemd;
+
 use crate::{
     api::error::restart::RestartError,
-    os::systemd,
     text::{problem::RESTART_COMMAND, shell_word::shell_quote},
-    util::plural::join_displayed,
 };
 
 impl Display for RestartError {

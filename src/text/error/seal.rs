@@ -2,7 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{api::error::seal::SealError, os::permissions};
+use djdns_os::permissions;
+
+use crate::api::error::seal::SealError;
 
 impl Display for SealError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

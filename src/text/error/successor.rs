@@ -2,14 +2,14 @@
 
 use std::fmt;
 
+use djdns_base::{id::Id, util::plural::format_count};
+
 use crate::{
     api::error::successor::SuccessorError,
-    id::Id,
     text::{
         display_domain,
         shell_word::{quote_page_name, shell_quote},
     },
-    util::plural::format_count,
 };
 
 impl fmt::Display for SuccessorError {

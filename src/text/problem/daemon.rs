@@ -5,6 +5,14 @@ use std::{
     net::SocketAddr,
 };
 
+use djdns_base::util::{
+    advice::{Advice, advice, display_advice},
+    plural::size,
+};
+use djdns_dns::limits::PUBLIC_SUBPAGES_BYTES_MAX;
+use djdns_os::{platform::Platform, port_owner};
+use djdns_page::name::Name;
+
 use crate::{
     api::{
         problem::{
@@ -12,14 +20,7 @@ use crate::{
         },
         upstream::{LeftOut, Reason},
     },
-    limits::PUBLIC_SUBPAGES_BYTES_MAX,
-    os::{platform::Platform, port_owner},
-    page::name::Name,
-    text::{
-        advice::{Advice, advice, display_advice},
-        shell_word::shell_quote,
-    },
-    util::plural::size,
+    text::shell_word::shell_quote,
 };
 
 display_advice!(DaemonProblem);
@@ -355,8 +356,9 @@ const KNOWN_PORT_53_PROGRAMS: [(&str, &str); 7] = [
 
 #[cfg(test)]
 mod tests {
+    use djdns_os::port_owner::Holder;
+
     use super::*;
-    use crate::os::port_owner::Holder;
 
     #[test]
     fn a_start_without_port_53_takes_one_line() {

@@ -1,9 +1,8 @@
 //! The sentences about the network's own resolver.
 
-use crate::{
-    api::problem::home_network::HomeNetworkProblem,
-    text::advice::{Advice, advice},
-};
+use djdns_base::util::advice::{Advice, advice};
+
+use crate::api::problem::home_network::HomeNetworkProblem;
 
 const CONSENT_HINT: &str = "To allow that, set `network-resolver = true` in the configuration, and run `djdns config reload`";
 

@@ -1,9 +1,8 @@
 //! Describes why the user may miss notices.
 
-use crate::{
-    api::problem::notices::{NoticeProblem, NoticeTarget},
-    text::advice::{Advice, advice},
-};
+use djdns_base::util::advice::{Advice, advice};
+
+use crate::api::problem::notices::{NoticeProblem, NoticeTarget};
 
 impl NoticeProblem {
     pub(crate) fn advice(&self) -> Advice {

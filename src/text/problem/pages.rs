@@ -2,16 +2,19 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{
-    api::problem::{FetchProgress, HeldBack, NameProblem, PeerProblem, StaleReason},
-    page::name::Name,
-    text::{
+use djdns_base::{
+    time::lasted,
+    util::{
         advice::{Advice, advice, display_advice},
         people::{DisplayNames, DisplayWithNames, display_unnamed},
-        shell_word::quote_page_name,
+        plural::format_progress_percent,
     },
-    time::lasted,
-    util::plural::format_progress_percent,
+};
+use djdns_page::name::Name;
+
+use crate::{
+    api::problem::{FetchProgress, HeldBack, NameProblem, PeerProblem, StaleReason},
+    text::shell_word::quote_page_name,
 };
 
 pub(super) fn explain_withheld_seal(page: &Name, reason: &HeldBack) -> Advice {
@@ -154,8 +157,10 @@ impl NameProblem {
 mod tests {
     use std::time::Duration;
 
+    use djdns_base::key::SecretKey;
+    use djdns_governance::attestations::Stale;
+
     use super::*;
-    use crate::{governance::attestations::Stale, key::SecretKey};
 
     #[test]
     fn a_lost_peer_is_named_with_its_last_contact() {

@@ -1,15 +1,15 @@
 //! The sentences about problems with connections to other nodes.
 
+use djdns_base::util::{
+    advice::{Advice, advice, display_advice},
+    people::DisplayNames,
+    plural::join_displayed,
+};
+use djdns_os::platform::Platform;
+
 use crate::{
     api::problem::PeerProblem,
-    os::platform::Platform,
-    text::{
-        advice::{Advice, advice, display_advice},
-        display_page_name,
-        people::DisplayNames,
-        shell_word::quote_page_name,
-    },
-    util::plural::join_displayed,
+    text::{display_page_name, shell_word::quote_page_name},
 };
 
 /// How a node gets a key of its own.

@@ -1,18 +1,22 @@
 //! Says that a page has stopped for an unknown reason, and what to try.
 
+use djdns_base::{
+    key::PublicKey,
+    time::lasted,
+    util::{
+        advice::{Advice, advice},
+        people::DisplayNames,
+        plural::{join_displayed, singular_or_plural},
+    },
+};
+use djdns_page::name::Name;
+
 use crate::{
     api::problem::stop::PageStall,
-    key::PublicKey,
-    page::name::Name,
     text::{
-        advice::{Advice, advice},
-        capitalize, display_domain,
-        people::DisplayNames,
-        quorum,
+        capitalize, display_domain, quorum,
         shell_word::{quote_page_name, shell_quote},
     },
-    time::lasted,
-    util::plural::{join_displayed, singular_or_plural},
 };
 
 /// The awaited members that a message names (choice: one line).

@@ -2,14 +2,17 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{
-    api::problem::{LogDamage, MemoryLimit, StorageProblem},
+use djdns_base::{
     id::Id,
-    page::name::Name,
-    store::files::{FileLossKind, FileSpec, LostFile},
-    text::advice::{Advice, advice, display_advice},
-    util::plural::size,
+    util::{
+        advice::{Advice, advice, display_advice},
+        plural::size,
+    },
 };
+use djdns_page::name::Name;
+use djdns_store::files::{FileLossKind, FileSpec, LostFile};
+
+use crate::api::problem::{LogDamage, MemoryLimit, StorageProblem};
 
 display_advice!(StorageProblem);
 

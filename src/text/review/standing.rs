@@ -4,6 +4,19 @@
 
 use std::time::Duration;
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Timestamp, lasted, left},
+    util::{
+        advice::Advice,
+        people::DisplayNames,
+        plural::{format_count, join_displayed, singular_or_plural},
+    },
+};
+use djdns_governance::ballot::Choice;
+use djdns_page::name::Name;
+
 use crate::{
     api::{
         change::ChangeTense,
@@ -15,19 +28,11 @@ use crate::{
         sentence::{ChangeReview, RichText, SentencePart},
         vote::VoteCaution,
     },
-    governance::ballot::Choice,
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
     text::{
-        advice::Advice,
         display_domain,
-        people::DisplayNames,
         sentence::{ReaderContext, words},
         shell_word::{quote_page_name, shell_quote},
     },
-    time::{Timestamp, lasted, left},
-    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 
 /// The state of a proposal, as the words after its id.
@@ -357,11 +362,10 @@ fn format_participants(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::{
-        api::{quorum::QuorumShortfall, shares::PowerShares},
-        key::SecretKey,
-    };
+    use crate::api::{quorum::QuorumShortfall, shares::PowerShares};
 
     #[test]
     fn an_obstacle_has_names_and_no_raw_power() {
@@ -381,7 +385,7 @@ mod tests {
             newcomers: 0,
             can_remove_lost: false,
         };
-        let advice = describe_obstacle(&stuck, people.reader());
+        let advice = describe_obstacle(&stuck, ReaderContext::new(&people));
         assert_eq!(
             advice.fact,
             "changes of ourclub cannot become final until the machines of members with 70 % of the votes can sign"

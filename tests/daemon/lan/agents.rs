@@ -10,10 +10,10 @@ use std::{
 use djdns::testing::{
     clock,
     features::agents::exchange::{Messages, Request, Verdict},
-    key::{PublicKey, SecretKey},
-    network::{ConnectionHandler, Misbehaviour, Network, Options, Peer},
-    page::{codec, entry::Rdata},
 };
+use djdns_base::key::{PublicKey, SecretKey};
+use djdns_network::{ConnectionHandler, Misbehaviour, Network, Options, Peer};
+use djdns_page::{codec, entry::Rdata};
 
 use super::node::{Node, wait_for};
 use crate::support::{
@@ -83,6 +83,7 @@ impl Cheat {
                     key,
                     listen,
                     sockets: Vec::new(),
+                    features: &[],
                     ticks: clock::ticks,
                     bounds: Default::default(),
                 },

@@ -2,7 +2,8 @@
 
 use std::{fs, path::PathBuf, thread};
 
-use djdns::testing::{clock, id::Id};
+use djdns::testing::clock;
+use djdns_base::id::Id;
 
 use super::node::{Node, PATIENCE};
 use crate::support::{lan::Lan, random::Random};

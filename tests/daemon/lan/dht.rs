@@ -1,18 +1,17 @@
 //! Nodes of different networks find each other by a DHT that the test starts (D3, D4).
 
+use djdns::testing::clock;
+use djdns_base::{id::Id, key::SecretKey, time::MonotonicClock};
+use djdns_beacon::{Short, limits::BEACON_PHASES};
+use djdns_discovery::{
+    dht::{Dht, DhtRole, topic::Topic},
+    limits::DHT_SLOT,
+};
+
 use super::node::Node;
 use crate::support::{
     homes::{Internet, Router},
     lan::Machine,
-};
-use djdns::testing::{
-    beacon::Short,
-    clock,
-    discovery::dht::{Dht, DhtRole, topic::Topic},
-    id::Id,
-    key::SecretKey,
-    limits::{BEACON_PHASES, DHT_SLOT},
-    time::MonotonicClock,
 };
 
 const PORT: u16 = 6881;

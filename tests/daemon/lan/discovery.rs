@@ -13,6 +13,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use djdns::testing::{clock, limits::LAN_BROADCAST_PORT};
+use djdns_base::key::SecretKey;
+use djdns_beacon::Beacon;
+use djdns_discovery::{Discovery, Options, Packet, Sighting, own_addresses};
+use djdns_os::interfaces::NetworkChanges;
+use djdns_sync::How;
 use hickory_proto::{
     op::{Message, MessageType, OpCode},
     rr::{
@@ -24,15 +30,6 @@ use socket2::{Domain, Socket, Type};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use crate::support::lan::{Lan, Machine};
-use djdns::testing::{
-    beacon::Beacon,
-    clock,
-    discovery::{Discovery, Options, Packet, Sighting, own_addresses},
-    key::SecretKey,
-    limits::LAN_BROADCAST_PORT,
-    os::interfaces::NetworkChanges,
-    sync::How,
-};
 
 const PORT: u16 = 31415;
 /// The longest that nodes may take to find each other (choice: the machine may be busy).
@@ -113,7 +110,7 @@ fn start(
     beacon: Beacon,
     how: How,
     found: Sender<Sighting>,
-) -> (Discovery, Vec<djdns::testing::discovery::DiscoveryError>) {
+) -> (Discovery, Vec<djdns_discovery::DiscoveryError>) {
     let options = Options {
         seed: beacon.expires(),
         beacon,

@@ -2,6 +2,8 @@
 
 use std::{cell::Cell, net::SocketAddr, time::Duration};
 
+use djdns::testing::clock;
+use djdns_beacon::Code;
 use rustix::process::Signal;
 
 use super::node::{Node, PATIENCE, PORT};
@@ -11,7 +13,6 @@ use crate::support::{
     lan::Lan,
     miniupnpd::{Miniupnpd, Offer},
 };
-use djdns::testing::{beacon::Code, clock};
 
 const MAPPING: &str = "lan = false\ndht = \"off\"";
 const NO_MAPPING: &str = "lan = false\ndht = \"off\"\nport-mapping = false";

@@ -2,17 +2,15 @@
 
 use std::{fs, time::Duration};
 
+use djdns::testing::{clock, limits::SEAL_HEARING};
+use djdns_governance::rounds::messages::RoundMessages;
+use djdns_page::{codec, entry::Rdata};
+
 use super::{
     firewall,
     node::{Node, PORT, contacts, share_page, share_page_named, wait_for},
 };
 use crate::support::{lan::Lan, random::Random};
-use djdns::testing::{
-    clock,
-    governance::rounds::messages::RoundMessages,
-    limits::SEAL_HEARING,
-    page::{codec, entry::Rdata},
-};
 
 const PEOPLE: [&str; 4] = ["demo:alice", "demo:bob", "demo:carol", "demo:dave"];
 

@@ -2,12 +2,9 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use djdns::testing::{
-    id::Id,
-    key::PublicKey,
-    limits::PEERS_MAX,
-    network::{ConnectionHandler, Misbehaviour, Network, Options, Peer},
-};
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_network::{ConnectionHandler, Misbehaviour, Network, Options, Peer};
+use djdns_sync::limits::PEERS_MAX;
 
 use super::*;
 
@@ -36,6 +33,7 @@ async fn stranger(n: usize, to: SocketAddr) -> Network {
         key,
         listen: vec!["127.0.0.1:0".parse().unwrap()],
         sockets: Vec::new(),
+        features: &[],
         ticks: clock::ticks,
         bounds: Default::default(),
     };

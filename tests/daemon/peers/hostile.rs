@@ -3,32 +3,37 @@
 
 use std::thread::JoinHandle;
 
+use attacks::Target;
 use djdns::testing::{
     control::calls::{ImportStagedPage, StagePage},
     demo,
-    id::Id,
-    limits::{
-        ANSWER_BYTES_MAX, DUE_MAX, DUE_PER_PEER_MAX, JOBS_NOTICES_BYTES_MAX,
-        NETWORK_ANSWERS_BYTES_PER_PEER, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_TAKEN_BYTES,
-        NETWORK_REQUEST_BYTES_MAX, NETWORK_STREAMS_MAX, NETWORK_WINDOW_BYTES,
-        NETWORK_WORKED_ON_PER_PEER_MAX, PIECE_BYTES_MAX,
-    },
-    page::{
-        Page,
-        entry::{Rdata, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-        trie::Path as TriePath,
-    },
-    sync::message::Part,
+    limits::JOBS_NOTICES_BYTES_MAX,
+};
+use djdns_base::id::Id;
+use djdns_governance::limits::DUE_PER_PEER_MAX;
+use djdns_network::limits::{
+    NETWORK_ANSWERS_BYTES_PER_PEER, NETWORK_NOTICES_QUEUED_BYTES, NETWORK_NOTICES_TAKEN_BYTES,
+    NETWORK_REQUEST_BYTES_MAX, NETWORK_STREAMS_MAX, NETWORK_WINDOW_BYTES,
+    NETWORK_WORKED_ON_PER_PEER_MAX,
+};
+use djdns_page::{
+    Page,
+    entry::{Rdata, RecordSets},
+    genesis::{Parameters, RawGenesis},
+    limits::PIECE_BYTES_MAX,
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
+    trie::Path as TriePath,
+};
+use djdns_sync::{
+    limits::{ANSWER_BYTES_MAX, DUE_MAX},
+    message::Part,
 };
 use tokio::sync::oneshot;
 
 use super::*;
 use crate::support::{daemon::call, people};
-use attacks::Target;
 
 mod attacks;
 
@@ -90,7 +95,7 @@ impl Drop for Siege {
 }
 
 /// A page of two participants with a seal every second, and 6 MB of text.
-fn large_page() -> (Page, djdns::testing::page::RawPage) {
+fn large_page() -> (Page, djdns_page::RawPage) {
     let name = Name::parse("club").unwrap();
     let roster = roster_rows(["alice", "bob"].map(|who| (demo::key(who).unwrap().public(), 1)));
     let parameters = Parameters { seal_interval: 1, ..Parameters::default() };

@@ -1,6 +1,6 @@
 //! Light copies between two daemons (N12).
 
-use djdns::testing::key::PublicKey;
+use djdns_base::key::PublicKey;
 
 use super::{Node, ZONE};
 

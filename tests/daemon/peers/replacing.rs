@@ -7,11 +7,13 @@ use std::{
     process::Stdio,
 };
 
+use djdns::testing::control::calls::CreateInvitation;
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Node, ZONE};
 use crate::daemon::commands::{command, terminal};
-use djdns::testing::{control::calls::CreateInvitation, id::Id, page::name::Name};
 
 /// The address of `www` in the page in use, and in the new page.
 const OLD: &str = "192.0.2.80";

@@ -5,16 +5,16 @@ use std::{
     time::Duration,
 };
 
+use djdns::testing::{
+    clock,
+    control::calls::{ReadLog, ReadStats},
+};
+use djdns_dns::transfer::{Algorithm, Key, tsig};
+use djdns_page::name::Name;
 use rustix::process::Signal;
 
 use super::primary::{PATIENCE, SECRET, axfr, count, key, messages, signed};
 use crate::support::daemon::{Daemon, Home, program};
-use djdns::testing::{
-    clock,
-    control::calls::{ReadLog, ReadStats},
-    dns::transfer::{Algorithm, Key, tsig},
-    page::name::Name,
-};
 
 /// A daemon that notifies this secondary of its pages.
 fn start(home: &Home, mirror: &UdpSocket) -> (Daemon, std::path::PathBuf) {

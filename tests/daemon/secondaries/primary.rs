@@ -9,21 +9,20 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-
-use djdns::testing::{
-    clock,
-    dns::{
-        Listeners, RunningListeners, Service, View,
-        transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
-    },
-    id::Id,
-    page::{
-        entry::{Entry, RecordSets},
-        entry_key,
-        name::{Name, Owner},
-        record::RecordType,
-        trie::Trie,
-    },
+use djdns::testing::clock;
+use djdns_base::id::Id;
+use djdns_dns::{
+    listeners::{Listeners, RunningListeners},
+    service::Service,
+    transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
+    view::View,
+};
+use djdns_page::{
+    entry::{Entry, RecordSets},
+    entry_key,
+    name::{Name, Owner},
+    record::RecordType,
+    trie::Trie,
 };
 
 pub const SECRET: [u8; 32] = [5; 32];

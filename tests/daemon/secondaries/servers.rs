@@ -8,22 +8,21 @@ use std::{
     time::Duration,
 };
 
+use djdns::testing::clock;
+use djdns_base::id::Id;
+use djdns_dns::{
+    answer::Rcode,
+    transfer::{Notifier, NotifyOutcome},
+};
+use djdns_page::{
+    name::Name,
+    record::{PageLink, RecordType},
+};
+
 use super::primary::{PATIENCE, Primary, Rows, SECRET, key};
 use crate::support::{
     message::{Client, read},
     tools::Server,
-};
-use djdns::testing::{
-    clock,
-    dns::{
-        Rcode,
-        transfer::{Notifier, NotifyOutcome},
-    },
-    id::Id,
-    page::{
-        name::Name,
-        record::{PageLink, RecordType},
-    },
 };
 
 const ZONE_WIRE: &[u8] = b"\x04diff\x05peers\0";

@@ -1,6 +1,8 @@
 //! A secondary that stops reading is disconnected and delays no other one. Requests behind a transfer are
 //! answered.
 
+use djdns::testing::clock;
+use djdns_page::{name::Name, record::RecordType};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpSocket, TcpStream},
@@ -8,10 +10,6 @@ use tokio::{
 };
 
 use super::primary::{PATIENCE, Primary, Rows, axfr, key, signed};
-use djdns::testing::{
-    clock,
-    page::{name::Name, record::RecordType},
-};
 
 /// More names than the socket buffers hold.
 const NAMES: usize = 600;
@@ -31,7 +29,7 @@ async fn a_secondary_that_does_not_read_is_disconnected() {
     let framed = [&(request.len() as u16).to_be_bytes()[..], &request].concat();
     stream.write_all(&framed).await.expect("it reads");
     // Virtual time jumps when nothing else can happen: past the deadline for a reader.
-    tokio::time::sleep(3 * djdns::testing::limits::DNS_TCP_MESSAGE).await;
+    tokio::time::sleep(3 * djdns_dns::limits::DNS_TCP_MESSAGE).await;
     let mut taken = Vec::new();
     let _ = stream.read_to_end(&mut taken).await;
     assert!(taken.len() < NAMES * LONG, "it was closed before its end");

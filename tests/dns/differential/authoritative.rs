@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use djdns::testing::page::name::Name;
+use djdns_page::name::Name;
 
 use super::{
     asking::ask_all,

@@ -6,7 +6,8 @@
 
 use std::{fmt::Write, fs, path::Path};
 
-use djdns::testing::{clock, page::name::Name};
+use djdns::testing::clock;
+use djdns_page::name::Name;
 
 use super::{
     asking::ask_all,

@@ -1,7 +1,7 @@
 //! Random questions about a zone: for existing names, similar ones, and names above and below them; for
 //! existing types and missing ones.
 
-use djdns::testing::page::{name::Name, zonefile};
+use djdns_page::{name::Name, zonefile};
 
 use crate::support::random::Random;
 

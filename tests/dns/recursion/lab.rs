@@ -9,15 +9,17 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{
-    clock,
-    dns::{
-        Client, Forward, Service, Transport, Upstreams, View,
-        forward::{Ambient, Rules},
-        query_name::QueryName,
-    },
-    page::record::RecordType,
+use djdns::testing::{clock, random};
+use djdns_dns::{
+    forward::{Ambient, Forward, Rules},
+    options::Client,
+    query_name::QueryName,
+    service::Service,
+    upstream::Upstreams,
+    view::View,
+    wire::Transport,
 };
+use djdns_page::record::RecordType;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, UdpSocket},
@@ -27,7 +29,6 @@ use crate::{
     dns::{fixtures, forward::question, replay},
     support::lan::Lan,
 };
-use djdns::testing::random;
 
 pub const UPSTREAM: &str = "10.0.0.53";
 pub const CLIENT: Client = Client {

@@ -2,15 +2,15 @@
 
 use std::{fs, process::Command};
 
-use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
-
-use super::{Entries, canonical, check_round_trip, export, random_entries, read_sample, samples};
-use crate::support::tools::tool;
-use djdns::testing::page::{
+use djdns_page::{
     entry::RecordSets,
     name::{Name, Owner},
     record::RecordType,
 };
+use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
+
+use super::{Entries, canonical, check_round_trip, export, random_entries, read_sample, samples};
+use crate::support::tools::tool;
 
 /// Knot's and BIND's checkers accept the page's export.
 fn check_accepted(page: &Name, entries: &Entries) {

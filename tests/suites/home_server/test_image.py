@@ -29,7 +29,7 @@ def pack_image():
 
     names = packer["image"].__globals__
     names["archive"] = lambda files: packer["archive"]({**files, **extra} if "usr/bin/djdns" in files else files)
-    version = tomllib.loads((ROOT / "Cargo.toml").read_text())["package"]["version"]
+    version = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
     return packer["image"](version, ROOT / "LICENSE", [("x86_64", DJDNS)])
 
 

@@ -1,5 +1,6 @@
 //! The successors of a page as JSON, for `page successors` and `inbox`.
 
+use djdns_base::time::Timestamp;
 use serde::Serialize;
 
 use crate::{
@@ -8,7 +9,6 @@ use crate::{
         successors::{Succession, Successor, SuccessorComparison, TruncatedList},
     },
     text::successors::diff_records,
-    time::Timestamp,
 };
 
 #[derive(Serialize)]

@@ -2,6 +2,16 @@
 //!
 //! The thief has the old key too. So that key only proposes and requests, and people decide.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::owners::{OwnerRecord, direct, owner_record_name};
+use djdns_page::{
+    codec,
+    name::{Name, Owner},
+};
+
 use super::{
     MachineListing, ROWS_MAX, RetiredKey, SuspectKind,
     review::{OldKeyAudit, TheftAnswers, is_revocable_by_proposal},
@@ -25,14 +35,7 @@ use crate::{
         presence::update_sealing_node,
         propose::{entry::EntryRecordSets, plan::EditPlan},
     },
-    governance::owners::{OwnerRecord, direct, owner_record_name},
     hooks::Features,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    page::{
-        codec,
-        name::{Name, Owner},
-    },
     text::{display_domain, old_key, omissions},
 };
 

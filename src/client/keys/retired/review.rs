@@ -1,5 +1,9 @@
 //! Decides, from the list of grants, what an old key or a stolen machine can still do.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::machines::is_same_name;
+use djdns_page::{codec, name::Name};
+
 use super::{MachineListing, PossiblyStolenItem, ROWS_MAX, RetiredKey, SuspectKind};
 use crate::{
     api::{
@@ -10,10 +14,6 @@ use crate::{
         old_key::OldKeyProblem,
     },
     client::{Client, ClientError, Result, key_prefix, keys::recovery},
-    governance::machines::is_same_name,
-    id::Id,
-    key::PublicKey,
-    page::{codec, name::Name},
     text::{display_domain, plain_text::sanitize, spelling::to_unicode_name},
 };
 
@@ -515,8 +515,9 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
-    use crate::key::SecretKey;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

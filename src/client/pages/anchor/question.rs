@@ -1,5 +1,7 @@
 //! Describes the replacement of one page by another, for the user who has to decide.
 
+use djdns_base::util::{plural::format_count, sort::CompactSort as _};
+
 use super::NewAnchor;
 use crate::{
     api::{
@@ -7,7 +9,6 @@ use crate::{
         report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
     },
     client::signing::KeyNames,
-    util::{plural::format_count, sort::CompactSort as _},
 };
 
 /// Both pages, and which participants of the page in use have signed the new page.

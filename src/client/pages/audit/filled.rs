@@ -8,11 +8,12 @@
 
 use std::collections::HashMap;
 
+use djdns_base::time;
+
 use super::{AuditFormat, strip_row_prefix};
 use crate::{
     api::report::history::{AuditRow, RowKind},
     node::log::replay::Cause,
-    time,
 };
 
 /// The numbers of the file's first and last row, or how the file differs. `None` if no filled hole explains a difference.

@@ -3,6 +3,12 @@
 //! The first presence has to name the delegate's node: a second node could be named only after a seal (S2). The file `loans` in
 //! the key directory has one line for each choice. A line that outlasts the first presence is a loan that has failed.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+};
+use djdns_governance::{limits::BASIS_POINTS, presence::Presence};
+
 use super::SeatLoan;
 use crate::{
     api::{draft::Draft, seats::SeatProblem, user_files::UserFile},
@@ -11,10 +17,6 @@ use crate::{
         user_files::lock::UserFilesLock,
     },
     clock,
-    governance::presence::Presence,
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::BASIS_POINTS,
 };
 
 /// The most choices that are remembered (choice: as many as requests to join).

@@ -2,13 +2,12 @@
 
 use std::{collections::BTreeMap, iter::successors};
 
-use crate::{
-    client::pages::file_format::is_reverse_zone,
-    page::{
-        icann,
-        name::{Name, Owner},
-    },
+use djdns_page::{
+    icann,
+    name::{Name, Owner},
 };
+
+use crate::client::pages::file_format::is_reverse_zone;
 
 /// The endings of a home network's names. The page's name takes their place.
 const LOCAL_SUFFIXES: [&str; 7] =

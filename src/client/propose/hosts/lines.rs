@@ -4,15 +4,14 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use crate::{
-    client::{
-        pages::file_format::{
-            LineKind, NameListFormat, parse_address, parse_dnsmasq_option, strip_comment,
-        },
-        propose::typed,
+use djdns_base::util::text_file;
+use djdns_page::{name::Name, rdata, record::RecordType};
+
+use crate::client::{
+    pages::file_format::{
+        LineKind, NameListFormat, parse_address, parse_dnsmasq_option, strip_comment,
     },
-    page::{name::Name, rdata, record::RecordType},
-    util::text_file,
+    propose::typed,
 };
 
 /// The options that give names too, or that refer to further files.

@@ -1,13 +1,14 @@
 //! Warns an author of the aliases and other records that her change leaves without a target.
 
+use djdns_base::util::{plural::format_count, sort::CompactSort as _};
+use djdns_page::relations::{NameReference, find_references, loses_addresses};
+
 use super::EditPlan;
 use crate::{
     api::error::plan::PlanNote,
     client::{Client, propose::diff::EntryDiff},
     control::calls,
-    page::relations::{NameReference, find_references, loses_addresses},
     text::display_domain,
-    util::{plural::format_count, sort::CompactSort as _},
 };
 
 /// The most references that get a warning of their own (choice: half a screen).

@@ -2,15 +2,14 @@
 
 use std::collections::HashMap;
 
-use super::steps::EntryPlanStep;
-use crate::{
-    client::propose::diff::EntryDiff,
-    page::{
-        name::{Name, Owner},
-        relations::find_targets_in_page,
-    },
-    util::sort::CompactSort as _,
+use djdns_base::util::sort::CompactSort as _;
+use djdns_page::{
+    name::{Name, Owner},
+    relations::find_targets_in_page,
 };
+
+use super::steps::EntryPlanStep;
+use crate::client::propose::diff::EntryDiff;
 
 /// The longest chain of targets that is put in order (choice: resolvers follow about as many aliases).
 const TARGET_CHAIN_MAX: usize = 16;
@@ -100,8 +99,10 @@ fn find_step_dependencies(page: &Name, steps: &[EntryPlanStep]) -> Vec<(usize, u
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+    use djdns_page::zonefile;
+
     use super::*;
-    use crate::{id::Id, page::zonefile};
 
     fn page() -> Name {
         Name::parse("ct").unwrap()

@@ -10,6 +10,21 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, SecretKey},
+    util::plural::format_count,
+};
+use djdns_governance::{
+    ballot::Choice,
+    corrections::{REPLACED_REASON, addition_reason, coauthor_reason, import_reason, is_import},
+    limits::BATCH_ROWS_MAX,
+    operation::{Change, SetEntry, Track},
+    owners::owned_name_for_record,
+    statement::Statement,
+};
+use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::OpenRename};
+
 use super::{
     EditPlan, dead_targets, order, owners, renames,
     steps::{self, EntryPlanStep, NameEdit},
@@ -34,20 +49,6 @@ use crate::{
     },
     control::calls,
     demo,
-    governance::{
-        ballot::Choice,
-        corrections::{
-            REPLACED_REASON, addition_reason, coauthor_reason, import_reason, is_import,
-        },
-        operation::{Change, SetEntry, Track},
-        owners::owned_name_for_record,
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, SecretKey},
-    limits::{BATCH_ROWS_MAX, OPEN_OPERATIONS_MAX},
-    page::{record::RecordType, renaming::open::OpenRename},
-    util::plural::format_count,
 };
 
 /// Changed records that are listed with the result (choice: a screenful; `--dry-run` lists all).

@@ -1,5 +1,7 @@
 //! Keeps an open rename whole. Without its new name it would only delete the old name.
 
+use djdns_page::{name::Owner, renaming::open::OpenRename};
+
 use super::{
     EditPlan,
     steps::{EntryPlanStep, NameEdit},
@@ -7,7 +9,6 @@ use super::{
 use crate::{
     client::{Client, Result},
     control::calls,
-    page::{name::Owner, renaming::open::OpenRename},
 };
 
 /// The author's open rename that has this old or new name.

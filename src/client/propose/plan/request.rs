@@ -10,6 +10,26 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    corrections::REPLACED_REASON,
+    limits::REASON_BYTES_MAX,
+    petition::{
+        edit::Edit,
+        request::{PARTS_MAX, RequestedEntry, is_zone_file_message},
+    },
+};
+use djdns_page::{
+    entry::RecordSet,
+    name::Owner,
+    renaming::open::{ChangeGroup, EntryChange, OpenRename},
+};
+
 use super::{EditFn, EditPlan, steps};
 use crate::{
     api::{
@@ -19,26 +39,9 @@ use crate::{
     },
     client::{
         Client, ClientError, NoteKind, Petition, Result,
-        propose::entry::{self, EntryRecordSets},
+        propose::{entry, entry::EntryRecordSets},
     },
     clock,
-    governance::{
-        corrections::REPLACED_REASON,
-        petition::{
-            edit::Edit,
-            request::{PARTS_MAX, RequestedEntry, is_zone_file_message},
-        },
-    },
-    id::Id,
-    key::PublicKey,
-    limits::REASON_BYTES_MAX,
-    page::{
-        entry::RecordSet,
-        name::Owner,
-        renaming::open::{ChangeGroup, EntryChange, OpenRename},
-    },
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.

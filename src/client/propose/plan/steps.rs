@@ -1,21 +1,19 @@
 //! Applies edits to drafts, and finds the earlier operations that each result replaces.
 
+use djdns_base::id::Id;
+use djdns_page::{
+    delta::{EntryDelta, find_record_set},
+    entry::RecordSet,
+    name::Owner,
+    record::RecordType,
+};
+
 use super::{EditFn, EditPlan};
 use crate::{
     api::plan::EntryDraft,
     client::{
         Client, ErrorKind, Result,
-        propose::{
-            diff::EntryDiff,
-            entry::{self, EntryRecordSets},
-        },
-    },
-    id::Id,
-    page::{
-        delta::{EntryDelta, find_record_set},
-        entry::RecordSet,
-        name::Owner,
-        record::RecordType,
+        propose::{diff::EntryDiff, entry, entry::EntryRecordSets},
     },
 };
 

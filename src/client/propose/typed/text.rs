@@ -8,20 +8,12 @@
 //! only if they have a quote. `request` makes a string of each word, and says so, because readers join strings without
 //! spaces. The console's field for a text has no escapes, unless all of it is in quotes.
 
-use crate::{
-    page::{
-        entry::Rdata,
-        rdata::{self, RdataRefusal},
-        record::RecordType,
-    },
-    text::{
-        advice::{Advice, advice},
-        change::diff::format_rdata,
-        plain_text::sanitize,
-        record_kinds::encode_txt_rdata,
-        shell_word::shell_quote,
-        truncate_with_length,
-    },
+use djdns_base::util::advice::{Advice, advice};
+use djdns_page::{entry::Rdata, rdata, rdata::RdataRefusal, record::RecordType};
+
+use crate::text::{
+    change::diff::format_rdata, plain_text::sanitize, record_kinds::encode_txt_rdata,
+    shell_word::shell_quote, truncate_with_length,
 };
 
 /// The characters of a text that a warning shows (choice: a line).

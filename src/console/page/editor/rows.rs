@@ -1,5 +1,6 @@
 //! The records in the form of a name: the rows of its existing records, and the rows for new records.
 
+use djdns_page::{delta::find_record_set, entry::RecordSet, name::Owner, record::RecordType};
 use maud::{Html, html};
 
 use crate::{
@@ -7,15 +8,13 @@ use crate::{
         FormFields,
         form::FormState,
         markup::{build_url, render_untrusted_text},
-        name_form::{self, ExistingRow, NameInput, RecordRow},
+        name_form,
+        name_form::{ExistingRow, NameInput, RecordRow},
         page::DisplayedPage,
-        ui::{self, Icon, icon},
+        ui,
+        ui::{Icon, icon},
     },
-    page::{delta::find_record_set, entry::RecordSet, name::Owner, record::RecordType},
-    text::{
-        display_domain,
-        record_kinds::{self, RecordFormKind},
-    },
+    text::{display_domain, record_kinds, record_kinds::RecordFormKind},
 };
 
 /// Existing records that have a row (choice: more are edited in a zone file). The other records stay as they are.

@@ -1,16 +1,13 @@
 //! The cache times in the form of a name: one for each type of its records, and one for new types.
 
+use djdns_base::{time::lasted, util::sort::CompactSort as _};
+use djdns_page::{delta::find_record_set, entry::RecordSet, zonefile::TTL_DEFAULT};
 use maud::{Html, html};
 
-use crate::{
-    console::{
-        form::FormState,
-        name_form::{NEW_TTL_FIELD, NameInput, ttl_field},
-        ui,
-    },
-    page::{delta::find_record_set, entry::RecordSet, zonefile::TTL_DEFAULT},
-    time::lasted,
-    util::sort::CompactSort as _,
+use crate::console::{
+    form::FormState,
+    name_form::{NEW_TTL_FIELD, NameInput, ttl_field},
+    ui,
 };
 
 /// The times to live that a form offers, in seconds.

@@ -1,10 +1,14 @@
 //! The action that lends a vote, split by percentages, and with it the seat.
 
+use djdns_base::{key::PublicKey, time, util::plural::format_percent};
+use djdns_governance::limits::BASIS_POINTS;
+
 use crate::{
     client::{
         Client, DelegateOptions, parse, participant,
         seats::{SeatControl, pick_seat_delegate},
-        signing::{self, KeyNames},
+        signing,
+        signing::KeyNames,
     },
     console::{
         build_url,
@@ -13,11 +17,7 @@ use crate::{
             FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
     },
-    key::PublicKey,
-    limits::BASIS_POINTS,
     text::{display_domain, seats},
-    time,
-    util::plural::format_percent,
 };
 
 /// One delegate of the form.

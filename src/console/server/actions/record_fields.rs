@@ -2,6 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::Owner,
+    rdata,
+};
+
 use crate::{
     client::{
         Client, Name, RecordType,
@@ -11,12 +17,7 @@ use crate::{
         },
     },
     console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
-    page::{
-        entry::{Rdata, RecordSet},
-        name::Owner,
-        rdata,
-    },
-    text::record_kinds::{self, RecordFormKind},
+    text::{record_kinds, record_kinds::RecordFormKind},
 };
 
 /// The name in the field `owner`. An empty field means the page itself.

@@ -2,6 +2,14 @@
 //!
 //! Removing the name of a service that this machine shares stops the sharing at once, without waiting for the vote.
 
+use djdns_base::util::plural::format_count;
+use djdns_page::{
+    delta::{EntryDelta, find_record_set, revision::Revision},
+    entry::RecordSet,
+    name::Owner,
+    zonefile::TTL_DEFAULT,
+};
+
 use super::{
     record_fields,
     wanted_records::{self, TypedRecord},
@@ -11,14 +19,12 @@ use crate::{
     client::{
         Client, ClientError, Name, ProposeOptions, RecordType, Risk,
         propose::{
-            batch::format_first_names,
-            plan::EditPlan,
-            revision::{self, RevisionOutcome},
-            typed,
+            batch::format_first_names, plan::EditPlan, revision, revision::RevisionOutcome, typed,
         },
     },
     console::{
-        name_form::{self, NameInput},
+        name_form,
+        name_form::NameInput,
         server::{
             hooks::ServerHooks,
             outcome,
@@ -28,17 +34,11 @@ use crate::{
         },
     },
     hooks::Features,
-    page::{
-        delta::{EntryDelta, find_record_set, revision::Revision},
-        entry::RecordSet,
-        name::Owner,
-        zonefile::TTL_DEFAULT,
-    },
     text::{
         change::{diff::format_rdata, full_name},
-        record_kinds::{self, RecordFormKind},
+        record_kinds,
+        record_kinds::RecordFormKind,
     },
-    util::plural::format_count,
 };
 
 const DAMAGED_FORM: &str = "the form is incomplete. Reload the page";

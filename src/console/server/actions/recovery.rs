@@ -1,5 +1,8 @@
 //! Actions on the user's key: its recovery code, its replacement, and the return of a member on a new machine.
 
+use djdns_base::util::advice::Advice;
+use djdns_beacon::Invitation;
+use djdns_http::plain_text_response;
 use http_body_util::Full;
 use hyper::{
     Response, StatusCode,
@@ -9,7 +12,6 @@ use hyper::{
 
 use super::start::{parse_invitation, start_daemon};
 use crate::{
-    beacon::Invitation,
     client::{
         Id, PublicKey, SecretText,
         keys::{code, copies, retired::review::TheftAnswers},
@@ -18,11 +20,7 @@ use crate::{
         FormFields, build_url,
         server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
     },
-    http::plain_text_response,
-    text::{
-        advice::Advice, display_domain, old_key::OTHER_PAGES_NOTE,
-        recovery::describe_restored_machine,
-    },
+    text::{display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

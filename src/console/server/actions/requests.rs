@@ -1,5 +1,7 @@
 //! Actions that approve or refuse many requests at once.
 
+use djdns_base::util::plural::format_count;
+
 use crate::{
     client::Id,
     console::{
@@ -9,7 +11,6 @@ use crate::{
             submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
         },
     },
-    util::plural::format_count,
 };
 
 /// The requests that are left out and listed with their cause (choice: a few lines).

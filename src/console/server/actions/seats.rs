@@ -1,12 +1,15 @@
 //! Actions and checks for lent seats.
 
+use djdns_base::{key::PublicKey, util::plural::join_displayed};
+
 use crate::{
     api::seats::DepartureForecast,
     client::{
         Client,
         propose::batch_size::PruningPlan,
         seats::{LeavingMember, planned::LoanChoice},
-        signing::{self, KeyNames},
+        signing,
+        signing::KeyNames,
     },
     console::{
         build_url,
@@ -15,9 +18,7 @@ use crate::{
             FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
     },
-    key::PublicKey,
     text::{capitalize, member_batch, seats as text},
-    util::plural::join_displayed,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

@@ -2,16 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::{advice::Advice, plural::format_count};
+use djdns_beacon::{Invitation, InvitationRefusal};
+use djdns_governance::founding::FRIENDS_MAX;
+use djdns_page::icann;
+
 use super::autostart;
 use crate::{
-    beacon::{Invitation, InvitationRefusal},
     client::{
         AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
         JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, demo_names,
         founding::FoundingSpec,
         parse,
         presence::parse_person_name,
-        propose::hosts::{self, SuffixPolicy},
+        propose::{hosts, hosts::SuffixPolicy},
         signing,
     },
     console::{
@@ -25,12 +29,7 @@ use crate::{
             },
         },
     },
-    governance::founding::FRIENDS_MAX,
-    page::icann,
-    text::{
-        advice::Advice, capitalize, display_domain, display_page_name, links::format_parent_name,
-    },
-    util::plural::format_count,
+    text::{capitalize, display_domain, display_page_name, links::format_parent_name},
 };
 
 /// The actions of people who may never have seen a terminal.

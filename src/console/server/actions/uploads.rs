@@ -2,11 +2,11 @@
 
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
+use djdns_base::util::{advice::Advice, mutex::lock, plural::format_count};
+
 use crate::{
     client::{ClientError, NoteKind},
     console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
-    text::advice::Advice,
-    util::{mutex::lock, plural::format_count},
 };
 
 /// Remarks about a folder that are shown (choice: a few lines).

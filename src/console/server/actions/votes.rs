@@ -1,5 +1,7 @@
 //! Actions on proposals and requests: voting, taking up, refusing, undoing, and marking changes as seen.
 
+use djdns_base::util::plural::format_count;
+
 use super::start::admit_applicant;
 use crate::{
     client::{
@@ -16,7 +18,6 @@ use crate::{
             FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
     },
-    util::plural::format_count,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

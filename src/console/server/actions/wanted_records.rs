@@ -1,16 +1,17 @@
 //! Reads the records that the form of a name wants, and says at which field an error is.
 
+use djdns_page::{
+    delta::find_record_set,
+    entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
+    name::Owner,
+};
+
 use super::record_fields;
 use crate::{
     client::{Client, Name, RecordType, propose::entry},
     console::{
         name_form::{NEW_TTL_FIELD, NameInput, RecordRow, ttl_field},
         server::submission::{FormRefusal, FormSubmission},
-    },
-    page::{
-        delta::find_record_set,
-        entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
-        name::Owner,
     },
     text::change::full_name,
 };

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::key::SecretKey;
 use proptest::{collection::vec, prelude::*};
 
 use super::*;
-use crate::key::SecretKey;
 
 /// The rounds after which the copies must have settled. They need about five.
 const ROUNDS_MAX: usize = 40;

@@ -1,5 +1,9 @@
 //! Finds the change to undo for a version of a site, as `djdns site versions` lists it (W1).
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, history::Outcome, operation::Register};
+use djdns_page::{entry::RecordSets, record::RecordType};
+
 use crate::{
     api::{
         change::{EntryChange, OperationSubject},
@@ -7,10 +11,7 @@ use crate::{
         failure::Failure,
         report::effect::ChangedEntry,
     },
-    governance::{Governance, history::Outcome, operation::Register},
-    id::Id,
     node::{Node, log::versions::EntryVersionLog},
-    page::{entry::RecordSets, record::RecordType},
     text::change::full_name,
 };
 

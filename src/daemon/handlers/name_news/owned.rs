@@ -5,6 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_governance::{
+    Governance,
+    history::Outcome,
+    operation::Register,
+    owners::{OwnerRecord, nearest_owner_key, owned_name_for_record, owner_record_name},
+};
+use djdns_page::{entry::RecordSets, name::Owner, origin_version};
+use djdns_sync::light_copy::LightCopy;
+
 use super::{NameDecision, decision_time, find_entry_in_light_copy};
 use crate::{
     api::{
@@ -13,19 +23,8 @@ use crate::{
         petition::{Petition, PetitionPurpose},
         proposal::ProposalState,
     },
-    governance::{
-        Governance,
-        history::Outcome,
-        operation::Register,
-        owners::{OwnerRecord, nearest_owner_key, owned_name_for_record, owner_record_name},
-    },
-    id::Id,
-    key::PublicKey,
     limits::REMOVALS_SOUGHT_MAX,
     node::Node,
-    page::{entry::RecordSets, name::Owner, origin_version},
-    sync::light_copy::LightCopy,
-    util::collect::CollectTree as _,
 };
 
 /// The names that these keys have lost on a page. `requests` are their own.

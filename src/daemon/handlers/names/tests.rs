@@ -9,14 +9,24 @@ use std::{
     },
 };
 
+use djdns_governance::{
+    petition::{Petition, PetitionBody},
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    entry::{Entry, Rdata, RecordSet},
+    genesis::{Genesis, Parameters, RawGenesis},
+    rdata::SiteRecord,
+    record::PageLink,
+    roster_rows,
+};
+use djdns_store::fake::FakeDisk;
+use djdns_sync::message::PetitionAnswer;
+
 use super::*;
 use crate::{
     api::{page::WishChange, problem::ProblemArea},
-    governance::{
-        petition::{Petition, PetitionBody},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
     limits::{FOLLOW_REMOVAL_DELAY, KEPT_SUBPAGE_BYTES_MIN, KEPT_SUBPAGE_LOGS_BYTES_MAX},
     node::{
         addresses::AddressEvidence,
@@ -27,15 +37,6 @@ use crate::{
         petitions::inbox,
         retention::{choice::PageChooser, policy::RetentionLimits},
     },
-    page::{
-        entry::{Entry, Rdata, RecordSet},
-        genesis::{Genesis, Parameters, RawGenesis},
-        rdata::SiteRecord,
-        record::PageLink,
-        roster_rows,
-    },
-    store::fake::FakeDisk,
-    sync::message::PetitionAnswer,
 };
 
 /// A disk, and a clock in seconds.
@@ -113,7 +114,7 @@ fn a_name_key_signs_for_its_own_page_alone() {
     let [one, other] =
         ["one", "other"].map(|text| claim_name(&node, &name(text), None).unwrap().page);
     let key = node.name_key(&one).unwrap();
-    let presence = |author: crate::key::PublicKey| {
+    let presence = |author: djdns_base::key::PublicKey| {
         let node = vec![node.key().raw()];
         Body::Presence(Presence { node, ..Presence::new(author.raw(), BEGIN * 2000) })
     };
@@ -241,7 +242,7 @@ fn a_host_keeps_a_bounded_set_of_subpages() {
     assert_eq!(choose(&[]), []);
     host(&node, &club, &node.key());
     assert_eq!(choose(&[absent]), []);
-    assert_eq!(choose(&[]), [crate::dns::MissingPage { page: absent, name: name("absent.club") }]);
+    assert_eq!(choose(&[]), [djdns_dns::MissingPage { page: absent, name: name("absent.club") }]);
     let one_page = RetentionLimits { pages: 1, bytes: u64::MAX };
     assert_eq!(node.evict(&node.view().load().take_asked(), one_page, &BTreeSet::new()), [large]);
 
@@ -300,7 +301,7 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
     machine.wait(60);
     named_by_stranger(&node, &page);
     let gets = |words: &str| {
-        let key = crate::key::SecretKey::from_seed(&[77; 32]);
+        let key = djdns_base::key::SecretKey::from_seed(&[77; 32]);
         let author = key.public().raw();
         let owner = Owner::parse("x", &name("a.far")).unwrap();
         let asking =

@@ -2,16 +2,17 @@
 
 use std::collections::HashMap;
 
-use crate::{
-    governance::{
-        Governance, operation::Change, owners, petition::citation::RequestCitation,
-        statement::Statement,
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    node::Node,
-    store::Cursor,
 };
+use djdns_governance::{
+    Governance, operation::Change, owners, petition::citation::RequestCitation,
+    statement::Statement,
+};
+use djdns_store::Cursor;
+
+use crate::node::Node;
 
 /// The end of the log that is searched (choice: about a thousand decisions of a club, and a few milliseconds).
 const SEARCHED_BYTES: u64 = 2 << 20;

@@ -5,22 +5,23 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use crate::{
-    governance::{
-        Governance, Proposal,
-        ballot::Choice,
-        operation::{RosterChange, Track},
-        statement::Statement,
-        tally::{Tally, voters_needed},
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    limits::POWER_UNITS,
-    node::{Node, log::roster_changes::SealedRosterChange},
-    page::genesis::Parameters,
-    store::Cursor,
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_governance::{
+    Governance, Proposal,
+    ballot::Choice,
+    limits::POWER_UNITS,
+    operation::{RosterChange, Track},
+    statement::Statement,
+    tally::{Tally, voters_needed},
+};
+use djdns_page::genesis::Parameters;
+use djdns_store::Cursor;
+
+use crate::node::{Node, log::roster_changes::SealedRosterChange};
 
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
 ///

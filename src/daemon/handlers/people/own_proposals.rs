@@ -11,6 +11,21 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_governance::{
+    BlockingOperation, Fault, Governance, Proposal, State, agenda,
+    agenda::AgendaItem,
+    ballot::Choice,
+    history::{EndedOperation, Outcome},
+    operation::{Register, Track},
+    statement::Statement,
+    tally::Tally,
+};
+
 use self::batches::GroupedSetback;
 use super::{more_votes, reported::ReportedHeights};
 use crate::{
@@ -22,20 +37,8 @@ use crate::{
     daemon::handlers::{
         Api, last_votes::read_last_choices, operations::read_statement, review, survey,
     },
-    governance::{
-        BlockingOperation, Fault, Governance, Proposal, State, agenda,
-        agenda::AgendaItem,
-        ballot::Choice,
-        history::{EndedOperation, Outcome},
-        operation::{Register, Track},
-        statement::Statement,
-        tally::Tally,
-    },
-    id::Id,
-    key::PublicKey,
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
     node::{Node, log::roster_changes::SealedRosterChange},
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// An operation or a batch, before it is described.

@@ -2,18 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_governance::{
+    BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,
+    limits::SOFT_CHAIN_MAX, operation::Change, statement::Statement,
+};
+use djdns_page::{delta::EntryDelta, entry::RecordSets};
+
 use crate::{
     api::{change::EntryChange, failure::Failure, people::ProposedChange},
     daemon::handlers::last_votes::read_last_choices,
-    governance::{
-        BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,
-        operation::Change, statement::Statement,
-    },
-    id::Id,
-    limits::SOFT_CHAIN_MAX,
     node::{Node, log::versions::EntryVersionLog},
-    page::{delta::EntryDelta, entry::RecordSets},
-    util::sort::CompactSort as _,
 };
 
 /// The change of an operation, or the changes of a batch in the order in which they build on each other.

@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_page::codec;
+use djdns_store::page_files::PageFile;
+
 use crate::{
-    id::Id,
     limits::SUPERSEDED_TOLD,
     node::{Node, sentence},
-    page::codec,
-    store::page_files::PageFile,
-    time::Timestamp,
 };
 
 /// Reports within this many seconds share a mark (choice: at most 200 marks).

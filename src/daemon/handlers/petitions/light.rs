@@ -1,5 +1,19 @@
 //! Requests from a light copy, which has no proposals and only some entries of its page (G13, N12).
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_dns::MissingPage;
+use djdns_governance::petition::{
+    Petition, PetitionRefusal, Refusal,
+    request::{PetitionGroup, PetitionText},
+};
+use djdns_page::{
+    entry::RecordSets,
+    entry_key,
+    name::{Name, Owner},
+    participant_key,
+};
+use djdns_sync::{light_copy::LightCopy, outbox::SentPetition};
+
 use super::{Api, merge_part_reports, sent_progress};
 use crate::{
     api::{
@@ -10,26 +24,11 @@ use crate::{
         petition::{Petition as Reported, PetitionPurpose, RequestDraft, RequestPart},
     },
     daemon::handlers::petition_changes::entry_change_for_display,
-    dns::MissingPage,
-    governance::petition::{
-        Petition, PetitionRefusal, Refusal,
-        request::{PetitionGroup, PetitionText},
-    },
-    id::Id,
-    key::PublicKey,
     node::{
         Node, Progress,
         petitions::{hosts, outbox},
     },
-    page::{
-        entry::RecordSets,
-        entry_key,
-        name::{Name, Owner},
-        participant_key,
-    },
-    sync::{light_copy::LightCopy, outbox::SentPetition},
     text::change::diff::all_diff_lines,
-    time::Timestamp,
 };
 
 /// Fetches a page for a request, as a light copy where that is allowed. No name resolves from it because of this.

@@ -2,26 +2,26 @@
 
 use std::{net::IpAddr, path::Path, sync::Arc};
 
-use super::*;
-use crate::{
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},
-        petition::{JoinPetition, PetitionBody, RefusalBody},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    key::SecretKey,
-    limits::{PETITION_FATE_INTERVAL, PETITIONS_MAX, PETITIONS_PER_KEY_MAX},
-    node::{env::Environment, log::replay::PageLog},
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        roster_rows,
-    },
-    store::fake::{FakeDisk, Survival},
+use djdns_base::key::SecretKey;
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    limits::{PETITIONS_MAX, PETITIONS_PER_KEY_MAX},
+    operation::{Change, NewParticipant, Operation, RosterChange, SetRoster, accept},
+    petition::{JoinPetition, PetitionBody, RefusalBody},
+    presence::Presence,
+    statement::{Body, Statement},
 };
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    roster_rows,
+};
+use djdns_store::fake::{FakeDisk, Survival};
+use djdns_sync::limits::PETITION_FATE_INTERVAL;
+
+use super::*;
+use crate::node::{env::Environment, log::replay::PageLog};
 
 const NOW: u64 = 1_800_000_000;
 
@@ -107,12 +107,12 @@ fn carry(from: &Node, to: &Node, now: u64) -> usize {
     for outbox::Delivery { errand, .. } in &deliveries {
         let address: IpAddr = [192, 0, 2, 1].into();
         let answer = match &errand.request {
-            crate::sync::message::Request::Petition(bytes) => {
+            djdns_sync::message::Request::Petition(bytes) => {
                 inbox::hand_in(to, address, &bytes.0, now)
             }
             _ => inbox::fate(to, &errand.page, &errand.petition, now),
         };
-        let bytes = crate::page::codec::encode(&answer);
+        let bytes = djdns_page::codec::encode(&answer);
         assert_eq!(outbox::told(from, errand, Some(&bytes), now), Ok(()));
     }
     deliveries.len()
@@ -208,15 +208,14 @@ fn a_host_sends_its_petitions_to_the_others() {
 /// G13 refuses: the same proposal for another key's request of the same records, and a host's claim of an unknown operation.
 #[test]
 fn a_citation_takes_up_a_request_on_any_host() {
-    use crate::{
-        governance::{
-            operation::{Register, SetEntry},
-            petition::citation::RequestCitation,
-        },
-        node::petitions::polls,
-        page::entry::RecordSet,
-        sync::{message::PetitionStateRequest, outbox::Errand, petition_stages},
+    use djdns_governance::{
+        operation::{Register, SetEntry},
+        petition::citation::RequestCitation,
     };
+    use djdns_page::entry::RecordSet;
+    use djdns_sync::{message::PetitionStateRequest, outbox::Errand, petition_stages};
+
+    use crate::node::petitions::polls;
     let host = node(7, &FakeDisk::new());
     let page = hold(&host);
     let rdata = vec![Rdata([192, 0, 2, 7].into())];
@@ -249,9 +248,9 @@ fn a_citation_takes_up_a_request_on_any_host() {
     let ballot = Statement::sign(&page, Body::Ballot(ballot), &key(1)).unwrap();
     host.submit(&[operation, ballot]).unwrap();
     let request =
-        crate::sync::message::Request::Fate(PetitionStateRequest { page, petition: copied.id() });
+        djdns_sync::message::Request::Fate(PetitionStateRequest { page, petition: copied.id() });
     let errand = Errand { page, petition: copied.id(), host: key(8).public(), request };
-    let claim = crate::page::codec::encode(&PetitionAnswer::TakenUp(Id::ZERO));
+    let claim = djdns_page::codec::encode(&PetitionAnswer::TakenUp(Id::ZERO));
     assert_eq!(outbox::told(&host, &errand, Some(&claim), NOW), Ok(()));
     let after = stages();
     assert!(after.stages[0].is_proposed() && after.mark != before.mark, "{after:?}");
@@ -262,7 +261,7 @@ fn a_citation_takes_up_a_request_on_any_host() {
 /// G13 refuses: most of these keys, also for the owner's name, and the owner's petition for another name.
 #[test]
 fn an_owner_gets_through_a_thousand_keys() {
-    use crate::page::zonefile;
+    use djdns_page::zonefile;
     let host = node(7, &FakeDisk::new());
     let name = Name::parse("ff.ct").unwrap();
     let zone = format!("friend 60 A 192.0.2.1\nfriend._owners 60 TXT \"{}\"\n", key(9).public());

@@ -2,26 +2,25 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{
+    BlockingOperation, Governance, Proposal, State, agenda,
+    agenda::AgendaItem,
+    ballot::{Choice, strip_reason_marks},
+    corrections::{added_types, is_import},
+    operation::Register,
+    petition::citation::RequestCitation,
+    statement::Statement,
+};
+use djdns_page::{delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType};
+
 use crate::{
     api::{
         plan::{EntryDraft, RetainedOperation},
         undo::strip_undo_mark,
     },
     daemon::handlers::{entry_version::find_records_at_version, last_votes::read_last_votes},
-    governance::{
-        BlockingOperation, Governance, Proposal, State,
-        agenda::{self, AgendaItem},
-        ballot::{Choice, strip_reason_marks},
-        corrections::{added_types, is_import},
-        operation::Register,
-        petition::citation::RequestCitation,
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
     node::Node,
-    page::{delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType},
-    util::sort::CompactSort as _,
 };
 
 pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> Vec<Owner> {

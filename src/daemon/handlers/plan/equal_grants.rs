@@ -1,13 +1,12 @@
 //! Finds the requests that two participants have proposed separately, so that neither proposal has both votes (G13).
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{Governance, Proposal, State, ballot::Choice};
+
 use crate::{
     api::plan::DuplicateProposal,
     daemon::handlers::operations::min_votes_needed,
-    governance::{Governance, Proposal, State, ballot::Choice},
-    id::Id,
-    key::PublicKey,
     node::{Node, petitions::inbox::objections},
-    util::sort::CompactSort as _,
 };
 
 /// The open operations by which one participant grants a request.

@@ -1,18 +1,19 @@
 //! Finds out whether an author should cause a seal before she proposes (S6).
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    Governance, limits::BASE_SEAL_AGE_MAX, seal_date::OperationAgeSource, sealing::Unready,
+    statement::Statement, tally::voters_needed,
+};
+use djdns_page::genesis::reaches;
+
 use crate::{
     api::plan::NextSealEffects,
     daemon::handlers::{
         Api,
         quorum::{NodeAttendance, SeatAvailability},
     },
-    governance::{
-        Governance, seal_date::OperationAgeSource, sealing::Unready, statement::Statement,
-        tally::voters_needed,
-    },
-    key::PublicKey,
-    limits::{BASE_SEAL_AGE_MAX, BASE_SEAL_TIMEOUT},
-    page::genesis::reaches,
+    limits::BASE_SEAL_TIMEOUT,
 };
 
 pub(super) fn assess_next_seal(

@@ -1,21 +1,17 @@
 //! Finds the rename in an author's open batch.
 
-use super::entries::{author_vote_reason, find_open_operations, is_wanted_part};
-use crate::{
-    governance::{
-        Governance, Proposal,
-        agenda::{self, AgendaItem},
-        corrections::is_import,
-        operation::Register,
-        owners::owned_name_for_record,
-    },
-    key::PublicKey,
-    page::{
-        entry::RecordSet,
-        name::Owner,
-        renaming::open::{ChangeGroup, EntryChange, OpenRename},
-    },
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    Governance, Proposal, agenda, agenda::AgendaItem, corrections::is_import, operation::Register,
+    owners::owned_name_for_record,
 };
+use djdns_page::{
+    entry::RecordSet,
+    name::Owner,
+    renaming::open::{ChangeGroup, EntryChange, OpenRename},
+};
+
+use super::entries::{author_vote_reason, find_open_operations, is_wanted_part};
 
 /// The open rename of this author that has `owner` as its old or its new name.
 pub(super) fn find_open_rename(

@@ -19,12 +19,11 @@ pub(crate) fn run(message: &[u8]) {
 
 #[cfg(test)]
 pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    use crate::{
-        control::{
-            call::{Call, encode},
-            calls::*,
-        },
-        page::{name::Name, record::RecordType},
+    use djdns_page::{name::Name, record::RecordType};
+
+    use crate::control::{
+        call::{Call, encode},
+        calls::*,
     };
 
     fn request<C: Call>(call: C) -> Request {

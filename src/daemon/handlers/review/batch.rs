@@ -2,31 +2,34 @@
 
 use std::collections::HashMap;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::sort::CompactSort as _,
+};
+use djdns_governance::{
+    Governance,
+    operation::Change,
+    owners::{OwnerRecord, owned_name_for_record},
+    presence::Presence,
+    statement::Statement,
+};
+use djdns_page::{
+    entry::{RecordSet, RecordSets, rdata_for_type},
+    name::Owner,
+    origin_version,
+    rdata::ServiceRecord,
+    record::RecordType,
+};
+
 use super::{ChangeDescriber, KnownOperation, members, roster};
 use crate::{
     api::change::{
         CacheTimeChanges, EffectKind, EntryChange, EntryEffect, OperationEffect, OperationsSummary,
     },
     daemon::handlers::hooks::ReviewHooks,
-    governance::{
-        Governance,
-        operation::Change,
-        owners::{OwnerRecord, owned_name_for_record},
-        presence::Presence,
-        statement::Statement,
-    },
     hooks::Features,
-    id::Id,
-    key::{PublicKey, RawKey},
     limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
-    page::{
-        entry::{RecordSet, RecordSets, rdata_for_type},
-        name::Owner,
-        origin_version,
-        rdata::ServiceRecord,
-        record::RecordType,
-    },
-    util::sort::CompactSort as _,
 };
 
 /// The types that say where a name leads.

@@ -1,10 +1,11 @@
 //! Adds lent votes to the votes on a proposal: whose vote is enough, and how a lender's vote was cast (G7).
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{Governance, Proposal, State, ballot::Choice};
+
 use crate::{
     api::review::{LentVote, Voter, VoterGroup},
     daemon::handlers::vote_flow::leftover_share,
-    governance::{Governance, Proposal, State, ballot::Choice},
-    key::PublicKey,
     limits::REVIEW_PEOPLE_MAX,
 };
 

@@ -6,15 +6,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{
+    limits::ROSTER_CHAIN_MAX,
+    operation::{Change, RosterChange, SetRoster},
+};
+
 use super::{ChangeDescriber, KnownOperation, roster};
 use crate::{
     api::change::{ActiveRemovedMembers, OperationEffect, RosterEffect, RosterForecast},
     daemon::handlers::member_grants,
-    governance::operation::{Change, RosterChange, SetRoster},
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, ROSTER_CHAIN_MAX},
-    util::collect::CollectTree as _,
+    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
 };
 
 /// An effect for each operation. The first open operation has the outlook of the whole batch.

@@ -14,6 +14,23 @@ use std::{
     ops::Range,
 };
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::PublicKey,
+    time::Timestamp,
+    util::sort::CompactSort as _,
+};
+use djdns_governance::{
+    Governance,
+    ballot::Choice,
+    operation,
+    presence::Presence,
+    seal::{Contents, SealRecord},
+    statement::Statement,
+};
+use djdns_page::entry::RecordSets;
+use djdns_store::Cursor;
+
 use super::{
     ChangeDescriber, KnownOperation, cited_operations, lent, pages_with_participants,
     votes::{classify_withdrawal, reason_without_citation},
@@ -30,26 +47,12 @@ use crate::{
         proposals::add_change_details,
         quorum::{NodeAttendance, SeatAvailability},
     },
-    governance::{
-        Governance,
-        ballot::Choice,
-        operation,
-        presence::Presence,
-        seal::{Contents, SealRecord},
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    key::PublicKey,
     limits::{
         REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX,
         REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES,
         REVIEW_REQUESTS_MAX,
     },
     node::{Node, sentence},
-    page::entry::RecordSets,
-    store::Cursor,
-    time::Timestamp,
-    util::sort::CompactSort as _,
 };
 
 /// A seal that applied something.

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    governance::{operation::Track, tally::Tally},
-    limits::POWER_UNITS,
-    page::genesis::Parameters,
-};
+use djdns_governance::{limits::POWER_UNITS, operation::Track, tally::Tally};
+use djdns_page::genesis::Parameters;
 
 /// The number of participants with each power.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

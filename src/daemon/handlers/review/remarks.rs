@@ -4,19 +4,20 @@
 
 use std::collections::HashMap;
 
+use djdns_base::util::sort::CompactSort as _;
+use djdns_governance::{Governance, Proposal, ballot::Choice};
+use djdns_page::{
+    entry::RecordSets,
+    icann,
+    name::{Name, Owner},
+    record::RecordType,
+    relations::{NameReference, find_references, find_targets_in_page, loses_addresses},
+};
+
 use super::{ChangeDescriber, KnownOperation};
 use crate::{
     api::change::{EntryChange, VoterWarning},
-    governance::{Governance, Proposal, ballot::Choice},
     limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
-    page::{
-        entry::RecordSets,
-        icann,
-        name::{Name, Owner},
-        record::RecordType,
-        relations::{NameReference, find_references, find_targets_in_page, loses_addresses},
-    },
-    util::sort::CompactSort as _,
 };
 
 /// A page with the changes of one proposal.

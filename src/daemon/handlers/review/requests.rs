@@ -2,40 +2,41 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::sort::CompactSort as _,
+};
+use djdns_governance::{
+    Governance, Proposal,
+    ballot::Choice,
+    operation::{Change, Register, SetLink},
+    owners::{
+        OwnerRecord, nearest_owner_key, nearest_record, owned_name_for_record, plan::linked_page,
+    },
+    petition::{
+        Petition,
+        citation::RequestCitation,
+        inbox::{Row, Verdict},
+        request,
+        request::{PARTS_MAX, PetitionGroup, PetitionText, RequestKey},
+    },
+    statement::Statement,
+};
+use djdns_page::{entry::RecordSet, name::Owner};
+
 use super::{ChangeDescriber, KnownOperation};
 use crate::{
     api::change::{ChangeTense, CitedRequests, EntryChange, RequestObjection, RequestOrigin},
-    governance::{
-        Governance, Proposal,
-        ballot::Choice,
-        operation::{Change, Register, SetLink},
-        owners::{
-            OwnerRecord, nearest_owner_key, nearest_record, owned_name_for_record,
-            plan::linked_page,
-        },
-        petition::{
-            Petition,
-            citation::RequestCitation,
-            inbox::{Row, Verdict},
-            request::{self, PARTS_MAX, PetitionGroup, PetitionText, RequestKey},
-        },
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
     limits::{REVIEW_CITING_VOTERS_MAX, REVIEW_REQUESTS_MAX},
     node::{
         Node,
         petitions::{
-            inbox::{
-                self,
-                objections::{self, PetitionObjection},
-            },
+            inbox,
+            inbox::{objections, objections::PetitionObjection},
             zone_sender,
         },
     },
-    page::{entry::RecordSet, name::Owner},
-    util::sort::CompactSort as _,
 };
 
 /// The whole requests for records in a page's inbox.

@@ -2,22 +2,23 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    founding,
+    limits::ROSTER_CHAIN_MAX,
+    operation::{Change, RosterChange, SetRoster, Track},
+    statement::Statement,
+};
+use djdns_page::{genesis::Parameters, origin_roster_version};
+
 use super::{ChangeDescriber, power::PowerHistogram};
 use crate::{
     api::change::{OperationEffect, RosterEffect, RosterForecast, ThresholdChanges, VoteThreshold},
-    daemon::handlers::{
-        member_grants::{self, LastingGrants},
-        seats,
-    },
-    governance::{
-        founding,
-        operation::{Change, RosterChange, SetRoster, Track},
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
-    limits::{REVIEW_ROSTER_STEPS_MAX, ROSTER_CHAIN_MAX},
-    page::{genesis::Parameters, origin_roster_version},
+    daemon::handlers::{member_grants, member_grants::LastingGrants, seats},
+    limits::REVIEW_ROSTER_STEPS_MAX,
 };
 
 /// The effect of an operation on track 2.

@@ -1,5 +1,11 @@
 //! Handles the requests for parts of a page's timeline, and tells voters whose work a proposal undoes.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{
+    Governance, operation, operation::Register, petition::request::is_zone_file_message,
+    statement::Statement,
+};
+
 use super::{
     ChangeDescriber,
     past::{events, last_change, proposal, unseen},
@@ -13,12 +19,6 @@ use crate::{
     },
     control::calls::timeline as calls,
     daemon::handlers::{petition_changes, registry::Handlers},
-    governance::{
-        Governance, operation, operation::Register, petition::request::is_zone_file_message,
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

@@ -16,29 +16,32 @@
 
 use std::{cell::LazyCell, collections::HashMap};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    Governance, operation::Change, owners, petition::citation::RequestCitation,
+    statement::Statement,
+};
+use djdns_page::{
+    delta::{EntryDelta, find_record_set},
+    entry::{Rdata, RecordSet, RecordSets},
+    name::Owner,
+    origin_version,
+    record::RecordType,
+};
+use djdns_store::Cursor;
+
 use crate::{
     api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry},
     daemon::handlers::{
         Api,
         hooks::{EarlierChange, ReviewHooks},
     },
-    governance::{
-        Governance, operation::Change, owners, petition::citation::RequestCitation,
-        statement::Statement,
-    },
     hooks::Features,
-    id::{Id, Kind},
-    key::{PublicKey, RawKey},
     limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_REQUEST_BYTES, UNDONE_STEPS_MAX},
     node::{Node, log::versions::EntryVersionLog},
-    page::{
-        delta::{EntryDelta, find_record_set},
-        entry::{Rdata, RecordSet, RecordSets},
-        name::Owner,
-        origin_version,
-        record::RecordType,
-    },
-    store::Cursor,
 };
 
 /// An open proposal, a request, or a file that is about to be proposed.

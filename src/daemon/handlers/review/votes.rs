@@ -2,6 +2,18 @@
 
 use std::{cmp::Reverse, time::Duration};
 
+use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{
+    Cast, Governance, Proposal, State,
+    ballot::Choice,
+    corrections::REPLACED_REASON,
+    limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS},
+    operation::Track,
+    petition::citation::RequestCitation,
+    statement::Statement,
+    tally::Tally,
+};
+
 use super::{ChangeDescriber, lent};
 use crate::{
     api::{
@@ -9,13 +21,7 @@ use crate::{
         review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
         undo::strip_undo_mark,
     },
-    governance::{
-        Cast, Governance, Proposal, State, ballot::Choice, corrections::REPLACED_REASON,
-        operation::Track, petition::citation::RequestCitation, statement::Statement, tally::Tally,
-    },
-    key::PublicKey,
-    limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS, REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
-    util::sort::CompactSort as _,
+    limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
 };
 
 /// All that the missing votes of a proposal depend on.

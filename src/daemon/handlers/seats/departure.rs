@@ -5,15 +5,24 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{
+    Governance,
+    ballot::Choice,
+    limits::{BASIS_POINTS, POWER_UNITS},
+    operation::RosterChange,
+    presence::Presence,
+};
+
 use crate::{
     api::seats::{DepartureForecast, DepartureKind},
     daemon::handlers::{
         Api, absences::Absences, grants::presence_of, operations, quorum::NodeAttendance,
     },
-    governance::{Governance, ballot::Choice, operation::RosterChange, presence::Presence},
-    key::{PublicKey, RawKey},
-    limits::{ABSENT_REMOVED_MAX, BASIS_POINTS, LOAN_NAMES_MAX, POWER_UNITS},
-    util::collect::CollectTree as _,
+    limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
 };
 
 /// The members who have vanished, without those whose removal the author has approved.

@@ -1,23 +1,20 @@
 //! What a node reports of its pages: waiting changes, missing votes, and why a page is not sealed.
 
+use djdns_base::{id::Id, key::SecretKey, time::Timestamp, util::people::DisplayNames};
+use djdns_governance::{
+    ballot::Choice::Approve,
+    operation::{Change, Operation, Power, RosterChange, SetRoster},
+    petition::{Petition, PetitionBody},
+    statement::{Body, Statement},
+};
+use djdns_page::entry::Rdata;
+
+use super::home::{Home, found, key, owner, sets};
 use crate::{
     api::{lookup::AnswerStatus, problem::ProblemArea, report::PageCount},
     cli::json::proposals::list_waiting,
     control::calls,
-    governance::{
-        ballot::Choice::Approve,
-        operation::{Change, Operation, Power, RosterChange, SetRoster},
-        petition::{Petition, PetitionBody},
-        statement::{Body, Statement},
-    },
-    id::Id,
-    key::SecretKey,
-    page::entry::Rdata,
-    text::people::DisplayNames,
-    time::Timestamp,
 };
-
-use super::home::{Home, found, key, owner, sets};
 
 const PAGE: &str = "new.ff.ct";
 

@@ -2,6 +2,27 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, SecretKey},
+    util::{people::DisplayNames, plural::to_strings},
+};
+use djdns_dns::{Transport, respond};
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, SetEntry},
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page, RawPage, bundle,
+    entry::{Rdata, RecordSets},
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner, parse_labels},
+    rdata,
+    record::RecordType,
+    roster_rows, zonefile,
+};
 use tempfile::TempDir;
 
 use crate::{
@@ -21,30 +42,8 @@ use crate::{
     },
     control::{call::Call, calls},
     daemon::handlers::session::NodeSession,
-    dns::{Transport, respond},
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, SetEntry},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
-    id::{Id, Kind},
-    key::{PublicKey, SecretKey},
     node::Node,
-    page::{
-        Page, RawPage, bundle,
-        entry::{Rdata, RecordSets},
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner, parse_labels},
-        rdata,
-        record::RecordType,
-        roster_rows, zonefile,
-    },
-    text::{
-        people::DisplayNames,
-        problem::{problems_in_areas, summarize_health},
-    },
-    util::plural::to_strings,
+    text::problem::{problems_in_areas, summarize_health},
 };
 
 /// A data directory and the node that has it open.

@@ -2,6 +2,11 @@
 
 use std::fs;
 
+use djdns_base::{id::Id, key::SecretKey, util::people::DisplayNames};
+use djdns_governance::{Governance, ballot::Choice, limits::OPERATION_LIFE};
+use djdns_page::{Page, bundle};
+use djdns_store::{Record, Store, disk::RealDisk};
+
 use super::{
     home::{Home, key, name},
     scripted_page::{ScriptedPage, write},
@@ -15,14 +20,8 @@ use crate::{
         report::{ImportReport, history::RowKind},
     },
     control::calls,
-    governance::{Governance, ballot::Choice},
-    id::Id,
-    key::SecretKey,
-    limits::{CHAIN_WINDOW_SEALS, OPERATION_LIFE},
+    limits::CHAIN_WINDOW_SEALS,
     node::log::replay::{Check, Note, PageLog},
-    page::{Page, bundle},
-    store::{Record, Store, disk::RealDisk},
-    text::people::DisplayNames,
 };
 
 /// The node that seals the pages here. No data directory here has its key.

@@ -5,35 +5,38 @@
 
 use std::time::Duration;
 
-use crate::{
-    api::{
-        failure::{Failure, FailureKind},
-        inbox::Inbox,
-        petition::{self, PetitionOrigin, PetitionState},
-        proposal::ProposalState,
-    },
-    clock,
-    control::calls,
-    governance::{
-        ballot::Choice::{Approve, Withdraw},
-        petition::{Petition, PetitionBody, Refusal, RefusalBody},
-        statement::Statement,
-    },
+use djdns_base::{
     id::Id,
     key::SecretKey,
-    page::{
-        Page,
-        entry::Rdata,
-        genesis::{Parameters, RawGenesis},
-        roster_rows,
-    },
-    text::{people::DisplayNames, quorum::describe_obstacle},
-    util::plural::to_strings,
+    util::{people::DisplayNames, plural::to_strings},
+};
+use djdns_governance::{
+    ballot::Choice::{Approve, Withdraw},
+    petition::{Petition, PetitionBody, Refusal, RefusalBody},
+    statement::Statement,
+};
+use djdns_page::{
+    Page,
+    entry::Rdata,
+    genesis::{Parameters, RawGenesis},
+    roster_rows,
 };
 
 use super::{
     home::{Home, found, key, name, owner, sets},
     scripted_page::ScriptedPage,
+};
+use crate::{
+    api::{
+        failure::{Failure, FailureKind},
+        inbox::Inbox,
+        petition,
+        petition::{PetitionOrigin, PetitionState},
+        proposal::ProposalState,
+    },
+    clock,
+    control::calls,
+    text::quorum::describe_obstacle,
 };
 
 const PAGE: &str = "new.ff.ct";

@@ -2,19 +2,19 @@
 //!
 //! Its statements, in order, make a bundle or the log of a node.
 
-use crate::{
-    governance::{
-        Governance,
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, SetEntry},
-        presence::Presence,
-        seal::SealRecord,
-        statement::{Body, Statement},
-    },
+use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
-    page::{RawPage, bundle, entry::Rdata},
 };
+use djdns_governance::{
+    Governance,
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, SetEntry},
+    presence::Presence,
+    seal::SealRecord,
+    statement::{Body, Statement},
+};
+use djdns_page::{RawPage, bundle, entry::Rdata};
 
 use super::home::{found, key, owner, sets};
 

@@ -1,16 +1,15 @@
 //! A node never signs two seals at one height, and waits after its clock has jumped.
 
-use crate::{
-    api::{failure::FailureKind, page::ImportOutcome},
-    control::calls,
-    governance::ballot::Choice::Approve,
-    limits::SEAL_AHEAD,
-    page::RawPage,
-};
+use djdns_governance::{ballot::Choice::Approve, limits::SEAL_AHEAD};
+use djdns_page::RawPage;
 
 use super::{
     home::{Home, found, key, name},
     scripted_page::ScriptedPage,
+};
+use crate::{
+    api::{failure::FailureKind, page::ImportOutcome},
+    control::calls,
 };
 
 const ZONE: &str = "@ 60 A 192.0.2.1\nbrick 60 A 192.0.2.10\n";

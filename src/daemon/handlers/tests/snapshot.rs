@@ -2,6 +2,11 @@
 
 use std::{path::Path, sync::Arc};
 
+use djdns_base::{id::Id, key::SecretKey, util::people::DisplayNames};
+use djdns_governance::snapshot::Snapshot;
+use djdns_page::trie::Trie;
+use djdns_store::fake::{FakeDisk, Survival};
+
 use super::{
     home::{Home, name},
     scripted_page::ScriptedPage,
@@ -9,13 +14,7 @@ use super::{
 use crate::{
     api::{page::ImportOutcome, report::history::RowKind},
     control::calls,
-    governance::snapshot::Snapshot,
-    id::Id,
-    key::SecretKey,
     node::{Node, env::Environment},
-    page::trie::Trie,
-    store::fake::{FakeDisk, Survival},
-    text::people::DisplayNames,
 };
 
 fn sealer() -> SecretKey {

@@ -2,22 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    Governance, Proposal, agenda, agenda::AgendaItem, ballot::Choice, corrections::lasting_marks,
+    operation::Change, owners::owned_name_for_record, statement::Statement,
+};
+
 use crate::{
     api::{
         change::EntryChange,
         vote::{BatchReplacement, VoteCaution},
     },
-    governance::{
-        Governance, Proposal,
-        agenda::{self, AgendaItem},
-        ballot::Choice,
-        corrections::lasting_marks,
-        operation::Change,
-        owners::owned_name_for_record,
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
     node::{Node, log::versions::EntryVersionLog, petitions::inbox::objections::is_outdated_grant},
 };
 

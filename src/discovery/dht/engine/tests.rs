@@ -1,7 +1,9 @@
 //! Engines that exchange datagrams in memory.
 
+use djdns_base::{key::SecretKey, util::octets};
+
 use super::*;
-use crate::{discovery::dht::krpc::MutableItem, key::SecretKey, util::octets};
+use crate::dht::krpc::MutableItem;
 
 const KEY: DhtKey = [7; 20];
 

@@ -23,7 +23,7 @@ fn sample_note() -> SearchNote {
 }
 
 /// The only note that is read in the name of a key is the note that this key has signed.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     if let Some(signed) =
         VerifiedNote::parse_and_verify(bytes, SENDER_ADDRESS, &sample_key(2).public())
     {
@@ -31,7 +31,6 @@ pub(crate) fn run(bytes: &[u8]) {
     }
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     vec![sample_note().sign(&sample_key(1), &sample_key(2).public())]
 }

@@ -2,14 +2,13 @@
 
 use std::net::IpAddr;
 
+use djdns_page::name::Name;
+
 use crate::{
-    dns::{
-        Answer, Rcode, Source,
-        answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
-        zone_resolver::{DelegatedZone, ZoneError},
-    },
+    Answer, Rcode, Source,
+    answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
     limits::{REFERRALS_MAX, ZONE_SERVERS_MAX},
-    page::name::Name,
+    zone_resolver::{DelegatedZone, ZoneError},
 };
 
 /// What is wrong with a delegation.

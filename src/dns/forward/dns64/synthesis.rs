@@ -5,17 +5,16 @@ use std::{
     net::{Ipv4Addr, Ipv6Addr},
 };
 
+use djdns_page::{name::Name, record::RecordType};
+
 use crate::{
-    dns::{
-        Answer, Rcode, Source,
-        answer::{EDE_SYNTHESIZED, Part},
-        forward::reply::KeptResponse,
-        packed_name::push_record,
-        query_name::QueryName,
-        special,
-    },
+    Answer, Rcode, Source,
+    answer::{EDE_SYNTHESIZED, Part},
+    forward::reply::KeptResponse,
     limits::{DNS64_PREFIXES_MAX, DNS64_TTL_MAX},
-    page::{name::Name, record::RecordType},
+    packed_name::push_record,
+    query_name::QueryName,
+    special,
 };
 
 /// The addresses of `ipv4only.arpa` (RFC 7050 section 2.2).
@@ -28,7 +27,7 @@ const RESERVED_OCTET: usize = 8;
 
 /// The prefix of the IPv6 addresses that a NAT64 gateway translates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Nat64Prefix {
+pub struct Nat64Prefix {
     /// Zero behind the prefix.
     octets: [u8; 16],
     len: usize,

@@ -8,7 +8,7 @@ use hickory_proto::{
     rr::{Name, RData, Record, RecordType, RecordTypeSet},
 };
 
-use crate::{dns::Rcode, limits::DNSSEC_ITERATIONS_MAX};
+use crate::{Rcode, limits::DNSSEC_ITERATIONS_MAX};
 
 /// The types that an online signer lists for a name without records. 128 is NXNAME (RFC 9824).
 const TYPES_WITHOUT_DATA: [RecordType; 3] =

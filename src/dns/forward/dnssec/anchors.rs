@@ -4,14 +4,15 @@
 
 use std::collections::BTreeMap;
 
+use djdns_page::{
+    name::Name,
+    rdata,
+    rdata::{Step, Token, Tokens},
+    record::RecordType,
+};
 use hickory_proto::dnssec::{PublicKey, TrustAnchors};
 
 use super::keys::{ZoneKey, parse_supported_ds};
-use crate::page::{
-    name::Name,
-    rdata::{self, Step, Token, Tokens},
-    record::RecordType,
-};
 
 mod bind;
 #[cfg(test)]
@@ -22,7 +23,7 @@ pub(crate) type DsRecordsByZone = BTreeMap<Name, Vec<Vec<u8>>>;
 
 /// Why a text cannot be used as trust anchors.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum AnchorError {
+pub enum AnchorError {
     #[error("in its line {line}, {cause}")]
     Syntax { line: usize, cause: String },
     #[error("it has no DS or DNSKEY record")]

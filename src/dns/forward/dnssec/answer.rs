@@ -2,6 +2,8 @@
 
 use std::{pin::pin, sync::Arc};
 
+use djdns_base::util::mutex::lock;
+use djdns_page::record::RecordType;
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
@@ -18,21 +20,17 @@ use super::{
     zone::{DelegationStatus, VerifiedRecords, VerifiedZone},
 };
 use crate::{
-    dns::{
-        Rcode,
-        forward::{
-            CLIENT_TIMEOUT,
-            cache::{FailureReason, Key},
-            flights::NoAnswerReason,
-            network::ForwardingState,
-            reply::{KeptResponse, Record},
-            secure::limit_ttl_and_trust,
-        },
-        query_name::QueryName,
+    Rcode,
+    forward::{
+        CLIENT_TIMEOUT,
+        cache::{FailureReason, Key},
+        flights::NoAnswerReason,
+        network::ForwardingState,
+        reply::{KeptResponse, Record},
+        secure::limit_ttl_and_trust,
     },
     limits::{DNSSEC_BACKGROUND_TIMEOUT, DNSSEC_PARALLEL_CHAINS_MAX, FORWARD_CHECK_TIMEOUT},
-    page::record::RecordType,
-    util::mutex::lock,
+    query_name::QueryName,
 };
 
 /// Why there is no validated answer.

@@ -4,8 +4,10 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use djdns_base::time::Timestamp;
+
 use super::ValidationFault;
-use crate::{limits::DNSSEC_SIGNATURE_CHECKS_MAX, time::Timestamp};
+use crate::limits::DNSSEC_SIGNATURE_CHECKS_MAX;
 
 /// The work that a question has taken, counted in checks of a signature.
 #[derive(Default)]

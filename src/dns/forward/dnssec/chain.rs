@@ -8,6 +8,8 @@
 
 use std::{ops::RangeInclusive, pin::pin, sync::Arc, time::Duration};
 
+use djdns_base::util::mutex::lock;
+use djdns_page::record::RecordType;
 use futures_util::{StreamExt, future::maybe_done, stream::FuturesOrdered};
 use tokio::sync::OwnedMutexGuard;
 
@@ -21,12 +23,11 @@ use super::{
     zone::{DelegationStatus, VerifiedZone},
 };
 use crate::{
-    dns::{forward::reply::KeptResponse, query_name::QueryName},
+    forward::reply::KeptResponse,
     limits::{
         DNSSEC_PARALLEL_LABELS_MAX, FORWARD_FAILURE_TTL, FORWARD_PROBE_EVERY, FORWARD_TTL_MAX,
     },
-    page::record::RecordType,
-    util::mutex::lock,
+    query_name::QueryName,
 };
 
 /// What is expected of the name that a walk leads to.

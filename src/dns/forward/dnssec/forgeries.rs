@@ -5,12 +5,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_base::time::Tick;
+use djdns_page::record::RecordType;
+
 use super::{BogusError, ValidationFault, is_private_name};
 use crate::{
-    dns::{forward::reply::KeptResponse, query_name::QueryName},
+    forward::reply::KeptResponse,
     limits::{FORGED_DOMAINS_MIN, FORGERY_LIFETIME},
-    page::record::RecordType,
-    time::Tick,
+    query_name::QueryName,
 };
 
 /// The results of validation in one network.
@@ -100,8 +102,9 @@ impl ForgeryDetector {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     fn refuse(forgeries: &mut ForgeryDetector, name: &str, fault: ValidationFault) {
         let bogus = BogusError { name: Name::parse(name).unwrap(), rtype: RecordType::A, fault };

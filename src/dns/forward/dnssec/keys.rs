@@ -2,6 +2,7 @@
 //!
 //! A DS record with SHA-1 is ignored if the zone also has a stronger DS record. Ed448 is not supported, so its zones count as unsigned.
 
+use djdns_page::record::RecordType;
 use hickory_proto::{
     dnssec::{
         DigestType, PublicKey, TBS, Verifier,
@@ -16,10 +17,7 @@ use super::{
     record_set::{Rrsig, SignedRecordSet, to_hickory_name, to_hickory_rdata},
     short_rsa,
 };
-use crate::{
-    limits::{DNSSEC_RECORDS_PER_CHECK, DNSSEC_RSA_BYTES_MIN, DNSSEC_TAG_COLLISIONS_MAX},
-    page::record::RecordType,
-};
+use crate::limits::{DNSSEC_RECORDS_PER_CHECK, DNSSEC_RSA_BYTES_MIN, DNSSEC_TAG_COLLISIONS_MAX};
 
 /// The numbers of the algorithms that use RSA (RFC 8624 section 3.1).
 const RSA_ALGORITHMS: [u8; 4] = [5, 7, 8, 10];

@@ -1,5 +1,7 @@
 //! A record set of a response with its signatures, and its conversion for hickory.
 
+use djdns_base::time::Timestamp;
+use djdns_page::record::RecordType;
 use hickory_proto::{
     rr::{self, RData, rdata::NULL},
     serialize::binary::{BinDecoder, Restrict},
@@ -7,14 +9,10 @@ use hickory_proto::{
 
 use super::{BogusError, ValidationFault};
 use crate::{
-    dns::{
-        convert::read_name,
-        forward::reply::{Record, canonicalize_rdata},
-        query_name::{QueryName, name_len},
-    },
+    convert::read_name,
+    forward::reply::{Record, canonicalize_rdata},
     limits::{DNSSEC_SIGNATURES_MAX, DNSSEC_SKEW_MAX, DNSSEC_SKEW_MIN},
-    page::record::RecordType,
-    time::Timestamp,
+    query_name::{QueryName, name_len},
 };
 
 /// The records of one owner and type. There is at least one.

@@ -2,16 +2,15 @@
 
 use std::sync::atomic::Ordering;
 
+use djdns_page::record::RecordType;
+
 use super::{
     BogusError, ValidationFault, Validator,
     route::{ValidationRoute, build_dnssec_question},
 };
 use crate::{
-    dns::{
-        forward::{network::ForwardingState, reply::KeptResponse},
-        query_name::QueryName,
-    },
-    page::record::RecordType,
+    forward::{network::ForwardingState, reply::KeptResponse},
+    query_name::QueryName,
 };
 
 /// The bogus responses to one query.

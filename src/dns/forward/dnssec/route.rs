@@ -2,19 +2,18 @@
 
 use std::time::Duration;
 
+use djdns_page::record::RecordType;
+
 use super::budget::WorkBudget;
 use crate::{
-    dns::{
-        answer::CLASS_IN,
-        forward::{
-            exchange::Question, flights::NoAnswerReason, network::ForwardingState,
-            policy::QueryPurpose, reply::KeptResponse, servers::ServerSet,
-        },
-        query_name::QueryName,
-        zone_resolver::{AttemptBudget, DelegatedZone},
+    answer::CLASS_IN,
+    forward::{
+        exchange::Question, flights::NoAnswerReason, network::ForwardingState,
+        policy::QueryPurpose, reply::KeptResponse, servers::ServerSet,
     },
     limits::{DELEGATED_QUERY_TIMEOUT, UPSTREAM_QUERY_TIMEOUT},
-    page::record::RecordType,
+    query_name::QueryName,
+    zone_resolver::{AttemptBudget, DelegatedZone},
 };
 
 /// The index of a server and its response, or why there is none.

@@ -1,14 +1,13 @@
 //! Splits a response at its aliases into steps, each of which one zone has to verify.
 
+use djdns_page::record::RecordType;
+
 use super::{BogusError, ValidationFault, record_set::SignedRecordSet};
 use crate::{
-    dns::{
-        Rcode,
-        forward::reply::{KeptResponse, Record},
-        query_name::QueryName,
-    },
+    Rcode,
+    forward::reply::{KeptResponse, Record},
     limits::{DNSSEC_PROOFS_MAX, DNSSEC_SETS_MAX},
-    page::record::RecordType,
+    query_name::QueryName,
 };
 
 /// A part of an answer.

@@ -1,6 +1,7 @@
 //! Verifies small zones that are signed here. `tests/suites/dnssec` compares whole hierarchies with Unbound.
 
 use data_encoding::BASE32_DNSSEC;
+use djdns_base::time::Timestamp;
 use ed25519_dalek::{Signer, SigningKey};
 use hickory_proto::dnssec::{Nsec3HashAlgorithm, rdata::DNSKEY};
 use sha2::{Digest, Sha256};
@@ -13,11 +14,8 @@ use super::{
     *,
 };
 use crate::{
-    dns::{
-        Rcode,
-        forward::reply::{KeptResponse, Record},
-    },
-    time::Timestamp,
+    Rcode,
+    forward::reply::{KeptResponse, Record},
 };
 
 const ED25519: u8 = 15;

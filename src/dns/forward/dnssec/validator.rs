@@ -9,17 +9,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::{MonotonicClock, Tick},
+    util::mutex::lock,
+};
 use foldhash::quality::RandomState;
-
 use lru::LruCache;
 use tokio::sync::Semaphore;
 
 use super::{BogusError, ValidationSettings, forgeries::ForgeryDetector, zone::VerifiedZone};
-use crate::{
-    limits::{DNSSEC_BACKGROUND_MAX, DNSSEC_KEYS_REFETCH_AGE, DNSSEC_ZONES_MAX},
-    time::{MonotonicClock, Tick},
-    util::mutex::lock,
-};
+use crate::limits::{DNSSEC_BACKGROUND_MAX, DNSSEC_KEYS_REFETCH_AGE, DNSSEC_ZONES_MAX};
 
 /// The state of validation in one network.
 pub(crate) struct Validator {

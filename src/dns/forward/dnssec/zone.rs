@@ -1,5 +1,6 @@
 //! A zone with verified keys, and the checks of its records. They use neither a clock nor the network.
 
+use djdns_page::{name::Name, record::RecordType};
 use hickory_proto::{dnssec::rdata::DS, rr};
 
 use super::{
@@ -10,13 +11,10 @@ use super::{
     record_set::{SignedRecordSet, to_hickory_name},
 };
 use crate::{
-    dns::{
-        Rcode,
-        forward::reply::{KeptResponse, Record},
-        query_name::QueryName,
-    },
+    Rcode,
+    forward::reply::{KeptResponse, Record},
     limits::{DNSSEC_HASHES_PER_CHECK, DNSSEC_KEY_BYTES_MAX, DNSSEC_KEYS_MAX, DNSSEC_PROOFS_MAX},
-    page::{name::Name, record::RecordType},
+    query_name::QueryName,
 };
 
 /// A zone whose keys are verified.

@@ -20,6 +20,12 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    time::{MonotonicClock, Tick},
+    util::mutex::lock,
+};
+use djdns_os::{sockets, udp};
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -33,22 +39,17 @@ use super::{
     strip_edns,
 };
 use crate::{
-    dns::{
-        Rcode,
-        forward::{
-            bailiwick::Bailiwick,
-            policy::{AnsweredSend, SendParams},
-            ports::{DATAGRAM_BYTES, PooledSocket, UdpSocketPool},
-            reply::{self, Fault, KeptResponse, Response, SentQuestion},
-            signals::{ExchangeNews, ResendSignals},
-        },
-        special,
+    Rcode,
+    forward::{
+        bailiwick::Bailiwick,
+        policy::{AnsweredSend, SendParams},
+        ports::{DATAGRAM_BYTES, PooledSocket, UdpSocketPool},
+        reply,
+        reply::{Fault, KeptResponse, Response, SentQuestion},
+        signals::{ExchangeNews, ResendSignals},
     },
     limits::{ADDED_TCP_CONNECTIONS_MAX, FORWARD_MISMATCHES_MAX, QUERY_IDS_MAX},
-    os::{sockets, udp},
-    page::name::Name,
-    time::{MonotonicClock, Tick},
-    util::mutex::lock,
+    special,
 };
 
 /// How long TCP may take, after a server has changed the letter case or sent an invalid response over UDP.
@@ -68,7 +69,7 @@ type RandomBitsFn<'a> = &'a (dyn Fn() -> [u64; 5] + Send + Sync);
 /// The letter case of queries to a server. Resolvers in VPNs, container engines and routers may compare names
 /// exactly, and then deny or forward a name in random case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::dns::forward) enum LetterCase {
+pub(in crate::forward) enum LetterCase {
     /// Always lower case.
     Lower,
     /// Random case. Every denied name is asked again in lower case.
@@ -80,7 +81,7 @@ pub(in crate::dns::forward) enum LetterCase {
 impl LetterCase {
     /// Chooses for an upstream. Random case guards against forged responses from the internet, which cannot come
     /// from a private address. An upstream of a rule is likely to have names of its own.
-    pub(in crate::dns::forward) fn for_server(address: IpAddr, is_from_rule: bool) -> LetterCase {
+    pub(in crate::forward) fn for_server(address: IpAddr, is_from_rule: bool) -> LetterCase {
         if special::is_private_address(address) {
             return LetterCase::Lower;
         }
@@ -115,7 +116,7 @@ pub(crate) struct Plain {
     /// Whether each resend has a new id.
     renews_ids: bool,
     /// Set for a delegated server.
-    pub(in crate::dns::forward) bailiwick: Option<Bailiwick>,
+    pub(in crate::forward) bailiwick: Option<Bailiwick>,
     case: LetterCase,
     ports: UdpSocketPool,
     /// Permits for queries that have a socket.
@@ -183,7 +184,7 @@ impl Plain {
     }
 
     /// Creates an upstream that may get several questions from one port. The clock has milliseconds.
-    pub(in crate::dns::forward) fn for_upstream(
+    pub(in crate::forward) fn for_upstream(
         server: SocketAddr,
         case: LetterCase,
         clock: MonotonicClock,
@@ -194,12 +195,12 @@ impl Plain {
     }
 
     /// Lets further queries wait while so many have a socket.
-    pub(in crate::dns::forward) fn with_sockets_max(self, count: usize) -> Plain {
+    pub(in crate::forward) fn with_sockets_max(self, count: usize) -> Plain {
         Plain { sockets: Semaphore::new(count), ..self }
     }
 
     /// Creates a server that is asked without RD, so that one that leads back here cannot make a loop.
-    pub(in crate::dns::forward) fn for_authoritative(
+    pub(in crate::forward) fn for_authoritative(
         server: SocketAddr,
         zone: Name,
         clock: MonotonicClock,
@@ -229,7 +230,7 @@ impl Plain {
 
     /// Asks, and resends when `signals` says so. [`ExchangeError::Refusal`] is a datagram without a question. Any other error response
     /// is returned like an answer.
-    pub(in crate::dns::forward) async fn exchange(
+    pub(in crate::forward) async fn exchange(
         &self,
         question: &Question,
         draw: RandomBitsFn<'_>,

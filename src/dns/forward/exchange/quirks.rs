@@ -1,6 +1,8 @@
 //! What one server has shown that it cannot do. The server may be replaced, or was never the cause, so each such memory expires.
 
-use crate::{limits::SERVER_QUIRK_MEMORY, time::Tick};
+use djdns_base::time::Tick;
+
+use crate::limits::SERVER_QUIRK_MEMORY;
 
 /// Dropped queries after which a server is asked without EDNS alone (choice: one may have been lost on the way).
 const DROPPED_EDNS_QUERIES_MAX: u32 = 3;

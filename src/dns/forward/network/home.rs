@@ -5,27 +5,25 @@ use std::{
     sync::atomic::{AtomicU32, Ordering},
 };
 
+use djdns_base::util::{mutex::lock, plural::to_strings};
+use djdns_page::record::RecordType;
 use tokio::time::timeout;
 
 use super::{ForwardingState, question_for_key};
 use crate::{
-    dns::{
-        Rcode, Special, Upstream, Upstreams,
-        forward::{
-            Ambient,
-            cache::Key,
-            exchange::Question,
-            flights::NoAnswerReason,
-            home::{HomeResolvers, HomeZones},
-            policy::QueryPurpose,
-            reply::KeptResponse,
-            servers::{ServerSet, UpstreamProtocol},
-        },
-        query_name::QueryName,
+    Rcode, Special, Upstream, Upstreams,
+    forward::{
+        Ambient,
+        cache::Key,
+        exchange::Question,
+        flights::NoAnswerReason,
+        home::{HomeResolvers, HomeZones},
+        policy::QueryPurpose,
+        reply::KeptResponse,
+        servers::{ServerSet, UpstreamProtocol},
     },
     limits::{HOME_FAILURES_BEFORE_REPORT, HOME_RESOLVER_TIMEOUT},
-    page::record::RecordType,
-    util::{mutex::lock, plural::to_strings},
+    query_name::QueryName,
 };
 
 /// The home's zones and resolvers in one network.

@@ -8,14 +8,12 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use djdns_base::{time::Tick, util::mutex::lock};
+
 use super::ForwardingState;
 use crate::{
-    dns::{
-        Overrides, Upstream, Upstreams,
-        forward::{Forward, Rules, reply::KeptResponse},
-    },
-    time::Tick,
-    util::mutex::lock,
+    Overrides, Upstream, Upstreams,
+    forward::{Forward, Rules, reply::KeptResponse},
 };
 
 /// What a network in portal mode remembers.
@@ -28,7 +26,7 @@ pub(super) struct PortalModeState {
 
 /// Why portal mode would change nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PortalUnavailable {
+pub enum PortalUnavailable {
     NoResolver,
     /// The network's resolvers are the upstreams, and nothing is validated.
     NotNeeded,
@@ -36,7 +34,7 @@ pub(crate) enum PortalUnavailable {
 
 impl Forward {
     /// Turns portal mode on, or moves its deadline.
-    pub(crate) fn start_portal_mode(&self, until: Tick) -> Result<(), PortalUnavailable> {
+    pub fn start_portal_mode(&self, until: Tick) -> Result<(), PortalUnavailable> {
         let current = lock(&self.0.network);
         let suspended =
             current.portal.as_ref().map_or(&current.upstreams, |portal| &portal.suspended).clone();
@@ -48,7 +46,7 @@ impl Forward {
     }
 
     /// Ends portal mode if `is_due` accepts its deadline. Returns whether it has ended.
-    pub(crate) fn end_portal_mode_if(&self, is_due: impl FnOnce(Tick) -> bool) -> bool {
+    pub fn end_portal_mode_if(&self, is_due: impl FnOnce(Tick) -> bool) -> bool {
         let current = lock(&self.0.network);
         let Some(portal) = current.portal.as_ref().filter(|portal| is_due(portal.until)) else {
             return false;
@@ -60,25 +58,25 @@ impl Forward {
     }
 
     /// The resolvers and the deadline of portal mode, if it is on.
-    pub(crate) fn portal_mode_status(&self) -> Option<(Vec<Upstream>, Tick)> {
+    pub fn portal_mode_status(&self) -> Option<(Vec<Upstream>, Tick)> {
         let network = self.current_network();
         let until = network.portal.as_ref()?.until;
         Some((network.upstreams.usual().to_vec(), until))
     }
 
     /// Whether portal mode is off, and would change where names go or how they are checked.
-    pub(crate) fn can_start_portal(&self) -> bool {
+    pub fn can_start_portal(&self) -> bool {
         let network = self.current_network();
         network.portal.is_none() && portal_upstreams(&network.upstreams).is_ok()
     }
 
     /// A flag that is set while portal mode is on.
-    pub(crate) fn portal_flag(&self) -> Arc<AtomicBool> {
+    pub fn portal_flag(&self) -> Arc<AtomicBool> {
         self.0.is_portal_on.clone()
     }
 
     /// Replaces the network without handing on its cache. A caller that has read it holds the lock, so no new rules are lost.
-    pub(in crate::dns::forward) fn replace_network(
+    pub(in crate::forward) fn replace_network(
         &self,
         mut current: MutexGuard<'_, Arc<ForwardingState>>,
         network: ForwardingState,
@@ -127,11 +125,10 @@ pub(super) fn mark_untrusted(mut kept: KeptResponse) -> KeptResponse {
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::{
-        dns::{Resolver, forward::Ambient},
-        page::name::Name,
-    };
+    use crate::{Resolver, forward::Ambient};
 
     fn upstream(text: &str) -> Upstream {
         text.parse().unwrap()

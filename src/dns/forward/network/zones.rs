@@ -6,26 +6,23 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
+use djdns_base::{id::Id, time::Tick, util::mutex::lock};
+use djdns_page::{name::Name, record::RecordType};
+
 use super::{ForwardingState, cache_key_for, question_for_key};
 use crate::{
-    dns::{
-        Answer, OutsideQuery, Source,
-        answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
-        forward::{
-            cache::{FailureReason, Freshness, Hit, Key},
-            dnssec::{SignedDelegation, ValidationRoute, WorkBudget},
-            flights::{LeaderOrFollower, NoAnswerReason, SharedQueryResult},
-            policy::QueryPurpose,
-            servers::ServerSet,
-        },
-        query_name::QueryName,
-        zone_resolver::{AttemptBudget, DelegatedZone, ZoneError},
+    Answer, OutsideQuery, Source,
+    answer::{EDE_NO_REACHABLE_AUTHORITY, ExtendedError},
+    forward::{
+        cache::{FailureReason, Freshness, Hit, Key},
+        dnssec::{SignedDelegation, ValidationRoute, WorkBudget},
+        flights::{LeaderOrFollower, NoAnswerReason, SharedQueryResult},
+        policy::QueryPurpose,
+        servers::ServerSet,
     },
-    id::Id,
     limits::ZONE_SERVER_SETS_MAX,
-    page::{name::Name, record::RecordType},
-    time::Tick,
-    util::mutex::lock,
+    query_name::QueryName,
+    zone_resolver::{AttemptBudget, DelegatedZone, ZoneError},
 };
 
 impl ForwardingState {

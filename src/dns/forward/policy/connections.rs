@@ -10,7 +10,9 @@
 
 use std::time::Duration;
 
-use crate::{limits::*, time::Tick};
+use djdns_base::time::Tick;
+
+use crate::limits::*;
 
 /// When a connection was last heard from.
 #[derive(Clone, Copy, Debug, Default)]

@@ -9,15 +9,16 @@
 
 use std::time::Duration;
 
+use djdns_base::time::Tick;
+
 use super::{AnsweredSend, RetryAction, RetryState};
 use crate::{
-    dns::forward::{exchange::Question, pool::Pool},
+    forward::{exchange::Question, pool::Pool},
     limits::*,
-    time::Tick,
 };
 
 /// The question of a ping.
-pub(in crate::dns::forward) fn ping_question() -> Question {
+pub(in crate::forward) fn ping_question() -> Question {
     let raw = Box::from(*b"\x09localhost\0\0\x01\0\x01");
     Question { raw, dnssec_ok: false, checking_disabled: false }
 }

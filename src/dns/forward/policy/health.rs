@@ -2,8 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_base::time::Tick;
+use djdns_page::record::RecordType;
+
 use super::link::{AnsweredSend, LinkQuality, is_within};
-use crate::{limits::*, page::record::RecordType, time::Tick};
+use crate::limits::*;
 
 /// The recent sends to a server, and its responses.
 #[derive(Clone, Debug, Default)]

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::{limits::*, time::Tick};
+use djdns_base::time::Tick;
+
+use crate::limits::*;
 
 /// The chance of a query to be held although all its sends were lost (choice: it then takes as long as without djdns).
 const WRONG_HOLD_CHANCE_MAX: f32 = 0.01;

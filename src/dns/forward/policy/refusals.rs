@@ -11,18 +11,17 @@
 
 use std::time::Duration;
 
+use djdns_base::time::Tick;
+
 use super::{ExchangeTimers, RetryAction, RetryState};
 use crate::{
-    dns::{
-        Rcode,
-        forward::{
-            exchange::ExchangeError,
-            flights::NoAnswerReason,
-            pool::{Pool, UpstreamFailureKind},
-        },
+    Rcode,
+    forward::{
+        exchange::ExchangeError,
+        flights::NoAnswerReason,
+        pool::{Pool, UpstreamFailureKind},
     },
     limits::*,
-    time::Tick,
 };
 
 /// A server that a query asks later.

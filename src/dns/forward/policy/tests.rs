@@ -2,14 +2,13 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap, ops::Range};
 
+use djdns_page::{name::Name, record::RecordType};
+
 use super::{
     connections::{CandidateConnection, ConnectionChoice, SilenceTimer},
     *,
 };
-use crate::{
-    dns::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder},
-    page::{name::Name, record::RecordType},
-};
+use crate::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder};
 
 mod real_upstreams;
 

@@ -3,16 +3,19 @@
 //! A healthy upstream stays silent about a domain whose own servers are gone, and a browser asks for three types at once. So
 //! failures add up to an outage only if they concern different domains, or if the upstream cannot be reached at all.
 
+use djdns_base::time::Tick;
+
 use super::{Pool, Server};
 use crate::{
-    dns::{Rcode, Upstream, forward::exchange::Question, query_name::QueryName},
+    Rcode, Upstream,
+    forward::exchange::Question,
     limits::{FORWARD_FAILURES_OUTAGE, LASTING_OUTAGE_AFTER, OUTAGE_DOMAINS_MIN},
-    time::Tick,
+    query_name::QueryName,
 };
 
 /// How a query has failed at an upstream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::dns::forward) enum UpstreamFailureKind {
+pub(in crate::forward) enum UpstreamFailureKind {
     Silence,
     /// The query has not reached it, so any other name would have failed too.
     Unreachable,
@@ -46,7 +49,7 @@ impl FailedDomains {
 impl Pool {
     /// Records a failure, as [`Pool::failed`] does. The count stays below [`FORWARD_FAILURES_OUTAGE`] while only a few domains fail.
     /// Without a question it is the failure of a probe.
-    pub(in crate::dns::forward) fn record_failure(
+    pub(in crate::forward) fn record_failure(
         &mut self,
         n: usize,
         failure: UpstreamFailureKind,
@@ -91,14 +94,14 @@ impl Pool {
     }
 
     /// Records a lookup that has run its whole time, in which the upstream has sent nothing.
-    pub(in crate::dns::forward) fn record_timeout(&mut self, n: usize, question: &Question) {
+    pub(in crate::forward) fn record_timeout(&mut self, n: usize, question: &Question) {
         if let Some(domain) = self.domain_to_blame(n, question, UpstreamFailureKind::Silence) {
             self.servers[n].timed_out.add(&domain);
         }
     }
 
     /// Records a response that is neither an answer nor a failure of the upstream. It ends the upstream's silence.
-    pub(in crate::dns::forward) fn record_response(&mut self, n: usize, now: Tick) {
+    pub(in crate::forward) fn record_response(&mut self, n: usize, now: Tick) {
         self.servers[n].health.on_response(now);
         self.servers[n].timed_out = FailedDomains::default();
         if let Some(UpstreamFailureKind::Silence | UpstreamFailureKind::Unreachable) =
@@ -109,7 +112,7 @@ impl Pool {
     }
 
     /// Records a bare refusal. Returns true if the upstream does nothing else: it has never answered, or not for three domains.
-    pub(in crate::dns::forward) fn record_bare_refusal(
+    pub(in crate::forward) fn record_bare_refusal(
         &mut self,
         n: usize,
         question: &Question,
@@ -152,7 +155,7 @@ impl Pool {
     }
 
     /// Whether none of the candidates answers any more. Clients then get expired answers at once.
-    pub(in crate::dns::forward) fn are_all_unresponsive(&self, candidates: &[Upstream]) -> bool {
+    pub(in crate::forward) fn are_all_unresponsive(&self, candidates: &[Upstream]) -> bool {
         let is_silent = |server: &Server| {
             server.failures >= FORWARD_FAILURES_OUTAGE && server.refusal.is_none()
         };
@@ -162,7 +165,7 @@ impl Pool {
     }
 
     /// Whether the candidates have been gone for so long that clients should not wait for them.
-    pub(in crate::dns::forward) fn has_lasting_outage(
+    pub(in crate::forward) fn has_lasting_outage(
         &self,
         candidates: &[Upstream],
         now: Tick,
@@ -189,8 +192,10 @@ impl Pool {
 mod tests {
     use std::time::Duration;
 
+    use djdns_page::name::Name;
+
     use super::{super::tests::answer, *};
-    use crate::{dns::Upstreams, page::name::Name};
+    use crate::Upstreams;
 
     fn upstream() -> [Upstream; 1] {
         [Upstream::plain([192, 0, 2, 1].into())]

@@ -6,12 +6,10 @@
 //! block in a signed zone becomes SERVFAIL if it has such an error. Without that error it looks forged, so the spare is asked. After a
 //! gap of the link, a waiting query has gone to both upstreams, and the faster of them answers it.
 
+use djdns_base::time::Tick;
+
 use super::{Pool, Server};
-use crate::{
-    dns::{Rcode, Upstream, upstream::UpstreamOrder},
-    limits::FORWARD_FAILURES_OUTAGE,
-    time::Tick,
-};
+use crate::{Rcode, Upstream, limits::FORWARD_FAILURES_OUTAGE, upstream::UpstreamOrder};
 
 impl Pool {
     /// The candidates that are in use, as they are listed.
@@ -25,7 +23,7 @@ impl Pool {
         listed
     }
 
-    pub(in crate::dns::forward) fn uses_listed_order(&self) -> bool {
+    pub(in crate::forward) fn uses_listed_order(&self) -> bool {
         self.order == UpstreamOrder::Listed
     }
 
@@ -47,13 +45,13 @@ impl Pool {
     }
 
     /// SERVFAIL does not count: it comes at once, and a broken zone causes it too.
-    pub(in crate::dns::forward) fn is_down(&self, n: usize) -> bool {
+    pub(in crate::forward) fn is_down(&self, n: usize) -> bool {
         let server = &self.servers[n];
         server.failures >= FORWARD_FAILURES_OUTAGE && server.refusal != Some(Rcode::SERVFAIL)
     }
 
     /// The candidates that are listed before upstream `n`. If the fastest upstream is preferred, there are none.
-    pub(in crate::dns::forward) fn listed_before(
+    pub(in crate::forward) fn listed_before(
         &self,
         n: usize,
         candidates: &[Upstream],
@@ -73,7 +71,7 @@ mod tests {
     use std::time::Duration;
 
     use super::{super::tests::answer, *};
-    use crate::dns::Upstreams;
+    use crate::Upstreams;
 
     fn pool() -> (Pool, Vec<Upstream>) {
         let all: Vec<Upstream> = (1..=3).map(|n| Upstream::plain([192, 0, 2, n].into())).collect();

@@ -7,14 +7,12 @@ use std::iter;
 
 use super::KeptResponse;
 use crate::{
-    dns::{
-        Rcode,
-        answer::{
-            EDE_NOT_AUTHORITATIVE, EDE_NOT_READY, EDE_NOT_SUPPORTED, EDE_PROHIBITED, ExtendedError,
-        },
-        wire::EDE_OPTION,
+    Rcode,
+    answer::{
+        EDE_NOT_AUTHORITATIVE, EDE_NOT_READY, EDE_NOT_SUPPORTED, EDE_PROHIBITED, ExtendedError,
     },
     limits::{EDE_TEXT_BYTES_MAX, UPSTREAM_ERRORS_MAX},
+    wire::EDE_OPTION,
 };
 
 /// Codes that describe the upstream's service to djdns. Clients would take them for the state of djdns.
@@ -55,7 +53,7 @@ fn describe_blocking_policy(code: u16) -> Option<&'static str> {
 
 impl KeptResponse {
     /// The extended error of a validating upstream that has rejected the answer (RFC 8914 sections 4.7 to 4.13, and code 25).
-    pub(in crate::dns::forward) fn validation_error(&self) -> Option<ExtendedError> {
+    pub(in crate::forward) fn validation_error(&self) -> Option<ExtendedError> {
         if self.rcode != Rcode::SERVFAIL {
             return None;
         }
@@ -65,7 +63,7 @@ impl KeptResponse {
     }
 
     /// The extended error of an upstream that blocks the name.
-    pub(in crate::dns::forward) fn blocking_error(&self) -> Option<ExtendedError> {
+    pub(in crate::forward) fn blocking_error(&self) -> Option<ExtendedError> {
         let (code, text) = parse_extended_errors(&self.error_options)
             .find(|(code, _)| describe_blocking_policy(*code).is_some())?;
         Some(self.attribute_error_to_upstream(code, text))
@@ -100,7 +98,7 @@ impl KeptResponse {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dns::{
+    use crate::{
         forward::reply::{Response, SentQuestion, read},
         query_name::QueryName,
     };

@@ -8,13 +8,12 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{time::Tick, util::mutex::lock};
 use tokio::time::sleep;
 
 use crate::{
-    dns::forward::{Ambient, policy::connections::SilenceTimer},
+    forward::{Ambient, policy::connections::SilenceTimer},
     limits::SECURE_IDLE,
-    time::Tick,
-    util::mutex::lock,
 };
 
 /// The times of a connection's queries and responses, with its clock and randomness.

@@ -11,6 +11,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{time::MonotonicClock, util::mutex::lock};
+use djdns_page::{name::Name, record::RecordType};
 use futures_util::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use tokio::{
     net::TcpStream,
@@ -20,20 +22,15 @@ use tokio_rustls::client::TlsStream;
 
 use super::{CONNECT_TIMEOUT_MESSAGE, Trouble, UpstreamTlsClient};
 use crate::{
-    dns::{
-        Upstream, Upstreams,
-        answer::CLASS_IN,
-        forward::{
-            Ambient,
-            exchange::{ExchangeError, LetterCase, Plain, Question},
-            reply::{KeptResponse, Record},
-        },
-        upstream::{Transport, is_invalid_server_address},
+    Upstream, Upstreams,
+    answer::CLASS_IN,
+    forward::{
+        Ambient,
+        exchange::{ExchangeError, LetterCase, Plain, Question},
+        reply::{KeptResponse, Record},
     },
     limits::*,
-    page::{name::Name, record::RecordType},
-    time::MonotonicClock,
-    util::mutex::lock,
+    upstream::{Transport, is_invalid_server_address},
 };
 
 /// The ways to find the address of one upstream.

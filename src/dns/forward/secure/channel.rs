@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{time::Tick, util::mutex::lock};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use tokio::time::sleep;
 
@@ -15,15 +16,14 @@ use super::{
     CONNECT_TIMEOUT_MESSAGE, Connector, Trouble,
     connection::{ConnectionQueryOutcome, UpstreamConnection},
 };
-use crate::{
-    dns::forward::{
-        exchange::Question,
-        policy::connections::{self, CandidateConnection, ConnectionChoice},
-        reply::KeptResponse,
-        signals::ResendSignals,
+use crate::forward::{
+    exchange::Question,
+    policy::{
+        connections,
+        connections::{CandidateConnection, ConnectionChoice},
     },
-    time::Tick,
-    util::mutex::lock,
+    reply::KeptResponse,
+    signals::ResendSignals,
 };
 
 /// A query that has lost so many connections pauses before the next (choice: a server that closes every connection is

@@ -15,11 +15,9 @@ use tokio_rustls::client::TlsStream;
 
 use super::{ALPN_HTTP2, Activity, CONNECT_TIMEOUT_MESSAGE, Connector, Trouble, doh, dot, http1};
 use crate::{
-    dns::{
-        forward::{exchange::Question, reply::KeptResponse},
-        upstream::Transport,
-    },
+    forward::{exchange::Question, reply::KeptResponse},
     limits::{SECURE_CONNECT, SECURE_WAITING_MAX},
+    upstream::Transport,
 };
 
 /// A connection that is open or being opened. It closes with its last reference.

@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{Activity, Trouble};
 use crate::{
-    dns::forward::{
+    forward::{
         exchange::{Question, heard},
         reply::KeptResponse,
     },

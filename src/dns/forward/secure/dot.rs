@@ -16,7 +16,7 @@ use tokio::{
 
 use super::{Activity, Trouble};
 use crate::{
-    dns::forward::{
+    forward::{
         exchange::{Question, heard},
         reply::{KeptResponse, SentQuestion},
     },

@@ -5,6 +5,7 @@
 use std::sync::Mutex;
 
 use bytes::Bytes;
+use djdns_base::util::mutex::lock;
 use http::{HeaderValue, Request, Uri, header};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::client::conn::http1::{self, SendRequest};
@@ -14,12 +15,11 @@ use tokio_rustls::client::TlsStream;
 
 use super::{Activity, Trouble, doh};
 use crate::{
-    dns::forward::{
+    forward::{
         exchange::{Question, heard},
         reply::KeptResponse,
     },
     limits::{SECURE_HEADERS_BYTES_MAX, SECURE_HTTP1_CONNECTIONS_MAX},
-    util::mutex::lock,
 };
 
 /// A connection. It closes when this is dropped.

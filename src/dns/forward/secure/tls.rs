@@ -11,6 +11,9 @@ use std::{
     },
 };
 
+use djdns_base::{time::Timestamp, util::crypto_provider::crypto_provider};
+use djdns_os::root_certificates;
+use djdns_page::name::Name;
 use tokio::net::TcpStream;
 use tokio_rustls::{
     TlsConnector,
@@ -23,13 +26,7 @@ use tokio_rustls::{
 };
 
 use super::{Trouble, undated};
-use crate::{
-    dns::{forward::exchange, query_name::QueryName},
-    os::root_certificates,
-    page::name::Name,
-    time::Timestamp,
-    util::crypto_provider::crypto_provider,
-};
+use crate::{forward::exchange, query_name::QueryName};
 
 /// The root certificates that this machine trusts.
 #[derive(Clone, Debug)]
@@ -48,7 +45,7 @@ impl Default for Roots {
 impl Roots {
     /// Loads the certificates of the system, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`. Unreadable ones
     /// are skipped. The files have a few hundred kB.
-    pub(crate) fn of_system() -> Roots {
+    pub fn of_system() -> Roots {
         let (certificates, errors) = root_certificates::load();
         for error in errors {
             tracing::warn!(%error, "a root certificate of this machine is unusable");
@@ -64,25 +61,25 @@ impl Roots {
     }
 
     /// Adds time servers to the well-known ones.
-    pub(crate) fn with_time_servers(self, names: Vec<Name>) -> Roots {
+    pub fn with_time_servers(self, names: Vec<Name>) -> Roots {
         Roots { time_servers: names.into(), ..self }
     }
 
     /// Whether a name is that of a time server.
-    pub(in crate::dns::forward) fn is_time_server(&self, name: &QueryName) -> bool {
+    pub(in crate::forward) fn is_time_server(&self, name: &QueryName) -> bool {
         undated::is_time_server(name, &self.time_servers)
     }
 }
 
 /// Whether the validity of certificates is compared with the clock.
 #[derive(Clone, Copy)]
-pub(crate) enum CertificateDateCheck {
+pub enum CertificateDateCheck {
     Checked,
     Ignored,
 }
 
 /// The TLS settings for one server. Remembered sessions shorten later handshakes (RFC 8446 section 2.2).
-pub(crate) struct UpstreamTlsClient {
+pub struct UpstreamTlsClient {
     name: Result<ServerName<'static>, String>,
     config: Result<Arc<ClientConfig>, String>,
     /// Whether the last handshake failed because of the certificate's dates.
@@ -91,7 +88,7 @@ pub(crate) struct UpstreamTlsClient {
 
 impl UpstreamTlsClient {
     /// Expects a certificate for `name`. `alpn` has the protocols, best first (RFC 7301).
-    pub(crate) fn new(
+    pub fn new(
         name: &str,
         alpn: &[&[u8]],
         roots: &Roots,
@@ -109,10 +106,7 @@ impl UpstreamTlsClient {
     ///
     /// # Errors
     /// [`Trouble::Connect`] and [`Trouble::Machine`].
-    pub(crate) async fn connect(
-        &self,
-        address: SocketAddr,
-    ) -> Result<TlsStream<TcpStream>, Trouble> {
+    pub async fn connect(&self, address: SocketAddr) -> Result<TlsStream<TcpStream>, Trouble> {
         let name = self.name.clone().map_err(Trouble::Connect)?;
         let config = self.config.clone().map_err(Trouble::Connect)?;
         let no_stream = |error: io::Error| match exchange::is_own(&error) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::dns::forward::reply::Fault;
+use crate::forward::reply::Fault;
 
 /// Why there is no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

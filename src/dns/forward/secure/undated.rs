@@ -7,6 +7,7 @@
 
 use std::sync::{Arc, LazyLock};
 
+use djdns_page::name::Name;
 use tokio_rustls::rustls::{
     CertificateError, DigitallySignedStruct, Error, SignatureScheme,
     client::{
@@ -16,7 +17,7 @@ use tokio_rustls::rustls::{
     pki_types::{CertificateDer, ServerName, UnixTime},
 };
 
-use crate::{dns::query_name::QueryName, page::name::Name};
+use crate::query_name::QueryName;
 
 /// The defaults of operating systems and routers, with the names below them.
 static WELL_KNOWN_TIME_SERVERS: LazyLock<Vec<Name>> = LazyLock::new(|| {

@@ -1,16 +1,15 @@
 //! The names of a public domain while its subpages come, change and go.
 
-use super::*;
-use crate::{
-    key::SecretKey,
-    page::{
-        Changes, Head,
-        entry::RecordSets,
-        genesis::{Parameters, RawGenesis},
-        name::Owner,
-        rdata, roster_rows,
-    },
+use djdns_base::key::SecretKey;
+use djdns_page::{
+    Changes, Head,
+    entry::RecordSets,
+    genesis::{Parameters, RawGenesis},
+    name::Owner,
+    rdata, roster_rows,
 };
+
+use super::*;
 
 /// Reads `OWNER TYPE DATA`, or only the owner of a deleted entry.
 fn entry(page: &Name, line: &str) -> (Owner, RecordSets) {

@@ -2,14 +2,16 @@
 
 use std::sync::atomic::{AtomicU16, Ordering};
 
+use djdns_base::util::plural::to_strings;
+
 use super::*;
 use crate::{
-    dns::transfer::{
-        secondary::Refusal,
-        tsig::{self, Algorithm, Fault},
-    },
     limits::NOTIFY_SILENCE,
-    util::plural::to_strings,
+    transfer::{
+        secondary::Refusal,
+        tsig,
+        tsig::{Algorithm, Fault},
+    },
 };
 
 const ADDRESS: &str = "127.0.0.1:5301";

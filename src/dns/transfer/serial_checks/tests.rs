@@ -1,7 +1,9 @@
 //! Secondaries that follow, stand still, are ahead, or sign the zone.
 
+use djdns_page::apex;
+
 use super::*;
-use crate::{dns::transfer::Algorithm, page::apex};
+use crate::transfer::Algorithm;
 
 const LAG: u64 = SECONDARY_LAG_MAX.as_millis() as u64;
 

@@ -2,14 +2,10 @@
 
 use std::path::PathBuf;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::{
-    features::agents::{Attachment, task::TaskState},
-    id::Id,
-    key::PublicKey,
-    time::Timestamp,
-};
+use crate::features::agents::{Attachment, task::TaskState};
 
 /// An agent of this node.
 #[derive(Clone, Debug, Serialize, Deserialize)]

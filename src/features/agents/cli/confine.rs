@@ -8,12 +8,12 @@ use std::{
 };
 
 use clap::Args;
+use djdns_os::{confinement, descriptors};
 
 use crate::{
     cli::context::CommandContext,
     client::{ClientError, Result},
     features::agents::daemon::confine::{ResourceLimits, TaskAccess, run_confined},
-    os::{confinement, descriptors},
 };
 
 /// Run the program of an agent within limits.

@@ -1,12 +1,9 @@
 //! A task in `--json`.
 
+use djdns_base::{id::Id, time::Timestamp};
 use serde::Serialize;
 
-use crate::{
-    features::agents::{Attachment, api::Task},
-    id::Id,
-    time::Timestamp,
-};
+use crate::features::agents::{Attachment, api::Task};
 
 /// A [`Task`]. Only some commands print its result and its sender.
 #[derive(Serialize)]

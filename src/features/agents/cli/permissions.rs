@@ -3,15 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_base::key::PublicKey;
 
 use crate::{
-    cli::{
-        context::CommandContext,
-        output::{self, sanitize},
-    },
+    cli::{context::CommandContext, output, output::sanitize},
     client::{Result, signing::KeyNames},
     features::agents::{api::PolicyReport, client::permissions::AgentPermissions},
-    key::PublicKey,
 };
 
 /// The permissions of an agent's tasks, and who may give tasks.

@@ -1,5 +1,7 @@
 //! Stores the input of a task on the node, and reads results from it.
 
+use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_page::entry::Rdata;
 use zeroize::Zeroizing;
 
 use crate::{
@@ -15,8 +17,6 @@ use crate::{
         },
         music,
     },
-    limits::CONTENT_PIECE_BYTES,
-    page::entry::Rdata,
     random,
 };
 

@@ -1,5 +1,7 @@
 //! Proposes the AGENT record by which a page lists an agent (A1).
 
+use djdns_page::{entry::Rdata, rdata::AgentEntry, record::RecordType};
+
 use super::Agent;
 use crate::{
     client::{
@@ -7,7 +9,6 @@ use crate::{
         propose::{entry, plan::EditPlan},
     },
     features::agents::api::AgentNote,
-    page::{entry::Rdata, rdata::AgentEntry, record::RecordType},
 };
 
 impl Client {

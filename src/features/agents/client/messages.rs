@@ -1,12 +1,13 @@
 //! Sends and reads the messages of agents.
 
+use djdns_base::util::pasted;
+
 use super::POLL_INTERVAL;
 pub use crate::features::agents::api::{AgentMessage, Delivery, DeliveryState, Mailbox};
 use crate::{
     client::{Client, ClientError, Result},
     clock,
     features::agents::{calls, limits::MAIL_DELIVERY_TIMEOUT},
-    util::pasted,
 };
 
 impl Client {

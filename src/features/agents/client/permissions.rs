@@ -2,6 +2,8 @@
 
 use std::{fs, path::PathBuf};
 
+use djdns_base::key::PublicKey;
+
 use crate::{
     client::{Client, ClientError, Result, demo_names, signing},
     features::agents::{
@@ -9,7 +11,6 @@ use crate::{
         calls,
         policy::{Policy, PolicyChange, Sender},
     },
-    key::PublicKey,
 };
 
 /// The senders that have a word.

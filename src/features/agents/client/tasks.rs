@@ -2,6 +2,8 @@
 
 use std::{io::Write, path::Path, time::Duration};
 
+use djdns_base::{key::PublicKey, time::Timestamp, util::pasted};
+
 use super::{POLL_INTERVAL, attachment};
 pub use crate::features::agents::api::{Task, TaskStatus};
 use crate::{
@@ -13,9 +15,6 @@ use crate::{
         calls,
         limits::{MAIL_DELIVERY_TIMEOUT, TASK_TIME},
     },
-    key::PublicKey,
-    time::Timestamp,
-    util::pasted,
 };
 
 impl Task {

@@ -17,16 +17,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::{
+    confinement,
+    confinement::{ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, TaskPaths},
+    privileges, stdio,
+};
+
 use crate::{
     clock,
     features::agents::limits::{
         JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX,
-    },
-    os::{
-        confinement::{
-            self, ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, TaskPaths,
-        },
-        privileges, stdio,
     },
 };
 

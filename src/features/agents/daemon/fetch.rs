@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use djdns_base::time::{Tick, Timestamp};
+use djdns_page::rdata::Track;
+use djdns_store::content::Pin;
+
 use crate::{
     clock,
     features::agents::{NodeContact, attachment::SealedContent, limits::TASK_FILE_PATIENCE},
     node::Node,
-    page::rdata::Track,
     peers::{content::download::DownloadError, handle::PeersHandle},
-    store::content::Pin,
-    time::{Tick, Timestamp},
 };
 
 /// Interval at which a fetch is looked at (choice).

@@ -10,15 +10,15 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_os::{permissions, process, users};
+
 use super::secrets;
 use crate::{
     clock,
     daemon::live_config::LiveConfig,
     features::agents::{jobs::Assignment, limits::JOB_MEASURED_EVERY, policy::Policy},
-    key::PublicKey,
     node::Node,
-    os::{permissions, process, users},
-    util::sort::CompactSort as _,
 };
 
 /// The hidden command that runs a program within limits.

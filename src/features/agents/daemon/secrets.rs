@@ -16,12 +16,12 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
+use djdns_os::users;
 use flate2::read::GzDecoder;
 
 use crate::{
     config,
     features::agents::limits::{JOB_SEARCHED_ENTRIES_MAX, JOB_STRAY_SECRETS_MAX},
-    os::users,
 };
 
 /// The service's data and configuration, and the keys of `djdns system https` with its helper.

@@ -1,15 +1,16 @@
 //! Reports who holds the names of agents, and who besides members may give tasks to this machine's agents.
 
+use djdns_base::key::PublicKey;
+use djdns_beacon::Code;
+use djdns_page::rdata::AgentEntry;
+
 use crate::{
     api::{
         grants::{GrantHolder, GrantProblem, GrantedRight},
         problem::{InternalProblem, Problem},
     },
-    beacon::Code,
     daemon::handlers::{Api, grants::GrantSearch},
     features::agents::{own::OwnAgent, policy::Sender},
-    key::PublicKey,
-    page::rdata::AgentEntry,
 };
 
 pub(crate) fn collect_page_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {

@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_os::{confinement, confinement::ConfinementSupport, permissions};
+
 use crate::{
     api::{
         failure::Failure,
@@ -13,9 +16,7 @@ use crate::{
         limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
         policy::{Policy, PolicyChange, Sender, find_node_owners},
     },
-    key::{PublicKey, RawKey},
     node::Node,
-    os::{confinement, confinement::ConfinementSupport, permissions},
 };
 
 /// People who are reported for one node (choice: a household).

@@ -2,16 +2,14 @@
 
 use std::convert::Infallible;
 
+use djdns_base::id::Id;
 use hpke::{
     Deserializable, Kem, OpModeS, Serializable,
     rand_core::{TryCryptoRng, TryRng},
 };
 use zeroize::Zeroizing;
 
-use crate::{
-    features::agents::message::{HPKE_INFO, MailAead, MailKdf, MailKem},
-    id::Id,
-};
+use crate::features::agents::message::{HPKE_INFO, MailAead, MailKdf, MailKem};
 
 /// The random octets of one encapsulation, for which 32 are enough.
 struct SingleUseRng(Zeroizing<[u8; 32]>);

@@ -2,25 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::seal::encrypt_to_key;
-use crate::{
-    features::agents::{
-        AgentRefusal, Agents, Attachment, Body, Capability, NodeContact, OwnAgent, Recipient,
-        TaskState,
-        asked::Task,
-        exchange::{FetchOf, Messages, Request, Verdict},
-        holding::Client,
-        jobs::Outcome,
-        limits::{
-            JOB_MEMORY, JOB_OUTPUT, JOB_TIME, JOBS_PER_SENDER_MAX, MAIL_PLACES_MAX, MESSAGE_LIFE,
-        },
-        message::SealedMessage,
-        own::Program,
-        task::Report,
-    },
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    page::{codec, entry::Rdata},
+};
+use djdns_page::{codec, entry::Rdata};
+
+use super::seal::encrypt_to_key;
+use crate::features::agents::{
+    AgentRefusal, Agents, Attachment, Body, Capability, NodeContact, OwnAgent, Recipient,
+    TaskState,
+    asked::Task,
+    exchange::{FetchOf, Messages, Request, Verdict},
+    holding::Client,
+    jobs::Outcome,
+    limits::{
+        JOB_MEMORY, JOB_OUTPUT, JOB_TIME, JOBS_PER_SENDER_MAX, MAIL_PLACES_MAX, MESSAGE_LIFE,
+    },
+    message::SealedMessage,
+    own::Program,
+    task::Report,
 };
 
 mod absence;
@@ -293,7 +294,7 @@ fn an_idle_agent_knows_when_a_request_is_due() {
         world.run(1);
         if now >= due {
             // The daemon also looks when requests have ended.
-            let next = world.node(1).next_request_time(crate::time::Timestamp(now));
+            let next = world.node(1).next_request_time(djdns_base::time::Timestamp(now));
             due = if errands.is_empty() { next.map_or(u64::MAX, |next| next.0) } else { now + 1 };
             looks += 1;
         }

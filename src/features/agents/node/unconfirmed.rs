@@ -1,8 +1,10 @@
 //! Keeps the agents of a backup from running tasks until their owner confirms them.
 
+use djdns_store::files::AGENTS;
+
 use crate::{
     api::grants::StoredAccess,
-    features::agents::{own::OwnAgent, store::AGENTS},
+    features::agents::own::OwnAgent,
     node::{Node, hooks::AccessFile},
 };
 

@@ -8,20 +8,21 @@ use std::{
     sync::Arc,
 };
 
-use super::RequestRound;
-use crate::{
-    features::agents::{
-        Agents,
-        card::{Card, NodeContact},
-        exchange::Verdict,
-        limits::{MAIL_FULL_PAUSE, MAIL_HOSTS_PER_PAGE},
-        rows::{HostHandoverState, Recipient, RemoteAgentCard},
-    },
+use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    page::{codec, entry::Rdata},
     time::Timestamp,
     util::collect::CollectTree as _,
+};
+use djdns_page::{codec, entry::Rdata};
+
+use super::RequestRound;
+use crate::features::agents::{
+    Agents,
+    card::{Card, NodeContact},
+    exchange::Verdict,
+    limits::{MAIL_FULL_PAUSE, MAIL_HOSTS_PER_PAGE},
+    rows::{HostHandoverState, Recipient, RemoteAgentCard},
 };
 
 impl Agents {

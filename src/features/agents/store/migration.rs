@@ -6,19 +6,16 @@
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use anyhow::anyhow;
+use djdns_base::key::RawKey;
+use djdns_store::{Store, files::AGENTS, migrate::MigrationStep};
 use serde::{Deserialize, de::IgnoredAny};
 use zeroize::Zeroizing;
 
-use super::AGENTS;
-use crate::{
-    features::agents::{
-        Agents,
-        own::OwnAgent,
-        policy::{Policy, Sender},
-        rows::decode_row,
-    },
-    key::RawKey,
-    store::{Store, migrate::MigrationStep},
+use crate::features::agents::{
+    Agents,
+    own::OwnAgent,
+    policy::{Policy, Sender},
+    rows::decode_row,
 };
 
 pub(crate) const CLOSE_STORED_AGENTS: MigrationStep =
@@ -78,11 +75,10 @@ fn convert_policy(old: Option<OldPolicy>, has_page: bool) -> Policy {
 mod tests {
     use std::time::Duration;
 
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{
-        features::agents::{own::Program, rows::encode_row},
-        id::Id,
-    };
+    use crate::features::agents::{own::Program, rows::encode_row};
 
     fn agent(seed: u8, has_page: bool) -> OwnAgent {
         let mut agent = OwnAgent::new(format!("a{seed}"), 0, [seed; 32], 0);

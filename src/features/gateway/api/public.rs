@@ -2,12 +2,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_base::key::PublicKey;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::problem::BindFailure, features::gateway::public::PublicSettings, key::PublicKey,
-    page::name::Name,
-};
+use crate::{api::problem::BindFailure, features::gateway::public::PublicSettings};
 
 /// The settings and the state of the public gateway (W6).
 #[derive(Clone, Debug, Serialize, Deserialize)]

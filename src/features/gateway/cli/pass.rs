@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use clap::Args;
+use djdns_base::time::Timestamp;
 use serde::Serialize;
 
 use crate::{
@@ -12,7 +13,6 @@ use crate::{
         client::passes::parse_domain,
         text::passes::{header_advice, new_pass_advice},
     },
-    time::Timestamp,
 };
 
 /// Show a code that lets your phone open the club's services and music.

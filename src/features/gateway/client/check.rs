@@ -5,13 +5,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_beacon::scope::is_global;
+use djdns_http::upstream::BackendConnection;
+use djdns_os::{interfaces, runtime::SharedRuntime, sockets};
+use djdns_page::name::Name;
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, header};
 use rustls::pki_types::UnixTime;
 use tokio::{net::TcpStream, time::timeout};
 
 use crate::{
-    beacon::scope::is_global,
     client::{Client, ClientError, Result},
     clock,
     features::{
@@ -24,10 +27,6 @@ use crate::{
         services::{http::tls, url::UrlHost, visit::ServiceFault},
         web::http::body::from_bytes,
     },
-    http::upstream::BackendConnection,
-    os::{interfaces, sockets},
-    page::name::Name,
-    runtime::SharedRuntime,
 };
 
 const HTTPS_PORT: u16 = 443;

@@ -1,17 +1,18 @@
 //! Makes a pass for a member's phone (W7).
 
+use djdns_base::time::Timestamp;
+use djdns_page::name::{Name, to_ascii};
+
 use crate::{
     client::{Client, ClientError, Result, SecretText, signing},
     clock,
     features::{
         gateway::{
-            calls,
-            pass::{self, GatewayScope, Pass},
+            calls, pass,
+            pass::{GatewayScope, Pass},
         },
         web::host::is_valid_gateway_domain,
     },
-    page::name::{Name, to_ascii},
-    time::Timestamp,
 };
 
 /// A new pass.

@@ -2,12 +2,12 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use djdns_page::name::Name;
 use serde::{Deserialize, Deserializer};
 
 use crate::{
     config::{SettingRow, errors::address_with, upstream::Domain},
     features::{gateway::public::PublicSettings, web::host::is_valid_gateway_domain},
-    page::name::Name,
 };
 
 /// The name of the section, and of its settings.

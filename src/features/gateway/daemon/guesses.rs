@@ -5,16 +5,12 @@
 
 use std::{net::IpAddr, num::NonZeroUsize, time::Duration};
 
+use djdns_base::{key::RawKey, time::Tick, util::rate_limiter::RateLimiter};
 use lru::LruCache;
 
-use crate::{
-    features::gateway::{
-        limits::passes::{PLAYER_ADDRESSES_MAX, PLAYER_MEMBERS_MAX, WRONG_PASSWORD_RATE},
-        pass::PassBearer,
-    },
-    key::RawKey,
-    time::Tick,
-    util::rate_limiter::RateLimiter,
+use crate::features::gateway::{
+    limits::passes::{PLAYER_ADDRESSES_MAX, PLAYER_MEMBERS_MAX, WRONG_PASSWORD_RATE},
+    pass::PassBearer,
 };
 
 /// The attempts of each address.
@@ -74,8 +70,9 @@ impl PasswordRateLimiter {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{key::SecretKey, time::Timestamp};
+
     use super::*;
-    use crate::{key::SecretKey, time::Timestamp};
 
     #[test]
     fn guesses_are_slowed_and_known_players_are_not() {

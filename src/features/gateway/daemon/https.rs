@@ -11,6 +11,10 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::util::{crypto_provider::crypto_provider, mutex::lock};
+use djdns_dns::View;
+use djdns_os::{platform::Platform, port_helper, runtime, sockets::is_address_missing};
+use djdns_page::name::Name;
 use rustls::{
     ServerConfig,
     server::{ClientHello, ResolvesServerCert},
@@ -29,7 +33,6 @@ use crate::{
     clock,
     config::file,
     daemon::handle::DaemonHandle,
-    dns::View,
     features::{
         gateway::{
             api::https::{HttpsProblem, HttpsReport},
@@ -44,10 +47,6 @@ use crate::{
     },
     limits::TEXT_FILE_BYTES_MAX,
     node::Node,
-    os::{platform::Platform, port_helper, sockets::is_address_missing},
-    page::name::Name,
-    runtime,
-    util::{crypto_provider::crypto_provider, mutex::lock},
 };
 
 pub(crate) mod authority;

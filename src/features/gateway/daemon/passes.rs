@@ -6,6 +6,9 @@
 
 use std::sync::{Arc, Mutex};
 
+use djdns_base::id::Id;
+use djdns_os::runtime::spawn_blocking_with_permit;
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 use hyper::{HeaderMap, header};
 use tokio::{sync::Semaphore, time::sleep};
@@ -20,12 +23,10 @@ use crate::{
             pass::{GatewayScope, Pass, PassBearer, PassRefusal},
             public::{PASS_COOKIE, PublicSettings},
         },
-        music::{self, http::subsonic::read_only::ReadOnlySubsonicApi},
+        music,
+        music::http::subsonic::read_only::ReadOnlySubsonicApi,
     },
-    id::Id,
     node::Node,
-    page::name::Name,
-    runtime::spawn_blocking_with_permit,
 };
 
 /// The state of the public gateway's passes and players.
@@ -135,8 +136,9 @@ pub(super) fn passes_from_cookies(headers: &HeaderMap) -> Vec<Pass> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::{key::SecretKey, time::Timestamp};
+
     use super::*;
-    use crate::{key::SecretKey, time::Timestamp};
 
     #[test]
     fn a_pass_is_found_among_other_cookies() {

@@ -10,6 +10,8 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{key::RawKey, util::mutex::lock};
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::{
@@ -30,10 +32,7 @@ use crate::{
         },
         web::http::body::BodyError,
     },
-    key::RawKey,
     node::Node,
-    page::name::Name,
-    util::mutex::lock,
 };
 
 /// Answers a request below `/rest/`.

@@ -9,18 +9,23 @@ use std::{
 use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_dns::Access;
+use djdns_http::RunningServer;
+use djdns_network::Network;
+use djdns_page::name::Name;
 use hyper::{HeaderMap, Request, Response, StatusCode, body::Incoming};
 
 use super::{passes::PassService, start_page};
 use crate::{
     api::problem::BindFailure,
     daemon::handle::DaemonHandle,
-    dns::Access,
     features::{
         gateway::{
             dns::public,
+            http,
             http::{
-                self, Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page,
+                Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page,
                 format_as_sentence,
             },
             notice::GatewayNotice,
@@ -30,12 +35,7 @@ use crate::{
         services::ServiceError,
         web::WebName,
     },
-    http::RunningServer,
-    id::Id,
-    key::PublicKey,
-    network::Network,
     node::Node,
-    page::name::Name,
 };
 
 /// The socket of the public gateway, or why the daemon runs without it.

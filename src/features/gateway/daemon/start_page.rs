@@ -5,6 +5,8 @@ mod view;
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
+use djdns_os::runtime::spawn_blocking_with_permit;
+use djdns_page::name::Name;
 use http_body_util::{BodyExt, Collected, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -29,13 +31,12 @@ use crate::{
                 WEB_REQUEST_HEAD_TIMEOUT,
                 passes::{PASS_COOKIE_GRACE, PASS_FORM_BYTES_MAX},
             },
-            pass::{self, Pass, PassBearer, PassRefusal},
+            pass,
+            pass::{Pass, PassBearer, PassRefusal},
             public::{PASS_COOKIE, PublicSettings},
         },
         web::{WebDestination, WebName, http::body::from_bytes},
     },
-    page::name::Name,
-    runtime::spawn_blocking_with_permit,
 };
 
 /// Answers a request for the domain itself. `client` is the address that the limits count.

@@ -1,13 +1,12 @@
 //! Finds the names that the public gateway serves (W6).
 
-use crate::{
-    dns::{View, view::PageView},
-    features::{
-        gateway::public::PublicSettings,
-        web::{WebDestination, WebLookupResult, WebName},
-    },
-    id::Id,
-    page::name::Name,
+use djdns_base::id::Id;
+use djdns_dns::{View, view::PageView};
+use djdns_page::name::Name;
+
+use crate::features::{
+    gateway::public::PublicSettings,
+    web::{WebDestination, WebLookupResult, WebName},
 };
 
 /// The page that this node trusts for a page's name, if it has the whole page.

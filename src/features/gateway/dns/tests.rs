@@ -3,18 +3,17 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use arc_swap::ArcSwap;
+use djdns_base::id::Id;
+use djdns_dns::{Client, PageMeta, Service, Transport, Trouble, service::Reply};
+use djdns_page::{entry::RecordSets, name::Owner, rdata, rdata::SiteRecord};
 
 use super::*;
-use crate::{
-    dns::{Client, PageMeta, Service, Transport, Trouble, service::Reply},
-    features::web::{
-        WebDestination,
-        dns::look_up_web_name,
-        origin::{Tlsa, TlsaOrigin},
-    },
-    id::Id,
-    page::{entry::RecordSets, name::Owner, rdata, rdata::SiteRecord},
+use crate::features::web::{
+    WebDestination,
+    dns::look_up_web_name,
+    origin::{Tlsa, TlsaOrigin},
 };
+use djdns_page::name::Name;
 
 const GATEWAY: [u8; 4] = [198, 18, 0, 53];
 const SITE: SiteRecord = SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 1, bytes: 1 };
@@ -144,8 +143,10 @@ fn responses(labels: &[Name], client: [u8; 4], asked: &str, qtype: RecordType) -
 
 fn responses_of(view: View, client: [u8; 4], asked: &str, qtype: RecordType) -> [Vec<u8>; 2] {
     let views = Arc::new(ArcSwap::from_pointee(view));
-    let access = crate::dns::Access::new(vec!["192.0.2.0/24".parse().unwrap()]);
-    let service = Service::new(views, None).with_access(Arc::new(ArcSwap::from_pointee(access)));
+    let access = djdns_dns::Access::new(vec!["192.0.2.0/24".parse().unwrap()]);
+    let service = Service::new(views, None)
+        .with_answer_override(gateway_answer)
+        .with_access(Arc::new(ArcSwap::from_pointee(access)));
     let header = [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
     let query = [&header[..], name(asked).wire(), &qtype.0.to_be_bytes(), &[0, 1]].concat();
     [Transport::Udp, Transport::Stream].map(|transport| {

@@ -2,6 +2,8 @@
 
 use std::{net::SocketAddr, sync::OnceLock};
 
+use djdns_page::name::Name;
+
 use crate::{
     api::problem::{BindFailure, InternalProblem, Problem},
     daemon::{handle::DaemonHandle, handlers::Api},
@@ -14,7 +16,6 @@ use crate::{
         },
         web::WebDestination,
     },
-    page::name::Name,
 };
 
 /// `None` unless this machine is a public gateway.

@@ -1,12 +1,12 @@
 //! Collects the votes that wait for a member, for the start page of the public gateway.
 
+use djdns_base::{id::Id, util::people::DisplayNames};
+use djdns_page::name::Name;
+
 use crate::{
     api::{failure::Failure, news::NewsKind, sentence::ChangeReview},
     daemon::handlers::{Api, keys, news, review},
     features::gateway::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer},
-    id::Id,
-    page::name::Name,
-    text::people::DisplayNames,
 };
 
 /// What waits for one member.

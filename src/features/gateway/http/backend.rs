@@ -4,21 +4,19 @@ use std::{net::Ipv6Addr, sync::Arc};
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use djdns_base::id::Id;
+use djdns_page::{
+    name::Name,
+    rdata::{ServiceRecord, SiteRecord},
+};
 use hyper::{Response, StatusCode};
 
 use super::{owners::HostOwners, visitor::Visitor};
-use crate::{
-    features::{
-        sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules},
-        web::{
-            WebLookupResult, WebName,
-            http::{AsyncStream, body::Body},
-        },
-    },
-    id::Id,
-    page::{
-        name::Name,
-        rdata::{ServiceRecord, SiteRecord},
+use crate::features::{
+    sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules},
+    web::{
+        WebLookupResult, WebName,
+        http::{AsyncStream, body::Body},
     },
 };
 

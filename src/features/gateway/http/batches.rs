@@ -81,11 +81,11 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
+    use djdns_os::runtime;
     use hyper::{Request, Response};
     use tokio::{io::duplex, time::timeout};
 
     use super::*;
-    use crate::runtime;
 
     /// The paused clock reaches the deadline as soon as all tasks sleep.
     #[tokio::test(start_paused = true)]

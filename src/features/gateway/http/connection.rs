@@ -9,6 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_http::accept::{ConnectionActivity, HttpConnectionSlot};
 use hyper::{
     Response, StatusCode,
     body::{Frame, SizeHint},
@@ -20,15 +21,12 @@ use tokio::{
 };
 
 use super::{public::CurrentRequestTicket, send_file::SendfileQueue};
-use crate::{
-    features::{
-        gateway::limits::{WEB_LINGER_TIME, WEB_STALL_TIMEOUT, public::PUBLIC_STALL_TIMEOUT},
-        web::http::{
-            AsyncStream,
-            body::{Body, BodyError},
-        },
+use crate::features::{
+    gateway::limits::{WEB_LINGER_TIME, WEB_STALL_TIMEOUT, public::PUBLIC_STALL_TIMEOUT},
+    web::http::{
+        AsyncStream,
+        body::{Body, BodyError},
     },
-    http::accept::{ConnectionActivity, HttpConnectionSlot},
 };
 
 /// The stream of a connection.
@@ -279,13 +277,13 @@ impl hyper::body::Body for TrackedBody {
 
 #[cfg(test)]
 mod tests {
+    use djdns_http::accept::ConnectionTracker;
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt, duplex},
         time::Instant,
     };
 
     use super::*;
-    use crate::http::accept::ConnectionTracker;
 
     #[tokio::test(start_paused = true)]
     #[expect(clippy::disallowed_methods, reason = "the paused clock of this test")]

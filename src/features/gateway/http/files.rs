@@ -9,6 +9,10 @@
 use std::{ops::Range, sync::Arc};
 
 use bytes::Bytes;
+use djdns_http::{
+    range,
+    range::{EntityTag, RangeOutcome},
+};
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::{
@@ -28,13 +32,10 @@ use super::{
     rewritten_page::RewrittenPage,
     send_file::SendfileQueue,
 };
-use crate::{
-    features::{
-        gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT},
-        sites::{SiteFile, SiteIndex, paths, rules::RoutingDecision},
-        web::http::body::{Body, BodyError, from_bytes},
-    },
-    http::range::{self, EntityTag, RangeOutcome},
+use crate::features::{
+    gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT},
+    sites::{SiteFile, SiteIndex, paths, rules::RoutingDecision},
+    web::http::body::{Body, BodyError, from_bytes},
 };
 
 /// Capacity for the headers of a response, including the headers that `isolation` adds.

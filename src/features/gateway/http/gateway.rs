@@ -7,6 +7,14 @@ use std::{
     sync::Arc,
 };
 
+use djdns_http::{
+    Admits, RunningServer,
+    accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
+};
+use djdns_os::{
+    runtime::Spawner,
+    sockets::{allow_absent_address, for_listening, limit_unsent},
+};
 use futures_util::future::BoxFuture;
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -25,20 +33,12 @@ use super::{
     send_file::SendfileQueue,
     visitor::{RequestRoute, Scheme, Visitor},
 };
-use crate::{
-    features::{
-        gateway::limits::{
-            WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_REQUEST_HEAD_TIMEOUT, WEB_UNSENT_BYTES_MAX,
-            WEB_VISITOR_CHECK_INTERVAL, https::HTTP2_ALL_STREAMS_MAX,
-        },
-        web::{http::AsyncStream, limits::WEB_BUFFER_BYTES},
+use crate::features::{
+    gateway::limits::{
+        WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_REQUEST_HEAD_TIMEOUT, WEB_UNSENT_BYTES_MAX,
+        WEB_VISITOR_CHECK_INTERVAL, https::HTTP2_ALL_STREAMS_MAX,
     },
-    http::{
-        Admits, RunningServer,
-        accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
-    },
-    os::sockets::{allow_absent_address, for_listening, limit_unsent},
-    runtime::Spawner,
+    web::{http::AsyncStream, limits::WEB_BUFFER_BYTES},
 };
 
 /// Binds a socket for [`Gateway::listen`].

@@ -15,6 +15,8 @@ use std::{
 
 use bytes::Bytes;
 use data_encoding::BASE64;
+use djdns_http::accept::ConnectionActivity;
+use djdns_os::runtime;
 use futures_util::future::BoxFuture;
 use hyper::{
     Method, Request, Response, StatusCode, Uri,
@@ -39,22 +41,18 @@ use super::{
     router::{GatewayRouter, HostNamingScheme},
     visitor::Visitor,
 };
-use crate::{
-    features::{
-        gateway::limits::{
-            WEB_REQUEST_HEAD_TIMEOUT, WEB_STALL_TIMEOUT,
-            https::{
-                HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_STREAM_WINDOW_BYTES,
-                HTTP2_STREAMS_MAX,
-            },
-        },
-        web::{
-            http::body::{Body, BodyError},
-            limits::WEB_BUFFER_BYTES,
+use crate::features::{
+    gateway::limits::{
+        WEB_REQUEST_HEAD_TIMEOUT, WEB_STALL_TIMEOUT,
+        https::{
+            HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_STREAM_WINDOW_BYTES,
+            HTTP2_STREAMS_MAX,
         },
     },
-    http::accept::ConnectionActivity,
-    runtime,
+    web::{
+        http::body::{Body, BodyError},
+        limits::WEB_BUFFER_BYTES,
+    },
 };
 
 /// Answers the requests of one connection. Each stream takes a permit of `all_streams`.

@@ -1,16 +1,14 @@
 //! The built-in page at `djdns.localhost`: what djdns is, and the sites and services that this node knows.
 
+use djdns_page::name::Name;
 use hyper::{Response, StatusCode};
 use maud::{Html, html};
 
 use super::pages::{render_gateway_page, render_paragraph};
-use crate::{
-    features::{
-        gateway::notice::GatewayNotice,
-        sites::built_in,
-        web::{WebDestination, WebName, host, http::body::Body},
-    },
-    page::name::Name,
+use crate::features::{
+    gateway::notice::GatewayNotice,
+    sites::built_in,
+    web::{WebDestination, WebName, host, http::body::Body},
 };
 
 /// The introduction. `has_https`: whether a name also opens without `.localhost`.

@@ -7,13 +7,13 @@
 //! In Chromium a site can navigate only to the ports 80 and 443, to the gateway, and through a redirect. In other browsers it can
 //! navigate to any port, and can reveal the user's address and probe ports by WebRTC or `<link rel="preconnect">`.
 
+use djdns_http::is_prefetch;
 use hyper::{
     HeaderMap, Method, Request,
     header::{self, HeaderName, HeaderValue},
 };
 
 use super::visitor::Scheme;
-use crate::http::is_prefetch;
 
 /// Any script may run, but everything that it loads, sends or submits stays at its origin.
 const CSP_OWN_ORIGIN: &str = "default-src 'self' data: blob: 'unsafe-inline' 'unsafe-eval'; form-action 'self'; \

@@ -5,6 +5,8 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
+use djdns_http::upload_socket::ResetOnDropSocket;
+use djdns_page::name::Name;
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use hyper::{Response, StatusCode};
 use rustls::{CertificateError, pki_types::ServerName};
@@ -16,21 +18,16 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::pages::error_page;
-use crate::{
-    features::{
-        gateway::{
-            limits::origins::{ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT},
-            notice::GatewayNotice,
-        },
-        web::{
-            http::{AsyncStream, body::Body, dane},
-            limits::ORIGIN_KEEPALIVE,
-            origin::{TlsaOrigin, is_never_remote},
-        },
+use crate::features::{
+    gateway::{
+        limits::origins::{ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT},
+        notice::GatewayNotice,
     },
-    http::upload_socket::ResetOnDropSocket,
-    os,
-    page::name::Name,
+    web::{
+        http::{AsyncStream, body::Body, dane},
+        limits::ORIGIN_KEEPALIVE,
+        origin::{TlsaOrigin, is_never_remote},
+    },
 };
 
 const HTTPS_PORT: u16 = 443;
@@ -115,7 +112,7 @@ async fn connect_to_address(
     name: ServerName<'static>,
     address: IpAddr,
 ) -> Result<Box<dyn AsyncStream>, OriginError> {
-    if is_never_remote(address) || os::interfaces::is_local(address) {
+    if is_never_remote(address) || djdns_os::interfaces::is_local(address) {
         return Err(OriginError::OwnAddress(address));
     }
     let connecting = TcpStream::connect(SocketAddr::new(address, HTTPS_PORT));

@@ -11,18 +11,16 @@
 //! | 504 | no peer has sent the site yet, or a server is unreachable or stalls |
 
 use data_encoding::BASE64;
+use djdns_base::id::Id;
 use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
 };
 use maud::{DOCTYPE, Html, html};
 
-use crate::{
-    features::web::http::{
-        body::{Body, from_bytes},
-        headers::set_header,
-    },
-    id::Id,
+use crate::features::web::http::{
+    body::{Body, from_bytes},
+    headers::set_header,
 };
 
 const CSP: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; \

@@ -12,15 +12,19 @@ pub(crate) mod headers;
 mod preflight;
 mod tunnel;
 
-pub(super) use allowed::AllowedOrigins;
-
 use std::{
     pin::Pin,
     sync::{Arc, Mutex},
     task::{Context, Poll, ready},
 };
 
+pub(super) use allowed::AllowedOrigins;
 use bytes::Bytes;
+use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_http::upstream::BackendConnection;
+use djdns_os::runtime;
+use djdns_page::name::Name;
+use headers::RequestAddresses;
 use http_body_util::BodyExt;
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode, Uri,
@@ -33,30 +37,21 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use headers::RequestAddresses;
-
 use super::{
     backend::GatewayBackend, origin, pages::error_page, public::PassBoundStream, visitor::Visitor,
 };
-use crate::{
-    features::{
-        gateway::limits::origins::{
-            PROXY_BURST_MAX, PROXY_BURST_WINDOW, PROXY_IDLE_CONNECTIONS_MAX, PROXY_RESPONSE_TIMEOUT,
-        },
-        web::{
-            WebDestination, WebLookupResult, WebName,
-            http::{
-                AsyncStream,
-                body::{Body, BodyError, from_bytes},
-                headers::{has_unsupported_transfer_coding, is_websocket},
-            },
+use crate::features::{
+    gateway::limits::origins::{
+        PROXY_BURST_MAX, PROXY_BURST_WINDOW, PROXY_IDLE_CONNECTIONS_MAX, PROXY_RESPONSE_TIMEOUT,
+    },
+    web::{
+        WebDestination, WebLookupResult, WebName,
+        http::{
+            AsyncStream,
+            body::{Body, BodyError, from_bytes},
+            headers::{has_unsupported_transfer_coding, is_websocket},
         },
     },
-    http::upstream::BackendConnection,
-    key::PublicKey,
-    page::name::Name,
-    runtime,
-    util::mutex::lock,
 };
 
 /// Where a request goes, and who sent it.

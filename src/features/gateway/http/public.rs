@@ -12,17 +12,20 @@ mod manifest;
 mod queue;
 mod schedule;
 
-pub(super) use expiring::PassBoundStream;
-pub(super) use queue::{CurrentRequestTicket, connections_max};
-
 use std::{net::IpAddr, sync::Arc};
 
 use async_trait::async_trait;
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::{scope::rate_limit_subnet, web_address};
+use djdns_network::Network;
+use djdns_page::name::Name;
+pub(super) use expiring::PassBoundStream;
 use hyper::{
     HeaderMap, Request, Response, StatusCode, Uri,
     body::Incoming,
     header::{self, HeaderValue},
 };
+pub(super) use queue::{CurrentRequestTicket, connections_max};
 
 use self::{
     links::PublicHostLookup,
@@ -35,24 +38,17 @@ use super::{
     router::{self, GatewayRouter},
     visitor::{PassHolder, RequestRoute, Visitor},
 };
-use crate::{
-    beacon::{scope::rate_limit_subnet, web_address},
-    features::{
-        gateway::{
-            pass::PassRefusal,
-            public::{
-                CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE, PublicHost, PublicSettings,
-            },
-        },
-        web::{
-            WebDestination, WebName,
-            http::body::{Body, from_bytes},
+use crate::features::{
+    gateway::{
+        pass::PassRefusal,
+        public::{
+            CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE, PublicHost, PublicSettings,
         },
     },
-    id::Id,
-    key::PublicKey,
-    network::Network,
-    page::name::Name,
+    web::{
+        WebDestination, WebName,
+        http::body::{Body, from_bytes},
+    },
 };
 
 /// The daemon, as the public gateway sees it. No method may block.
@@ -137,7 +133,7 @@ impl PublicRouter {
             }
             // The proxy's own question is the only request that it does not mark as forwarded.
             None if request.uri().path() == CERTIFICATE_APPROVAL_PATH
-                && !crate::http::proxy::is_proxied(request.headers()) =>
+                && !djdns_http::proxy::is_proxied(request.headers()) =>
             {
                 self.approve_certificate(&settings, request.uri())
             }
@@ -257,7 +253,7 @@ impl PublicRouter {
 
 /// The visitor's IPv4 address or IPv6 /64.
 fn client_address(headers: &HeaderMap, peer: IpAddr) -> IpAddr {
-    rate_limit_subnet(crate::http::proxy::forwarded_for(headers).unwrap_or(peer)).unwrap_or(peer)
+    rate_limit_subnet(djdns_http::proxy::forwarded_for(headers).unwrap_or(peer)).unwrap_or(peer)
 }
 
 /// If a request has a pass, its other cookies as one header, or `Some(None)` without other cookies.

@@ -89,8 +89,9 @@ fn is_compressible(media_type: &str) -> bool {
 mod tests {
     use std::sync::Arc;
 
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     type Fields<'a> = &'a [(&'static str, &'static str)];
 

@@ -8,6 +8,8 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{id::Id, util::mutex::lock};
+use djdns_page::name::Name;
 use hyper::{HeaderMap, header};
 
 use super::{
@@ -16,15 +18,10 @@ use super::{
     media_types,
     public::links::{self, HtmlLinkRewriter, PublicHostLookup},
 };
-use crate::{
-    features::{
-        gateway::limits::public::PUBLIC_MEASURED_PAGE_BYTES_MAX,
-        sites::{SiteFile, rules::SiteRules},
-        web::http::body::Body,
-    },
-    id::Id,
-    page::name::Name,
-    util::mutex::lock,
+use crate::features::{
+    gateway::limits::public::PUBLIC_MEASURED_PAGE_BYTES_MAX,
+    sites::{SiteFile, rules::SiteRules},
+    web::http::body::Body,
 };
 
 /// The public host of each served name that a page links to.

@@ -8,6 +8,11 @@ use std::sync::{
     atomic::{AtomicBool, Ordering::SeqCst},
 };
 
+use djdns_base::{id::Id, util::mutex::lock};
+use djdns_dns::limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE};
+use djdns_http::proxy::{is_proxied, request_host};
+use djdns_os::runtime::{spawn_blocking, spawn_blocking_with_permit};
+use djdns_page::{name::Name, rdata::SiteRecord};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::Incoming,
@@ -27,21 +32,11 @@ use super::{
     shared_cookies,
     visitor::{RequestRoute, Visitor},
 };
-use crate::{
-    features::{
-        gateway::{limits::WEB_FETCH_TIMEOUT, notice::GatewayNotice},
-        web::{
-            WebDestination, WebLookupResult, WebName,
-            host::{self, LocalhostTarget},
-            http::body::Body,
-        },
+use crate::features::{
+    gateway::{limits::WEB_FETCH_TIMEOUT, notice::GatewayNotice},
+    web::{
+        WebDestination, WebLookupResult, WebName, host, host::LocalhostTarget, http::body::Body,
     },
-    http::proxy::{is_proxied, request_host},
-    id::Id,
-    limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE},
-    page::{name::Name, rdata::SiteRecord},
-    runtime::{spawn_blocking, spawn_blocking_with_permit},
-    util::mutex::lock,
 };
 
 /// How the hosts of a connection name sites.

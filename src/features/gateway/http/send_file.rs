@@ -19,14 +19,14 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::util::mutex::lock;
+use djdns_os::sockets::send_file;
 use tokio::{
     io::{AsyncWrite, Interest},
     net::TcpStream,
 };
 
-use crate::{
-    features::sites::limits::SITE_PART_BYTES_MAX, os::sockets::send_file, util::mutex::lock,
-};
+use crate::features::sites::limits::SITE_PART_BYTES_MAX;
 
 /// Only the address of these bytes is used.
 static PLACEHOLDER: LazyLock<Box<[u8]>> = LazyLock::new(|| vec![0; SITE_PART_BYTES_MAX].into());

@@ -2,17 +2,15 @@
 //!
 //! Behind a reverse proxy some cookies may be missed. An open tab can also set them again, and a service then receives them.
 
+use djdns_http::proxy::is_proxied;
 use hyper::{
     HeaderMap, Request,
     header::{self, HeaderValue},
 };
 
 use super::isolation::is_top_level_navigation;
-use crate::{
-    features::gateway::limits::{
-        WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_COOKIE_PATH_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
-    },
-    http::proxy::is_proxied,
+use crate::features::gateway::limits::{
+    WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_COOKIE_PATH_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
 };
 
 /// The bytes of a header line besides its value.

@@ -5,14 +5,12 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::key::PublicKey;
+use djdns_http::departure;
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 
-use crate::{
-    features::gateway::{limits::WEB_VISITOR_CHECK_INTERVAL, pass::PassRefusal},
-    http::departure,
-    key::PublicKey,
-    page::name::Name,
-};
+use crate::features::gateway::{limits::WEB_VISITOR_CHECK_INTERVAL, pass::PassRefusal};
 
 /// The scheme in the visitor's address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

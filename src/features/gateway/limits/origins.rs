@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::limits::KIB;
+use djdns_base::limits::KIB;
 
 /// Web names in a list (choice: more do not help a reader).
 pub(crate) const WEB_NAMES_LISTED_MAX: usize = 1000;

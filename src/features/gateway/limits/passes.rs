@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::util::rate_limiter::Rate;
+use djdns_base::util::rate_limiter::Rate;
 
 /// How long a pass is valid (choice: a member scans four codes in a year, and a forgotten phone is shut out in a season).
 pub(crate) const PASS_LIFETIME: Duration = Duration::from_secs(90 * 86_400);

@@ -1,18 +1,21 @@
 //! Checks passes against the node's pages and its list of used passes (W7). Every function may wait for the node or the disk.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+    util::mutex::lock,
+};
+use djdns_governance::Governance;
+use djdns_store::files::PASSES;
+
 use crate::{
     api::grants::StoredAccess,
     features::gateway::{
-        dns,
-        pass::{self, GatewayScope, Pass, PassBearer, PassRefusal, UsedPassRegister},
-        store::PASSES,
+        dns, pass,
+        pass::{GatewayScope, Pass, PassBearer, PassRefusal, UsedPassRegister},
     },
-    governance::Governance,
-    id::Id,
-    key::{PublicKey, RawKey},
     node::{Node, hooks::AccessFile},
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 impl Node {

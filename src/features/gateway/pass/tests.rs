@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use djdns_base::id::Kind;
+
 use super::{PassRefusal::*, *};
-use crate::id::Kind;
 
 const NOW: Timestamp = Timestamp(1_800_000_000);
 const SECOND: Duration = Duration::from_secs(1);

@@ -5,6 +5,11 @@ use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
 };
 
+use djdns_base::util::{
+    advice::{Advice, advice, display_advice},
+    plural::format_count,
+};
+
 use crate::{
     features::gateway::{
         api::public::{
@@ -12,11 +17,7 @@ use crate::{
         },
         public::{CERTIFICATE_APPROVAL_PATH, COMPRESS_HEADER, PublicSettings},
     },
-    text::{
-        advice::{Advice, advice, display_advice},
-        shell_word::quote_page_name,
-    },
-    util::plural::format_count,
+    text::shell_word::quote_page_name,
 };
 
 display_advice!(GatewayProblem);

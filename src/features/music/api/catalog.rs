@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
-use crate::{features::music::details::TrackPosition, id::Id, page::name::Owner, time::Timestamp};
+use crate::features::music::details::TrackPosition;
 
 /// The music that the pages on this machine list.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,8 +1,8 @@
 //! The results of removing or limiting the music on this machine, so that no last copy is lost unnoticed.
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{id::Id, page::name::Name};
 
 /// What a request does if it meets a file that no peer is known to keep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,8 @@
 //! Failures and notes of music, as plain data.
 
-use crate::{api::failure::Failure, id::Id};
+use djdns_base::id::Id;
+
+use crate::api::failure::Failure;
 
 /// Failures whose remedy is a command.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,9 +2,11 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::{api::problem::BindFailure, id::Id, page::name::Name};
+use crate::api::problem::BindFailure;
 
 /// Why music cannot be stored or played.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

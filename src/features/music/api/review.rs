@@ -1,8 +1,10 @@
 //! A change of music records, as voters see it.
 
+use djdns_base::id::Id;
+use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
-use crate::{api::totals::ChangeCounts, id::Id, page::name::Owner};
+use crate::api::totals::ChangeCounts;
 
 /// Changes of music records, as albums.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

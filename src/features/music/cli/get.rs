@@ -6,6 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::id::{Id, sha256::Hasher};
+
 use crate::{
     cli::{
         context::CommandContext,
@@ -17,7 +19,6 @@ use crate::{
         api::Download,
         client::{Selection, Track},
     },
-    id::{Id, sha256::Hasher},
 };
 
 /// Where a track is written.

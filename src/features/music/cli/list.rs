@@ -1,5 +1,6 @@
 //! `djdns track list`: albums and their tracks.
 
+use djdns_base::id::Id;
 use serde::Serialize;
 
 use crate::{
@@ -14,7 +15,6 @@ use crate::{
         client::catalog::format_duration,
         text::format_album_heading,
     },
-    id::Id,
     text::plain_text::sanitize,
 };
 

@@ -2,6 +2,16 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
+use djdns_base::{
+    id::Id,
+    util::{
+        advice::advice,
+        collect::CollectTree as _,
+        plural::{format_count, singular_or_plural, size},
+    },
+};
+use djdns_page::{rdata, rdata::Style, zonefile::TTL_DEFAULT};
+
 use super::{
     catalog::format_duration,
     files,
@@ -21,20 +31,11 @@ use crate::{
     features::music::{
         album::{AlbumTrack, ListedAlbum},
         api::MusicNote,
-        entries::{self, RecordsByName},
+        entries,
+        entries::RecordsByName,
         grouping::{AlbumFile, normalize_title},
         layout,
         merge::{MergedAlbum, merge_into_albums},
-    },
-    id::Id,
-    page::{
-        rdata::{self, Style},
-        zonefile::TTL_DEFAULT,
-    },
-    text::advice::advice,
-    util::{
-        collect::CollectTree as _,
-        plural::{format_count, singular_or_plural, size},
     },
 };
 

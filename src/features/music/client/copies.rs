@@ -2,6 +2,8 @@
 //!
 //! A last copy that stays after `track keep --copies 0` no longer counts as a copy, and may be deleted for a more important download.
 
+use djdns_base::{id::Id, util::plural::format_count};
+
 use super::{Track, TrackState, not_stored_error};
 use crate::{
     client::{Client, Result, Risk, propose::batch::format_first_names},
@@ -12,9 +14,7 @@ use crate::{
         },
         calls,
     },
-    id::Id,
     text::{plain_text::sanitize, shell_word::quote_page_name},
-    util::plural::format_count,
 };
 
 impl Client {

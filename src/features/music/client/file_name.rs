@@ -1,11 +1,12 @@
 //! The names of the files that `djdns track get` writes.
 
+use djdns_os::file_names;
+
 use crate::{
     features::music::{
         api::{Track, catalog::abbreviate_hash},
         formats::file_extension,
     },
-    os::file_names,
     text::plain_text::sanitize,
 };
 
@@ -44,8 +45,10 @@ fn file_name(track: &Track, n: usize, count: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Id;
+
     use super::*;
-    use crate::{features::music::api::TrackState, id::Id};
+    use crate::features::music::api::TrackState;
 
     fn track(title: &str) -> Track {
         let file = Track::for_unlisted(Id::from_bytes([0xab; 32]), 1, TrackState::Stored);

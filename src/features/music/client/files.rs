@@ -2,14 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_base::util::sort::CompactSort as _;
+
 use super::{
     tags::{self, AudioFileError, FileTags},
     walk::{self, CandidateFile, MusicFileScan},
 };
-use crate::{
-    client::{Client, ClientError, Result},
-    util::sort::CompactSort as _,
-};
+use crate::client::{Client, ClientError, Result};
 
 /// A file with its tags.
 pub(crate) struct TaggedFile {

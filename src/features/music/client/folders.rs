@@ -5,6 +5,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_page::rdata::Track;
+
 use super::{
     files::{self, TaggedFile},
     tags::{self, FileTags},
@@ -12,14 +18,12 @@ use super::{
 use crate::{
     client::Client,
     features::music::{
-        details::{self, TrackDetails, TrackPosition},
-        discs,
-        grouping::{self, AlbumFile, normalize_title},
+        details,
+        details::{TrackDetails, TrackPosition},
+        discs, grouping,
+        grouping::{AlbumFile, normalize_title},
         limits::MUSIC_FOLDER_FILES_MAX,
     },
-    id::Id,
-    page::rdata::Track,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// The files that are being added, and the other files of their albums.

@@ -2,14 +2,17 @@
 
 use std::{io::Read, path::Path};
 
+use djdns_base::util::plural::format_exact_byte_size;
+use djdns_content::{
+    limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
+    tree::Digester,
+};
+use djdns_os::file_system;
+use djdns_page::entry::Rdata;
+
 use crate::{
     client::{Client, ClientError, Result},
-    content::tree::Digester,
     features::music::api::AddedFile,
-    limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
-    os::file_system,
-    page::entry::Rdata,
-    util::plural::format_exact_byte_size,
 };
 
 /// Bytes that are sent to the node in one request.

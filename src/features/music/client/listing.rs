@@ -2,6 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_page::{
+    entry::{RecordSet, rdata_for_type},
+    name::{Name, Owner},
+    rdata::Track,
+    record::RecordType,
+};
+
 use crate::{
     client::{
         Client, ClientError, Result,
@@ -10,20 +22,12 @@ use crate::{
     },
     features::music::{
         api::ProposedEntry,
-        entries::{self, RecordsByName},
+        entries,
+        entries::RecordsByName,
         grouping::AlbumFile,
         identity, layout,
         merge::{MergedAlbum, merge_into_albums},
     },
-    id::Id,
-    key::PublicKey,
-    page::{
-        entry::{RecordSet, rdata_for_type},
-        name::{Name, Owner},
-        rdata::Track,
-        record::RecordType,
-    },
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 
 /// A page as it will be when its open proposals of music are accepted.

@@ -2,21 +2,17 @@
 //!
 //! Commands delete and unlist what they find, so a NAME must have the whole title. A part of a title only gives suggestions.
 
+use djdns_base::{id::Id, util::folding::fold};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::{
-    client::{
-        ClientError, Result,
-        parse::{self, PREFIX_DIGITS_MIN},
-    },
+    client::{ClientError, Result, parse, parse::PREFIX_DIGITS_MIN},
     features::music::{
         api::{Album, Catalog, MusicError, Track, catalog::abbreviate_hash},
         search::SearchQuery,
         text::{format_album_heading, unknown_title_message},
     },
-    id::Id,
     text::plain_text::sanitize,
-    util::folding::fold,
 };
 
 /// Matches that an error lists (choice: half a screen).

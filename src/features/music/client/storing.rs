@@ -2,6 +2,12 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, plural::format_count},
+};
+use djdns_page::rdata::Track;
+
 use super::{
     catalog::format_duration,
     folders::{GroupedFiles, LocalMusicFile},
@@ -16,9 +22,6 @@ use crate::{
         grouping::{AlbumFile, AlbumSummary, normalize_title},
         merge::MergedAlbum,
     },
-    id::Id,
-    page::rdata::Track,
-    util::{collect::CollectTree as _, plural::format_count},
 };
 
 /// Albums whose tracks are named while they are stored (choice: more would scroll past unread).

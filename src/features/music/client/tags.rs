@@ -27,6 +27,7 @@ use std::{
     path::Path,
 };
 
+use djdns_base::util::sort::CompactSort as _;
 use lofty::{
     config::{ParseOptions, ParsingMode},
     file::{AudioFile, FileType, TaggedFile, TaggedFileExt},
@@ -38,10 +39,7 @@ use unicode_normalization::UnicodeNormalization;
 
 pub(crate) use self::audio::AudioFileError;
 use self::{audio::AudioInfo, chapters::ChapterHidingReader, source::AudioFileReader};
-use crate::{
-    limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control,
-    util::sort::CompactSort as _,
-};
+use crate::{limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control};
 
 /// The formats that are read, for messages.
 pub(crate) const SUPPORTED_FORMATS_TEXT: &str =

@@ -6,11 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::sort::CompactSort as _;
+
 use super::tags::{self, AudioFileError};
 use crate::{
     client::{ClientError, Result},
     features::music::limits::MUSIC_FOLDER_DEPTH_MAX,
-    util::sort::CompactSort as _,
 };
 
 /// How the names of files end that djdns reads.
@@ -201,7 +202,7 @@ mod tests {
         for name in ["A/._01.mp3", "A/.DS_Store", "A/cover.jpg", "A/README", ".git/config"] {
             write(name, b"\0\x05\x16\x07");
         }
-        crate::os::file_system::create_link(dir.path(), &dir.path().join("A/circle")).unwrap();
+        djdns_os::file_system::create_link(dir.path(), &dir.path().join("A/circle")).unwrap();
 
         let walk =
             MusicFileScan::from_paths(&[dir.path().to_owned(), dir.path().join(".given")]).unwrap();

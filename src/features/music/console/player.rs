@@ -2,15 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_base::id::Id;
 use maud::{Html, html};
 
-use crate::{
-    console::{
-        Console,
-        markup::sanitize,
-        ui::{Icon, hue_class, icon},
-    },
-    id::Id,
+use crate::console::{
+    Console,
+    markup::sanitize,
+    ui::{Icon, hue_class, icon},
 };
 
 /// A song for the player. `content` and `cover` are hashes.

@@ -1,5 +1,7 @@
 //! The console's action that adds music.
 
+use djdns_base::util::plural::format_count;
+
 use crate::{
     console::server::{
         actions::uploads,
@@ -7,7 +9,6 @@ use crate::{
         submission::{FormParseResult, FormSubmission, accept_with_action},
     },
     features::music::client::AddOptions,
-    util::plural::format_count,
 };
 
 /// Parses the form that adds an uploaded folder.

@@ -2,23 +2,22 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_base::{id::Id, key::RawKey, util::sort::CompactSort as _};
+use djdns_governance::{
+    Governance, Proposal, State,
+    ballot::Choice,
+    operation::{Change, Register},
+};
+use djdns_page::{name::Owner, record::RecordType};
+use djdns_store::content::{ContentStore, Pin};
+
 use crate::{
     daemon::handlers::Api,
     features::music::{
         api::{Album, ProposedEntry, ProposedMusic, Track, TrackState, catalog::DiscTitle},
         library::{AlbumRelease, Song},
     },
-    governance::{
-        Governance, Proposal, State,
-        ballot::Choice,
-        operation::{Change, Register},
-    },
-    id::Id,
-    key::RawKey,
     limits::CONTROL_PART_BYTES,
-    page::{name::Owner, record::RecordType},
-    store::content::{ContentStore, Pin},
-    util::sort::CompactSort as _,
 };
 
 pub(super) fn report_album(api: Api<'_>, album: &AlbumRelease) -> Album {

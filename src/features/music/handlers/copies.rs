@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_content::{
+    claims::FileClaim,
+    replicas::{Keep, share, share::ReplicaHolder},
+};
+use djdns_store::content::Pin;
+
 use crate::{
     api::failure::Failure,
-    content::{
-        claims::FileClaim,
-        replicas::{Keep, share, share::ReplicaHolder},
-    },
     daemon::handlers::{Api, registry::Handlers},
     features::music::{
         api::copies::{ForgetResult, KeepResult, LastCopyPolicy},
         calls,
         limits::MUSIC_COPIES_DEFAULT,
     },
-    id::Id,
     limits::CONTENT_STORE_BYTES,
-    store::content::Pin,
-    util::collect::CollectTree as _,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

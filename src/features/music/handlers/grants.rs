@@ -1,9 +1,10 @@
 //! Reports the password for music players as a grant.
 
+use djdns_store::files::PLAYER_PASSWORD;
+
 use crate::{
     api::grants::{GrantHolder, GrantedRight},
     daemon::handlers::{Api, grants::GrantSearch},
-    features::music::store::PLAYER_PASSWORD,
 };
 
 pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {

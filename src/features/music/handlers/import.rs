@@ -1,11 +1,12 @@
 //! Stores the files that a client adds: one file, or many files in one run.
 
+use djdns_store::content::{IncomingFile, StagedFileBatch};
+
 use crate::{
     api::failure::Failure,
     daemon::handlers::{registry::Handlers, session_state::Transfer},
     features::music::{api::AddedFile, calls},
     node::Node,
-    store::content::{IncomingFile, StagedFileBatch},
 };
 
 /// The files that one connection is adding.

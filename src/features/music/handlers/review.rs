@@ -2,6 +2,14 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_base::id::Id;
+use djdns_governance::Governance;
+use djdns_page::{
+    entry::rdata_for_type,
+    rdata::{Album, Track},
+    record::RecordType,
+};
+
 use crate::{
     api::{change::EntryChange, totals::ChangeCounts},
     features::music::{
@@ -11,14 +19,7 @@ use crate::{
         library::{AlbumRelease, Shelf, Song},
         limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
     },
-    governance::Governance,
-    id::Id,
     limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
-    page::{
-        entry::rdata_for_type,
-        rdata::{Album, Track},
-        record::RecordType,
-    },
 };
 
 /// The albums that these changes add, change and remove.

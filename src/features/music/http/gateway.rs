@@ -7,6 +7,13 @@ use std::{
     task::{Context, Poll, ready},
 };
 
+use djdns_base::id::Id;
+use djdns_http::{
+    accept::HttpConnectionSlot,
+    build_uncached_response, range,
+    range::{EntityTag, RangeOutcome},
+};
+use djdns_page::rdata::Track;
 use hyper::{
     Response, StatusCode,
     body::{Body, Bytes, Frame, SizeHint},
@@ -14,18 +21,9 @@ use hyper::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    features::music::{
-        formats,
-        library::{ListedTrack, Shelf},
-    },
-    http::{
-        accept::HttpConnectionSlot,
-        build_uncached_response,
-        range::{self, EntityTag, RangeOutcome},
-    },
-    id::Id,
-    page::rdata::Track,
+use crate::features::music::{
+    formats,
+    library::{ListedTrack, Shelf},
 };
 
 /// The music that the server shows.

@@ -13,6 +13,18 @@ use std::{
     sync::Arc,
 };
 
+use djdns_base::id::Id;
+use djdns_http::{
+    Admits, Http, RunningServer, WRONG_HOST_MESSAGE,
+    accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
+    is_host_allowed, is_prefetch,
+    limits::{HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX},
+    proxy::{ProxyNames, ReverseProxyMarker},
+    range,
+    range::{EntityTag, RangeOutcome},
+};
+use djdns_os::runtime::Spawner;
+use djdns_page::rdata::Track;
 use http_body_util::BodyExt;
 use hyper::{
     Method, Request, StatusCode,
@@ -22,9 +34,7 @@ use hyper::{
     server::conn::http1,
     service::service_fn,
 };
-
 use hyper_util::rt::{TokioIo, TokioTimer};
-
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -37,17 +47,7 @@ use super::{
 };
 use crate::{
     features::music::library::{Shelf, is_audio},
-    http::{
-        Admits, Http, RunningServer, WRONG_HOST_MESSAGE,
-        accept::{AcceptedConnection, ConnectionTracker, HttpAcceptor},
-        is_host_allowed, is_prefetch,
-        proxy::{ProxyNames, ReverseProxyMarker},
-        range::{self, EntityTag, RangeOutcome},
-    },
-    id::Id,
-    limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE, HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX},
-    page::rdata::Track,
-    runtime::Spawner,
+    limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE},
 };
 
 /// Bytes of the body of a request (choice: a peer with long names).
@@ -93,27 +93,25 @@ struct DiscoverResponse<'t> {
     tracks: Vec<TrackListJson<'t>>,
 }
 
-impl Http {
-    /// Serves content to clients that `admits` accepts. With a `host`, players can also save stars and playlists.
-    pub(crate) fn serve_music(
-        self,
-        runtime: &Spawner,
-        library: Arc<dyn Library>,
-        host: Option<Arc<dyn subsonic::SubsonicEnvironment>>,
-        admits: Admits,
-    ) -> std::io::Result<RunningServer> {
-        let music = Arc::new(subsonic::SubsonicServer::new(library, host));
-        let names = self.routes.names;
-        let server = HttpAcceptor {
-            name: "the music server",
-            admits,
-            connections: ConnectionTracker::new(CONTENT_CONNECTIONS_MAX),
-            converse: Box::new(move |client| {
-                Box::pin(serve_connection(client, music.clone(), names.clone()))
-            }),
-        };
-        server.start(runtime, self.listener)
-    }
+/// Serves content to clients that `admits` accepts. With a `host`, players can also save stars and playlists.
+pub(crate) fn serve_music(
+    http: Http,
+    runtime: &Spawner,
+    library: Arc<dyn Library>,
+    host: Option<Arc<dyn subsonic::SubsonicEnvironment>>,
+    admits: Admits,
+) -> std::io::Result<RunningServer> {
+    let music = Arc::new(subsonic::SubsonicServer::new(library, host));
+    let names = http.routes.names;
+    let server = HttpAcceptor {
+        name: "the music server",
+        admits,
+        connections: ConnectionTracker::new(CONTENT_CONNECTIONS_MAX),
+        converse: Box::new(move |client| {
+            Box::pin(serve_connection(client, music.clone(), names.clone()))
+        }),
+    };
+    server.start(runtime, http.listener)
 }
 
 /// Answers the requests of one connection. It counts as idle even during a response, so that a paused player does not keep

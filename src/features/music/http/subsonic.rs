@@ -33,6 +33,7 @@ mod writer;
 
 use std::sync::Arc;
 
+use djdns_os::runtime::spawn_blocking;
 use http_body_util::{BodyExt, Limited};
 use hyper::{
     Method, Request, StatusCode,
@@ -50,10 +51,7 @@ use self::{
     writer::SubsonicWriter,
 };
 use super::gateway::{Answer, Library, build_response, send, with_header};
-use crate::{
-    features::music::limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS},
-    runtime::spawn_blocking,
-};
+use crate::features::music::limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS};
 
 /// The API for one library.
 pub(super) struct SubsonicServer {

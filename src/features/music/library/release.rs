@@ -1,18 +1,18 @@
 //! Albums and songs as players, the console and commands show them (C4).
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_page::{
+    name::{Name, Owner},
+    rdata::Track,
+};
+
 use super::is_audio;
-use crate::{
-    features::music::{
-        album::{AlbumTrack, ListedAlbum},
-        details::{self, TrackPosition, VARIOUS_ARTISTS},
-        identity::{self, SongKey},
-    },
-    id::Id,
-    page::{
-        name::{Name, Owner},
-        rdata::Track,
-    },
-    time::Timestamp,
+use crate::features::music::{
+    album::{AlbumTrack, ListedAlbum},
+    details,
+    details::{TrackPosition, VARIOUS_ARTISTS},
+    identity,
+    identity::SongKey,
 };
 
 /// An album with its songs in order. It has at least one song.

@@ -11,15 +11,17 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use crate::{
-    features::music::{
-        album::{AlbumTrack, ListedAlbum},
-        details::{self, TrackPosition, VARIOUS_ARTISTS},
-        grouping::{AlbumFile, TrackSlotKey, lead_artist, track_slot_key},
-    },
+use djdns_base::{
     id::Id,
-    page::rdata::Track,
     util::{collect::CollectTree as _, folding::fold},
+};
+use djdns_page::rdata::Track;
+
+use crate::features::music::{
+    album::{AlbumTrack, ListedAlbum},
+    details,
+    details::{TrackPosition, VARIOUS_ARTISTS},
+    grouping::{AlbumFile, TrackSlotKey, lead_artist, track_slot_key},
 };
 
 /// Seconds by which two files of one recording may differ (choice: rips differ in the gap after a track).

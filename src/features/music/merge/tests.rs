@@ -1,21 +1,20 @@
 //! Adds files to the records of a page in many orders, and reads the albums as players do.
 
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    rdata::{Album, Track},
+    record::RecordType,
+};
 use proptest::prelude::*;
 
 use super::*;
-use crate::{
-    features::music::{
-        details::{TrackDetails, TrackPosition},
-        entries::{self, RecordsByName},
-        layout,
-        library::{AlbumRelease, Shelf},
-    },
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        rdata::{Album, Track},
-        record::RecordType,
-    },
+use crate::features::music::{
+    details::{TrackDetails, TrackPosition},
+    entries,
+    entries::RecordsByName,
+    layout,
+    library::{AlbumRelease, Shelf},
 };
 
 /// A track of the album `Night` by X, whose bytes no other call gives with another `bytes`.

@@ -11,28 +11,33 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::{
+    id::Id,
+    limits::MIB,
+    time::Timestamp,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_content::{
+    claims::StorageOffer,
+    replicas::{Keep, share::ListedFile},
+};
+use djdns_page::{codec, name::Name};
+use djdns_store::{
+    content::Pin,
+    files::{KEEPS, UNLISTED_COPIES},
+};
 use tokio::sync::Notify;
 
 use super::Track;
 use crate::{
     api::{failure::Failure, space::ReplicationWarning},
-    content::{
-        claims::StorageOffer,
-        replicas::{Keep, share::ListedFile},
-    },
     features::music::{
         api::MusicError,
         library::is_audio,
         limits::{MUSIC_COPIES_DEFAULT, MUSIC_DECLINED_MAX},
-        store::{KEEPS, UNLISTED_COPIES},
     },
-    id::Id,
-    limits::{MIB, WISHES_MAX},
+    limits::WISHES_MAX,
     node::Node,
-    page::{codec, name::Name},
-    store::content::Pin,
-    time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// What a host keeps of a page, unless its user has chosen (choice: about twenty albums).

@@ -2,21 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    content::{
-        budget::RetentionPriority,
-        claims::{self, FileClaim},
-        replicas::share::{self, ReplicaCapacity, ReplicaHolder},
+use djdns_base::{
+    id::Id,
+    util::{collect::CollectTree as _, mutex::lock},
+};
+use djdns_content::{
+    budget::RetentionPriority,
+    claims,
+    claims::FileClaim,
+    replicas::{
+        share,
+        share::{ReplicaCapacity, ReplicaHolder},
     },
+};
+use djdns_page::rdata::Track;
+use djdns_store::content::{ContentStore, Pin};
+
+use crate::{
     features::music::{
         library::is_audio,
         node::copies::{PageMusicReplicas, ReplicaCoverage},
     },
-    id::Id,
     node::Node,
-    page::rdata::Track,
-    store::content::{ContentStore, Pin},
-    util::{collect::CollectTree as _, mutex::lock},
 };
 
 /// The work that needs the peers.

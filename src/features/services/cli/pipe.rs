@@ -9,13 +9,13 @@ use std::{
 };
 
 use clap::Args;
+use djdns_os::stdio;
 
 use crate::{
     api::failure::Failure,
     cli::{args, context::CommandContext},
     client::{ClientError, Name, Result},
     features::services::{client::PipeReader, limits::SERVICE_BUFFER_BYTES},
-    os::stdio,
 };
 
 /// Connect standard input and output to a shared service.

@@ -11,6 +11,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_http::{
+    Http, RunningServer, accept,
+    accept::{ConnectionTracker, HttpAcceptor},
+    departure,
+};
+use djdns_os::{
+    runtime::{SharedRuntime, spawn_blocking},
+    sockets::is_address_missing,
+    tcp_owner, users,
+};
+use djdns_page::name::Name;
 use futures_util::future::maybe_done;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -30,14 +41,6 @@ use crate::{
         },
     },
     hooks::Features,
-    http::{
-        Http, RunningServer,
-        accept::{self, ConnectionTracker, HttpAcceptor},
-        departure,
-    },
-    os::{sockets::is_address_missing, tcp_owner, users},
-    page::name::Name,
-    runtime::{SharedRuntime, spawn_blocking},
 };
 
 /// A service on a loopback port. Dropping it closes the port and its connections.

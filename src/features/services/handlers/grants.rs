@@ -1,5 +1,8 @@
 //! Reports who holds the names of services, and whom this machine's services admit besides members.
 
+use djdns_base::key::PublicKey;
+use djdns_page::{rdata::ServiceRecord, record::RecordType};
+
 use crate::{
     api::{
         grants::{GrantHolder, GrantProblem, GrantedRight},
@@ -9,8 +12,6 @@ use crate::{
         Api,
         grants::{GrantSearch, entries_with_type},
     },
-    key::PublicKey,
-    page::{rdata::ServiceRecord, record::RecordType},
 };
 
 pub(crate) fn collect_page_grants(search: &mut GrantSearch<'_>) {

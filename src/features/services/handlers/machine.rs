@@ -5,6 +5,9 @@
 
 use std::time::Duration;
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{Governance, operation::Register};
+
 use super::shares;
 use crate::{
     api::trace::{MachineState, ServiceMachine},
@@ -12,8 +15,6 @@ use crate::{
     features::services::{
         ServiceTarget, limits::SERVICE_RECENT_DISCONNECT_WINDOW, node::sole_owner_presence,
     },
-    governance::{Governance, operation::Register},
-    key::PublicKey,
     node::Node,
 };
 

@@ -1,5 +1,9 @@
 //! Reports whether a share works: whether its name leads here, and its app listens (W4).
 
+use djdns_governance::operation::Register;
+use djdns_os::tcp_owner;
+use djdns_page::{name::Name, record::RecordType};
+
 use crate::{
     features::{
         services::{
@@ -9,10 +13,7 @@ use crate::{
         },
         web::{WebDestination, WebLookupResult, WebName},
     },
-    governance::operation::Register,
     node::Node,
-    os::tcp_owner,
-    page::{name::Name, record::RecordType},
 };
 
 pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {

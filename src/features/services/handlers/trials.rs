@@ -8,6 +8,8 @@
 
 use std::{sync::Arc, thread};
 
+use djdns_base::util::backoff::Backoff;
+use djdns_os::runtime::Spawner;
 use futures_util::{StreamExt, stream};
 use tokio::{runtime::Builder, time::sleep};
 
@@ -23,8 +25,6 @@ use crate::{
         visit::{ServiceFault, Visit},
     },
     node::Node,
-    runtime::Spawner,
-    util::backoff::Backoff,
 };
 
 /// Tries a share, unless it is never tried.

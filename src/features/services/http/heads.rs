@@ -5,25 +5,23 @@
 
 use std::net::Ipv6Addr;
 
+use djdns_base::key::PublicKey;
+use djdns_page::name::Name;
 use hyper::{
     HeaderMap, StatusCode, Uri, Version, header,
     http::{request, response},
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::{
-    features::{
-        services::{
-            share::{Proxy, VisitorIdentity},
-            url::UrlHost,
-            visitor_address::{address_behind_gateway, visitor_address},
-        },
-        web::http::headers::{
-            FORWARDED_MEMBER, get_str, remove_hop_by_hop, remove_proxy_claims, set_header,
-        },
+use crate::features::{
+    services::{
+        share::{Proxy, VisitorIdentity},
+        url::UrlHost,
+        visitor_address::{address_behind_gateway, visitor_address},
     },
-    key::PublicKey,
-    page::name::Name,
+    web::http::headers::{
+        FORWARDED_MEMBER, get_str, remove_hop_by_hop, remove_proxy_claims, set_header,
+    },
 };
 
 /// The address of one request, as the visitor and as the application know it.
@@ -191,10 +189,10 @@ fn percent_encoded(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
     use hyper::Request;
 
     use super::*;
-    use crate::key::SecretKey;
 
     fn proxy() -> Proxy {
         Proxy::to("http://10.0.0.5:8080".parse().unwrap())

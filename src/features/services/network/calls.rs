@@ -6,31 +6,27 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_network::{
+    ConnectError, Network, Peer,
+    fault::{CloseCode, close_with_code, is_closed_with_code, to_connect_error},
+    tls,
+};
+use djdns_os::runtime;
+use djdns_page::name::Name;
+use djdns_sync::introduction::ConnectionPath;
 use futures_util::future::BoxFuture;
 use quinn::Connection;
 use tokio::{sync::watch, time::timeout};
 
-use super::{ServiceStream, StreamCounter, StreamGuard};
-use crate::{
-    features::services::{
-        CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
-        limits::{
-            SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_IDLE_TIMEOUT,
-            SERVICE_OPEN_TIMEOUT, SERVICE_REDIAL_TIMEOUT, SERVICE_STREAMS_MAX,
-            STREAMS_PER_SERVICE_MAX,
-        },
-        origins::StreamPurpose,
+use super::{ServiceConnections, ServiceStream, StreamCounter, StreamGuard};
+use crate::features::services::{
+    CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
+    limits::{
+        SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_IDLE_TIMEOUT,
+        SERVICE_OPEN_TIMEOUT, SERVICE_REDIAL_TIMEOUT, SERVICE_STREAMS_MAX, STREAMS_PER_SERVICE_MAX,
     },
-    key::PublicKey,
-    network::{
-        ConnectError, Network, Peer,
-        fault::{CloseCode, close_with_code, is_closed_with_code, to_connect_error},
-        tls,
-    },
-    page::name::Name,
-    runtime,
-    sync::introduction::ConnectionPath,
-    util::mutex::lock,
+    origins::StreamPurpose,
 };
 
 /// One of the connections that this node may have to a sharing node.
@@ -67,161 +63,154 @@ pub(super) struct OutboundServiceDials(
 /// Makes an N1 connection with the sharing node, by any means.
 type ConnectPeerFn<'a> = &'a (dyn Fn(PublicKey) -> BoxFuture<'static, Option<Peer>> + Send + Sync);
 
-impl Network {
-    /// Opens a stream to a service of another node. `reach` is called if there is no service connection with that node.
-    pub(crate) async fn open_service(
-        &self,
-        target: &ServiceTarget,
-        caller: CallerKind,
-        purpose: StreamPurpose,
-        reach: ConnectPeerFn<'_>,
-    ) -> Result<ServiceStream, ServiceError> {
-        if !matches!(caller, CallerKind::Gateway { .. }) {
-            return self
-                .open_service_in_lane(ConnectionLane::Own, target, caller, purpose, reach)
-                .await;
-        }
-
-        for lane in (0..SERVICE_GATEWAY_CONNECTIONS).map(ConnectionLane::Gateway) {
-            match self.open_service_in_lane(lane, target, caller, purpose, reach).await {
-                Err(ServiceError::Busy) => {}
-                opened => return opened,
-            }
-        }
-        Err(ServiceError::Busy)
+/// Opens a stream to a service of another node. `reach` is called if there is no service connection with that node.
+pub(crate) async fn open_service(
+    network: &Network,
+    target: &ServiceTarget,
+    caller: CallerKind,
+    purpose: StreamPurpose,
+    reach: ConnectPeerFn<'_>,
+) -> Result<ServiceStream, ServiceError> {
+    if !matches!(caller, CallerKind::Gateway { .. }) {
+        return open_service_in_lane(network, ConnectionLane::Own, target, caller, purpose, reach)
+            .await;
     }
 
-    async fn open_service_in_lane(
-        &self,
-        lane: ConnectionLane,
-        target: &ServiceTarget,
-        caller: CallerKind,
-        purpose: StreamPurpose,
-        reach: ConnectPeerFn<'_>,
-    ) -> Result<ServiceStream, ServiceError> {
-        let key = PublicKey::admit(target.node).map_err(|_| ServiceError::InvalidKey)?;
-        let mut request = StreamRequest::new(target, caller).encode();
-        request[0] |= purpose as u8;
-        // A connection that was kept may have ended, or its node may have moved. The second attempt has a new one.
-        for _ in 0..2 {
-            let mut call = self.get_or_start_service_dial(key, lane, reach)?;
-            let link = call.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
-            let link = link.unwrap_or(Err(ServiceError::PeersOff))?;
-            if let Some(response) = link.open_stream_while_alive(&target.name, &request).await {
-                return response.map_err(|refusal| refusal.to_service_error(caller));
-            }
-            let reason = link.connection.close_reason();
-            if reason.is_some_and(|reason| is_closed_with_code(&reason, CloseCode::NotAdmitted)) {
-                return Err(ServiceError::Busy);
-            }
-            // Its open streams stay, since the node may come back.
-            lock(&self.0.service_connections().calls.0)
-                .retain(|_, other| !other.same_channel(&call));
+    for lane in (0..SERVICE_GATEWAY_CONNECTIONS).map(ConnectionLane::Gateway) {
+        match open_service_in_lane(network, lane, target, caller, purpose, reach).await {
+            Err(ServiceError::Busy) => {}
+            opened => return opened,
         }
-        Err(ServiceError::Unreachable)
     }
+    Err(ServiceError::Busy)
+}
 
-    /// The running or successful call to a node, or else a new call.
-    fn get_or_start_service_dial(
-        &self,
-        key: PublicKey,
-        lane: ConnectionLane,
-        reach: ConnectPeerFn<'_>,
-    ) -> Result<DialResultReceiver, ServiceError> {
-        let has_direct = self.0.table.get(&key).is_some_and(|live| !live.peer.is_relayed());
-        let mut calls = lock(&self.0.service_connections().calls.0);
-        calls.retain(|(node, _), call| match &*call.borrow() {
-            None => true,
-            Some(Err(_)) => false,
-            // New streams leave a relay as soon as they can. Open streams stay there.
-            Some(Ok(link)) if *node == key && link.is_relayed && has_direct => false,
-            Some(Ok(link)) => link.connection.close_reason().is_none(),
-        });
-        if let Some(call) = calls.get(&(key, lane)) {
-            return Ok(call.clone());
+async fn open_service_in_lane(
+    network: &Network,
+    lane: ConnectionLane,
+    target: &ServiceTarget,
+    caller: CallerKind,
+    purpose: StreamPurpose,
+    reach: ConnectPeerFn<'_>,
+) -> Result<ServiceStream, ServiceError> {
+    let key = PublicKey::admit(target.node).map_err(|_| ServiceError::InvalidKey)?;
+    let mut request = StreamRequest::new(target, caller).encode();
+    request[0] |= purpose as u8;
+    // A connection that was kept may have ended, or its node may have moved. The second attempt has a new one.
+    for _ in 0..2 {
+        let mut call = get_or_start_service_dial(network, key, lane, reach)?;
+        let link = call.wait_for(Option::is_some).await.ok().and_then(|done| done.clone());
+        let link = link.unwrap_or(Err(ServiceError::PeersOff))?;
+        if let Some(response) = link.open_stream_while_alive(&target.name, &request).await {
+            return response.map_err(|refusal| refusal.to_service_error(caller));
         }
-        let others: HashSet<PublicKey> =
-            calls.keys().map(|(node, _)| *node).filter(|node| *node != key).collect();
-        if others.len() >= SERVICE_DIALED_NODES_MAX {
+        let reason = link.connection.close_reason();
+        if reason.is_some_and(|reason| is_closed_with_code(&reason, CloseCode::NotAdmitted)) {
             return Err(ServiceError::Busy);
         }
-        let (result, call) = watch::channel(None);
-        let network = self.clone();
-        let reaching = reach(key);
-        // A task of its own, since the stream that began the call may be cancelled.
-        runtime::spawn(async move {
-            let calling = async { network.dial_service_node(reaching.await?, lane).await };
-            let link = timeout(SERVICE_OPEN_TIMEOUT, calling).await.ok().flatten();
-            result.send_replace(Some(link.unwrap_or(Err(ServiceError::Unreachable))));
-        });
-        calls.insert((key, lane), call.clone());
-        Ok(call)
+        // Its open streams stay, since the node may come back.
+        lock(&ServiceConnections::of(&network.0).calls.0)
+            .retain(|_, other| !other.same_channel(&call));
     }
+    Err(ServiceError::Unreachable)
+}
 
-    /// Opens a service connection on the way that the N1 connection takes. `None`: the node does not respond.
-    async fn dial_service_node(
-        &self,
-        peer: Peer,
-        lane: ConnectionLane,
-    ) -> Option<Result<ServiceConnection, ServiceError>> {
-        let shared = &self.0;
-        let key = peer.key;
-        let (endpoint, address, is_relayed) = match shared.table.get(&key) {
-            Some(live) if live.peer.is_relayed() => {
-                let (endpoint, address) = self.relayed_endpoint_for(&key)?;
-                (endpoint.clone(), address, true)
-            }
-            Some(live)
-                if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream =>
-            {
-                let (endpoint, address) = self.websocket_endpoint_for(&key)?;
-                (endpoint.clone(), address, false)
-            }
-            None if ConnectionPath::from_address(peer.address) != ConnectionPath::Udp => {
-                return None;
-            }
-            // A node that has enough peers may have closed the N1 connection already.
-            live => {
-                let address = live.map_or(peer.address, |live| shared.peer_address(&live));
-                (shared.endpoint_for(address)?, address, false)
-            }
-        };
-        let configs = match lane {
-            ConnectionLane::Own => &shared.service_connections().client,
-            ConnectionLane::Gateway(_) => &shared.service_connections().gateway_client,
-        };
-        let config = configs[usize::from(is_relayed)].clone();
-        let connecting = endpoint.connect_with(config, address, tls::SERVER_NAME).ok()?;
-        let time = shared.bounds.handshake_time;
-        let connection = match timeout(time, connecting).await.ok()? {
-            Ok(connection) => connection,
-            Err(error) => {
-                let is_old = matches!(
-                    to_connect_error(address, &error, time),
-                    ConnectError::OtherProtocol(_)
-                );
-                return is_old.then_some(Err(ServiceError::OldNode));
-            }
-        };
-        if tls::authenticated_peer_key(&connection) != Ok(key) {
-            close_with_code(&connection, CloseCode::OtherNode, "another node was expected");
+/// The running or successful call to a node, or else a new call.
+fn get_or_start_service_dial(
+    network: &Network,
+    key: PublicKey,
+    lane: ConnectionLane,
+    reach: ConnectPeerFn<'_>,
+) -> Result<DialResultReceiver, ServiceError> {
+    let has_direct = network.0.table.get(&key).is_some_and(|live| !live.peer.is_relayed());
+    let mut calls = lock(&ServiceConnections::of(&network.0).calls.0);
+    calls.retain(|(node, _), call| match &*call.borrow() {
+        None => true,
+        Some(Err(_)) => false,
+        // New streams leave a relay as soon as they can. Open streams stay there.
+        Some(Ok(link)) if *node == key && link.is_relayed && has_direct => false,
+        Some(Ok(link)) => link.connection.close_reason().is_none(),
+    });
+    if let Some(call) = calls.get(&(key, lane)) {
+        return Ok(call.clone());
+    }
+    let others: HashSet<PublicKey> =
+        calls.keys().map(|(node, _)| *node).filter(|node| *node != key).collect();
+    if others.len() >= SERVICE_DIALED_NODES_MAX {
+        return Err(ServiceError::Busy);
+    }
+    let (result, call) = watch::channel(None);
+    let network = network.clone();
+    let reaching = reach(key);
+    // A task of its own, since the stream that began the call may be cancelled.
+    runtime::spawn(async move {
+        let calling = async { dial_service_node(&network, reaching.await?, lane).await };
+        let link = timeout(SERVICE_OPEN_TIMEOUT, calling).await.ok().flatten();
+        result.send_replace(Some(link.unwrap_or(Err(ServiceError::Unreachable))));
+    });
+    calls.insert((key, lane), call.clone());
+    Ok(call)
+}
+
+/// Opens a service connection on the way that the N1 connection takes. `None`: the node does not respond.
+async fn dial_service_node(
+    network: &Network,
+    peer: Peer,
+    lane: ConnectionLane,
+) -> Option<Result<ServiceConnection, ServiceError>> {
+    let shared = &network.0;
+    let key = peer.key;
+    let (endpoint, address, is_relayed) = match shared.table.get(&key) {
+        Some(live) if live.peer.is_relayed() => {
+            let (endpoint, address) = network.relayed_endpoint_for(&key)?;
+            (endpoint.clone(), address, true)
+        }
+        Some(live) if ConnectionPath::from_address(live.peer.address) == ConnectionPath::Stream => {
+            let (endpoint, address) = network.websocket_endpoint_for(&key)?;
+            (endpoint.clone(), address, false)
+        }
+        None if ConnectionPath::from_address(peer.address) != ConnectionPath::Udp => {
             return None;
         }
-        if is_relayed {
-            self.supervise_service_connection(connection.clone(), key, true);
+        // A node that has enough peers may have closed the N1 connection already.
+        live => {
+            let address = live.map_or(peer.address, |live| shared.peer_address(&live));
+            (shared.endpoint_for(address)?, address, false)
         }
-        let usage = StreamCounter::default();
-        // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
-        runtime::spawn(usage.clone().close_when_idle(connection.clone(), SERVICE_IDLE_TIMEOUT * 2));
-        Some(Ok(ServiceConnection {
-            connection,
-            lane,
-            usage,
-            opening: StreamCounter::default(),
-            services: Arc::default(),
-            is_relayed,
-        }))
+    };
+    let configs = match lane {
+        ConnectionLane::Own => &ServiceConnections::of(shared).client,
+        ConnectionLane::Gateway(_) => &ServiceConnections::of(shared).gateway_client,
+    };
+    let config = configs[usize::from(is_relayed)].clone();
+    let connecting = endpoint.connect_with(config, address, tls::SERVER_NAME).ok()?;
+    let time = shared.bounds.handshake_time;
+    let connection = match timeout(time, connecting).await.ok()? {
+        Ok(connection) => connection,
+        Err(error) => {
+            let is_old =
+                matches!(to_connect_error(address, &error, time), ConnectError::OtherProtocol(_));
+            return is_old.then_some(Err(ServiceError::OldNode));
+        }
+    };
+    if tls::authenticated_peer_key(&connection) != Ok(key) {
+        close_with_code(&connection, CloseCode::OtherNode, "another node was expected");
+        return None;
     }
+    if is_relayed {
+        network.supervise_service_connection(connection.clone(), key, true);
+    }
+    let usage = StreamCounter::default();
+    // Normally the sharing node closes first. It knows when the last data of an upload has arrived.
+    runtime::spawn(usage.clone().close_when_idle(connection.clone(), SERVICE_IDLE_TIMEOUT * 2));
+    Some(Ok(ServiceConnection {
+        connection,
+        lane,
+        usage,
+        opening: StreamCounter::default(),
+        services: Arc::default(),
+        is_relayed,
+    }))
 }
 
 impl ServiceConnection {

@@ -7,12 +7,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::runtime::AbortOnDropTask;
 use tokio::{
     io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf},
     net::TcpStream,
 };
-
-use crate::runtime::AbortOnDropTask;
 
 /// The local end of an admitted stream.
 pub(crate) enum ServiceSocket {

@@ -6,6 +6,7 @@ use std::{
     task::{Context, Poll},
 };
 
+use djdns_network::fault::describe_close_reason;
 use futures_util::future::BoxFuture;
 use quinn::{ReadError, RecvStream, SendStream, WriteError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -13,7 +14,6 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::{
     AdmittedConnection, ERROR_CODE_BROKEN, ERROR_CODE_REVOKED, ServiceSocket, StreamGuard,
 };
-use crate::network::fault::describe_close_reason;
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
 pub(crate) struct ServiceStream {

@@ -11,6 +11,14 @@ use std::{
 };
 
 use bytes::BytesMut;
+use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_beacon::scope::{RateLimitSubnet, rate_limit_subnet};
+use djdns_network::{
+    Network, NetworkState,
+    fault::{CloseCode, close_with_code},
+};
+use djdns_os::runtime;
+use djdns_sync::introduction::is_relayed;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split},
@@ -19,30 +27,20 @@ use tokio::{
 };
 
 use super::{
-    AdmittedConnection, ERROR_CODE_BROKEN, ERROR_CODE_REVOKED, ServiceHost, ServiceSocket,
-    StreamCounter, StreamGuard, window::ReceiveWindow,
+    AdmittedConnection, ERROR_CODE_BROKEN, ERROR_CODE_REVOKED, ServiceConnections, ServiceHost,
+    ServiceSocket, StreamCounter, StreamGuard, window::ReceiveWindow,
 };
-use crate::{
-    beacon::scope::{RateLimitSubnet, rate_limit_subnet},
-    features::services::{
-        STATUS_OPEN, StreamRefusal, StreamRequest,
-        limits::{
-            SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_PER_PEER_MAX, SERVICE_IDLE_TIMEOUT,
-            SERVICE_LINGER, SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_PARTICIPANT_STALLS_MAX,
-            SERVICE_REQUEST_TIMEOUT, SERVICE_RESET_DELAY, SERVICE_STRANGER_CONNECTIONS_MAX,
-            SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES,
-            SERVICE_UPLOAD_STALL_THRESHOLD, SERVICE_WINDOW_BYTES,
-        },
-        origins::{self, StreamPurpose},
+use crate::features::services::{
+    STATUS_OPEN, StreamRefusal, StreamRequest,
+    limits::{
+        SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_PER_PEER_MAX, SERVICE_IDLE_TIMEOUT,
+        SERVICE_LINGER, SERVICE_PARTICIPANT_CONNECTIONS_MAX, SERVICE_PARTICIPANT_STALLS_MAX,
+        SERVICE_REQUEST_TIMEOUT, SERVICE_RESET_DELAY, SERVICE_STRANGER_CONNECTIONS_MAX,
+        SERVICE_STRANGER_STALLS_MAX, SERVICE_STRANGER_WINDOW_BYTES, SERVICE_UPLOAD_STALL_THRESHOLD,
+        SERVICE_WINDOW_BYTES,
     },
-    key::PublicKey,
-    network::{
-        Network, NetworkState,
-        fault::{CloseCode, close_with_code},
-    },
-    runtime,
-    sync::introduction::is_relayed,
-    util::mutex::lock,
+    origins,
+    origins::StreamPurpose,
 };
 
 /// An accepted connection.
@@ -117,7 +115,7 @@ pub(crate) async fn serve_connection(
     key: PublicKey,
     from: SocketAddr,
 ) {
-    let Some(host) = shared.service_connections().host.get() else {
+    let Some(host) = ServiceConnections::of(&shared).host.get() else {
         return close_with_code(
             &connection,
             CloseCode::NotAdmitted,
@@ -126,7 +124,8 @@ pub(crate) async fn serve_connection(
     };
     let is_participant = host.is_participant(&key);
     let bytes = if is_participant { SERVICE_WINDOW_BYTES } else { SERVICE_STRANGER_WINDOW_BYTES };
-    let stalls = shared.service_connections().visitors.stalls[usize::from(!is_participant)].clone();
+    let stalls =
+        ServiceConnections::of(&shared).visitors.stalls[usize::from(!is_participant)].clone();
     let visitor = VisitorConnection {
         key,
         from: rate_limit_subnet(from.ip()),
@@ -135,7 +134,7 @@ pub(crate) async fn serve_connection(
         usage: StreamCounter::default(),
         window: Arc::new(ReceiveWindow::new(connection.clone(), bytes, stalls)),
     };
-    if !shared.service_connections().visitors.add_or_evict(&visitor) {
+    if !ServiceConnections::of(&shared).visitors.add_or_evict(&visitor) {
         return close_with_code(
             &connection,
             CloseCode::NotAdmitted,
@@ -150,7 +149,7 @@ pub(crate) async fn serve_connection(
     while let Ok((send, recv)) = connection.accept_bi().await {
         runtime::spawn(serve_stream(host.clone(), visitor.clone(), send, recv));
     }
-    lock(&shared.service_connections().visitors.all)
+    lock(&ServiceConnections::of(&shared).visitors.all)
         .retain(|old| old.connection.close_reason().is_none());
 }
 

@@ -5,11 +5,12 @@
 
 use std::sync::{Arc, Mutex};
 
+use djdns_base::util::mutex::lock;
 use quinn::Connection;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{StreamCounter, StreamGuard};
-use crate::{features::services::limits::SERVICE_UPLOAD_WINDOW_BYTES, util::mutex::lock};
+use crate::features::services::limits::SERVICE_UPLOAD_WINDOW_BYTES;
 
 /// The receive window of one connection.
 pub(super) struct ReceiveWindow {

@@ -3,19 +3,22 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+    util::collect::CollectTree as _,
+};
+use djdns_governance::{Governance, statement::Statement};
+use djdns_page::{codec::reader::from_named_slice, name::Name};
+use djdns_store::files::SERVICES;
 
 use super::{
     ShareTable, SharedServices,
     lifetime::{ShareLifetime, ShareVerdict, SharedEntry},
 };
 use crate::{
-    features::services::{api::ShareEnd, limits::SERVICES_MAX, share::Share, store::SERVICES},
-    governance::{Governance, statement::Statement},
-    id::Id,
-    key::{PublicKey, RawKey},
+    features::services::{api::ShareEnd, limits::SERVICES_MAX, share::Share},
     node::Node,
-    page::{codec::reader::from_named_slice, name::Name},
-    util::collect::CollectTree as _,
 };
 
 /// The first word of a line that has a name with its [`ShareLifetime`].

@@ -11,27 +11,27 @@
 //!
 //! So no vote can open a share that has ended. The rules read only the page, and so also see what the owner does on her other machines.
 
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
+use djdns_governance::{
+    Governance, Proposal,
+    ballot::Choice,
+    operation::{Change, Register},
+    statement::Statement,
+};
+use djdns_page::{
+    entry::{RecordSet, rdata_for_type},
+    name::{Name, Owner},
+    origin_version,
+    rdata::ServiceRecord,
+    record::RecordType,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{members_listing_node, sole_owner_presence};
-use crate::{
-    features::services::{api::ShareEnd, share::Share},
-    governance::{
-        Governance, Proposal,
-        ballot::Choice,
-        operation::{Change, Register},
-        statement::Statement,
-    },
-    id::Id,
-    key::{PublicKey, RawKey},
-    page::{
-        entry::{RecordSet, rdata_for_type},
-        name::{Name, Owner},
-        origin_version,
-        rdata::ServiceRecord,
-        record::RecordType,
-    },
-};
+use crate::features::services::{api::ShareEnd, share::Share};
 
 /// What a node remembers about the name of a share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

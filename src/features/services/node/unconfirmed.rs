@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::util::collect::CollectTree as _;
+use djdns_page::name::Name;
+use djdns_store::files::SERVICES;
+
 use super::SharedServices;
 use crate::{
     api::{failure::Failure, grants::StoredAccess},
-    features::services::{share::Share, store::SERVICES},
+    features::services::share::Share,
     node::{Node, hooks::AccessFile},
-    page::name::Name,
-    util::collect::CollectTree as _,
 };
 
 fn to_access(name: &Name) -> StoredAccess {

@@ -12,6 +12,16 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_base::util::{mutex::lock, octets};
+use djdns_dns::{Answer, OutsideQuery, Source, View, query_name::QueryName};
+use djdns_http::upload_socket::ResetOnDropSocket;
+use djdns_os::{
+    interfaces, port_helper,
+    runtime::{spawn_blocking, spawn_blocking_with_permit},
+    sockets, tcp_owner,
+    tcp_owner::ListenerId,
+};
+use djdns_page::{name::Name, record::RecordType};
 use lru::LruCache;
 use rustls::pki_types::UnixTime;
 use socket2::{SockRef, TcpKeepalive};
@@ -19,7 +29,6 @@ use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use crate::{
     clock,
-    dns::{Answer, OutsideQuery, Source, View, query_name::QueryName},
     features::{
         services::{
             http::tls,
@@ -34,15 +43,7 @@ use crate::{
         },
         web::{http::AsyncStream, limits::ORIGIN_KEEPALIVE},
     },
-    http::upload_socket::ResetOnDropSocket,
     node::Node,
-    os::{
-        interfaces, port_helper, sockets,
-        tcp_owner::{self, ListenerId},
-    },
-    page::{name::Name, record::RecordType},
-    runtime::{spawn_blocking, spawn_blocking_with_permit},
-    util::{mutex::lock, octets},
 };
 
 /// Opens the connections of shares. A clone shares what is known about listeners.

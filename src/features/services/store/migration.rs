@@ -2,13 +2,11 @@
 //!
 //! There, a share without options is a plain line: its page id, its port, `public` or `participants`, and its name.
 
-use super::SERVICES;
-use crate::{
-    features::services::share::{Share, encode_share},
-    id::Id,
-    page::name::Name,
-    store::{Store, migrate::MigrationStep},
-};
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+use djdns_store::{Store, files::SERVICES, migrate::MigrationStep};
+
+use crate::features::services::share::{Share, encode_share};
 
 pub(crate) const ENCODE_PLAIN_SHARES: MigrationStep =
     MigrationStep { format: 10, subject: "shared services", run: encode_plain_shares };

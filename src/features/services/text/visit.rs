@@ -2,13 +2,12 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{
-    features::services::{
-        share::Share,
-        visit::{KnownApplication, ProxyError, Rejection, ServiceFault, Visit},
-    },
-    page::name::Name,
-    text::advice::{Advice, advice},
+use djdns_base::util::advice::{Advice, advice};
+use djdns_page::name::Name;
+
+use crate::features::services::{
+    share::Share,
+    visit::{KnownApplication, ProxyError, Rejection, ServiceFault, Visit},
 };
 
 /// The warning for the owner of a share whose options hide that visitors are remote.

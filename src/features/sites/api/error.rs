@@ -2,6 +2,12 @@
 
 use std::path::PathBuf;
 
+use djdns_page::{
+    name::{Name, Owner},
+    rdata::SiteRecord,
+    record::RecordType,
+};
+
 use super::SiteLocation;
 use crate::{
     api::failure::Failure,
@@ -9,11 +15,6 @@ use crate::{
         findings::{BadLink, BasePath, MisnamedFile},
         hosts::{ExternalHosts, ListExcerpt},
         rules::IgnoredRule,
-    },
-    page::{
-        name::{Name, Owner},
-        rdata::SiteRecord,
-        record::RecordType,
     },
 };
 

@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_base::util::plural::{format_count, singular_or_plural};
+use djdns_page::name::Name;
 use serde_json::json;
 
 use crate::{
@@ -11,8 +13,6 @@ use crate::{
     client::{Result, signing::KeyNames},
     clock,
     features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED_MAX},
-    page::name::Name,
-    util::plural::{format_count, singular_or_plural},
 };
 
 /// Copy the files of a site into a new folder.

@@ -10,6 +10,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::{plural::format_exact_byte_size, sort::CompactSort as _};
+use djdns_os::file_system;
+
 use super::secret_search::find_secret;
 use crate::{
     client::{ClientError, Result},
@@ -24,8 +27,6 @@ use crate::{
             limits::{SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX},
         },
     },
-    os::file_system,
-    util::{plural::format_exact_byte_size, sort::CompactSort as _},
 };
 
 /// A file or a folder that a site does not include.

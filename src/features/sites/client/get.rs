@@ -6,6 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::id::Id;
+use djdns_os::{file_names, file_system, platform::Platform};
+use djdns_page::{name::Name, rdata::SiteRecord};
+
 use crate::{
     client::{Client, ClientError, Result, parse},
     clock,
@@ -17,9 +21,6 @@ use crate::{
         limits::SITE_COPY_FAILURES_MAX,
         zip::{file_options, reserve_archive},
     },
-    id::Id,
-    os::{file_names, file_system, platform::Platform},
-    page::{name::Name, rdata::SiteRecord},
     text::plain_text::sanitize,
 };
 

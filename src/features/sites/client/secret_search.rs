@@ -5,6 +5,7 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
+use djdns_base::limits::KIB;
 use flate2::bufread::{DeflateDecoder, MultiGzDecoder};
 use memchr::memmem;
 
@@ -17,7 +18,6 @@ use crate::{
             limits::{SITE_ARCHIVE_DEPTH_MAX, SITE_UNPACKED_BYTES_MAX},
         },
     },
-    limits::KIB,
 };
 
 /// Bytes that are searched at a time.
@@ -184,13 +184,14 @@ fn is_binary_key(file: &[u8]) -> bool {
 mod tests {
     use std::io::Write;
 
+    use djdns_base::key::SecretKey;
     use flate2::{
         Compression,
         write::{DeflateEncoder, GzEncoder},
     };
 
     use super::*;
-    use crate::{client::keys::code::format_recovery_code, key::SecretKey};
+    use crate::client::keys::code::format_recovery_code;
 
     const MATERIAL: &str = "MC4CAQAwBQYDK2VwBCIEIAcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcH";
 

@@ -1,5 +1,7 @@
 //! The console's action that publishes a site, and the download of a site as a ZIP archive.
 
+use djdns_base::id::Id;
+use djdns_page::{entry::RecordSet, name::Name, record::RecordType};
 use http_body_util::Full;
 use hyper::{
     Response,
@@ -21,8 +23,6 @@ use crate::{
         strip_root_dot,
     },
     features::sites::client::PublishOptions,
-    id::Id,
-    page::{entry::RecordSet, name::Name, record::RecordType},
 };
 
 /// The archive of the version that the query names.

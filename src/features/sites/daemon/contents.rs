@@ -2,22 +2,20 @@
 
 use std::sync::Arc;
 
+use djdns_os::{runtime, runtime::spawn_blocking};
 use tokio::{sync::OnceCell, task::coop::consume_budget, time::timeout};
 
 use super::OpenSite;
-use crate::{
-    features::sites::{
-        SiteFile, SiteIndex,
-        api::SiteError,
-        hosts::{ExternalHosts, HostSearch},
-        limits::{
-            SITE_FINDINGS_LISTED_MAX, SITE_HOST_SCAN_TIMEOUT, SITE_RULES_BYTES_MAX,
-            SITE_SEARCHED_BYTES_MAX, SITE_SEARCHED_FILE_BYTES_MAX,
-        },
-        references,
-        rules::{HEADERS_FILE, REDIRECTS_FILE, SiteRules},
+use crate::features::sites::{
+    SiteFile, SiteIndex,
+    api::SiteError,
+    hosts::{ExternalHosts, HostSearch},
+    limits::{
+        SITE_FINDINGS_LISTED_MAX, SITE_HOST_SCAN_TIMEOUT, SITE_RULES_BYTES_MAX,
+        SITE_SEARCHED_BYTES_MAX, SITE_SEARCHED_FILE_BYTES_MAX,
     },
-    runtime::{self, spawn_blocking},
+    references,
+    rules::{HEADERS_FILE, REDIRECTS_FILE, SiteRules},
 };
 
 #[derive(Default)]

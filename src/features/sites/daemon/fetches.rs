@@ -6,6 +6,8 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_base::{id::Id, util::mutex::lock};
+use djdns_os::runtime;
 use futures_util::future::BoxFuture;
 use tokio::{
     sync::{Semaphore, watch},
@@ -13,14 +15,9 @@ use tokio::{
 };
 
 use super::SiteError;
-use crate::{
-    features::sites::{
-        SitePart,
-        limits::{SITE_FETCH_LINGER, SITE_FETCHES_MAX, SITE_FETCHES_PER_VERSION_MAX},
-    },
-    id::Id,
-    runtime,
-    util::mutex::lock,
+use crate::features::sites::{
+    SitePart,
+    limits::{SITE_FETCH_LINGER, SITE_FETCHES_MAX, SITE_FETCHES_PER_VERSION_MAX},
 };
 
 type PartFetchResult = Result<Bytes, SiteError>;

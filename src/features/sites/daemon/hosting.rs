@@ -9,6 +9,9 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::{backoff::Backoff, mutex::lock};
+use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_page::rdata::SiteRecord;
 use futures_util::{StreamExt, stream};
 use tokio::{
     sync::watch,
@@ -29,9 +32,6 @@ use crate::{
         retention::ListedVersion,
     },
     limits::*,
-    page::rdata::SiteRecord,
-    runtime::{Spawner, spawn_blocking},
-    util::{backoff::Backoff, mutex::lock},
 };
 
 /// Starts both tasks.

@@ -11,6 +11,8 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::{time::Tick, util::mutex::lock};
+use djdns_os::{file_system, file_system::FileVersion, runtime::spawn_blocking};
 use lru::LruCache;
 
 use crate::{
@@ -19,10 +21,6 @@ use crate::{
         SitePart,
         limits::{SITE_VERIFICATION_TTL, SITE_VERIFIED_PARTS_MAX},
     },
-    os::file_system::{self, FileVersion},
-    runtime::spawn_blocking,
-    time::Tick,
-    util::mutex::lock,
 };
 
 /// Changes with every write to a file.

@@ -5,6 +5,9 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::id::Id;
+use djdns_page::{delta::find_record_set, entry::RecordSet, rdata::SiteRecord, record::RecordType};
+
 use crate::{
     api::timeline::ProposedEntry,
     daemon::handlers::{Api, hooks::EarlierChange},
@@ -13,9 +16,7 @@ use crate::{
         daemon::OpenSite,
         limits::{SITE_PREVIOUS_VERSIONS_MAX, SITE_REVIEW_REPEAT_TIMEOUT, SITE_REVIEW_TIMEOUT},
     },
-    id::Id,
     node::Node,
-    page::{delta::find_record_set, entry::RecordSet, rdata::SiteRecord, record::RecordType},
 };
 
 /// For each change of the site whose work is undone, its number and the files. `history` has the newest change first.

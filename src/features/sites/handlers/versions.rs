@@ -3,6 +3,18 @@
 //! The two previous versions are found in this machine's history of the page. An older version is listed only while this machine keeps
 //! it.
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{
+    Governance,
+    operation::{Change, Register},
+};
+use djdns_page::{
+    entry::Rdata,
+    name::{Name, Owner},
+    rdata::SiteRecord,
+    record::RecordType,
+};
+
 use super::locate_site;
 use crate::{
     api::failure::Failure,
@@ -13,20 +25,7 @@ use crate::{
         built_in,
         limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_VERSIONS_MAX},
     },
-    governance::{
-        Governance,
-        operation::{Change, Register},
-    },
-    id::Id,
-    key::PublicKey,
     node::Node,
-    page::{
-        entry::Rdata,
-        name::{Name, Owner},
-        rdata::SiteRecord,
-        record::RecordType,
-    },
-    time::Timestamp,
 };
 
 /// The served version of a name, the previous versions from the newest on, and the versions that were never served.

@@ -2,13 +2,14 @@
 
 use std::{env, ffi::OsString, path, process::Command};
 
+use djdns_base::util::plural::join_displayed;
+use djdns_os::{platform::Platform, privileges, process};
+
 use crate::{
     cli::context::CommandContext,
     client::{ClientError, Result, session::read_env_var},
     config,
-    os::{platform::Platform, privileges, process},
     text::shell_word::shell_quote,
-    util::plural::join_displayed,
 };
 
 /// At a terminal the command replaces this process, and asks for the password. A script only gets the command.

@@ -6,6 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_os::{platform::Platform, windows_services};
+
 use crate::{
     client::{ClientError, Result},
     clock,
@@ -23,7 +25,6 @@ use crate::{
         daemon::{ERROR_FILE, SUFFIX_LIST_FILE, write_public},
         limits::{ROUTES_UPDATE_INTERVAL, SERVICE_START_TIMEOUT},
     },
-    os::{platform::Platform, windows_services},
 };
 
 /// The addresses at which the service on Linux tries to get port 53. The second is for a machine with another local resolver.

@@ -2,6 +2,8 @@
 //!
 //! Runs no commands. Files that djdns has changed are read from the record, as they were before.
 
+use djdns_os::file_system::MOUNT_TABLE;
+
 use super::{
     engines,
     files::{FilesystemRoot, PathEntry},
@@ -11,12 +13,12 @@ use crate::{
     api::files::SERVICE_CHANGES_FILE,
     client::Result,
     config::{
-        file,
-        resolved_conf::{self, OURS, ResolvedConf, is_ours},
-        system_dns::{self, nsswitch_uses_resolved},
+        file, resolved_conf,
+        resolved_conf::{OURS, ResolvedConf, is_ours},
+        system_dns,
+        system_dns::nsswitch_uses_resolved,
     },
     limits::TEXT_FILE_BYTES_MAX,
-    os::file_system::MOUNT_TABLE,
 };
 
 pub(crate) const RESOLV_CONF: &str = system_dns::RESOLV_CONF;

@@ -11,15 +11,15 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use djdns_base::util::sort::CompactSort as _;
+use djdns_os::{file_system, permissions, platform::Platform};
+use djdns_store::disk::sync_dir;
 use serde::{Deserialize, Serialize};
 
 use crate::{
     client::{ClientError, Result},
     config::{file, system_dns},
     limits::TEXT_FILE_BYTES_MAX,
-    os::{file_system, permissions, platform::Platform},
-    store::disk::sync_dir,
-    util::sort::CompactSort as _,
 };
 
 /// The file, link or nothing at a path.
@@ -359,11 +359,10 @@ fn write_in_place(at: &Path, bytes: &[u8]) -> io::Result<()> {
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {
-    use std::os::unix::fs::symlink;
-
-    use std::os::unix::ffi::OsStringExt;
-
-    use std::ffi::OsString;
+    use std::{
+        ffi::OsString,
+        os::unix::{ffi::OsStringExt, fs::symlink},
+    };
 
     use super::*;
 

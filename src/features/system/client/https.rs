@@ -21,6 +21,8 @@ mod transition;
 mod trust;
 
 pub(super) use daemon::top_label;
+use djdns_os::{platform::Platform, privileges};
+use djdns_page::name::Name;
 use ports::{DEFAULT_ADDRESS, PortSetupState};
 use transition::{HTTPS_RECORD, HttpsPlanner, HttpsRecord, HttpsTransition};
 
@@ -39,11 +41,12 @@ use crate::{
     client::{Client, ClientError, Result, Risk, session::call_daemon_at},
     clock,
     features::{
+        gateway,
         gateway::{
-            self,
             daemon::https::{
                 authority::{LabelAuthority, check_label},
-                settings::{self, HttpsSettings, key_file},
+                settings,
+                settings::{HttpsSettings, key_file},
             },
             limits::https::HTTPS_LABELS_MAX,
         },
@@ -52,8 +55,6 @@ use crate::{
             SystemStatus,
         },
     },
-    os::{platform::Platform, privileges},
-    page::name::Name,
 };
 
 /// The options of [`Client::system_https`].

@@ -8,13 +8,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::time;
+use djdns_os::process;
+
 use super::{detect, files::FilesystemRoot, record::ChangeRecord};
 use crate::{
     client::{ClientError, Result},
     clock,
     features::system::api::PauseEndTrigger,
-    os::process,
-    time,
 };
 
 /// The name of the systemd timer that ends a pause.

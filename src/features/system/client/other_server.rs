@@ -14,6 +14,8 @@ use std::{
     path::Path,
 };
 
+use djdns_os::{interfaces, port_owner, systemd};
+
 use super::{
     files::FilesystemRoot,
     probe::{self, NOERROR, RunningDaemon, daemon_dns_addresses},
@@ -29,7 +31,6 @@ use crate::{
             limits::ADGUARD_QUERY_INTERVAL,
         },
     },
-    os::{interfaces, port_owner, systemd},
 };
 
 const DNSMASQ_CONFIG: &str = "/etc/dnsmasq.conf";

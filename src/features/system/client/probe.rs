@@ -12,6 +12,9 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::users;
+use djdns_page::{name::Name, record::RecordType};
+
 use super::plan::DesiredSetup;
 use crate::{
     api::status::NodeStatus,
@@ -23,8 +26,6 @@ use crate::{
     clock,
     control::{calls, greeting::Greeting},
     features::system::{api::SystemError, daemon::COMMON_SUFFIX, limits::GUARD_PROBE_TIMEOUT},
-    os::users,
-    page::{name::Name, record::RecordType},
     random,
 };
 

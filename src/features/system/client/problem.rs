@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use djdns_os::platform::Platform;
+use djdns_page::name::Name;
+
 use super::{
     files::FilesystemRoot,
     probe,
@@ -14,8 +17,6 @@ use crate::{
     client::Client,
     clock,
     features::system::api::{NameserverProblem, SystemStatus},
-    os::platform::Platform,
-    page::name::Name,
 };
 
 /// The worst problem that concerns the node of this data directory.

@@ -3,6 +3,7 @@
 //! It is synced before the first change. It belongs to root, can be read by all users, and is not part
 //! of a data directory.
 
+use djdns_os::permissions;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
@@ -13,7 +14,6 @@ use crate::{
     client::{ClientError, Result},
     config::system_dns::RESOLV_CONF,
     features::system::api::FileState,
-    os::permissions,
 };
 
 /// The directory of the record, which only root can write.

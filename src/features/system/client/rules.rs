@@ -12,10 +12,9 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use crate::{
-    features::system::limits::{NFT_TABLE_CHECK_INTERVAL, NFT_TIMEOUT},
-    os::{autostart::unit_command, privileges, process},
-};
+use djdns_os::{autostart::unit_command, privileges, process};
+
+use crate::features::system::limits::{NFT_TABLE_CHECK_INTERVAL, NFT_TIMEOUT};
 
 /// Where distributions install `nft`. After `su` this directory may be missing from `$PATH`.
 pub(crate) const NFT_PATH: &str = "/usr/sbin/nft";

@@ -20,6 +20,7 @@ mod routes;
 mod setup;
 mod status;
 
+use djdns_os::platform::Platform;
 pub(crate) use machine::{DAEMON_LOG, ServiceMachineState};
 pub(crate) use plan::ServiceKind;
 use plan::{InstallRecord, InstallStep};
@@ -36,7 +37,6 @@ use crate::{
         api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
         daemon::is_valid_suffix,
     },
-    os::platform::Platform,
 };
 
 pub(super) fn enable(

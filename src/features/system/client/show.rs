@@ -2,6 +2,8 @@
 
 use std::net::SocketAddr;
 
+use djdns_os::platform::Platform;
+
 use super::{
     apply,
     detect::{
@@ -13,7 +15,6 @@ use super::{
 use crate::{
     client::Result,
     features::system::api::{ChangedFile, FileState, SystemAdvice, SystemState, SystemStatus},
-    os::platform::Platform,
 };
 
 /// Finds the status of a machine.

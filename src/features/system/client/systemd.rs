@@ -26,6 +26,8 @@ mod units;
 mod vpn;
 
 pub(super) use containers::advise_stale_relay_settings;
+use djdns_os::{platform::Platform, systemd};
+use djdns_page::name::Name;
 pub(super) use household::is_service_behind_other_server;
 pub(super) use install::has_installed_files;
 pub(super) use lookup::find_blocker_for_name;
@@ -61,8 +63,6 @@ use crate::{
         limits::SERVICE_SETTLE_TIMEOUT,
     },
     node,
-    os::{platform::Platform, systemd},
-    page::name::Name,
 };
 
 /// Whether this machine can have the service. The directory of a test cannot.

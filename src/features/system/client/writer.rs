@@ -9,6 +9,9 @@
 
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 
+use djdns_dns::special;
+use djdns_os::interfaces::INTERFACES_DIR;
+
 use super::{
     detect::{
         OriginalFiles, RESOLV_CONF, ResolvConfManager, parse_nameservers, resolv_conf_without_djdns,
@@ -17,10 +20,7 @@ use super::{
     plain,
     record::{ChangePhase, ChangeRecord},
 };
-use crate::{
-    client::Result, config::system_dns::NETWORK_MANAGER, dns::special,
-    os::interfaces::INTERFACES_DIR,
-};
+use crate::{client::Result, config::system_dns::NETWORK_MANAGER};
 
 /// What DHCP clients and network managers write into the first line.
 const NETWORK_WRITER_MARKERS: [&str; 8] = [

@@ -1,15 +1,16 @@
 //! The sentences about container engines and their networks.
 
+use djdns_base::util::{
+    advice::{Advice, advice},
+    plural::{join_displayed, singular_or_plural},
+};
+
 use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     features::system::api::{
         BlockedContainerNetwork, ContainerEngine, CutOffNetworks, RelayBarrier,
     },
-    text::{
-        advice::{Advice, advice},
-        plain_text::sanitize,
-    },
-    util::plural::{join_displayed, singular_or_plural},
+    text::plain_text::sanitize,
 };
 
 impl CutOffNetworks {

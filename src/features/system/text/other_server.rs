@@ -2,14 +2,12 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_base::util::advice::{Advice, advice, display_advice};
+
 use super::format_https_command;
 use crate::{
     features::system::api::other_server::{ForwarderSettings, OtherServerProblem, ServerProgram},
-    text::{
-        advice::{Advice, advice, display_advice},
-        plain_text::sanitize,
-        problem::TAKE_PORT_53_HINT,
-    },
+    text::{plain_text::sanitize, problem::TAKE_PORT_53_HINT},
 };
 
 /// The domains that Unbound answers itself, before it looks at forwarded zones (unbound.conf(5), "default local zones").

@@ -1,6 +1,8 @@
 //! Failures of requests about secrets, as plain data.
 
-use crate::{api::failure::Failure, page::name::Name};
+use djdns_page::name::Name;
+
+use crate::api::failure::Failure;
 
 /// Why a request about secrets has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]

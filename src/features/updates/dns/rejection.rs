@@ -7,13 +7,12 @@ use std::{
     mem::discriminant,
 };
 
-use crate::{
-    dns::{
-        Answer, Rcode,
-        answer::{EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED},
-    },
-    features::updates::{UpdateRefusal, UpdateRejection},
+use djdns_dns::{
+    Answer, Rcode,
+    answer::{EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED},
 };
+
+use crate::features::updates::{UpdateRefusal, UpdateRejection};
 
 impl UpdateRejection {
     /// The response code (RFC 2136 section 2.2, RFC 8945 section 5.2) with the reason.

@@ -6,19 +6,17 @@
 
 use std::{collections::BTreeMap, net::IpAddr};
 
-use crate::{
-    features::updates::{
-        UpdateRefusal,
-        limits::{
-            UPDATE_KEYS_MAX, UPDATE_REORDERING_WINDOW, UPDATE_RETRANSMISSION_WINDOW,
-            UPDATE_SIGNATURES_MAX,
-        },
-        store::SignatureTimeMark,
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_dns::limits::TSIG_FUDGE;
+use djdns_page::name::Name;
+
+use crate::features::updates::{
+    UpdateRefusal,
+    limits::{
+        UPDATE_KEYS_MAX, UPDATE_REORDERING_WINDOW, UPDATE_RETRANSMISSION_WINDOW,
+        UPDATE_SIGNATURES_MAX,
     },
-    id::Id,
-    limits::TSIG_FUDGE,
-    page::name::Name,
-    time::Timestamp,
+    store::SignatureTimeMark,
 };
 
 /// The sender's address, and its port if the message came over UDP.

@@ -7,6 +7,20 @@
 
 use std::sync::{Arc, OnceLock};
 
+use djdns_dns::{
+    Answer, Client, Query, Source,
+    answer::CLASS_IN,
+    service::{
+        JobResult, MessageRoute, ParsedMessage, PendingWork, QueryingCredential, RequestContext,
+        SignedMessageHandler, SignedMessageJob, TransportKind, TsigParseResult,
+    },
+    transfer::{
+        Transfers,
+        metrics::RunningTransfer,
+        tsig::{MalformedTsig, ResponseSigner, TsigMessage},
+    },
+};
+use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 use hickory_server::server::Request;
 use tokio::task::spawn_blocking;
@@ -14,23 +28,7 @@ use tokio::task::spawn_blocking;
 use super::{
     AuthenticatedClient, UpdateRejection, UpdateService, parse_update, replays::SenderAddress,
 };
-use crate::{
-    dns::{
-        Answer, Client, Query, Source,
-        answer::CLASS_IN,
-        service::{
-            JobResult, MessageRoute, ParsedMessage, PendingWork, QueryingCredential,
-            RequestContext, SignedMessageHandler, SignedMessageJob, TransportKind, TsigParseResult,
-        },
-        transfer::{
-            Transfers,
-            metrics::RunningTransfer,
-            tsig::{MalformedTsig, ResponseSigner, TsigMessage},
-        },
-    },
-    features::updates::{DnsUpdate, UpdateBackend},
-    page::name::Name,
-};
+use crate::features::updates::{DnsUpdate, UpdateBackend};
 
 /// An update with a valid signature.
 struct SignedUpdate {
@@ -135,16 +133,11 @@ impl UpdateService {
     }
 }
 
-/// The answer to an update that is signed with the transfer key.
-pub(crate) fn refuse_transfer_key(query: &Query<'_>, request: Option<&Request>) -> Answer<'static> {
-    transfer_key_rejection(query, request).to_answer()
-}
-
 fn transfer_key_rejection(query: &Query<'_>, request: Option<&Request>) -> UpdateRejection {
     parse_update(query, request).err().unwrap_or(UpdateRejection::TransferKey)
 }
 
-impl SignedMessageHandler for Arc<UpdateService> {
+impl SignedMessageHandler for UpdateService {
     fn knows_key(&self, signed: &TsigMessage) -> bool {
         self.has_credential_for(signed)
     }
@@ -154,7 +147,7 @@ impl SignedMessageHandler for Arc<UpdateService> {
     }
 
     fn handle(
-        &self,
+        self: Arc<Self>,
         taken: TsigParseResult,
         parsed: ParsedMessage<'_>,
         exchange: &mut RequestContext,

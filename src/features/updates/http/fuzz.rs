@@ -1,9 +1,10 @@
 //! The fuzz target for dyndns2.
 
+use djdns_page::Page;
 use futures_util::FutureExt;
 
 use super::*;
-use crate::{features::updates::UpdateFuture, page::Page};
+use crate::features::updates::UpdateFuture;
 
 /// Has one credential, and accepts every update.
 struct SingleCredentialBackend(Arc<Credential>);

@@ -8,6 +8,13 @@ use std::{
 };
 
 use arc_swap::ArcSwapOption;
+use djdns_base::{
+    id::Id,
+    limits::NOTE_BYTES_MAX,
+    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
+};
+use djdns_page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType};
+use djdns_store::files::UPDATE_SECRETS;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -17,13 +24,8 @@ use crate::{
         api::SecretError,
         credential,
         limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
-        store::UPDATE_SECRETS,
     },
-    id::Id,
-    limits::NOTE_BYTES_MAX,
     node::{Node, hooks::AccessFile, name_keys::NameKey, sentence},
-    page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType},
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
 
 /// A credential as the file has it.

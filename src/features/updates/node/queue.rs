@@ -4,6 +4,15 @@
 
 use std::sync::Arc;
 
+use djdns_base::id::Id;
+use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_page::{
+    Page,
+    credential::Credential,
+    entry::RecordSets,
+    name::{Name, Owner},
+};
+use djdns_store::{files, files::UPDATE_SECRETS};
 use tokio::sync::{
     mpsc::{self, Receiver, Sender},
     oneshot,
@@ -14,18 +23,8 @@ use crate::{
     api::problem::{Problem, ProblemKind},
     features::updates::{
         DnsUpdate, UpdateBackend, UpdateFuture, UpdateRefusal, limits::UPDATES_WAITING_MAX,
-        store::UPDATE_SECRETS,
     },
-    id::Id,
     node::Node,
-    page::{
-        Page,
-        credential::Credential,
-        entry::RecordSets,
-        name::{Name, Owner},
-    },
-    runtime::{Spawner, spawn_blocking},
-    store::files,
 };
 
 /// A job with its page, and the channel for its result.

@@ -5,12 +5,13 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
+use djdns_page::{entry::RecordSets, name::Owner, rdata, record::RecordType};
+use djdns_store::fake::{FakeDisk, Survival};
+
 use super::*;
 use crate::{
     features::updates::WireRecord,
     node::{env::Environment, freshness::tests::BEGIN, publish},
-    page::{entry::RecordSets, name::Owner, rdata, record::RecordType},
-    store::fake::{FakeDisk, Survival},
 };
 
 /// A node that serves the page `home.`, with a credential for all of it.

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use djdns_base::util::crypto_provider::crypto_provider;
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
     client::{
@@ -20,10 +21,7 @@ use rustls::{
     server::ParsedCertificate,
 };
 
-use crate::{
-    features::web::origin::{Tlsa, TlsaUsage},
-    util::crypto_provider::crypto_provider,
-};
+use crate::features::web::origin::{Tlsa, TlsaUsage};
 
 /// The error for a chain in which no record names a certificate.
 pub(crate) const NO_TLSA_MATCH_ERROR: CertificateError =

@@ -1,24 +1,22 @@
 //! Tests that the incremental count equals a full one after any events, and costs only their
 //! number.
 
+use djdns_page::{
+    Page,
+    genesis::{Parameters, RawGenesis},
+    name::Name,
+    roster_rows,
+};
 use proptest::prelude::*;
 
 use super::*;
 use crate::{
-    governance::{
-        attestations::{
-            picture::{Candidate, Picture, Stale, Voice},
-            tests::{HOUR, SEALED, foreign, host, hosted, node, page, say, sealed},
-        },
-        presence::Presence,
-        statement::{Body, Statement},
+    attestations::{
+        picture::{Candidate, Picture, Stale, Voice},
+        tests::{HOUR, SEALED, foreign, host, hosted, node, page, say, sealed},
     },
-    page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::Name,
-        roster_rows,
-    },
+    presence::Presence,
+    statement::{Body, Statement},
 };
 
 /// The picture, computed seat by seat: the model for the incremental count.

@@ -4,24 +4,22 @@
 
 use std::sync::Arc;
 
+use djdns_page::{
+    Page,
+    codec::fields::{FieldReader, FieldWriter},
+    excerpt_parts,
+};
 use imbl::Vector;
 
 use super::{CertificateChain, ContinuousRoster, Milestones, Rung, RungBaseSeats, RungProof};
 use crate::{
-    governance::{
-        chain::compact::{ExcerptsByDigest, read_proof, store_excerpts, write_proof},
-        seal::Seal,
-    },
-    page::{
-        Page,
-        codec::fields::{FieldReader, FieldWriter},
-        excerpt_parts,
-    },
+    chain::compact::{ExcerptsByDigest, read_proof, store_excerpts, write_proof},
+    seal::Seal,
 };
 
 impl CertificateChain {
     /// Writes the rungs and the milestones.
-    pub(crate) fn write_checkpoint(&self, to: &mut FieldWriter) {
+    pub fn write_checkpoint(&self, to: &mut FieldWriter) {
         to.write_bytes(&store_excerpts(&mut self.excerpts().iter()));
 
         to.write_list_len(self.rungs.len());
@@ -39,7 +37,7 @@ impl CertificateChain {
     }
 
     /// Reads what [`CertificateChain::write_checkpoint`] wrote for this page and its newest seal.
-    pub(crate) fn read_checkpoint(
+    pub fn read_checkpoint(
         page: &Page,
         newest: Seal,
         from: &mut FieldReader,

@@ -7,28 +7,28 @@
 
 use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
+use djdns_base::{
+    key::RawKey,
+    limits::MIB,
+    util::{collect::CollectTree as _, sort::CompactSort as _},
+};
+use djdns_page::{
+    Page, Roll, Seat,
+    codec::fields::{FieldReader, FieldWriter},
+    parameters_key,
+    trie::Excerpt,
+};
 use imbl::Vector;
 
 use super::CertificateChain;
 use crate::{
-    governance::{
-        chain::{
-            ChainProof, TrustedSeal,
-            compact::{CompactProof, ExcerptsByDigest, read_proof, write_proof},
-        },
-        known_seal::{KeptShares, KnownSeal},
-        seal::{Seal, presence_node},
-        statement::Statement,
+    chain::{
+        ChainProof, TrustedSeal,
+        compact::{CompactProof, ExcerptsByDigest, read_proof, write_proof},
     },
-    key::RawKey,
-    limits::MIB,
-    page::{
-        Page, Roll, Seat,
-        codec::fields::{FieldReader, FieldWriter},
-        parameters_key,
-        trie::Excerpt,
-    },
-    util::{collect::CollectTree as _, sort::CompactSort as _},
+    known_seal::{KeptShares, KnownSeal},
+    seal::{Seal, presence_node},
+    statement::Statement,
 };
 
 /// The milestones of a page (choice: a change of people or machines every week for twenty years).
@@ -133,31 +133,31 @@ fn append_rungs(
 
 impl CertificateChain {
     /// The seal that this node names in invitations and links. `None` before the first seal.
-    pub(crate) fn known_seal(&self) -> Option<KnownSeal> {
+    pub fn known_seal(&self) -> Option<KnownSeal> {
         self.milestones.newest
     }
 
     /// Whether this chain can prove the seal, and the newest seal from it.
-    pub(crate) fn can_prove_seal(&self, known: KnownSeal) -> bool {
+    pub fn can_prove_seal(&self, known: KnownSeal) -> bool {
         self.milestones.all().iter().any(|milestone| milestone.seal == known)
             || self.rungs.iter().any(|rung| KnownSeal::of(&rung.seal) == known)
     }
 
     /// The seal of the milestone at a height, and all seats under it.
-    pub(crate) fn milestone_at(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
+    pub fn milestone_at(&self, height: u64) -> Option<(&Seal, &Excerpt)> {
         let milestone =
             self.milestones.all().into_iter().find(|milestone| milestone.seal.height == height)?;
         Some((&milestone.ladder.last()?.seal, &milestone.roll))
     }
 
     /// Whether the seal at this height may have been a milestone, and has to be made again before it can be proved.
-    pub(crate) fn may_have_dropped_milestone(&self, height: u64) -> bool {
+    pub fn may_have_dropped_milestone(&self, height: u64) -> bool {
         self.milestones.dropped.contains(&height) && self.milestone_at(height).is_none()
     }
 
     /// The chain with a further milestone. `earlier` is the same chain as it was at an earlier seal, and `page` is the page there.
     #[must_use]
-    pub(crate) fn with_rebuilt_milestone(
+    pub fn with_rebuilt_milestone(
         &self,
         earlier: &CertificateChain,
         page: &Page,
@@ -191,12 +191,12 @@ impl CertificateChain {
     }
 
     /// The seats of an earlier roll that may have changed on `page`, which is the page under the newest seal.
-    pub(crate) fn seats_changed_since(&self, roll: &Excerpt, page: &Page) -> Option<Roll> {
+    pub fn seats_changed_since(&self, roll: &Excerpt, page: &Page) -> Option<Roll> {
         changed_seats(roll, &self.current_roll(page))
     }
 
     /// [`CertificateChain::seats_changed_since`] for each milestone from a height on, if its seats may have lost a quorum.
-    pub(crate) fn outdated_rolls(&self, from: u64, page: &Page) -> impl Iterator<Item = Roll> {
+    pub fn outdated_rolls(&self, from: u64, page: &Page) -> impl Iterator<Item = Roll> {
         let present = self.current_roll(page);
         let kept = &self.milestones.kept;
         let mut moved =
@@ -220,7 +220,7 @@ impl CertificateChain {
 
     /// The ladder for a peer at the height `above`. It passes through the milestones at `heights`, and through the newest
     /// milestone, so that the peer can name that seal too.
-    pub(crate) fn build_ladder_for_peer(&self, above: u64, heights: &[u64]) -> Vec<CompactProof> {
+    pub fn build_ladder_for_peer(&self, above: u64, heights: &[u64]) -> Vec<CompactProof> {
         self.build_ladder_via_milestones(above, &|seal| {
             seal.height == above
                 || heights.contains(&seal.height)
@@ -229,7 +229,7 @@ impl CertificateChain {
     }
 
     /// The ladder through the newest milestones, for a snapshot that replaces the history.
-    pub(crate) fn build_snapshot_ladder(&self) -> Vec<ChainProof> {
+    pub fn build_snapshot_ladder(&self) -> Vec<ChainProof> {
         let mut from = u64::MAX;
         let mut seats = 0;
         for milestone in self.milestones.kept.iter().rev() {
@@ -265,7 +265,7 @@ impl CertificateChain {
     }
 
     /// The excerpts of all milestones and rungs, the oldest first. Some come several times.
-    pub(crate) fn excerpts(&self) -> Vec<Excerpt> {
+    pub fn excerpts(&self) -> Vec<Excerpt> {
         let mut seen = BTreeSet::new();
         let mut excerpts = Vec::new();
         let mut add = |proof: &Arc<CompactProof>, excerpts: &mut Vec<Excerpt>| {
@@ -283,7 +283,7 @@ impl CertificateChain {
     }
 
     /// Whether the newest seal is proved from a lower seal. `roll` has to be verified, and to show all seats under that seal.
-    pub(crate) fn is_proved_from(&self, seal: &Seal, roll: &Excerpt) -> bool {
+    pub fn is_proved_from(&self, seal: &Seal, roll: &Excerpt) -> bool {
         let Some(rung) = self.rungs.iter().find(|rung| rung.seal.height > seal.height) else {
             return false;
         };

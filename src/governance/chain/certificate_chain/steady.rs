@@ -2,19 +2,15 @@
 //!
 //! The sets of neighbouring seals share their memory, and are compared by their differences.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::{
+    Page,
+    codec::fields::{FieldReader, FieldWriter},
+    genesis::Genesis,
+};
 use imbl::{OrdMap, ordmap::DiffItem};
 
-use crate::{
-    governance::seal::quorum,
-    id::Id,
-    key::PublicKey,
-    limits::LADDER_ORDERS_MAX,
-    page::{
-        Page,
-        codec::fields::{FieldReader, FieldWriter},
-        genesis::Genesis,
-    },
-};
+use crate::{limits::LADDER_ORDERS_MAX, seal::quorum};
 
 /// The power of a participant, and the operation that added her.
 type SeatTenure = (u32, Option<Id>);

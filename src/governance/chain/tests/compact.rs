@@ -1,10 +1,9 @@
 //! Tests of proofs that have each presence once.
 
+use djdns_page::excerpt_parts;
+
 use super::*;
-use crate::{
-    governance::chain::compact::{CompactProof, ExcerptsByDigest, store_excerpts},
-    page::excerpt_parts,
-};
+use crate::chain::compact::{CompactProof, ExcerptsByDigest, store_excerpts};
 
 /// The proof as a peer reads it from its head and its excerpts.
 pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
@@ -12,20 +11,6 @@ pub(super) fn transferred(proof: &ChainProof) -> ChainProof {
     let excerpts =
         excerpt_parts::decode_excerpts(&store_excerpts(&mut compact.excerpts())).unwrap();
     ExcerptsByDigest::new(excerpts).expand_proofs(&[compact.to_head()]).unwrap().remove(0)
-}
-
-/// The genesis of a page in which a fifth of the participants is replaced at each seal, and its ladder at each height.
-pub(crate) fn ladders_with_churn(
-    people: u16,
-    seals: usize,
-) -> (TrustedSeal, Vec<Vec<CompactProof>>) {
-    let mut story = Story::with_people(people);
-    for _ in 0..seals {
-        story.turn_over(usize::from(people) / 5);
-    }
-
-    let ladders = story.ladders().iter().map(|ladder| ladder.compact_proofs_above(0)).collect();
-    (story.known(0), ladders)
 }
 
 #[test]

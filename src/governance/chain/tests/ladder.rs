@@ -1,28 +1,9 @@
 //! Tests of certificate chains: a peer at any height can check them, and forged ones fail.
 
 use super::*;
-use crate::governance::chain::{
-    certificate_chain::{CertificateChain, climb},
-    compact::CompactProof,
-};
-
-impl CertificateChain {
-    /// The rungs above a height, as a peer decodes them.
-    pub(crate) fn above(&self, height: u64) -> Vec<ChainProof> {
-        self.compact_proofs_above(height).iter().map(CompactProof::to_signers_only_proof).collect()
-    }
-}
+use crate::chain::certificate_chain::{CertificateChain, climb};
 
 impl Story {
-    /// The certificate chain at each height.
-    pub(super) fn ladders(&self) -> Vec<CertificateChain> {
-        let mut ladders = vec![CertificateChain::new(&self.pages[0])];
-        for (n, record) in self.records.iter().enumerate() {
-            ladders.push(ladders[n].climbed(record, &self.pages[n], &self.pages[n + 1]));
-        }
-        ladders
-    }
-
     fn climbs(&self, ladder: &CertificateChain, from: u64) -> Result<TrustedSeal, ChainRefusal> {
         let at = &self.pages[from as usize];
         climb(at, &ladder.above(from))

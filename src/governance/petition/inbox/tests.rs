@@ -2,21 +2,20 @@
 
 use std::{net::Ipv4Addr, sync::OnceLock};
 
+use djdns_base::key::SecretKey;
+use djdns_page::{
+    entry::RecordSet,
+    name::{Name, Owner},
+    record::RecordType,
+};
 use proptest::prelude::*;
 
 use super::*;
 use crate::{
-    governance::{
-        operation::{self, NewParticipant, Operation, RosterChange, SetEntry, SetRoster},
-        petition::{JoinPetition, PetitionBody, RefusalBody},
-        statement::Body,
-    },
-    key::SecretKey,
-    page::{
-        entry::RecordSet,
-        name::{Name, Owner},
-        record::RecordType,
-    },
+    operation,
+    operation::{NewParticipant, Operation, RosterChange, SetEntry, SetRoster},
+    petition::{JoinPetition, PetitionBody, RefusalBody},
+    statement::Body,
 };
 
 const DAY: u64 = 24 * 3600;
@@ -212,7 +211,7 @@ fn owners_get_through_a_flood_of_keys() {
 /// G13 refuses: a fifth request, and more parts than a request announces.
 #[test]
 fn the_parts_of_a_request_count_once_for_a_key() {
-    use crate::governance::petition::{edit::Edit, request};
+    use crate::petition::{edit::Edit, request};
     let wanted = |n: u8| request::RequestedEntry {
         owner: Owner::parse(&format!("n{n}"), &Name::parse("ff.ct").unwrap()).unwrap(),
         sets: sets(n),

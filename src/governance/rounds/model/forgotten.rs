@@ -11,7 +11,7 @@
 use std::sync::Mutex;
 
 use super::*;
-use crate::governance::rounds::witnesses::{WitnessTable, Witnesses};
+use crate::rounds::witnesses::{WitnessTable, Witnesses};
 
 const BEN: usize = 0;
 const CLEO: usize = 1;

@@ -1,7 +1,8 @@
 //! Tests of the reader's rule, on a page of twelve.
 
+use djdns_base::key::SecretKey;
+
 use super::{NotOfferedReason::*, SuccessorSupport::*, *};
-use crate::key::SecretKey;
 
 const DAY: u64 = 86_400;
 const NOW: Timestamp = Timestamp(1000 * DAY);

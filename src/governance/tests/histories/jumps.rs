@@ -1,7 +1,7 @@
 //! Random histories with snapshots: a copy that took one over, compared with one that replayed all.
 
 use super::*;
-use crate::governance::{
+use crate::{
     chain::certificate_chain::CertificateChain,
     seal::{Contents, Seal},
     snapshot::{JumpRefusal, Snapshot, Window, WindowRefusal},
@@ -187,7 +187,7 @@ fn a_changed_snapshot_is_refused_by_its_name() {
     let window = |wanted: fn(&WindowRefusal) -> bool| move |refusal: &JumpRefusal| matches!(refusal, JumpRefusal::Window(found) if wanted(found));
     check("no proofs", &|s| s.proofs.clear(), &|r| matches!(r, JumpRefusal::NotAbove { .. }));
     check("a state", &|s| s.state.insert(Id::ZERO, [0]), &|r| {
-        matches!(r, JumpRefusal::State(crate::page::StateRefusal::OtherRoot { .. }))
+        matches!(r, JumpRefusal::State(djdns_page::StateRefusal::OtherRoot { .. }))
     });
     check("a proof", &|s| s.proofs[0].seal.time += 1, &|r| matches!(r, JumpRefusal::Chain(_)));
     check(

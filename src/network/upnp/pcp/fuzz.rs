@@ -8,7 +8,7 @@ fn sample_client() -> PcpClient {
 }
 
 /// A datagram grants a mapping only if it repeats the request's nonce and port.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let pcp = sample_client().build_pcp_request(None, 5, 60);
     let nat_pmp = sample_client().build_nat_pmp_request(5, 60);
     if let Some(Ok(grant)) = parse_pcp_grant(bytes, &pcp) {
@@ -24,8 +24,7 @@ pub(crate) fn run(bytes: &[u8]) {
     }
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     let mut granted = sample_client().build_pcp_request(None, 5, 60);
     granted[1] |= RESPONSE_BIT;
     let address = b"\0\x80\0\0\0\0\0\x09\xcb\0\x71\x07";

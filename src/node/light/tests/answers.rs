@@ -1,13 +1,11 @@
 //! Compares the answers of a light copy with the answers of the whole page, for random pages.
 
-use super::{lab::*, *};
-use crate::{
-    dns::{
-        Answer, Rcode, Transport, answer::Part, packed_name::PackedName, query_name::QueryName,
-        respond,
-    },
-    testing::dns::respond_at_once,
+use djdns_dns::{
+    Answer, Rcode, Transport, answer::Part, packed_name::PackedName, query_name::QueryName, respond,
 };
+
+use super::{lab::*, *};
+use crate::testing::respond_at_once;
 
 const LABELS: [&str; 4] = ["a", "b", "c", "sub"];
 

@@ -9,32 +9,33 @@ use std::{
     },
 };
 
-use crate::{
-    dns::{Answer, MissingPage, answer::Part, query_name::QueryName},
-    governance::{
-        ballot::{Ballot, Choice},
-        operation::{Change, Operation, Register, SetEntry},
-        presence::Presence,
-        statement::{Body, Statement},
-    },
+use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    node::{Node, env::Environment, log::replay::PageLog},
-    page::{
-        Page, RawPage,
-        entry::RecordSets,
-        entry_key,
-        genesis::{Parameters, RawGenesis},
-        name::{Name, Owner},
-        record::RecordType,
-        roster_rows,
-    },
-    store::fake::{Bytes, FakeDisk, Names, Survival},
-    sync::{
-        self, AskFailed, Event, How, Input, LookupTerms, Moment, Output, SharedPeerData,
-        SourceReport, SyncEngine, message::Request,
-    },
 };
+use djdns_dns::{Answer, MissingPage, answer::Part, query_name::QueryName};
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    operation::{Change, Operation, Register, SetEntry},
+    presence::Presence,
+    statement::{Body, Statement},
+};
+use djdns_page::{
+    Page, RawPage,
+    entry::RecordSets,
+    entry_key,
+    genesis::{Parameters, RawGenesis},
+    name::{Name, Owner},
+    record::RecordType,
+    roster_rows,
+};
+use djdns_store::fake::{Bytes, FakeDisk, Names, Survival};
+use djdns_sync::{
+    AskFailed, Event, How, Input, LookupTerms, Moment, Output, SharedPeerData, SourceReport,
+    SyncEngine, message::Request,
+};
+
+use crate::node::{Node, env::Environment, log::replay::PageLog};
 
 const BEGIN: u64 = 1_795_132_800;
 
@@ -97,7 +98,7 @@ pub(crate) struct Lab {
     pub closed: Vec<PublicKey>,
     /// Whether small pages are requested, and how the first response is changed.
     pub has_small_pages: bool,
-    pub forge: Option<fn(&mut sync::SmallPage)>,
+    pub forge: Option<fn(&mut djdns_sync::SmallPage)>,
     rounds: usize,
 }
 
@@ -289,20 +290,19 @@ impl Lab {
                 let peer = self.peers.iter().position(|node| node.key() == peer).unwrap();
                 let from = SocketAddr::from(([10, 9, 0, 1], 1));
                 let request =
-                    sync::decode_underlying_request(&bytes).expect("the ladders are small");
+                    djdns_sync::decode_underlying_request(&bytes).expect("the ladders are small");
                 if self.has_small_pages
                     && let Some(whole) = self.engine.small_page_request(ask, &*self.node)
                 {
-                    let response =
-                        sync::small_page_response(&self.node.key(), &whole, &*self.peers[peer])
-                            .unwrap();
-                    let mut small = crate::page::codec::decode(&response, response.len()).unwrap();
+                    let response = djdns_sync::small_page_response(
+                        &self.node.key(),
+                        &whole,
+                        &*self.peers[peer],
+                    )
+                    .unwrap();
+                    let mut small = djdns_page::codec::decode(&response, response.len()).unwrap();
                     self.forge.take().inspect(|forge| forge(&mut small));
-                    self.engine.on_small_page(
-                        ask,
-                        &crate::page::codec::encode(&small),
-                        &*self.node,
-                    );
+                    self.engine.on_small_page(ask, &djdns_page::codec::encode(&small), &*self.node);
                     self.exchanges.push(Exchange {
                         round: self.rounds,
                         peer,
@@ -312,11 +312,11 @@ impl Lab {
                     return Some(Input::Wake);
                 }
                 let handed = SharedPeerData::default();
-                for page in sync::Replica::pages(&*self.peers[peer]) {
+                for page in djdns_sync::Replica::pages(&*self.peers[peer]) {
                     handed.audience().add_page(&self.peers[peer].key(), page);
                 }
                 let answer =
-                    sync::answer(&self.node.key(), from, &bytes, &*self.peers[peer], &handed);
+                    djdns_sync::answer(&self.node.key(), from, &bytes, &*self.peers[peer], &handed);
                 let answer = match &self.faults[peer] {
                     Some(fault) => fault(&request, answer.unwrap()),
                     None => answer,

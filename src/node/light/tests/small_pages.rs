@@ -1,7 +1,8 @@
 //! Tests of small pages in one response (N16).
 
+use djdns_sync::SmallPage;
+
 use super::*;
-use crate::sync::SmallPage;
 
 /// Two peers, of which the first has sealed the page.
 fn lab(names: u32) -> Lab {

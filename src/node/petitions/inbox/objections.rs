@@ -6,27 +6,27 @@
 //! A stored row has one verdict. It keeps the refusal until the operation is final, because the page shows the operation again
 //! after a restart.
 
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{
+    Governance, Proposal,
+    corrections::REPLACED_REASON,
+    operation::Register,
+    petition::{
+        Petition, Refusal,
+        citation::RequestCitation,
+        inbox::{Fate, Inbox, Row, Verdict},
+        request::is_zone_file_message,
+    },
+};
+use djdns_sync::petition_stages::PetitionStage;
+
 use super::{
     find_admitting_operation, mark_proposed_for_authors, refusal_error, require_row,
     require_stored_page, with_inbox, write_row,
 };
 use crate::{
     api::failure::Failure,
-    governance::{
-        Governance, Proposal,
-        corrections::REPLACED_REASON,
-        operation::Register,
-        petition::{
-            Petition, Refusal,
-            citation::RequestCitation,
-            inbox::{Fate, Inbox, Row, Verdict},
-            request::is_zone_file_message,
-        },
-    },
-    id::Id,
     node::{Node, petitions::taken_up},
-    sync::petition_stages::PetitionStage,
-    time::Timestamp,
 };
 
 /// The refusal or withdrawal of a petition that is being voted on.

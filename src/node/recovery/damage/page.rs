@@ -1,13 +1,12 @@
 //! What is known about a page whose log gives no state.
 
-use crate::{
-    api::{
-        draft::PageSelector,
-        page::PageDamage,
-        report::{PageSummary, UNKNOWN_NAME},
-    },
-    id::Id,
-    page::name::Name,
+use djdns_base::id::Id;
+use djdns_page::name::Name;
+
+use crate::api::{
+    draft::PageSelector,
+    page::PageDamage,
+    report::{PageSummary, UNKNOWN_NAME},
 };
 
 /// A damaged page, and what is wrong with it.

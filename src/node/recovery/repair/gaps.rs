@@ -8,18 +8,18 @@ use std::{
     sync::Arc,
 };
 
-use crate::{
-    governance::{Governance, statement::Statement},
+use djdns_base::{
     id::{Id, Kind},
-    limits::DUE_PER_PEER_MAX,
-    node::{
-        Node, NodeState,
-        log::rewrite::{decode_seal_record, replay_records},
-        publish::{built, with_page},
-        statement_to_record,
-    },
-    store::{Cursor, Record},
     util::collect::CollectTree as _,
+};
+use djdns_governance::{Governance, limits::DUE_PER_PEER_MAX, statement::Statement};
+use djdns_store::{Cursor, Record};
+
+use crate::node::{
+    Node, NodeState,
+    log::rewrite::{decode_seal_record, replay_records},
+    publish::{built, with_page},
+    statement_to_record,
 };
 
 /// Finds the gaps of a log while it is read.

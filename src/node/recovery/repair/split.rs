@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use crate::{
-    governance::{Governance, statement::Statement},
+use djdns_base::{
     id::{Id, Kind},
     key::KnownKeys,
-    node::log::{
-        repair::RepairState,
-        replay::{self, Cause, Check, Note, PageLog, Step},
-        rewrite::{decode_seal_record, drop_unfinished_snapshot, height_after_record},
-    },
-    page::bundle,
-    store::{Record, salvage::SalvagedRecords},
+};
+use djdns_governance::{Governance, statement::Statement};
+use djdns_page::bundle;
+use djdns_store::{Record, salvage::SalvagedRecords};
+
+use crate::node::log::{
+    repair::RepairState,
+    replay,
+    replay::{Cause, Check, Note, PageLog, Step},
+    rewrite::{decode_seal_record, drop_unfinished_snapshot, height_after_record},
 };
 
 /// A damaged log in two parts.

@@ -1,5 +1,13 @@
 //! The seals that a snapshot has skipped are fetched and replayed (N18).
 
+use djdns_sync::{
+    SharedPeerData, answer, proofs,
+    proofs::{
+        PeerRequestFn,
+        history::{CollectError, HistoryCollector},
+    },
+};
+
 use super::*;
 use crate::{
     api::trust::HistoryGap,
@@ -10,13 +18,6 @@ use crate::{
         },
         import::import_bundle,
         verify::verify_page,
-    },
-    sync::{
-        SharedPeerData, answer,
-        proofs::{
-            self, PeerRequestFn,
-            history::{CollectError, HistoryCollector},
-        },
     },
 };
 

@@ -1,10 +1,11 @@
 //! A node that may be behind seals nothing and takes no changes (S5).
 
-use super::*;
-use crate::store::{
+use djdns_store::{
     backup::{ALL_PAGES_BEHIND_CONTENT, mark_restored},
     files,
 };
+
+use super::*;
 
 /// A node that seals a page alone, and has sealed it once.
 fn sole_sealer(has_had_peer: bool) -> (Home, Home, Id) {

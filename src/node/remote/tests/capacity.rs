@@ -1,12 +1,15 @@
 //! Tests of pages that do not fit on the disk, and of removed downloads.
 
+use djdns_page::entry::RecordSets;
+use djdns_sync::{
+    Event,
+    limits::{ROOM_WAIT, ROOM_WAIT_MAX},
+};
+
 use super::{network::TestNetwork, *};
 use crate::{
     api::problem::ProblemKind,
     daemon::handlers::{Api, forget::forget_page},
-    limits::{ROOM_WAIT, ROOM_WAIT_MAX},
-    page::entry::RecordSets,
-    sync::Event,
 };
 
 /// A page with this many entries of about a hundred bytes.

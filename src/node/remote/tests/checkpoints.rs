@@ -2,12 +2,10 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::LazyLock};
 
+use djdns_store::{Cursor, disk::Disk};
+
 use super::{forks::snapshot, *};
-use crate::{
-    limits::CHECKPOINT_RECORDS_MIN,
-    node::log::read_ahead::CheckpointPrefetcher,
-    store::{Cursor, disk::Disk},
-};
+use crate::{limits::CHECKPOINT_RECORDS_MIN, node::log::read_ahead::CheckpointPrefetcher};
 
 /// A host whose log is long enough for a checkpoint, and the time of its newest seal. It has not restarted yet.
 static GROWN: LazyLock<(FakeDisk, Id, u64)> = LazyLock::new(|| {

@@ -1,5 +1,7 @@
 //! Tests of nodes whose clocks leap (S6).
 
+use djdns_governance::attest::Attestation;
+
 use super::{
     network::TestNetwork,
     steps::{clock, home, seal, sealer},
@@ -9,7 +11,6 @@ use crate::{
     api::problem::ProblemArea,
     control::calls,
     daemon::handlers::{Api, session::NodeSession},
-    governance::attest::Attestation,
 };
 
 const DAY: u64 = 86_400;

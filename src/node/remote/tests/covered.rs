@@ -1,5 +1,15 @@
 //! Tests of sealed operations that travel with the signature of their batch alone.
 
+use djdns_governance::{
+    ballot::Batch,
+    covered::{BatchCoverage, is_covered, without_signature},
+    operation::SetLink,
+    seal::Contents,
+};
+use djdns_sync::{
+    Event, delta_codec, delta_codec::Common, limits::COVERED_OPERATIONS_MIN, message::Request,
+};
+
 use super::{
     network::TestNetwork,
     steps::{clock, home, seal, sealer},
@@ -7,19 +17,7 @@ use super::{
 };
 use crate::{
     daemon::handlers::{Api, pages::resolve_fork_and_report, upload::import_and_report},
-    governance::{
-        ballot::Batch,
-        covered::{BatchCoverage, is_covered, without_signature},
-        operation::SetLink,
-        seal::Contents,
-    },
-    limits::COVERED_OPERATIONS_MIN,
     node::verify::verify_page,
-    sync::{
-        Event,
-        delta_codec::{self, Common},
-        message::Request,
-    },
 };
 
 /// A node that seals, and followers at its height. None are connected.

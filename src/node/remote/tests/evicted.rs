@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use djdns_dns::{Answer, MissingPage, limits::MISS_PATIENCE, query_name::QueryName as NamePath};
+use djdns_os::runtime::SharedRuntime;
+use djdns_page::entry::RecordSets;
+use djdns_sync::{Input, LookupTerms, Pace};
+
 use super::{network::TestNetwork, *};
 use crate::{
     api::{
@@ -11,13 +16,8 @@ use crate::{
     clock,
     config::peers::Lan,
     daemon::handlers::{Api, session::import_and_report},
-    dns::{Answer, MissingPage, query_name::QueryName as NamePath},
-    limits::MISS_PATIENCE,
     node::{follow_policy, retention::policy::RetentionLimits},
-    page::entry::RecordSets,
     peers::{PeersOptions, PeersService, load_address_book},
-    runtime::SharedRuntime,
-    sync::{Input, LookupTerms, Pace},
 };
 
 const BELOW: usize = 6;
@@ -357,7 +357,7 @@ fn starts(
     let options =
         PeersOptions { contacts, lan: Lan::Off, port_mapping: None, asked_max, dht: None };
     let runtime = SharedRuntime::start().unwrap();
-    let network = crate::os::interfaces::NetworkChanges::subscribe(runtime.spawner());
+    let network = djdns_os::interfaces::NetworkChanges::subscribe(runtime.spawner());
     (
         PeersService::start(
             runtime.spawner(),

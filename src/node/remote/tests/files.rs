@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::key::RawKey;
+use djdns_governance::increment::IncrementalBundle;
+use djdns_store::files;
+
 use super::*;
 use crate::{
     api::increment::{IncrementReport, NotSigningReason},
-    governance::increment::IncrementalBundle,
-    key::RawKey,
     node::visit,
-    store::files,
 };
 
 const DAY: u64 = 86_400;

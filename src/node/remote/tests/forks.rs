@@ -1,5 +1,9 @@
 //! Tests of forks by two copies of a node key, and of the operator's decision.
 
+use djdns_governance::limits::SEALS_REPLAYED_MAX;
+use djdns_page::entry::RecordSets;
+use djdns_sync::Event;
+
 use super::{
     network::TestNetwork,
     steps::{clock, home, seal, sealer},
@@ -10,10 +14,7 @@ use crate::{
     daemon::handlers::{
         Api, attestations, pages::resolve_fork_and_report, proposal_list, upload::import_and_report,
     },
-    limits::SEALS_REPLAYED_MAX,
     node::verify::verify_page,
-    page::entry::RecordSets,
-    sync::Event,
     text::pages as remarks,
 };
 

@@ -1,27 +1,26 @@
 //! A removed founder can neither mislead a node that has a known seal (T9), nor freeze the page (T4).
 
+use djdns_base::time::Timestamp;
+use djdns_governance::{
+    chain::{TrustedSeal, compact::CompactProof},
+    known_seal::{KnownSealAgreement, has_former_quorum},
+    light_seal::LightSealState,
+    operation::{RosterChange, SetRoster},
+};
+use djdns_page::Roll;
+use djdns_sync::{
+    light_copy::LightCopy,
+    proofs::known_seal::{compare_full_copy, compare_light_copy, fetch_ladder},
+};
+
 use super::{
     backfill::{import, source_of},
     forks::snapshot,
     *,
 };
-use crate::{
-    governance::{
-        chain::{TrustedSeal, compact::CompactProof},
-        known_seal::{KnownSealAgreement, has_former_quorum},
-        light_seal::LightSealState,
-        operation::{RosterChange, SetRoster},
-    },
-    node::{
-        known_seals::{raise_repair_floor, recall, set_required_seal},
-        recovery::forks::find_undecided_rival,
-    },
-    page::Roll,
-    sync::{
-        light_copy::LightCopy,
-        proofs::known_seal::{compare_full_copy, compare_light_copy, fetch_ladder},
-    },
-    time::Timestamp,
+use crate::node::{
+    known_seals::{raise_repair_floor, recall, set_required_seal},
+    recovery::forks::find_undecided_rival,
 };
 
 const FOUNDER: u8 = 5;

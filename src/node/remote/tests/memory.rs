@@ -1,12 +1,11 @@
 //! Tests of pages that need more memory than a node may use.
 
+use djdns_store::limits::TOO_LARGE_MESSAGE;
+use djdns_sync::{Event, limits::ROOM_WAIT_MAX};
+
 use super::{capacity::large, network::TestNetwork, *};
 use crate::{
-    api::problem::ProblemArea,
-    daemon::handlers::Api,
-    limits::{ROOM_WAIT_MAX, TOO_LARGE_MESSAGE},
-    node::memory::estimate_for_page_log,
-    sync::Event,
+    api::problem::ProblemArea, daemon::handlers::Api, node::memory::estimate_for_page_log,
 };
 
 /// Enough for a page of 300 entries, but not for two of them or for 600 entries.

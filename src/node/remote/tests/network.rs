@@ -5,15 +5,14 @@ use std::{
     net::SocketAddr,
 };
 
-use super::{Home, Id};
-use crate::{
-    key::PublicKey,
-    page::name::Name,
-    sync::{
-        Event, Input, LookupTerms, Moment, Output, SourceReport, SyncEngine, answer,
-        decode_underlying_request, message::Request,
-    },
+use djdns_base::key::PublicKey;
+use djdns_page::name::Name;
+use djdns_sync::{
+    Event, Input, LookupTerms, Moment, Output, SourceReport, SyncEngine, answer,
+    decode_underlying_request, message::Request,
 };
+
+use super::{Home, Id};
 
 pub(crate) struct Member {
     pub home: Home,
@@ -169,7 +168,7 @@ impl TestNetwork {
     pub(crate) fn run(&mut self, seconds: u64) {
         let end = self.ticks + seconds * 1000;
         for n in 0..self.members.len() {
-            for page in crate::sync::Replica::pages(&*self.members[n].home.node) {
+            for page in djdns_sync::Replica::pages(&*self.members[n].home.node) {
                 self.input(n, Input::Changed { page });
             }
         }

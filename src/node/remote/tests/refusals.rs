@@ -1,5 +1,7 @@
 //! Tests of false evidence, seals after a fork, and logs that are false although their checksums are valid.
 
+use djdns_page::{bundle, bundle::SnapshotLanding};
+
 use super::{
     steps::{clock, home, seal, sealer},
     *,
@@ -7,7 +9,6 @@ use super::{
 use crate::{
     daemon::handlers::{Api, pages::resolve_fork_and_report},
     node::verify::verify_page,
-    page::bundle::{self, SnapshotLanding},
 };
 
 /// A page with two valid seals at height 2. The sealer and the reader have the same seal, and do not know the rival.

@@ -2,6 +2,10 @@
 
 use std::path::PathBuf;
 
+use djdns_dns::Trouble;
+use djdns_governance::limits::SEALS_REPLAYED_MAX;
+use djdns_store::{Cursor, Vote, disk::Disk};
+
 use super::{
     network::TestNetwork,
     steps::{clock, home, seal, sealer},
@@ -9,10 +13,7 @@ use super::{
 };
 use crate::{
     daemon::handlers::{Api, upload::import_and_report},
-    dns::Trouble,
-    limits::SEALS_REPLAYED_MAX,
     node::verify::verify_page,
-    store::{Cursor, Vote, disk::Disk},
 };
 
 fn file(id: &Id, name: &str) -> PathBuf {

@@ -1,11 +1,10 @@
 //! Tests of the nodes that replace a lost node with half of the power (S5).
 
+use djdns_governance::speakers::OLD_NODE_LOST;
+use djdns_store::backup::mark_restored;
+
 use super::{network::TestNetwork, *};
-use crate::{
-    api::problem::{InternalProblem, stop::PageStall},
-    governance::speakers::OLD_NODE_LOST,
-    store::backup::mark_restored,
-};
+use crate::api::problem::{InternalProblem, stop::PageStall};
 
 const ANN: usize = 0;
 const BEN: usize = 1;
@@ -85,7 +84,7 @@ impl Club {
     /// Ann's node has to be unconnected.
     fn replace_ann(&mut self, home: Home) {
         let member = &mut self.network.members[ANN];
-        member.sync = crate::sync::SyncEngine::new(home.node.key(), 9, None);
+        member.sync = djdns_sync::SyncEngine::new(home.node.key(), 9, None);
         member.home = home;
     }
 
@@ -242,7 +241,7 @@ fn witnesses_need_not_be_online_together() {
         club.home(ANN)
             .node
             .store
-            .read_page_file(&club.id, crate::store::page_files::PageFile::Replacement)
+            .read_page_file(&club.id, djdns_store::page_files::PageFile::Replacement)
             .is_none()
     );
 }

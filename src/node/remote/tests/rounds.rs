@@ -1,10 +1,9 @@
 //! Tests of seals that two nodes decide together, when the clock alone makes them due.
 
+use djdns_governance::{height::OpenHeight, history::Outcome};
+
 use super::{network::TestNetwork, *};
-use crate::{
-    governance::{height::OpenHeight, history::Outcome},
-    node::sealing::decision::SealWaitReason,
-};
+use crate::node::sealing::decision::SealWaitReason;
 
 /// Two connected nodes that have sealed a page once. Neither has a quorum alone.
 fn sealing_pair() -> (TestNetwork, Id, Arc<AtomicU64>) {

@@ -1,13 +1,14 @@
 //! Tests of every way to receive a seal: followed, imported, or by a snapshot.
 
+use djdns_base::time::date;
+use djdns_governance::chain::certificate_chain::verify_from_genesis;
+use djdns_sync::Event;
+
 use super::{network::TestNetwork, *};
 use crate::{
     api::{page::ImportOutcome, problem::ProblemArea},
     daemon::handlers::{Api, attestations, proposal_list, upload::import_and_report},
-    governance::chain::certificate_chain::verify_from_genesis,
     limits::SUPERSEDED_TOLD,
-    sync::Event,
-    time::date,
 };
 
 pub(crate) fn home(number: u8, clock: &Arc<AtomicU64>) -> Home {
@@ -238,7 +239,7 @@ fn a_skipped_height_has_no_fork() {
 fn a_peer_at_the_snapshots_seal_is_no_fork() {
     let clock = clock();
     let (id, raw) = found("club.ct");
-    let a = sealer(11, &clock, &raw, &id, crate::limits::SEALS_REPLAYED_MAX as u8 + 3);
+    let a = sealer(11, &clock, &raw, &id, djdns_governance::limits::SEALS_REPLAYED_MAX as u8 + 3);
     let old = Home::on(a.disk.reboot(KEPT), 11, &clock);
     let mut network = TestNetwork::new([a, home(12, &clock), home(13, &clock)]);
     network.connect(0, 1);

@@ -1,17 +1,16 @@
 //! Tests of seals among five laptops, of which only two are on at a time. Both are shut down after each meeting.
 
-use super::{network::TestNetwork, *};
-use crate::{
-    governance::{
-        attest::Attestation,
-        history::Outcome,
-        operation::{NewParticipant, RosterChange, SetRoster, accept},
-        rounds::progress::AwaitedEvent,
-    },
+use djdns_governance::{
+    attest::Attestation,
+    history::Outcome,
     limits::ROUND_NO_QUORUM_TIMEOUT,
-    page::codec,
-    store::page_files::PageFile,
+    operation::{NewParticipant, RosterChange, SetRoster, accept},
+    rounds::progress::AwaitedEvent,
 };
+use djdns_page::codec;
+use djdns_store::page_files::PageFile;
+
+use super::{network::TestNetwork, *};
 
 const DAY: u64 = 24 * 3600;
 /// The place of a follower without power, after the five laptops.
@@ -262,7 +261,7 @@ fn a_restore_during_a_tour_forks_nothing() {
         let id = friends.id;
         let restored = (first + restored_at) % 5;
         let backup = friends.homes[restored].again();
-        backup.node.store.save(crate::store::files::RECALL, &[]).unwrap();
+        backup.node.store.save(djdns_store::files::RECALL, &[]).unwrap();
         let is_final = friends.change(first, 7);
         (first..first + restored_at).for_each(|n| friends.meet(&[n % 5, (n + 1) % 5]));
         friends.homes[restored] = backup;

@@ -1,11 +1,10 @@
 //! Tasks that look only at changed pages miss no change.
 
+use djdns_base::time::Timestamp;
+use djdns_governance::petition::{Petition, PetitionBody};
+
 use super::*;
-use crate::{
-    governance::petition::{Petition, PetitionBody},
-    node::petitions::{addressee::TargetPage, inbox, outbox},
-    time::Timestamp,
-};
+use crate::node::petitions::{addressee::TargetPage, inbox, outbox};
 
 #[test]
 fn own_nodes_follow_trust_and_removal() {

@@ -5,12 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    dns::MissingPage,
-    id::Id,
-    limits::{TREE_LINKS_MAX, TREE_PAGES_MAX},
-    util::sort::CompactSort as _,
-};
+use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_dns::MissingPage;
+
+use crate::limits::{TREE_LINKS_MAX, TREE_PAGES_MAX};
 
 /// A page with the pages below it.
 #[derive(Clone, Debug)]
@@ -92,8 +90,9 @@ fn order_pages_by_priority(
 
 #[cfg(test)]
 mod tests {
+    use djdns_page::name::Name;
+
     use super::*;
-    use crate::page::name::Name;
 
     fn page(name: &str, bytes: u64, children: Vec<PageSubtree>) -> PageSubtree {
         let link =

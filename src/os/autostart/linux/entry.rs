@@ -6,7 +6,7 @@ mod legacy;
 
 use std::path::Path;
 
-use crate::os::autostart::AutostartProgram;
+use crate::autostart::AutostartProgram;
 
 /// The daemon keeps running if the kernel kills a task of an agent.
 const OOM_POLICY: &str = "OOMPolicy=continue\n";
@@ -129,13 +129,13 @@ fn quoted(format: EntryFormat, command: &[String]) -> String {
 }
 
 /// A command as the value of `ExecStart=`.
-pub(crate) fn unit_command(command: &[String]) -> String {
+pub fn unit_command(command: &[String]) -> String {
     quoted(EntryFormat::Unit, command)
 }
 
 /// A command as the value of `Exec=`.
 #[cfg(any(unix, test))]
-pub(in crate::os) fn desktop_command(command: &[String]) -> String {
+pub(crate) fn desktop_command(command: &[String]) -> String {
     quoted(EntryFormat::Desktop, command)
 }
 

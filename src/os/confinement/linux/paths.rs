@@ -23,7 +23,7 @@ use landlock::{
 };
 use rustix::fs::{FileType, Mode, OFlags};
 
-use crate::os::confinement::TaskPaths;
+use crate::confinement::TaskPaths;
 
 /// Programs, libraries, and the data that runtimes read when they start.
 const SYSTEM_READ_PATHS: [&str; 21] = [
@@ -59,7 +59,7 @@ const SINK_DEVICES: [&str; 3] = ["/dev/null", "/dev/zero", "/dev/full"];
 const KERNEL_FOLDERS: [&str; 3] = ["/proc", "/sys", "/dev"];
 
 /// [`TaskPaths`] with the system's own, and without symbolic links.
-pub(crate) struct FileAccess {
+pub struct FileAccess {
     pub(super) folder: PathBuf,
     program: PathBuf,
     read: Vec<PathBuf>,
@@ -79,7 +79,7 @@ pub(crate) struct FileAccess {
 type FileId = (u64, u64);
 
 impl FileAccess {
-    pub(crate) fn new(paths: &TaskPaths<'_>) -> FileAccess {
+    pub fn new(paths: &TaskPaths<'_>) -> FileAccess {
         let mut hidden: Vec<PathBuf> = paths.hidden.iter().map(|path| real(path)).collect();
         // If a task removed a link on the way to a hidden path, the link's target would not be hidden from the next task.
         hidden.extend(paths.hidden.iter().flat_map(|path| symlinks_along_path(path)));
@@ -250,7 +250,7 @@ pub(super) fn descriptor_path(file: &OwnedFd) -> PathBuf {
 }
 
 /// Lets the owner list a folder of a running task, which may replace the folder with a link at any time.
-pub(crate) fn make_listable(folder: &Path) -> io::Result<()> {
+pub fn make_listable(folder: &Path) -> io::Result<()> {
     let folder = open_without_symlinks(folder)?;
     let mode = Mode::from_raw_mode(rustix::fs::fstat(&folder)?.st_mode);
     if !mode.contains(Mode::RUSR | Mode::XUSR) {

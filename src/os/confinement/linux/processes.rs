@@ -16,10 +16,10 @@ use rustix::{
     },
 };
 
-use crate::os::confinement::{ExitReason, ResourceUsage};
+use crate::confinement::{ExitReason, ResourceUsage};
 
 /// A confined program and all processes that it has started. Dropping it kills them.
-pub(crate) struct ConfinedProcesses {
+pub struct ConfinedProcesses {
     program: i32,
     ending: Option<ExitReason>,
 }
@@ -30,7 +30,7 @@ impl ConfinedProcesses {
     }
 
     /// Reaps the children that have ended, and returns the ending of the program once it is among them.
-    pub(crate) fn ending(&mut self) -> Option<ExitReason> {
+    pub fn ending(&mut self) -> Option<ExitReason> {
         while let Ok(Some((pid, status))) = wait(WaitOptions::NOHANG) {
             if pid.as_raw_nonzero().get() == self.program && self.ending.is_none() {
                 self.ending = Some(match status.terminating_signal() {
@@ -44,14 +44,14 @@ impl ConfinedProcesses {
     }
 
     /// Counts the processes and threads, and leaves the other fields empty. It is quick even for thousands.
-    pub(crate) fn count(&self) -> ResourceUsage {
+    pub fn count(&self) -> ResourceUsage {
         let all = descendants(&mut |_| {});
         let threads = all.iter().map(|process| process.threads.len()).sum();
         ResourceUsage { processes: all.len(), threads, ..ResourceUsage::default() }
     }
 
     /// Measures memory and deleted files. Memory of at most `exact_above` bytes may be overstated, which saves much time.
-    pub(crate) fn measure(&self, exact_above: u64) -> ResourceUsage {
+    pub fn measure(&self, exact_above: u64) -> ResourceUsage {
         let all = descendants(&mut |_| {});
         let mut usage = ResourceUsage::default();
         let mut measured = Vec::new();

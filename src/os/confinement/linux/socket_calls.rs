@@ -20,7 +20,7 @@ use super::{
     caller::{InterceptedSyscall, ResolvedFile, SyscallReply},
     paths::{FileAccess, descriptor_path},
 };
-use crate::os::tcp_owner;
+use crate::tcp_owner;
 
 /// The size of `struct sockaddr_storage`.
 const ADDRESS_BYTES_MAX: usize = 128;

@@ -13,11 +13,11 @@ use rustix::{
 };
 
 use super::filter::{LANDLOCK_SIGNAL_VERSION, SeccompFilter};
-use crate::os::confinement::ConfinementGap;
+use crate::confinement::ConfinementGap;
 
 /// The means of confinement.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ConfinementSupport {
+pub struct ConfinementSupport {
     /// The version of Landlock's interface.
     pub(super) landlock: Option<u32>,
     /// Whether a filter of a service manager or container refuses Landlock.
@@ -32,7 +32,7 @@ pub(crate) struct ConfinementSupport {
 
 impl ConfinementSupport {
     /// Tries the means at the first call.
-    pub(crate) fn get() -> ConfinementSupport {
+    pub fn get() -> ConfinementSupport {
         static SUPPORT: OnceLock<ConfinementSupport> = OnceLock::new();
         *SUPPORT.get_or_init(|| {
             let landlock = landlock_version();
@@ -52,7 +52,7 @@ impl ConfinementSupport {
     }
 
     /// The first missing means that a task needs.
-    pub(crate) fn find_gap(&self, has_network: bool) -> Option<ConfinementGap> {
+    pub fn find_gap(&self, has_network: bool) -> Option<ConfinementGap> {
         let can_signal = self.landlock < Some(LANDLOCK_SIGNAL_VERSION);
         if self.landlock.is_none() {
             Some(ConfinementGap::Landlock { is_forbidden: self.is_landlock_forbidden })

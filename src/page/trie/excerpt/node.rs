@@ -2,10 +2,9 @@
 
 use std::sync::{Arc, OnceLock};
 
-use crate::{
-    id::Id,
-    page::trie::{Path, VisitedNode, leaf_hash, nibble, node_hash},
-};
+use djdns_base::id::Id;
+
+use crate::trie::{Path, VisitedNode, leaf_hash, nibble, node_hash};
 
 /// About the bytes of a node in the encoding of P1, without the value of a leaf.
 const HIDDEN_NODE_BYTES: usize = 36;
@@ -13,7 +12,7 @@ const LEAF_BYTES: usize = 40;
 const BRANCH_BYTES: usize = 5;
 
 #[derive(Clone, Debug)]
-pub(crate) enum ExcerptNode {
+pub enum ExcerptNode {
     /// The hash of a subtree that is left out.
     Hidden(Id),
     Leaf(Arc<ExcerptLeaf>),
@@ -21,14 +20,14 @@ pub(crate) enum ExcerptNode {
 }
 
 #[derive(Debug)]
-pub(crate) struct ExcerptLeaf {
+pub struct ExcerptLeaf {
     pub key: Id,
     pub value: Box<[u8]>,
     hash: Id,
 }
 
 #[derive(Debug)]
-pub(crate) struct ExcerptBranch {
+pub struct ExcerptBranch {
     /// Bit n is set if there is a child for nibble n.
     pub mask: u16,
     children: Box<[ExcerptNode]>,
@@ -80,7 +79,7 @@ impl ExcerptNode {
     }
 
     /// A hash that also depends on which leaves are shown (N20).
-    pub(crate) fn digest(&self) -> Id {
+    pub fn digest(&self) -> Id {
         match self {
             ExcerptNode::Hidden(hash) => Id::hash(&[&[4], hash.as_bytes()]),
             ExcerptNode::Leaf(leaf) => leaf.hash,
@@ -91,7 +90,7 @@ impl ExcerptNode {
     }
 
     /// The number of leaves that are shown.
-    pub(crate) fn leaf_count(&self) -> usize {
+    pub fn leaf_count(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(_) => 1,
@@ -100,7 +99,7 @@ impl ExcerptNode {
     }
 
     /// About the bytes of the subtree in the encoding of P1.
-    pub(crate) fn approximate_encoded_size(&self) -> usize {
+    pub fn approximate_encoded_size(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => HIDDEN_NODE_BYTES,
             ExcerptNode::Leaf(leaf) => LEAF_BYTES + leaf.value.len(),
@@ -109,7 +108,7 @@ impl ExcerptNode {
     }
 
     /// The bytes of the shown values.
-    pub(crate) fn value_bytes(&self) -> usize {
+    pub fn value_bytes(&self) -> usize {
         match self {
             ExcerptNode::Hidden(_) => 0,
             ExcerptNode::Leaf(leaf) => leaf.value.len(),
@@ -129,7 +128,7 @@ impl ExcerptNode {
     }
 
     /// The children with their nibbles. Only a branch has any.
-    pub(crate) fn children(&self) -> impl Iterator<Item = (usize, &ExcerptNode)> {
+    pub fn children(&self) -> impl Iterator<Item = (usize, &ExcerptNode)> {
         let (mask, children) = match self {
             ExcerptNode::Branch(branch) => (branch.mask, &*branch.children),
             _ => (0, &[][..]),
@@ -156,7 +155,7 @@ impl ExcerptNode {
     }
 
     /// Visits the nodes of the subtree in preorder.
-    pub(crate) fn visit<'n>(&'n self, visitor: &mut dyn FnMut(VisitedNode<'n>)) {
+    pub fn visit<'n>(&'n self, visitor: &mut dyn FnMut(VisitedNode<'n>)) {
         self.visit_nodes_not_in_base(None, 0, &mut |node| {
             visitor(match node {
                 ExcerptNode::Hidden(hash) => VisitedNode::Hidden(*hash),

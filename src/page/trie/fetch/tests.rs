@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::{super::Part, *};
-use crate::page::{codec, trie::piece::Read};
+use crate::{codec, trie::piece::Read};
 
 type Map = BTreeMap<Id, Vec<u8>>;
 
@@ -195,7 +195,7 @@ fn a_piece_of_another_path_is_refused_with_its_fault() {
 #[test]
 fn a_path_has_at_most_64_nibbles() {
     let check = |nibbles: Vec<u8>, expect: bool| {
-        let bytes = codec::encode(&crate::page::entry::Rdata(nibbles.clone().into()));
+        let bytes = codec::encode(&crate::entry::Rdata(nibbles.clone().into()));
         let read = codec::decode::<Path>(&bytes, bytes.len());
         assert_eq!(read.is_ok(), expect, "{nibbles:?}");
     };

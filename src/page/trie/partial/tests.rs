@@ -1,7 +1,9 @@
 //! Tests of buckets against a whole trie that stands for a peer.
 
+use djdns_base::time::Timestamp;
+
 use super::*;
-use crate::{page::trie_codec, time::Timestamp};
+use crate::trie_codec;
 
 fn key(n: u32) -> Id {
     Id::hash(&[&n.to_be_bytes()])

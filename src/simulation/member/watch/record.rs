@@ -5,21 +5,19 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::RawKey};
+use djdns_governance::{
+    Governance,
+    rounds::{
+        Electorate, RoundProposal, Vote,
+        messages::{RoundMessages, SignedProposal, SignedVote},
+    },
+    seal::Step,
+};
+
 use super::{
     states::RareState,
     votes::{HeightVoteTally, SeatRegistry},
-};
-use crate::{
-    governance::{
-        Governance,
-        rounds::{
-            Electorate, RoundProposal, Vote,
-            messages::{RoundMessages, SignedProposal, SignedVote},
-        },
-        seal::Step,
-    },
-    id::Id,
-    key::RawKey,
 };
 
 /// What a node has done wrong, as the words that follow its name.

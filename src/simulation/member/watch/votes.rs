@@ -2,14 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{
-    governance::{
-        Governance,
-        rounds::{Electorate, Vote, messages::RoundMessages},
-        seal::Step,
-        statement::Statement,
-    },
-    key::{PublicKey, RawKey},
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_governance::{
+    Governance,
+    rounds::{Electorate, Vote, messages::RoundMessages},
+    seal::Step,
+    statement::Statement,
 };
 
 /// The nodes that have cast each vote.

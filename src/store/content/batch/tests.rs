@@ -2,13 +2,12 @@
 
 use std::fs;
 
+use djdns_content::tree::Digester;
+
 use super::*;
 use crate::{
-    content::tree::Digester,
-    store::{
-        content::{is_temp_file, list_dir},
-        fake::{FakeDisk, Operation, Survival},
-    },
+    content::{is_temp_file, list_dir},
+    fake::{FakeDisk, Operation, Survival},
 };
 
 fn stage(

@@ -1,36 +1,30 @@
 //! Hostile peers, each with a key of its own: they shake hands correctly, and then do one thing that no
 //! honest peer does, until they are disconnected.
 
-use djdns::testing::random;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-use quinn::{Connection, Endpoint, RecvStream, SendStream, TransportConfig};
-
-use djdns::testing::{
-    clock,
-    governance::{
-        seal::{Certificate, Contents, Seal, SealRecord},
-        statement::Statement,
-    },
-    id::Id,
-    key::SecretKey,
-    limits::{
-        ANSWER_BYTES_MAX, FOLLOW_ROWS_MAX, NETWORK_STREAMS_MAX, NEWS_IDS_MAX, STATEMENTS_IDS_MAX,
-    },
-    network::{
-        self, Bounds,
-        wire::{AnswerHead, Head, NoticeHead, RequestHead, Status},
-    },
-    page::{codec, entry::Rdata},
-    sync::{
-        delta_codec,
-        delta_codec::Common,
-        message::{
-            CertificatesRequest, Follow, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
-            StatementsRequest, write_items,
-        },
+use djdns::testing::{clock, random};
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::{
+    seal::{Certificate, Contents, Seal, SealRecord},
+    statement::Statement,
+};
+use djdns_network::{
+    Bounds,
+    limits::NETWORK_STREAMS_MAX,
+    wire::{AnswerHead, Head, NoticeHead, RequestHead, Status},
+};
+use djdns_page::{codec, entry::Rdata};
+use djdns_sync::{
+    delta_codec,
+    delta_codec::Common,
+    limits::{ANSWER_BYTES_MAX, FOLLOW_ROWS_MAX, NEWS_IDS_MAX, STATEMENTS_IDS_MAX},
+    message::{
+        CertificatesRequest, Follow, News, Notice, OpenAnswer, Part, Parts, Request, Standing,
+        StatementsRequest, write_items,
     },
 };
+use quinn::{Connection, Endpoint, RecvStream, SendStream, TransportConfig};
 
 /// The attacked node, and what the attackers know of it.
 #[derive(Clone)]
@@ -68,7 +62,7 @@ impl Target {
         let words = random::words().map(u64::to_be_bytes).concat();
         seed.iter_mut().zip(words).for_each(|(byte, word)| *byte = word);
         let (mut client, _) =
-            network::quic(&SecretKey::from_seed(&seed), &Bounds::default()).ok()?;
+            djdns_network::quic(&SecretKey::from_seed(&seed), &Bounds::default()).ok()?;
         let mut transport = TransportConfig::default();
         transport.stream_receive_window(window.into()).receive_window(window.into());
         client.transport_config(Arc::new(transport));

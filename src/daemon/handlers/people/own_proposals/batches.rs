@@ -2,22 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{
+    agenda::is_in_effect,
+    ballot::Choice,
+    operation::{Change, Register},
+    statement::Statement,
+};
+
 use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::{
         people::{BatchOutcomeCounts, ProposalSetback},
         report::effect::fingerprint,
     },
-    governance::{
-        agenda::is_in_effect,
-        ballot::Choice,
-        operation::{Change, Register},
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
     limits::INBOX_OPERATIONS_MAX,
-    util::sort::CompactSort as _,
 };
 
 /// The setback of an operation outside batches, or of a whole batch.

@@ -2,23 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_governance::{
+    BlockingOperation, Proposal, State,
+    ballot::Choice,
+    history::Outcome,
+    limits::SOFT_CHAIN_MAX,
+    operation::{Change, Operation, Register, RosterChange},
+    statement::Statement,
+};
+use djdns_page::delta::EntryDelta;
+
 use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::report::effect::fingerprint,
     daemon::handlers::{entry_version::find_records_at_version, last_votes::read_last_choices},
-    governance::{
-        BlockingOperation, Proposal, State,
-        ballot::Choice,
-        history::Outcome,
-        operation::{Change, Operation, Register, RosterChange},
-        statement::Statement,
-    },
-    id::Id,
-    key::PublicKey,
-    limits::{REVIEW_ROSTER_STEPS_MAX, SOFT_CHAIN_MAX},
+    limits::REVIEW_ROSTER_STEPS_MAX,
     node::log::versions::EntryVersionLog,
-    page::delta::EntryDelta,
-    util::collect::CollectTree as _,
 };
 
 impl ProposalHistory<'_> {

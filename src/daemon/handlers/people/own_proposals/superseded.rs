@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_governance::{Governance, ballot::Choice, history::Outcome, statement::Statement};
+
 use super::{ProposalHistory, SetbackRow};
 use crate::{
     api::{inbox::SupersededProposal, people::ProposalSetback},
@@ -9,12 +12,8 @@ use crate::{
         last_votes::read_last_choices, operations::describe_subject,
         people::reported::ReportedHeights,
     },
-    governance::{Governance, ballot::Choice, history::Outcome, statement::Statement},
-    id::Id,
-    key::PublicKey,
     limits::{SUPERSEDED_TOLD, SUPERSEDED_TOLD_MAX},
     node::Node,
-    time::Timestamp,
 };
 
 /// The operations of an author that were superseded in the last days, or are about to be. Each operation of a batch has its own row.

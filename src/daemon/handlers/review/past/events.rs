@@ -2,6 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_base::id::Id;
+use djdns_governance::{Governance, history::Outcome, statement::Statement};
+use djdns_store::Cursor;
+
 use super::{ChangeDescriber, LogTail, list_final_changes_of_seal, replaced_keys};
 use crate::{
     api::{
@@ -9,11 +13,8 @@ use crate::{
         timeline::EventCards,
     },
     daemon::handlers::{Api, operations::closed_state},
-    governance::{Governance, history::Outcome, statement::Statement},
-    id::Id,
     limits::REVIEW_ENDED_OPERATIONS_MAX,
     node::{Node, sentence},
-    store::Cursor,
 };
 
 /// The proposals of these seals, ballots, batches and operations, which are in the order of the history: newest first.

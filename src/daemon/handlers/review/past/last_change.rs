@@ -1,5 +1,10 @@
 //! Finds the row of the timeline that has the last final change of a name.
 
+use djdns_base::id::{Id, Kind};
+use djdns_governance::{Governance, operation, seal::SealRecord};
+use djdns_page::{name::Owner, origin_version};
+use djdns_store::{Cursor, Record};
+
 use super::{ChangeDescriber, KnownOperation, LogTail, build_final_change, build_timeline_row};
 use crate::{
     api::{
@@ -9,12 +14,8 @@ use crate::{
         timeline::LastChange,
     },
     daemon::handlers::Api,
-    governance::{Governance, operation, seal::SealRecord},
-    id::{Id, Kind},
     limits::{REVIEW_HISTORY_READS_MAX, REVIEW_PARTS_MAX},
     node::{Node, sentence},
-    page::{name::Owner, origin_version},
-    store::{Cursor, Record},
 };
 
 /// `None` if the name is as the page was founded.

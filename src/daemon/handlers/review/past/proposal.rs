@@ -7,6 +7,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_base::{
+    id::{Id, Kind},
+    key::{PublicKey, RawKey},
+    time::Timestamp,
+};
+use djdns_governance::{
+    Governance, ballot::Choice, history::Outcome, limits::OPERATION_LIFE, operation::RosterChange,
+    seal::SealRecord, statement::Statement,
+};
+use djdns_store::Cursor;
+
 use super::{ChangeDescriber, LogTail, replaced_keys};
 use crate::{
     api::{
@@ -18,16 +29,8 @@ use crate::{
         timeline::{ProposalCard, ProposalPlace},
     },
     daemon::handlers::{Api, operations},
-    governance::{
-        Governance, ballot::Choice, history::Outcome, operation::RosterChange, seal::SealRecord,
-        statement::Statement,
-    },
-    id::{Id, Kind},
-    key::{PublicKey, RawKey},
-    limits::{OPERATION_LIFE, REVIEW_HISTORY_READS_MAX},
+    limits::REVIEW_HISTORY_READS_MAX,
     node::{Node, sentence},
-    store::Cursor,
-    time::Timestamp,
 };
 
 /// The statements with one prefix that are read (choice: six digits rarely match two).

@@ -1,9 +1,10 @@
 //! Finds the members behind keys that have been replaced, so that the timeline can still name them.
 
+use djdns_base::{key::PublicKey, util::people::ReplacedKey};
+use djdns_governance::{Governance, operation::RosterChange};
+
 use crate::{
-    api::{change::ChangeDetails, review::ReplacedKey, sentence::ChangeReview},
-    governance::{Governance, operation::RosterChange},
-    key::PublicKey,
+    api::{change::ChangeDetails, sentence::ChangeReview},
     node::Node,
 };
 

@@ -1,5 +1,8 @@
 //! Finds the rows of the timeline that a member has not seen since her admission.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{Governance, ballot::Choice, petition::citation::RequestCitation};
+
 use super::{AppliedSeal, ChangeDescriber, LogTail, build_final_change};
 use crate::{
     api::{
@@ -10,9 +13,6 @@ use crate::{
     daemon::handlers::{
         Api, absences, news::decisions::find_name_owner, review::pages_with_participants,
     },
-    governance::{Governance, ballot::Choice, petition::citation::RequestCitation},
-    id::Id,
-    key::PublicKey,
     limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
 };
 

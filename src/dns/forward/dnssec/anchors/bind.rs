@@ -1,7 +1,8 @@
 //! Reads the statements `trust-anchors`, `managed-keys` and `trusted-keys` of BIND's configuration.
 
+use djdns_page::{name::Name, rdata, record::RecordType};
+
 use super::{AnchorRecord, SyntaxErrorAt, read_name};
-use crate::page::{name::Name, rdata, record::RecordType};
 
 const STATEMENTS: [&str; 3] = ["trust-anchors", "managed-keys", "trusted-keys"];
 const PUNCTUATION: [char; 3] = ['{', '}', ';'];

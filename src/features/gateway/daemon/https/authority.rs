@@ -10,6 +10,11 @@ use std::{
 };
 
 use data_encoding::{BASE64, HEXLOWER};
+use djdns_base::{time::Timestamp, util::mutex::lock};
+use djdns_page::{
+    icann,
+    outside_use::{RESERVED_TLDS, is_tld_accepted_by_browsers},
+};
 use lru::LruCache;
 use rcgen::{
     BasicConstraints, CertificateParams, CidrSubnet, DistinguishedName, DnType,
@@ -31,12 +36,6 @@ use crate::{
         HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFETIME, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
         HTTPS_ROOT_LIFETIME, HTTPS_ROOT_RENEWAL_WINDOW,
     },
-    page::{
-        icann,
-        outside_use::{RESERVED_TLDS, is_tld_accepted_by_browsers},
-    },
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 /// Checks that a root may be made for this label, which is in lower case and has no dot.
@@ -215,6 +214,7 @@ impl LeafSigner {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::util::crypto_provider::crypto_provider;
     use rustls::{
         RootCertStore,
         client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
@@ -223,7 +223,6 @@ mod tests {
     };
 
     use super::*;
-    use crate::util::crypto_provider::crypto_provider;
 
     const NOW: u64 = 1_800_000_000;
     const DAY: u64 = 86_400;

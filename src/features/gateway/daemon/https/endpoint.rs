@@ -5,12 +5,10 @@
 
 use std::net::{self, Ipv4Addr, SocketAddr};
 
+use djdns_os::{port_helper, tcp_owner};
 use tokio::net::TcpStream;
 
-use crate::{
-    features::gateway::limits::https::HTTPS_PROBE_TIMEOUT,
-    os::{port_helper, tcp_owner},
-};
+use crate::features::gateway::limits::https::HTTPS_PROBE_TIMEOUT;
 
 const WEB_PORTS: [u16; 2] = [80, 443];
 

@@ -9,10 +9,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_os::platform::Platform;
 use serde::{Deserialize, Serialize};
 
 use super::{authority::LabelAuthority, endpoint::GatewayEndpoint};
-use crate::{config::file, limits::TEXT_FILE_BYTES_MAX, os::platform::Platform};
+use crate::{config::file, limits::TEXT_FILE_BYTES_MAX};
 
 /// The directory of the files on Linux, and its name in the folder of the service on Windows and macOS.
 const LINUX_DIR: &str = "/var/lib/djdns-system/https";

@@ -3,6 +3,13 @@
 use std::sync::LazyLock;
 
 use data_encoding::BASE64;
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Timestamp, date},
+    util::plural::format_count,
+};
+use djdns_page::name::Name;
 use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
@@ -22,11 +29,7 @@ use crate::{
         music::http::subsonic::USER,
         web::{WebName, http::body::from_bytes},
     },
-    id::Id,
-    key::PublicKey,
-    page::name::Name,
-    time::{Timestamp, date},
-    util::plural::format_count,
+    text::sentence::ReaderContext,
 };
 
 /// The path that takes a pass.
@@ -145,7 +148,7 @@ fn render_greeting(member: &MemberSection) -> Html {
 
 fn render_pending_votes(member: &MemberSection) -> Html {
     let list = |waiting: &PendingVotes| {
-        let mut reader = waiting.people.reader();
+        let mut reader = ReaderContext::new(&waiting.people);
         reader.own = Some(member.key);
         html! {
             ul .card .votes {

@@ -15,6 +15,7 @@
 
 use std::pin::pin;
 
+use djdns_page::name::Name;
 use hyper::{
     HeaderMap, Method, Response, Uri,
     header::{self, HeaderValue},
@@ -22,12 +23,9 @@ use hyper::{
 use tokio::time::timeout;
 
 use super::{ProxyRoute, headers::RequestAddresses, preflight};
-use crate::{
-    features::{
-        gateway::limits::origins::PROXY_ORIGINS_TIMEOUT,
-        web::{WebDestination, WebLookupResult, http::body::Body},
-    },
-    page::name::Name,
+use crate::features::{
+    gateway::limits::origins::PROXY_ORIGINS_TIMEOUT,
+    web::{WebDestination, WebLookupResult, http::body::Body},
 };
 
 /// The origins that a page of a service may reach besides its own. It is an extension of the response.

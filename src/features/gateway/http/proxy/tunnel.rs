@@ -2,6 +2,7 @@
 
 use std::{io, pin::pin};
 
+use djdns_http::upstream::BackendConnection;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use tokio::{
@@ -9,12 +10,9 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{
-    features::gateway::{
-        http::visitor::Visitor,
-        limits::{WEB_VISITOR_CHECK_INTERVAL, origins::PROXY_TUNNEL_BUFFER_BYTES},
-    },
-    http::upstream::BackendConnection,
+use crate::features::gateway::{
+    http::visitor::Visitor,
+    limits::{WEB_VISITOR_CHECK_INTERVAL, origins::PROXY_TUNNEL_BUFFER_BYTES},
 };
 
 /// Runs a WebSocket whose handshake has succeeded.

@@ -11,6 +11,8 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_base::util::mutex::lock;
+use djdns_os::open_files;
 use futures_util::{future::BoxFuture, stream};
 use http_body_util::{BodyExt, StreamBody};
 use hyper::{
@@ -23,25 +25,21 @@ use tokio::{sync::oneshot, time::timeout};
 use super::schedule::{
     AdmissionDecisions, RequestFlow, RequestId, RequestScheduler, RequestSender, RequestTarget,
 };
-use crate::{
-    features::{
-        gateway::{
-            http::{proxy::UpstreamPool, visitor::Visitor},
-            limits::{
-                passes::PASS_RECHECK_INTERVAL,
-                public::{
-                    PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_QUEUE_TIMEOUT,
-                    PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_WEIGHT_UNIT_BYTES,
-                },
+use crate::features::{
+    gateway::{
+        http::{proxy::UpstreamPool, visitor::Visitor},
+        limits::{
+            passes::PASS_RECHECK_INTERVAL,
+            public::{
+                PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_QUEUE_TIMEOUT,
+                PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_WEIGHT_UNIT_BYTES,
             },
         },
-        web::{
-            WebDestination, WebName,
-            http::{body::Body, headers::get_str},
-        },
     },
-    os::open_files,
-    util::mutex::lock,
+    web::{
+        WebDestination, WebName,
+        http::{body::Body, headers::get_str},
+    },
 };
 
 /// The connections that the public gateway accepts: at most half of the files that this process may open.

@@ -6,17 +6,15 @@
 
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
+use djdns_base::key::{PublicKey, RawKey};
+use djdns_page::name::Name;
 use foldhash::HashMap;
 
-use crate::{
-    features::gateway::limits::public::{
-        PUBLIC_CLIENT_WAITING_MAX, PUBLIC_FLOW_OPEN_MIN, PUBLIC_MACHINE_REQUESTS_MAX,
-        PUBLIC_MACHINE_UPLOADS_MAX, PUBLIC_OPEN_REQUESTS_MAX, PUBLIC_PASS_CHECKS_MAX,
-        PUBLIC_RESERVE_DIVISOR, PUBLIC_SERVICE_FACTOR, PUBLIC_STUCK_WAITING_MAX,
-        PUBLIC_TURNS_DIVISOR, PUBLIC_TURNS_MAX, RequestCapacity,
-    },
-    key::{PublicKey, RawKey},
-    page::name::Name,
+use crate::features::gateway::limits::public::{
+    PUBLIC_CLIENT_WAITING_MAX, PUBLIC_FLOW_OPEN_MIN, PUBLIC_MACHINE_REQUESTS_MAX,
+    PUBLIC_MACHINE_UPLOADS_MAX, PUBLIC_OPEN_REQUESTS_MAX, PUBLIC_PASS_CHECKS_MAX,
+    PUBLIC_RESERVE_DIVISOR, PUBLIC_SERVICE_FACTOR, PUBLIC_STUCK_WAITING_MAX, PUBLIC_TURNS_DIVISOR,
+    PUBLIC_TURNS_MAX, RequestCapacity,
 };
 
 /// The sender of a request.

@@ -2,7 +2,7 @@
 
 use std::{fs::File, io, path::Path};
 
-use crate::os::file_system;
+use djdns_os::file_system;
 
 /// An open music file.
 pub(crate) struct AudioFileReader {

@@ -107,7 +107,7 @@ fn no_change_of_a_byte_causes_a_panic() {
         for (at, value) in (0..bytes.len()).flat_map(|at| [(at, 0), (at, 0xff)]) {
             let mut changed = bytes.clone();
             changed[at] = value;
-            crate::os::file_system::write_all_at(&file, &changed, 0).unwrap();
+            djdns_os::file_system::write_all_at(&file, &changed, 0).unwrap();
             let found = format::detect_audio(&AudioFileReader::open(&path).unwrap(), false);
             assert!(
                 found.ok().and_then(|audio| audio.seconds).is_none_or(f64::is_finite),

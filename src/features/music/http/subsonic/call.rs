@@ -2,20 +2,18 @@
 
 use std::{cell::OnceCell, sync::Arc};
 
+use djdns_base::{id::Id, time::Timestamp};
+
 use super::{
     query::{Query, SubsonicError, SubsonicResult},
     state::{CachedPlayerFile, SubsonicState},
 };
-use crate::{
-    features::music::{
-        index::{LibraryIndex, LibraryItem},
-        listening::{
-            PlayHistory, PlayStats, PlayerFileContent, QueueAndBookmarks, StarAndRating,
-            StarsAndRatings,
-        },
+use crate::features::music::{
+    index::{LibraryIndex, LibraryItem},
+    listening::{
+        PlayHistory, PlayStats, PlayerFileContent, QueueAndBookmarks, StarAndRating,
+        StarsAndRatings,
     },
-    id::Id,
-    time::Timestamp,
 };
 
 pub(super) struct SubsonicCall<'a> {

@@ -2,11 +2,10 @@
 //!
 //! OpenSubsonic requires a field that a server supports to be present even if it is empty.
 
+use djdns_base::time::Timestamp;
+
 use super::{call::SubsonicCall, writer::SubsonicWriter};
-use crate::{
-    features::music::{formats, index::LibraryItem, listening::PlayStats},
-    time::Timestamp,
-};
+use crate::features::music::{formats, index::LibraryItem, listening::PlayStats};
 
 /// The API has most calls twice: for players that browse folders, and for players that browse by tags.
 #[derive(Clone, Copy, PartialEq, Eq)]

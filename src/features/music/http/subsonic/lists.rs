@@ -5,6 +5,8 @@
 
 use std::{cmp::Reverse, ops::RangeInclusive};
 
+use djdns_base::id::Id;
+
 use super::{
     call::SubsonicCall,
     items::{self, BrowseMode},
@@ -12,10 +14,7 @@ use super::{
     stars,
     writer::SubsonicWriter,
 };
-use crate::{
-    features::music::{index::LibraryItem, limits::PLAYER_LIST_ITEMS_MAX},
-    id::Id,
-};
+use crate::features::music::{index::LibraryItem, limits::PLAYER_LIST_ITEMS_MAX};
 
 /// The part of a list that starts at an offset.
 pub(super) fn paginate(items: &[usize], offset: usize, size: usize) -> &[usize] {

@@ -1,13 +1,12 @@
 //! Finds the file for `stream`, `download` and `getCoverArt`. Files are sent as they are, without transcoding or scaling.
 
+use djdns_base::id::Id;
+
 use super::{
     query::{Query, SubsonicError},
     state::SubsonicState,
 };
-use crate::{
-    features::music::{index::LibraryIndex, library::ListedTrack},
-    id::Id,
-};
+use crate::features::music::{index::LibraryIndex, library::ListedTrack};
 
 /// The file of a song, or the content with this hash.
 pub(super) fn find_song_file<'i>(

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::{id::Id, time::Timestamp, util::collect::CollectTree as _};
+
 use super::{
     auth::USER,
     call::SubsonicCall,
@@ -10,14 +12,9 @@ use super::{
     system,
     writer::SubsonicWriter,
 };
-use crate::{
-    features::music::{
-        index::{LibraryItem, PagePlaylist},
-        listening::{Playlist, Playlists},
-    },
-    id::Id,
-    time::Timestamp,
-    util::collect::CollectTree as _,
+use crate::features::music::{
+    index::{LibraryItem, PagePlaylist},
+    listening::{Playlist, Playlists},
 };
 
 pub(super) fn get_playlists(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -> SubsonicResult {

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::{features::music::limits::PLAYER_NAME_BYTES_MAX, id::Id};
+use djdns_base::id::Id;
+
+use crate::features::music::limits::PLAYER_NAME_BYTES_MAX;
 
 /// An error code of the API, and a message.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,5 +1,7 @@
 //! The calls for the play queue and bookmarks, with which listening resumes on another device.
 
+use djdns_base::id::Id;
+
 use super::{
     auth::USER,
     call::SubsonicCall,
@@ -7,10 +9,7 @@ use super::{
     query::{SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
-use crate::{
-    features::music::listening::{Bookmark, PlayQueue},
-    id::Id,
-};
+use crate::features::music::listening::{Bookmark, PlayQueue};
 
 /// The songs of a queue that are listed, the index of the current song among them, and the position in it. If the current
 /// song is not listed, the queue resumes at the start of the next song.

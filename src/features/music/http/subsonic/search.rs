@@ -1,5 +1,7 @@
 //! The calls that search. An empty query finds everything, which is how players copy the library.
 
+use djdns_base::util::folding::fold;
+
 use super::{
     call::SubsonicCall,
     items::{self, BrowseMode},
@@ -7,7 +9,7 @@ use super::{
     query::SubsonicResult,
     writer::SubsonicWriter,
 };
-use crate::{features::music::search::SearchQuery, util::folding::fold};
+use crate::features::music::search::SearchQuery;
 
 /// `search2` and `search3`.
 pub(super) fn search_library(

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use djdns_base::{id::Id, time::Timestamp};
+
 use super::{
     auth::USER,
     call::SubsonicCall,
@@ -9,11 +11,7 @@ use super::{
     query::{SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
-use crate::{
-    features::music::{index::LibraryItem, limits::PLAYER_PLAYING_GRACE},
-    id::Id,
-    time::Timestamp,
-};
+use crate::features::music::{index::LibraryItem, limits::PLAYER_PLAYING_GRACE};
 
 /// The listed items with a star, the most recently starred first.
 #[derive(Default)]

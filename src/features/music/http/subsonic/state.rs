@@ -8,21 +8,18 @@ use std::{
     },
 };
 
+use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
+use djdns_page::codec;
+
 use super::query::SubsonicError;
-use crate::{
-    features::music::{
-        index::LibraryIndex,
-        library::Shelf,
-        limits::PLAYER_SESSIONS_MAX,
-        listening::{
-            PlayHistory, PlayerFile, PlayerFileContent, PlayerLimitError, Playlists,
-            QueueAndBookmarks, StarsAndRatings,
-        },
+use crate::features::music::{
+    index::LibraryIndex,
+    library::Shelf,
+    limits::PLAYER_SESSIONS_MAX,
+    listening::{
+        PlayHistory, PlayerFile, PlayerFileContent, PlayerLimitError, Playlists, QueueAndBookmarks,
+        StarsAndRatings,
     },
-    id::Id,
-    page::codec,
-    time::Timestamp,
-    util::mutex::lock,
 };
 
 /// The clock, randomness and disk of the machine.

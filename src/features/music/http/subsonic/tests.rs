@@ -8,25 +8,22 @@ use std::{
     },
 };
 
+use djdns_base::{id::Id, util::mutex::lock};
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    rdata::{Album, TagsRecord, Track},
+    record::RecordType,
+};
 use md5::{Digest, Md5};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{
-    features::music::{
-        http::gateway::{Content, PeerRow, PeersFuture, ReadFuture, Source},
-        library::Shelf,
-        limits::{PLAYER_NAME_BYTES_MAX, PLAYER_SESSIONS_MAX},
-        listening::PlayerFile,
-    },
-    id::Id,
-    page::{
-        entry::RecordSets,
-        name::{Name, Owner},
-        rdata::{Album, TagsRecord, Track},
-        record::RecordType,
-    },
-    util::mutex::lock,
+use crate::features::music::{
+    http::gateway::{Content, PeerRow, PeersFuture, ReadFuture, Source},
+    library::Shelf,
+    limits::{PLAYER_NAME_BYTES_MAX, PLAYER_SESSIONS_MAX},
+    listening::PlayerFile,
 };
 
 /// A library, a clock and a disk.

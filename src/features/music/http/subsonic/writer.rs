@@ -5,9 +5,9 @@
 use std::io::Write;
 
 use data_encoding::HEXLOWER;
+use djdns_base::{id::Id, time::Timestamp};
 
 use super::query::{Query, SubsonicError};
-use crate::{id::Id, time::Timestamp};
 
 /// The version of the API.
 const API_VERSION: &str = "1.16.1";

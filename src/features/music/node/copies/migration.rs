@@ -3,11 +3,9 @@
 //! Hosts have kept music without a choice since 0.6. A directory that is older keeps only what its user chose. Up to 0.9 the inventory
 //! told the two apart, and `keeps` got its line only with the first hosted music.
 
+use djdns_store::{Store, files::KEEPS, migrate::MigrationStep};
+
 use super::ReplicationSettings;
-use crate::{
-    features::music::store::KEEPS,
-    store::{Store, migrate::MigrationStep},
-};
 
 pub(crate) const RECORD_HOST_DEFAULT: MigrationStep =
     MigrationStep { format: 10, subject: "kept music", run: record_host_default };
@@ -31,11 +29,10 @@ fn record_host_default(store: &Store) -> anyhow::Result<()> {
 mod tests {
     use std::path::Path;
 
+    use djdns_base::id::Id;
+    use djdns_store::{Record, atomic_file, fake::FakeDisk};
+
     use super::*;
-    use crate::{
-        id::Id,
-        store::{Record, atomic_file, fake::FakeDisk},
-    };
 
     const PAGE: Id = Id::from_bytes([1; 32]);
 

@@ -4,11 +4,12 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_os::permissions;
+
 use crate::{
     client::{Client, ClientError, Result, session::SERVICE_DIR},
     features::system::client::{probe, probe::RunningDaemon},
     node,
-    os::permissions,
 };
 
 /// A daemon, which need not be running.

@@ -12,19 +12,26 @@ use std::{
     time::Duration,
 };
 
+use djdns_beacon::scope::is_carrier_grade_nat;
+use djdns_os::{
+    autostart,
+    interfaces::is_local,
+    port_helper,
+    port_helper::{ADDRESS_LABEL, PortHelperSocket, PortReservation},
+    port_owner, privileges, process,
+};
+
 use super::redirect::{KEEPER_UNIT_FILE, NFT_TABLE};
 use crate::{
-    beacon::scope::is_carrier_grade_nat,
     client::{ClientError, Result, session::call_daemon_at},
     clock,
     daemon::systemd::notify,
     features::{
-        gateway::{
-            self,
-            daemon::https::{
-                endpoint::GatewayEndpoint,
-                settings::{self, HELPER_SOCKET, HttpsSettings, SETTINGS_NAME},
-            },
+        gateway,
+        gateway::daemon::https::{
+            endpoint::GatewayEndpoint,
+            settings,
+            settings::{HELPER_SOCKET, HttpsSettings, SETTINGS_NAME},
         },
         system::{
             api::{PortRedirectBlocker, SystemError},
@@ -35,12 +42,6 @@ use crate::{
                 service,
             },
         },
-    },
-    os::{
-        autostart,
-        interfaces::is_local,
-        port_helper::{self, ADDRESS_LABEL, PortHelperSocket, PortReservation},
-        port_owner, privileges, process,
     },
 };
 

@@ -3,6 +3,10 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use anyhow::{Context, bail};
+use djdns_os::{
+    autostart::LAUNCH_AGENT, launchd, launchd::launchctl, limits::SERVICE_CHANGE_TIMEOUT,
+    pending_file::PendingFile, permissions, platform::Platform, windows_services,
+};
 
 use super::{
     machine::{DAEMON_LOG, ServiceMachineState, run_windows_program},
@@ -18,15 +22,7 @@ use crate::{
         client::{files::PathEntry, probe},
         limits::{SERVICE_POLL_INTERVAL, SERVICE_RESTART_DELAY, SERVICE_SETTLE_TIMEOUT},
     },
-    limits::{SERVICE_CHANGE_TIMEOUT, SERVICE_LOG_BYTES_MAX},
-    os::{
-        autostart::LAUNCH_AGENT,
-        launchd::{self, launchctl},
-        pending_file::PendingFile,
-        permissions,
-        platform::Platform,
-        windows_services,
-    },
+    limits::SERVICE_LOG_BYTES_MAX,
 };
 
 const FIREWALL_RULE: &str = "name=djdns-service";

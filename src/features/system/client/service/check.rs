@@ -9,6 +9,7 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
+use djdns_page::{entry::RecordSet, record::RecordType};
 
 use super::machine::ServiceMachineState;
 use crate::{
@@ -24,7 +25,6 @@ use crate::{
             limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_UPDATE_INTERVAL},
         },
     },
-    page::{entry::RecordSet, record::RecordType},
     random,
 };
 

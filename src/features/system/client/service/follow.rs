@@ -4,16 +4,17 @@
 
 use std::fs;
 
+use djdns_os::{
+    platform::Platform,
+    sessions,
+    signals::{HangupHandler, SignalHandlers},
+};
+
 use super::{apply, https, machine::ServiceMachineState};
 use crate::{
     client::{ClientError, Result},
     clock,
     features::system::limits::{ROUTES_REPAIR_INTERVALS, ROUTES_UPDATE_INTERVAL},
-    os::{
-        platform::Platform,
-        sessions,
-        signals::{HangupHandler, SignalHandlers},
-    },
 };
 
 /// Runs until it is asked to stop, and then removes the routes. Its first update removes the rules that a crash has left.

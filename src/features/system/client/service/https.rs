@@ -15,6 +15,7 @@ mod macos;
 mod plan;
 mod windows;
 
+use djdns_os::{pending_file::PendingFile, permissions, platform::Platform};
 pub(crate) use macos::add_loopback_alias;
 use plan::{CurrentHttpsState, HttpsSetupStep};
 
@@ -26,19 +27,20 @@ use crate::{
     features::{
         gateway::daemon::https::{
             authority::LabelAuthority,
-            settings::{self, HttpsSettings, SETTINGS_NAME},
+            settings,
+            settings::{HttpsSettings, SETTINGS_NAME},
         },
         system::{
             api::{HttpsStatus, SystemAdvice, SystemError},
             client::{
                 SystemChange, SystemOptions, SystemPlan,
                 apply::ApplyOutcome,
-                https::{self, DesiredHttps, HttpsOptions, NewPemKeys},
+                https,
+                https::{DesiredHttps, HttpsOptions, NewPemKeys},
                 report_outcome,
             },
         },
     },
-    os::{pending_file::PendingFile, permissions, platform::Platform},
 };
 
 /// What differs between the systems. Every change can be repeated.

@@ -6,6 +6,8 @@ use std::{
     process::{Command, Stdio},
 };
 
+use djdns_os::{launchd, platform::Platform, windows_services};
+
 use super::{
     plan::{InstallRecord, ServiceFileLayout, ServiceKind},
     route_table,
@@ -15,7 +17,10 @@ use crate::{
     client::{ClientError, Result},
     config::file,
     features::{
-        gateway::daemon::https::settings::{self, HttpsSettings, SETTINGS_NAME},
+        gateway::daemon::https::{
+            settings,
+            settings::{HttpsSettings, SETTINGS_NAME},
+        },
         system::{
             api::SystemError,
             client::files::FilesystemRoot,
@@ -24,7 +29,6 @@ use crate::{
         },
     },
     limits::TEXT_FILE_BYTES_MAX,
-    os::{launchd, platform::Platform, windows_services},
 };
 
 /// The name of the daemon's log, in its directory.

@@ -4,9 +4,8 @@
 
 use std::{fmt, path::PathBuf};
 
+use djdns_os::{platform::Platform, windows_services::ServicePathAccess};
 use serde::{Deserialize, Serialize};
-
-use crate::os::{platform::Platform, windows_services::ServicePathAccess};
 
 /// One of the two services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,11 +2,12 @@
 
 use std::{io, net::SocketAddr};
 
+use djdns_os::{nrpt, permissions, platform::Platform};
+
 use super::routes::{DnsRouteRule, DnsRouteTable, RULE_PREFIX, namespace_to_suffix};
 use crate::{
     client::{ClientError, Result},
     features::system::client::files::{FilesystemRoot, PathEntry},
-    os::{nrpt, permissions, platform::Platform},
 };
 
 const RESOLVER_DIR: &str = "/etc/resolver";

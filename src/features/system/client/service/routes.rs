@@ -5,14 +5,13 @@
 
 use std::net::SocketAddr;
 
-use crate::{
-    features::system::{
-        daemon::{COMMON_SUFFIX, SuffixList},
-        limits::NRPT_RULE_NAMESPACES_MAX,
-    },
-    os::platform::Platform,
-    page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name},
-    util::sort::CompactSort as _,
+use djdns_base::util::sort::CompactSort as _;
+use djdns_os::platform::Platform;
+use djdns_page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name};
+
+use crate::features::system::{
+    daemon::{COMMON_SUFFIX, SuffixList},
+    limits::NRPT_RULE_NAMESPACES_MAX,
 };
 
 /// How the registry keys of the NRPT rules of djdns begin. A number follows.

@@ -2,16 +2,18 @@
 
 use std::path::{self, Path, PathBuf};
 
+use djdns_os::{platform::Platform, users};
+
 use super::{
     machine::ServiceMachineState,
     plan::{DaemonRunConfig, SudoUser},
 };
 use crate::{
     client::{Client, ClientError, Result, session::read_env_var},
-    config::{self, Config},
+    config,
+    config::Config,
     features::system::api::SystemError,
     node,
-    os::{platform::Platform, users},
 };
 
 /// The group `staff`, to which macOS adds every user.

@@ -1,5 +1,7 @@
 //! `djdns system status` on Windows and macOS.
 
+use djdns_os::{nrpt, platform::Platform};
+
 use super::{
     check, https,
     machine::{DAEMON_LOG, ServiceMachineState},
@@ -13,7 +15,6 @@ use crate::{
         api::{ServiceStatus, SystemAdvice, SystemState, SystemStatus},
         client::probe,
     },
-    os::{nrpt, platform::Platform},
 };
 
 pub(crate) fn collect_status(machine: &ServiceMachineState, now: u64) -> Result<SystemStatus> {

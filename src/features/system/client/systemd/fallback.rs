@@ -10,6 +10,7 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
+use djdns_os::file_system;
 use sha2::{Digest, Sha256};
 
 use crate::{
@@ -20,7 +21,6 @@ use crate::{
         plan::GENERATED_FILE_MARKER,
         record::{ChangeRecord, RECORD_FILE, RecordedFileChange},
     },
-    os::file_system,
     text::shell_word::shell_quote,
 };
 

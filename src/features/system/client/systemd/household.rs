@@ -5,6 +5,8 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use djdns_os::interfaces;
+
 use super::{record::ServiceRecord, reports};
 use crate::{
     client::Client,
@@ -26,7 +28,6 @@ use crate::{
         },
         daemon::{COMMON_SUFFIX, SuffixList},
     },
-    os::interfaces,
 };
 
 /// Whether this machine's programs cannot ask djdns at this address. Only systemd-resolved can use another port than 53.

@@ -3,6 +3,7 @@
 use std::{fs, path::Path};
 
 use anyhow::{Context, bail};
+use djdns_os::{systemd::USER_SERVICE, users};
 
 use super::{
     commands::{run_command, systemctl},
@@ -31,7 +32,6 @@ use crate::{
         limits::{SERVICE_SETTLE_TIMEOUT, SERVICE_START_TIMEOUT},
     },
     node,
-    os::{systemd::USER_SERVICE, users},
 };
 
 /// The program from before an update, until the new program runs.

@@ -10,6 +10,7 @@
 //! and djdns cannot stop it.
 
 use anyhow::Context;
+use djdns_os::interfaces::INTERFACES_DIR;
 
 use super::commands::run_command_line;
 use crate::{
@@ -24,7 +25,6 @@ use crate::{
         daemon::write_public,
         limits::ROUTED_SUFFIXES_MAX,
     },
-    os::interfaces::INTERFACES_DIR,
 };
 
 pub(crate) const LINK_NAME: &str = "djdns0";

@@ -1,5 +1,7 @@
 //! Looks names up as a program does, and finds what stands between programs and a running service.
 
+use djdns_dns::icann;
+
 use super::{
     containers, fallback,
     household::{self, OtherServerCheckMode},
@@ -11,7 +13,6 @@ use crate::{
         resolv_conf::ResolvConf,
         system_dns::{RESOLVED_LINKS, SAVED_RESOLV_CONF},
     },
-    dns::icann,
     features::system::{
         api::NameserverProblem,
         client::{

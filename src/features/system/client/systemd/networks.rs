@@ -10,6 +10,7 @@
 
 use std::net::IpAddr;
 
+use djdns_os::{interfaces, privileges, systemd};
 use serde::Deserialize;
 
 use super::{commands::output_with_timeout, record::ServiceRecord, relay};
@@ -24,13 +25,13 @@ use crate::{
         client::{
             apply,
             detect::{RESOLV_CONF, ResolvConfManager, parse_nameservers},
-            engines::{self, EngineInstallation},
+            engines,
+            engines::EngineInstallation,
             files::FilesystemRoot,
             plan::DesiredSetup,
         },
         limits::{ENGINE_COMMAND_TIMEOUT_SECONDS, ENGINE_NETWORKS_MAX},
     },
-    os::{interfaces, privileges, systemd},
 };
 
 /// Podman has a file for each network of root, except for the default network. Rootless containers cannot join the LAN.

@@ -4,6 +4,7 @@
 
 use std::{net::SocketAddr, path::Path};
 
+use djdns_os::{platform::Platform, systemd::USER_SERVICE};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -22,7 +23,6 @@ use crate::{
         limits::ROUTED_SUFFIXES_MAX,
     },
     limits::TEXT_FILE_BYTES_MAX,
-    os::{platform::Platform, systemd::USER_SERVICE},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -19,6 +19,8 @@ use std::{
 };
 
 use anyhow::Context;
+use djdns_discovery::is_on_container_bridge;
+use djdns_os::{interfaces::INTERFACES_DIR, network_namespace, privileges, runtime};
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream, UdpSocket},
@@ -31,7 +33,6 @@ use crate::{
     api::upstream::CONTAINER_NAMESERVER,
     config::system_dns,
     daemon::systemd::notify,
-    discovery::is_on_container_bridge,
     features::system::{
         client::{detect::ResolvConfManager, files::FilesystemRoot, probe, record::ChangeRecord},
         limits::{
@@ -39,8 +40,6 @@ use crate::{
             RELAY_DATAGRAM_BYTES_MAX, RELAY_QUERIES_MAX, RELAY_SERVER_TIMEOUT,
         },
     },
-    os::{interfaces::INTERFACES_DIR, network_namespace, privileges},
-    runtime,
 };
 
 /// The machine's end of the veth pair. Network managers are told to ignore `veth*` on a machine with containers.

@@ -2,14 +2,23 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_dns::{Upstream, upstream::Transport};
+use djdns_os::{
+    launcher,
+    launcher::{Invocation, ProcessLauncher},
+    permissions, systemd,
+    systemd::SYSTEM_SERVICE,
+    users,
+};
+
 use super::record::{DaemonUnitKind, ServiceRecord};
 use crate::{
     client::{
         Client, ClientError, Result,
         session::{SERVICE_DIR, read_env_var},
     },
-    config::{self, Config, dnssec, variables},
-    dns::{Upstream, upstream::Transport},
+    config,
+    config::{Config, dnssec, variables},
     features::system::{
         api::SystemError,
         client::{
@@ -18,12 +27,6 @@ use crate::{
             record::ChangeRecord,
             service::{check_data_dir, path_to_argument},
         },
-    },
-    os::{
-        launcher::{self, Invocation, ProcessLauncher},
-        permissions,
-        systemd::{self, SYSTEM_SERVICE},
-        users,
     },
 };
 

@@ -1,5 +1,7 @@
 //! The state of the service on Linux, and what has happened to it. Needs no privileges.
 
+use djdns_os::platform::Platform;
+
 use super::{
     containers, fallback,
     household::{self, OtherServerCheckMode},
@@ -9,19 +11,14 @@ use super::{
     units::{DAEMON_DIR, GUARD_DIR, PROGRAM_PATH},
     vpn,
 };
-use crate::{
-    features::system::{
-        api::{
-            NameserverProblem, OutageCause, ServiceStatus, SystemAdvice, SystemState, SystemStatus,
-        },
-        client::{
-            files::FilesystemRoot, plan::DesiredSetup, probe, record::ChangeRecord,
-            service::is_routable,
-        },
-        daemon::ERROR_FILE,
-        limits::{GUARD_PROBE_TIMEOUT, RESTART_NOTICE_SECONDS},
+use crate::features::system::{
+    api::{NameserverProblem, OutageCause, ServiceStatus, SystemAdvice, SystemState, SystemStatus},
+    client::{
+        files::FilesystemRoot, plan::DesiredSetup, probe, record::ChangeRecord,
+        service::is_routable,
     },
-    os::platform::Platform,
+    daemon::ERROR_FILE,
+    limits::{GUARD_PROBE_TIMEOUT, RESTART_NOTICE_SECONDS},
 };
 
 /// Why the daemon does not answer. `None` if it does.

@@ -6,26 +6,25 @@
 //! `systemd-analyze security` of version 252 rates the guard 3.0 and the daemon 2.9
 //! (`MANAGER=plain PARTS=extras tests/suites/vpns PROGRAM`).
 
+use djdns_os::{
+    autostart::unit_command,
+    systemd::{UNIT_DIR, USER_SERVICE},
+};
+
 use super::{
     fallback::SCRIPT,
     record::{DaemonUnitKind, ServiceRecord},
     relay::HOST_VETH_NAME,
 };
-use crate::{
-    features::system::{
-        client::{
-            detect::RESOLV_CONF,
-            engines,
-            files::{PathEntry, SymlinkTarget},
-            plan::GENERATED_FILE_HEADER,
-            record::RECORD_FILE,
-        },
-        daemon::{ENDED_FILE, SERVICE_DIR_VARIABLE, SUFFIX_LIST_FILE},
+use crate::features::system::{
+    client::{
+        detect::RESOLV_CONF,
+        engines,
+        files::{PathEntry, SymlinkTarget},
+        plan::GENERATED_FILE_HEADER,
+        record::RECORD_FILE,
     },
-    os::{
-        autostart::unit_command,
-        systemd::{UNIT_DIR, USER_SERVICE},
-    },
+    daemon::{ENDED_FILE, SERVICE_DIR_VARIABLE, SUFFIX_LIST_FILE},
 };
 
 /// The copy of the program. Only root can replace it, and SELinux lets units run the programs of this directory.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{EntryFormatter, OOM_POLICY, escape_text, quoted};
-use crate::os::autostart::AutostartProgram;
+use crate::autostart::AutostartProgram;
 
 /// The default directories for data and keys in a home. Each entry with default settings names one of them.
 const DEFAULT_DIRS: [&str; 2] = ["/.local/share/djdns", "/.config/djdns/keys"];

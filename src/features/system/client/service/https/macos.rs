@@ -6,21 +6,16 @@
 use std::{net::Ipv4Addr, path::Path, process::Command, time::Duration};
 
 use anyhow::{Context as _, ensure};
+use djdns_os::{launchd, launchd::LAUNCHCTL, permissions, process};
 
 use super::{HttpsPlatform, RootCertificate};
-use crate::{
-    features::system::{
-        api::SystemAdvice,
-        client::{
-            files::PathEntry,
-            service::{apply::wait_until, machine::ServiceMachineState, plan::DaemonRunConfig},
-        },
-        limits::{PASSWORD_DIALOG_TIMEOUT, SERVICE_SETTLE_TIMEOUT},
+use crate::features::system::{
+    api::SystemAdvice,
+    client::{
+        files::PathEntry,
+        service::{apply::wait_until, machine::ServiceMachineState, plan::DaemonRunConfig},
     },
-    os::{
-        launchd::{self, LAUNCHCTL},
-        permissions, process,
-    },
+    limits::{PASSWORD_DIALOG_TIMEOUT, SERVICE_SETTLE_TIMEOUT},
 };
 
 const SECURITY_PROGRAM: &str = "/usr/bin/security";

@@ -5,15 +5,14 @@
 
 use std::net::Ipv4Addr;
 
-use crate::{
-    features::{
-        gateway::daemon::https::{
-            authority::LabelAuthority,
-            settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
-        },
-        system::{api::SystemAdvice, client::service::plan::ServiceFileLayout},
+use djdns_base::util::sort::CompactSort as _;
+
+use crate::features::{
+    gateway::daemon::https::{
+        authority::LabelAuthority,
+        settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
     },
-    util::sort::CompactSort as _,
+    system::{api::SystemAdvice, client::service::plan::ServiceFileLayout},
 };
 
 /// What a machine has. Keys and roots are listed by [`LabelAuthority::file_stem`].

@@ -5,22 +5,17 @@
 use std::{net::Ipv4Addr, path::Path};
 
 use anyhow::ensure;
+use djdns_os::{root_store, windows_services, windows_services::ServicePathAccess};
 
 use super::{HttpsPlatform, RootCertificate};
-use crate::{
-    features::system::{
-        api::SystemAdvice,
-        client::service::{
-            apply::wait_until,
-            machine::{ServiceMachineState, run_windows_program},
-            plan::{DaemonRunConfig, ServiceKind},
-        },
-        limits::SERVICE_SETTLE_TIMEOUT,
+use crate::features::system::{
+    api::SystemAdvice,
+    client::service::{
+        apply::wait_until,
+        machine::{ServiceMachineState, run_windows_program},
+        plan::{DaemonRunConfig, ServiceKind},
     },
-    os::{
-        root_store,
-        windows_services::{self, ServicePathAccess},
-    },
+    limits::SERVICE_SETTLE_TIMEOUT,
 };
 
 /// The index of "Loopback Pseudo-Interface 1". Its name may be translated.

@@ -1,7 +1,10 @@
 //! https on a directory with the files of macOS, and with mocks of its programs.
 
+use djdns_os::file_system;
+use djdns_page::name::Name;
+
 use super::*;
-use crate::{features::system::client::https::HttpsOptions, os::file_system, page::name::Name};
+use crate::features::system::client::https::HttpsOptions;
 
 impl Mac {
     /// The service is installed for a data directory that exists.

@@ -1,0 +1,11 @@
+//! Ids, keys, times, and the small helpers that several crates share.
+//!
+//! It knows nothing of pages, and uses no clock, randomness, files or sockets.
+
+#![warn(clippy::unwrap_used, unreachable_pub)]
+
+pub mod id;
+pub mod key;
+pub mod limits;
+pub mod time;
+pub mod util;

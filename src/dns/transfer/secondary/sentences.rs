@@ -1,0 +1,110 @@
+//! The sentences about secondaries.
+
+use std::{
+    fmt::{self, Display, Formatter},
+    net::IpAddr,
+};
+
+use djdns_base::{
+    time,
+    util::advice::{Advice, advice, display_advice},
+};
+use djdns_page::name::Name;
+
+use crate::{
+    Rcode,
+    transfer::{
+        secondary::{Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, is_newer_serial},
+        tsig::Fault,
+    },
+};
+
+display_advice!(SecondaryProblem);
+
+impl SecondaryProblem {
+    pub fn advice(&self) -> Advice {
+        use SecondaryFault::*;
+        let start = self.since.map(|since| time::since(since.0, self.now.0));
+        let since = start.as_ref().map_or_default(|start| format!(" since {start}"));
+        let aside = start.map_or_default(|start| format!(" (since {start})"));
+        let pages = |page: &Name, more: &usize| match more {
+            0 => page.to_string(),
+            more => format!("{page} and {more} more"),
+        };
+        let predicate = match &self.fault {
+            Refused { page, from, refusal } => {
+                return advice!("{}{aside}", describe_refused_transfer(page, *from, refusal));
+            }
+            Foreign { sentence } => return Advice::quoting(sentence).and(&aside),
+            Silent => advice!(
+                "has not responded{since}. If it no longer exists, remove it from `notify` in [transfer]"
+            ),
+            Unsigned { rcode, error, key, algorithm } => advice!(
+                "responds with {} and no valid signature{since}: {}",
+                Rcode(*rcode),
+                tsig_error_advice(*error, key, algorithm)
+            ),
+            RejectsAll { pages, rcode } => advice!(
+                "rejects NOTIFY for every page ({pages} so far, {}){since}. Add zones for them there, \
+                 or allow NOTIFY from this machine",
+                Rcode(*rcode)
+            ),
+            Fails { page, more, rcode } => advice!(
+                "fails on NOTIFY for {} ({}){since}. See the secondary's log for the cause",
+                pages(page, more),
+                Rcode(*rcode)
+            ),
+            OtherSerial { page, more, serial: Some(serial), newest }
+                if is_newer_serial(*serial, *newest) =>
+            {
+                advice!(
+                    "ignores changes of {}{since}: its serial {serial} is higher than this machine's serial {newest}",
+                    pages(page, more);
+                    "Force a transfer there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`"
+                )
+            }
+            OtherSerial { page, more, serial, newest } => advice!(
+                "is behind on {}{since}: it has {}, and this machine has serial {newest}",
+                pages(page, more), serial.map_or("no copy".to_owned(), |serial| format!("serial {serial}"));
+                "Check that it can reach this machine over TCP, and see the secondary's log"
+            ),
+        };
+        advice!("the secondary {} ", self.address).because(predicate)
+    }
+}
+
+impl Display for SecondaryReport {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let (address, pages, notified) = match self {
+            SecondaryReport::Problem(problem) => return problem.fmt(f),
+            SecondaryReport::Accepts { address, pages, notified } => (address, pages, notified),
+        };
+        write!(f, "the secondary {address} accepts NOTIFY for ")?;
+        match notified {
+            _ if pages != notified => write!(
+                f,
+                "{pages} of {notified} pages. It has no zones for the remaining pages, so it gets no more NOTIFY for them"
+            ),
+            1 => f.write_str("1 page"),
+            _ => write!(f, "all {notified} pages"),
+        }
+    }
+}
+
+pub(crate) fn describe_refused_transfer(page: &Name, from: IpAddr, refusal: &Refusal) -> String {
+    format!("refused to transfer {page} to {from}: {refusal}")
+}
+
+/// What to check after a response with this TSIG error.
+fn tsig_error_advice(error: Option<u16>, key: &str, algorithm: &str) -> String {
+    let is = |fault: Fault| error == Some(fault as u16);
+    if is(Fault::BadSignature) {
+        format!("its secret for the key {key} differs (BADSIG)")
+    } else if is(Fault::BadKey) {
+        format!("it has no key {key} for {algorithm} (BADKEY)")
+    } else if is(Fault::BadTime) {
+        "its clock or this machine's clock is wrong (BADTIME)".into()
+    } else {
+        format!("check that it has the key {key} with the same secret")
+    }
+}

@@ -1,0 +1,58 @@
+//! Says what a machine lacks to confine programs.
+
+use djdns_base::util::advice::{Advice, advice, display_advice};
+
+use super::{ConfinementGap, UNSUPPORTED_REASON};
+
+display_advice!(ConfinementGap);
+
+impl ConfinementGap {
+    #[doc(hidden)]
+    pub fn advice(&self) -> Advice {
+        let cause = match *self {
+            ConfinementGap::Landlock { is_forbidden: true } => {
+                "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
+                 landlock_* system calls"
+            }
+            ConfinementGap::Landlock { is_forbidden: false } => {
+                "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm="
+            }
+            ConfinementGap::Filter { .. } => {
+                "seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
+                 that allows the seccomp system call"
+            }
+            ConfinementGap::Supervision { .. } => {
+                "djdns cannot supervise system calls. That needs kernel.yama.ptrace_scope below 2, \
+                 and no other seccomp supervisor"
+            }
+            ConfinementGap::Connections => {
+                return advice!(
+                    "this machine runs no task that may use the network, because it cannot confine its connections";
+                    "Give the agent --no-network, or let the service or container allow the system call pidfd_getfd"
+                );
+            }
+            ConfinementGap::System => UNSUPPORTED_REASON,
+        };
+        advice!("this machine runs no tasks, because it cannot confine the programs of agents"; "{cause}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gap_names_what_is_missing() {
+        for (gap, expect) in [
+            (ConfinementGap::Landlock { is_forbidden: false }, "Linux 5.13"),
+            (ConfinementGap::Landlock { is_forbidden: true }, "djdns.service"),
+            (ConfinementGap::Filter { can_signal: true }, "seccomp filters"),
+            (ConfinementGap::Supervision { can_signal: true }, "ptrace_scope"),
+            (ConfinementGap::Connections, "pidfd_getfd"),
+        ] {
+            let message = gap.to_string();
+            assert!(message.contains(expect), "{message}");
+            assert!(message.lines().next().unwrap().len() <= 100, "{message}");
+        }
+    }
+}
