@@ -173,7 +173,7 @@ pub struct Node {
     /// Called when a page has changed or was removed, for secondaries.
     secondaries: OnceLock<Listener>,
     /// How each page is followed (N8).
-    pub wishes: FollowPolicies,
+    pub follow_policies: FollowPolicies,
     /// The files of light copies (N12).
     pub(crate) light: OpaqueBox<light::LightCopyDiskState>,
     pub(crate) features: Extensions,
@@ -380,7 +380,7 @@ impl Node {
             known_keys: Mutex::default(),
             listener: OnceLock::new(),
             secondaries: OnceLock::new(),
-            wishes: policies,
+            follow_policies: policies,
             light: OpaqueBox::default(),
             announced: announced::AnnounceSettings::default(),
             predecessors: predecessors::PredecessorCache::default(),

@@ -282,7 +282,7 @@ impl PeersService {
         let changed = shared.clone();
         node.on_change(Box::new(move |page| changed.queue.push_page_change(*page)));
         let followed = shared.clone();
-        node.wishes.listen(move |page, _| {
+        node.follow_policies.listen(move |page, _| {
             followed.queue.push_unlimited(queue::EngineJob::PolicyChanged(*page));
             followed.dht.wake();
         });
@@ -442,17 +442,17 @@ impl PeersContext {
         lock(&self.reported.facts).clone()
     }
 
-    /// Runs a closure on the sync engine's thread, and waits for the result up to `patience`.
+    /// Runs a closure on the sync engine's thread, and waits for the result up to `time_limit`.
     fn query_engine<T: Send + 'static>(
         &self,
-        patience: Duration,
+        time_limit: Duration,
         run: impl FnOnce(&mut SyncEngine) -> T + Send + 'static,
     ) -> Option<T> {
         let (sender, result) = mpsc::sync_channel(1);
         let queued = self.queue.try_push_closure(move |engine| {
             let _ = sender.send(run(engine));
         });
-        queued.then(|| result.recv_timeout(patience).ok())?
+        queued.then(|| result.recv_timeout(time_limit).ok())?
     }
 
     /// Logs and records an event of the sync engine.

@@ -16,7 +16,7 @@ use std::{
 
 use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
 use djdns_governance::Governance;
-use djdns_sync::{AskFailed, AskId, How, Input, Replica};
+use djdns_sync::{AskFailed, How, Input, Replica, RequestId};
 use serde::Serialize;
 
 use self::member::invariant_nothing_acknowledged_is_lost;
@@ -106,7 +106,7 @@ enum ScheduledEvent {
         from: usize,
         life: u32,
         to: usize,
-        ask: AskId,
+        ask: RequestId,
         request: Vec<u8>,
     },
     /// A report arrives, unless it is lost.
@@ -115,7 +115,7 @@ enum ScheduledEvent {
     Late {
         to: usize,
         life: u32,
-        ask: AskId,
+        ask: RequestId,
     },
     Wake {
         to: usize,
@@ -151,14 +151,14 @@ struct ScenarioWorld<'s> {
     /// Arrival time of the last notice from one node to another, which keeps notices in order.
     ordered: BTreeMap<(usize, usize), u64>,
     /// Unanswered requests.
-    asked: BTreeSet<(usize, AskId)>,
+    asked: BTreeSet<(usize, RequestId)>,
     seals: SealsByHeight,
     /// Pairs of a node and the liar that it detected.
-    lied: BTreeSet<(usize, usize)>,
+    liars_found: BTreeSet<(usize, usize)>,
     /// Provably false answers in transit: the receiver and request, with the sender.
-    lies: BTreeMap<(usize, AskId), usize>,
+    false_responses: BTreeMap<(usize, RequestId), usize>,
     /// Pairs of a node and the sender of a provably false answer that it received.
-    deceived: BTreeSet<(usize, usize)>,
+    liars_heard: BTreeSet<(usize, usize)>,
     /// Pages that nodes want until they have them.
     wanted: BTreeSet<(usize, String)>,
     /// Sealed changes, as far as nodes with a complete log know them.
@@ -192,9 +192,9 @@ impl<'s> ScenarioWorld<'s> {
             ordered: BTreeMap::new(),
             asked: BTreeSet::new(),
             seals: BTreeMap::new(),
-            lied: BTreeSet::new(),
-            lies: BTreeMap::new(),
-            deceived: BTreeSet::new(),
+            liars_found: BTreeSet::new(),
+            false_responses: BTreeMap::new(),
+            liars_heard: BTreeSet::new(),
             wanted: BTreeSet::new(),
             changes: 0,
             questions: 0,
@@ -212,7 +212,7 @@ impl<'s> ScenarioWorld<'s> {
     }
 
     fn build_outcome(&self, name: &str, seed: u64, result: Result<(), String>) -> Outcome {
-        let liars: BTreeSet<usize> = self.lied.iter().map(|(_, liar)| *liar).collect_tree();
+        let liars: BTreeSet<usize> = self.liars_found.iter().map(|(_, liar)| *liar).collect_tree();
         Outcome {
             scenario: name.to_owned(),
             seed,
@@ -450,8 +450,8 @@ impl<'s> ScenarioWorld<'s> {
         }
         if self.scenario.nodes[&self.members[n].plan].forgets {
             self.members[n].clear_address_book();
-            self.lied.retain(|(finder, _)| *finder != n);
-            self.deceived.retain(|(deceived, _)| *deceived != n);
+            self.liars_found.retain(|(finder, _)| *finder != n);
+            self.liars_heard.retain(|(deceived, _)| *deceived != n);
         }
         self.members[n].start()?;
         if let Some(node) = self.members[n].node.clone() {
@@ -531,12 +531,12 @@ impl<'s> ScenarioWorld<'s> {
 
     /// Checks that nodes detected every provable lie, and do not keep a detected liar as a peer (T5).
     fn check_liars_are_shut_out(&self) -> Result<(), String> {
-        if let Some((n, liar)) = self.deceived.difference(&self.lied).next() {
+        if let Some((n, liar)) = self.liars_heard.difference(&self.liars_found).next() {
             let name = &self.members[*n].name;
             let liar = &self.members[*liar].name;
             return Err(format!("{name} did not detect false data from {liar}"));
         }
-        for (n, liar) in &self.lied {
+        for (n, liar) in &self.liars_found {
             let member = &self.members[*n];
             let liar = &self.members[*liar];
             let is_kept = member.machine.peers().iter().any(|peer| peer.key == liar.key);
@@ -553,7 +553,7 @@ impl<'s> ScenarioWorld<'s> {
     /// A peer of this node that an honest node has found to lie.
     fn find_connected_liar(&self, member: &SimulatedNode) -> Option<&SimulatedNode> {
         let peers = member.machine.peers();
-        let mut liars = self.lied.iter().map(|(_, liar)| &self.members[*liar]);
+        let mut liars = self.liars_found.iter().map(|(_, liar)| &self.members[*liar]);
         liars.find(|liar| peers.iter().any(|peer| peer.key == liar.key))
     }
 

@@ -135,10 +135,10 @@ impl Pair {
             let (peer, handed) = (here.key(), self.engines[1 - n].handed());
             for output in self.engines[n].handle(Moment { unix, ticks: unix * 1000 }, input, here) {
                 match output {
-                    Output::Tell { notice, .. } => {
-                        inputs.push_back((1 - n, Input::Told { peer, notice }));
+                    Output::SendNotice { notice, .. } => {
+                        inputs.push_back((1 - n, Input::Notice { peer, notice }));
                     }
-                    Output::Ask { ask, request, .. } => {
+                    Output::SendRequest { ask, request, .. } => {
                         let from = ([127, 0, 0, 1], 1).into();
                         let answer =
                             djdns_sync::answer(&peer, from, &request, there, &handed).unwrap();

@@ -225,8 +225,8 @@ impl Client {
 
     /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
     pub(crate) fn fetch_page_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
-        let patience = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
-        let gives_up_at = clock::monotonic_now() + patience;
+        let time_limit = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
+        let gives_up_at = clock::monotonic_now() + time_limit;
         loop {
             let is_searching =
                 self.daemon_runs()? && dht_entry::permit_dht(self, Some(page), false);

@@ -53,7 +53,7 @@ struct PieceSource {
 
 /// A request for pieces that follow each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ask {
+pub struct PieceRequest {
     pub peer: PublicKey,
     /// The first one.
     pub piece: u32,
@@ -122,7 +122,7 @@ impl Fetch {
     }
 
     /// The requests to send now.
-    pub fn next(&mut self, now: u64) -> Vec<Ask> {
+    pub fn next(&mut self, now: u64) -> Vec<PieceRequest> {
         let now = Tick(now);
         let mut asks = Vec::new();
         // A request for each peer in turn, the fastest first.
@@ -136,7 +136,7 @@ impl Fetch {
                     continue;
                 };
                 if let Some((piece, count)) = self.choose_pieces(key, peer, now) {
-                    let ask = Ask { peer: *key, piece, count };
+                    let ask = PieceRequest { peer: *key, piece, count };
                     self.record_request(ask, now);
                     asks.push(ask);
                 }
@@ -146,7 +146,7 @@ impl Fetch {
     }
 
     /// Notes the end of a request.
-    pub fn ended(&mut self, ask: Ask, outcome: Outcome, now: u64) {
+    pub fn ended(&mut self, ask: PieceRequest, outcome: Outcome, now: u64) {
         let now = Tick(now);
         let stored = match outcome {
             Outcome::Stored(stored) | Outcome::False(stored) => stored,
@@ -216,7 +216,7 @@ impl Fetch {
         Some((first, count as u32))
     }
 
-    fn record_request(&mut self, ask: Ask, now: Tick) {
+    fn record_request(&mut self, ask: PieceRequest, now: Tick) {
         for piece in ask.piece..ask.piece + ask.count {
             self.open.remove(&piece);
             self.asked.entry(piece).or_default().push((ask.peer, now));
@@ -252,7 +252,7 @@ mod tests {
         let keys: Vec<PublicKey> = (0..takes.len()).map(|n| key(n as u8)).collect();
         keys.iter().for_each(|key| fetch.peer_has(*key, Pieces::all(count)));
         let mut requests = vec![0; takes.len()];
-        let mut running: Vec<(u64, Ask)> = Vec::new();
+        let mut running: Vec<(u64, PieceRequest)> = Vec::new();
         for now in 0..1_000_000 {
             for ask in fetch.next(now) {
                 let n = keys.iter().position(|key| *key == ask.peer).unwrap();
@@ -323,19 +323,19 @@ mod tests {
     fn pieces_are_requested_from_where_the_reader_is() {
         let mut fetch = Fetch::new(Pieces::none(100));
         fetch.peer_has(key(1), Pieces::all(100));
-        let pieces = |asks: Vec<Ask>| asks.iter().map(|ask| ask.piece).collect::<Vec<_>>();
+        let pieces = |asks: Vec<PieceRequest>| asks.iter().map(|ask| ask.piece).collect::<Vec<_>>();
         fetch.read_from(98);
         assert_eq!(pieces(fetch.next(0)), [98, 99, 0]);
         assert_eq!(pieces(fetch.next(0)), [0; 0]);
         fetch.peer_left(&key(1));
         for piece in [98, 99, 0] {
-            fetch.ended(Ask { peer: key(1), piece, count: 1 }, Outcome::Failed, 5);
+            fetch.ended(PieceRequest { peer: key(1), piece, count: 1 }, Outcome::Failed, 5);
         }
         let mut some = Pieces::none(100);
         some.insert(7);
         fetch.peer_has(key(2), some);
         assert_eq!(pieces(fetch.next(6)), [7]);
-        fetch.ended(Ask { peer: key(2), piece: 7, count: 1 }, Outcome::Later(50), 7);
+        fetch.ended(PieceRequest { peer: key(2), piece: 7, count: 1 }, Outcome::Later(50), 7);
         assert_eq!(pieces(fetch.next(56)), [0; 0]);
         assert_eq!(pieces(fetch.next(57)), [7]);
     }

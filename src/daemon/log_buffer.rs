@@ -41,11 +41,11 @@ struct LogRing {
 }
 
 impl LogBuffer {
-    /// The lines from number `from` on. If there are none, waits for the next one up to `patience`.
-    pub(crate) fn read(&self, from: u64, patience: Duration) -> LogPart {
+    /// The lines from number `from` on. If there are none, waits for the next one up to `time_limit`.
+    pub(crate) fn read(&self, from: u64, time_limit: Duration) -> LogPart {
         let kept = lock(&self.0.kept);
         let is_behind = |kept: &mut LogRing| kept.next <= from;
-        let kept = self.0.more.wait_timeout_while(kept, patience, is_behind);
+        let kept = self.0.more.wait_timeout_while(kept, time_limit, is_behind);
         let kept = kept.unwrap_or_else(PoisonError::into_inner).0;
         let oldest = kept.next - kept.lines.len() as u64;
         // A number above the newest comes from an earlier process.
@@ -147,8 +147,8 @@ mod tests {
     fn a_waiting_reader_gets_the_next_line() {
         let recent = said(1);
         let other = recent.clone();
-        let patience = Duration::from_secs(20);
-        let waiting = std::thread::spawn(move || other.read(1, patience));
+        let time_limit = Duration::from_secs(20);
+        let waiting = std::thread::spawn(move || other.read(1, time_limit));
         let subscriber = tracing_subscriber::registry().with(recent);
         tracing::subscriber::with_default(subscriber, || tracing::warn!("late"));
         let part = waiting.join().unwrap();

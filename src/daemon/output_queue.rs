@@ -77,10 +77,10 @@ impl OutputQueue {
         }
     }
 
-    /// Waits until all messages are written, at most for `patience`.
-    pub(crate) fn flush(&self, patience: Duration) {
+    /// Waits until all messages are written, at most for `time_limit`.
+    pub(crate) fn flush(&self, time_limit: Duration) {
         let is_busy = |state: &mut OutputQueueState| state.is_writing || !state.messages.is_empty();
-        drop(self.0.drained.wait_timeout_while(lock(&self.0.state), patience, is_busy));
+        drop(self.0.drained.wait_timeout_while(lock(&self.0.state), time_limit, is_busy));
     }
 
     /// The numbers of dropped messages.

@@ -211,10 +211,10 @@ pub(crate) const NOTIFY_SILENCE: Duration = Duration::from_secs(15);
 pub(crate) const NOTIFY_CALM: Duration = Duration::from_secs(1);
 /// Interval at which the same refusal to the same address is logged again (choice: so that a log
 /// stays readable).
-pub const REFUSAL_SAID_EVERY: Duration = Duration::from_secs(60);
+pub const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// Refusals that are logged in that time (choice: the newest thousand lines of the log last for
 /// half an hour).
-pub(crate) const REFUSALS_SAID_MAX: usize = 32;
+pub(crate) const REFUSALS_LOGGED_MAX: usize = 32;
 /// How long a refusal to a secondary is reported (choice: it asks again each hour, by the SOA).
 pub(crate) const MIRROR_REFUSED_TOLD: Duration = Duration::from_secs(3600);
 /// How long a secondary may keep an old serial before it is reported (choice: it was asked five times by then).

@@ -199,7 +199,7 @@ impl Http {
         self.serve_site(runtime, Arc::new(StatusSite(shown)), admits, HTTP_CONNECTION_TIME)
     }
 
-    /// Serves a site to clients that `admits` accepts. Each request may take as long as `patience`.
+    /// Serves a site to clients that `admits` accepts. Each request may take as long as `time_limit`.
     ///
     /// # Errors
     /// If the socket cannot be registered with the runtime.
@@ -208,7 +208,7 @@ impl Http {
         runtime: &Spawner,
         site: Arc<dyn SiteHandler>,
         admits: Admits,
-        patience: Duration,
+        time_limit: Duration,
     ) -> io::Result<RunningServer> {
         let Http { listener, routes } = self;
         let server = HttpAcceptor {
@@ -216,7 +216,7 @@ impl Http {
             admits,
             connections: ConnectionTracker::new(HTTP_CONNECTIONS_MAX),
             converse: Box::new(move |client| {
-                Box::pin(serve_connection(client, site.clone(), routes.clone(), patience))
+                Box::pin(serve_connection(client, site.clone(), routes.clone(), time_limit))
             }),
         };
         server.start(runtime, listener)
@@ -251,7 +251,7 @@ async fn serve_connection(
     client: AcceptedConnection,
     site: Arc<dyn SiteHandler>,
     routes: PreSiteRoutes,
-    patience: Duration,
+    time_limit: Duration,
 ) {
     let AcceptedConnection { stream, peer: client, local: here, slot } = client;
     let service = service_fn(|mut request: Request<Incoming>| {
@@ -270,7 +270,7 @@ async fn serve_connection(
         .max_buf_size(HTTP_REQUEST_BYTES_MAX)
         .keep_alive(false)
         .serve_connection(TokioIo::new(stream), service);
-    match timeout(patience, connection).await {
+    match timeout(time_limit, connection).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::debug!(%error, "a client of the HTTP server disconnected"),
         Err(_) => tracing::debug!("a client of the HTTP server timed out"),

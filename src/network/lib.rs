@@ -305,7 +305,7 @@ impl Network {
 
     /// Sends a request and waits for its answer. Dropping the future cancels the request at the peer as well.
     ///
-    /// It times out when the connection carries nothing for `patience`, or less than about a kilobyte a second.
+    /// It times out when the connection carries nothing for `time_limit`, or less than about a kilobyte a second.
     ///
     /// # Errors
     /// [`AskError`], also for an answer longer than `answer_bytes_max` or
@@ -315,9 +315,9 @@ impl Network {
         to: &PublicKey,
         request: Vec<u8>,
         answer_bytes_max: usize,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Vec<u8>, AskError> {
-        self.request_with_progress(to, request, answer_bytes_max, patience, &|_| {}).await
+        self.request_with_progress(to, request, answer_bytes_max, time_limit, &|_| {}).await
     }
 
     /// [`Network::ask`] that reports each part of the answer.
@@ -326,7 +326,7 @@ impl Network {
         to: &PublicKey,
         request: Vec<u8>,
         answer_bytes_max: usize,
-        patience: Duration,
+        time_limit: Duration,
         on_progress: ProgressCallback<'_>,
     ) -> Result<Vec<u8>, AskError> {
         let live = self.0.table.get(to).ok_or(AskError::NotConnected)?;
@@ -335,8 +335,8 @@ impl Network {
         let asking = pin!(live.send_request(&self.0, &request, answer_bytes_max, on_progress));
         let bytes_max = request.len() + answer_bytes_max;
         let answer =
-            transfer::run_with_min_rate(&live.connection, patience, bytes_max, asking).await;
-        answer.unwrap_or(Err(AskError::TimedOut(patience)))
+            transfer::run_with_min_rate(&live.connection, time_limit, bytes_max, asking).await;
+        answer.unwrap_or(Err(AskError::TimedOut(time_limit)))
     }
 
     /// Whether a node is connected, and reads masked messages (N21).

@@ -67,9 +67,9 @@ impl Network {
         &self,
         node: SocketAddrV4,
         query: &[u8],
-        patience: Duration,
+        time_limit: Duration,
     ) -> Option<Vec<u8>> {
-        self.0.socket_for(node.into())?.shared.send_krpc_query(node, query, patience).await
+        self.0.socket_for(node.into())?.shared.send_krpc_query(node, query, time_limit).await
     }
 
     /// The address of this machine from which packets to an address leave. `None` if there is no route.

@@ -83,7 +83,7 @@ impl SharedSocket {
         &self,
         to: SocketAddrV4,
         query: &[u8],
-        patience: Duration,
+        time_limit: Duration,
     ) -> Option<Vec<u8>> {
         let (sender, response) = oneshot::channel();
         {
@@ -92,7 +92,7 @@ impl SharedSocket {
             awaited.insert(to.into(), sender);
         }
         self.record_send_result(to.into(), udp::send_to_v4(&self.quic.raw(), query, to)).ok()?;
-        timeout(patience, response).await.ok()?.ok()
+        timeout(time_limit, response).await.ok()?.ok()
     }
 
     pub(crate) fn expect_prober(&self, ip: Ipv4Addr) {

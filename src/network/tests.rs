@@ -212,9 +212,9 @@ async fn cancelled_and_slow_requests_do_not_block_others() {
     let carol = node(3);
     alice.connect(&bob).await;
     carol.connect(&bob).await;
-    let patience = Duration::from_millis(100);
-    let waiting = alice.network.ask(&bob.key, b"w".to_vec(), 0, patience).await;
-    assert_eq!(waiting, Err(AskError::TimedOut(patience)));
+    let time_limit = Duration::from_millis(100);
+    let waiting = alice.network.ask(&bob.key, b"w".to_vec(), 0, time_limit).await;
+    assert_eq!(waiting, Err(AskError::TimedOut(time_limit)));
     let rest = limits::NETWORK_WORKED_ON_PER_PEER_MAX - 1;
     let asks: Vec<_> = (0..rest)
         .map(|_| {

@@ -12,13 +12,13 @@ use crate::limits::TRANSFER_MEASURE_INTERVAL;
 /// Waits for a transfer of at most `bytes_max`. `None`: it has timed out.
 pub(super) async fn run_with_min_rate<F: Future>(
     connection: &Connection,
-    patience: Duration,
+    time_limit: Duration,
     bytes_max: usize,
     mut transfer: Pin<&mut F>,
 ) -> Option<F::Output> {
     // The time is the sum of the waits, so that a suspended machine does not blame its peers.
     let mut now = Tick::START;
-    let mut rule = TransferTimeout::new(patience, bytes_max, now);
+    let mut rule = TransferTimeout::new(time_limit, bytes_max, now);
     let mut counted = transferred_bytes(connection);
 
     loop {

@@ -62,7 +62,7 @@ impl FollowPolicies {
     }
 
     /// How a page is followed.
-    pub fn of(&self, page: &Id) -> Wish {
+    pub fn for_page(&self, page: &Id) -> Wish {
         self.lock_rows().get(page).copied().unwrap_or(USUAL)
     }
 
@@ -107,12 +107,12 @@ impl FollowPolicies {
 impl Node {
     /// Copies a page's settings to a page that has none. Returns whether anything changed.
     pub(crate) fn copy_follow_policy(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
-        let policy = self.wishes.of(from);
-        if policy == USUAL || self.wishes.of(to) != USUAL {
+        let policy = self.follow_policies.for_page(from);
+        if policy == USUAL || self.follow_policies.for_page(to) != USUAL {
             return Ok(false);
         }
 
-        self.wishes.set(&self.store, to, policy).map(|()| true)
+        self.follow_policies.set(&self.store, to, policy).map(|()| true)
     }
 }
 
@@ -138,10 +138,10 @@ pub(crate) fn follow(
             every.as_secs()
         )));
     }
-    let before = node.wishes.of(&id);
+    let before = node.follow_policies.for_page(&id);
     let policy = apply_policy_change(before, change);
     if policy != before {
-        node.wishes.set(&node.store, &id, policy)?;
+        node.follow_policies.set(&node.store, &id, policy)?;
         node.on_page_choice_changed(&id);
     }
     if policy.bytes_max != before.bytes_max {
@@ -160,7 +160,7 @@ pub(crate) fn follow(
             ));
         }
         node.announce(&id, yes)?;
-        node.wishes.notify(&id, policy);
+        node.follow_policies.notify(&id, policy);
     }
     Ok(FollowReport::new(name, id, policy, node.is_announced(&id)))
 }

@@ -122,7 +122,8 @@ impl Node {
             return false;
         };
         // A page must not reach its size limit only because of history.
-        let growth_max = self.wishes.of(id).bytes_max.map_or(u64::MAX, |max| max / 4);
+        let growth_max =
+            self.follow_policies.for_page(id).bytes_max.map_or(u64::MAX, |max| max / 4);
         let exceeds =
             |base: u64| bytes >= base + HISTORY_GROWTH_BYTES_MIN.max(base / 4).min(growth_max);
         // The size of a short log, since its size before a restart is not known.

@@ -253,7 +253,7 @@ impl Node {
 
     /// Notes that the whole page of a light copy has exceeded a limit. If that is its limit for queries, the copy answers from wildcards.
     pub(crate) fn mark_light_copy_as_too_large(&self, id: &Id, bytes_max: u64) {
-        if bytes_max < self.wishes.of(id).bytes_max.unwrap_or(ASKED_PAGE_BYTES_MAX) {
+        if bytes_max < self.follow_policies.for_page(id).bytes_max.unwrap_or(ASKED_PAGE_BYTES_MAX) {
             return;
         }
 

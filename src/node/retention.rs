@@ -93,7 +93,8 @@ impl Node {
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
     fn light_copy_retention_reason(&self, state: &NodeState, id: &Id) -> Option<StorageReason> {
-        let has_settings = self.wishes.of(id) != USUAL || state.light.choices.contains_key(id);
+        let has_settings =
+            self.follow_policies.for_page(id) != USUAL || state.light.choices.contains_key(id);
         let is_trusted = state.anchors.values().any(|anchor| anchor == id);
         is_trusted
             .then_some(StorageReason::Trusted)
@@ -133,7 +134,7 @@ impl Node {
             (StorageReason::Used, held.is_some_and(|held| held.is_used)),
             (
                 StorageReason::Wished,
-                self.wishes.of(&id) != USUAL
+                self.follow_policies.for_page(&id) != USUAL
                     || state.light.choices.contains_key(&id)
                     || state.history.has_setting(&id)
                     || self.announce_setting(&id) == Some(true),

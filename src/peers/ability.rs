@@ -115,14 +115,14 @@ impl PeersContext {
         family: RequestFamily,
         request: Vec<u8>,
         answer_bytes_max: usize,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Option<Vec<u8>> {
         self.request_if_supported_with_progress(
             peer,
             family,
             request,
             answer_bytes_max,
-            patience,
+            time_limit,
             &|_| {},
         )
         .await
@@ -135,13 +135,13 @@ impl PeersContext {
         family: RequestFamily,
         request: Vec<u8>,
         answer_bytes_max: usize,
-        patience: Duration,
+        time_limit: Duration,
         on_progress: ProgressCallback<'_>,
     ) -> Option<Vec<u8>> {
         let asking = async {
             let network = self.network().ok_or(AskError::NotConnected)?;
             let answer = network
-                .request_with_progress(peer, request, answer_bytes_max, patience, on_progress)
+                .request_with_progress(peer, request, answer_bytes_max, time_limit, on_progress)
                 .await;
             answer.inspect_err(|error| tracing::debug!(%peer, ?family, %error, "a request failed"))
         };

@@ -25,7 +25,7 @@ impl PeersContext {
         &self,
         peer: &PublicKey,
         page: Id,
-        patience: Duration,
+        time_limit: Duration,
     ) -> bool {
         if self.may_know_any(peer, &[page]) {
             return true;
@@ -37,7 +37,7 @@ impl PeersContext {
         let direction = Direction { sender: self.node.key(), receiver: *peer };
         let masked = direction.mask_pages(&[page], u64::from_be_bytes(random::bytes()));
         let request = Request::MaskedStandings(masked);
-        let response = network.ask(peer, request.encode(), request.answer_bytes_max(), patience);
+        let response = network.ask(peer, request.encode(), request.answer_bytes_max(), time_limit);
         let standings = response.await.ok().and_then(|bytes| request.read_standings(&bytes).ok());
         standings.is_some_and(|standings| standings.iter().any(|standing| standing.page == page))
     }

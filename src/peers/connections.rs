@@ -98,7 +98,7 @@ impl ConnectionHandler for PeerConnectionHandler {
     }
 
     fn told(&self, key: &PublicKey, notice: Vec<u8>) {
-        self.0.queue.push_input(Input::Told { peer: *key, notice });
+        self.0.queue.push_input(Input::Notice { peer: *key, notice });
     }
 
     fn asked(&self, peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>> {

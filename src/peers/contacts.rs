@@ -92,8 +92,8 @@ impl PeersContext {
         }
         match self.dial(&callee.addresses, callee.key, 0).await {
             Err(error @ ConnectError::TimedOut { .. }) if is_rung && self.dht.is_joined() => {
-                let patience = MEETING_CALLBACK_TIMEOUT - NETWORK_HANDSHAKE_TIME;
-                self.wait_for_peer(|peer| callee.matches_peer(peer), patience).await.ok_or(error)
+                let time_limit = MEETING_CALLBACK_TIMEOUT - NETWORK_HANDSHAKE_TIME;
+                self.wait_for_peer(|peer| callee.matches_peer(peer), time_limit).await.ok_or(error)
             }
             result => result,
         }

@@ -23,7 +23,7 @@ use djdns_base::{
 use djdns_content::{
     claims,
     claims::{ClaimsResponse, FileClaim},
-    fetch::{Ask, Fetch, Outcome},
+    fetch::{Fetch, Outcome, PieceRequest},
     limits::*,
     message::{HeldPieces, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
     pieces::Pieces,
@@ -382,7 +382,12 @@ impl PeersContext {
         }
     }
 
-    async fn fetch_piece(self: Arc<Self>, transfer: &Arc<ContentTransfer>, ask: Ask, begun: Tick) {
+    async fn fetch_piece(
+        self: Arc<Self>,
+        transfer: &Arc<ContentTransfer>,
+        ask: PieceRequest,
+        begun: Tick,
+    ) {
         let wait = self
             .transfers
             .download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::monotonic_now());

@@ -138,7 +138,7 @@ impl SyncDriver {
                 self.shared.selection_due.notify_one();
                 self.shared.proof_tasks.on_page_changed();
                 // The page may have begun or ceased to name this node.
-                if self.shared.node.wishes.of(&page).pace != Pace::Live {
+                if self.shared.node.follow_policies.for_page(&page).pace != Pace::Live {
                     self.apply_policy(page);
                 }
                 self.handle_input(Input::Changed { page });
@@ -217,7 +217,7 @@ impl SyncDriver {
         self.shared.set_light_copies_with_peers(self.engine.served_light_copies(copies));
 
         for output in outputs {
-            if let Output::Ask { ask, peer, .. } = &output
+            if let Output::SendRequest { ask, peer, .. } = &output
                 && let Some(request) = self.engine.open_request(*ask)
             {
                 self.search_log.on_request(peer, request);
@@ -313,7 +313,7 @@ impl SyncDriver {
 
     /// Passes the sync settings of each page to the engine (N8).
     fn apply_all_policies(&mut self) {
-        for (page, _) in self.shared.node.wishes.all() {
+        for (page, _) in self.shared.node.follow_policies.all() {
             self.shared.queue.push_unlimited(EngineJob::PolicyChanged(page));
         }
     }
@@ -344,7 +344,7 @@ impl SyncDriver {
 impl PeersContext {
     /// The sync settings of a page. A page that names this node is followed live, because its seals may wait for this node (N8).
     pub(super) fn effective_sync_policy(&self, page: &Id) -> Wish {
-        let chosen = self.node.wishes.of(page);
+        let chosen = self.node.follow_policies.for_page(page);
         let is_named = || self.node.page(page).is_some_and(|page| page.is_named(&self.node.key()));
 
         if chosen.pace != Pace::Live && is_named() {
@@ -358,19 +358,19 @@ impl PeersContext {
         let Some(network) = self.network().cloned() else { return };
 
         match output {
-            Output::Tell { peer, notice } => {
+            Output::SendNotice { peer, notice } => {
                 if !network.tell(&peer, notice) {
                     tracing::debug!(%peer, "a notification to a peer was dropped: its send queue is full");
                     self.queue.push_input(Input::Untold { peer });
                 }
             }
-            Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
+            Output::SendRequest { ask, peer, request, answer_bytes_max, time_limit } => {
                 let request = EngineRequest {
                     ask,
                     peer,
                     bytes: request,
                     answer_bytes_max,
-                    patience,
+                    time_limit,
                     small_page: engine.small_page_request(ask, &*self.node),
                 };
                 self.runtime.clone().spawn(async move { request.run(&self, &network).await });

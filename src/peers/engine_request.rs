@@ -5,21 +5,21 @@ use std::{sync::Mutex, time::Duration};
 use djdns_base::{key::PublicKey, util::mutex::lock};
 use djdns_network::{AskError, Network, ProgressCallback};
 use djdns_sync::{
-    AskFailed, AskId, Input, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX, limits::ASK_PATIENCE,
-    request_kind::RequestKind,
+    AskFailed, Input, RequestId, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
+    limits::ASK_PATIENCE, request_kind::RequestKind,
 };
 use tokio::{sync::oneshot, time::sleep};
 
 use super::{PeersContext, ability::RequestFamily, queue::EngineJob};
 use crate::{clock, limits::REQUEST_PROGRESS_INTERVAL};
 
-/// An [`Output::Ask`](djdns_sync::Output::Ask), with the request that is tried first.
+/// An [`Output::SendRequest`](djdns_sync::Output::SendRequest), with the request that is tried first.
 pub(super) struct EngineRequest {
-    pub ask: AskId,
+    pub ask: RequestId,
     pub peer: PublicKey,
     pub bytes: Vec<u8>,
     pub answer_bytes_max: usize,
-    pub patience: Duration,
+    pub time_limit: Duration,
     /// The request for the whole page, in place of its genesis (N16).
     pub small_page: Option<Vec<u8>>,
 }
@@ -50,13 +50,13 @@ impl EngineRequest {
             return job;
         }
 
-        let EngineRequest { ask, peer, bytes, answer_bytes_max, patience, .. } = self;
+        let EngineRequest { ask, peer, bytes, answer_bytes_max, time_limit, .. } = self;
         let tag = bytes.get(1).copied();
         let sent = bytes.len();
         let asked = clock::ticks();
 
         let answer = network
-            .request_with_progress(&peer, bytes, answer_bytes_max, patience, on_progress)
+            .request_with_progress(&peer, bytes, answer_bytes_max, time_limit, on_progress)
             .await;
         if let Ok(response) = &answer {
             // benches/light.py counts round trips by this line.
@@ -97,7 +97,11 @@ impl EngineRequest {
 }
 
 /// Reports to the engine until it cancels the request. Each report waits for its verdict, so a busy engine gets no pile of them.
-async fn report_progress(shared: &PeersContext, ask: AskId, progress: &Mutex<ResponseProgress>) {
+async fn report_progress(
+    shared: &PeersContext,
+    ask: RequestId,
+    progress: &Mutex<ResponseProgress>,
+) {
     loop {
         sleep(REQUEST_PROGRESS_INTERVAL).await;
 

@@ -332,8 +332,8 @@ impl PeersContext {
         }
     }
 
-    pub(crate) fn wait_for_change(&self, patience: Duration) {
+    pub(crate) fn wait_for_change(&self, time_limit: Duration) {
         let facts = lock(&self.reported.facts);
-        drop(self.reported.changed.wait_timeout(facts, patience));
+        drop(self.reported.changed.wait_timeout(facts, time_limit));
     }
 }

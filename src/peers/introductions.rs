@@ -219,9 +219,9 @@ impl PeersContext {
         request: Vec<u8>,
     ) -> Option<(PeerLook, IntroducedNode)> {
         let family = RequestFamily::Meeting;
-        let patience = INTRODUCTION_PATIENCE;
+        let time_limit = INTRODUCTION_PATIENCE;
         let answer = self
-            .request_if_supported(neighbour, family, request, ANSWER_BYTES_MAX, patience)
+            .request_if_supported(neighbour, family, request, ANSWER_BYTES_MAX, time_limit)
             .await?;
         let found = IntroducedNode::decode_response(&answer)?;
         Some((self.find_direct_peer_matching(|look| look.key == *neighbour)?, found))
@@ -332,8 +332,8 @@ impl PeersContext {
         let call = IntroductionRequest::Call(asking).encode();
         self.runtime.spawn(async move {
             let family = RequestFamily::Meeting;
-            let patience = INTRODUCTION_PATIENCE;
-            shared.request_if_supported(&to, family, call, ANSWER_BYTES_MAX, patience).await
+            let time_limit = INTRODUCTION_PATIENCE;
+            shared.request_if_supported(&to, family, call, ANSWER_BYTES_MAX, time_limit).await
         });
         Some(wanted)
     }
@@ -386,7 +386,7 @@ impl PeersContext {
     pub(super) async fn wait_for_peer(
         &self,
         is_meant: impl Fn(&PeerLook) -> bool,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Option<Peer> {
         let mut joined = self.introductions.joined.subscribe();
         let mut found = None;
@@ -394,7 +394,7 @@ impl PeersContext {
             found = self.find_direct_peer_matching(&is_meant);
             found.is_some()
         });
-        drop(timeout(patience, is_there).await);
+        drop(timeout(time_limit, is_there).await);
         found.map(|look| Peer { key: look.key, address: look.address, outbound: look.outbound })
     }
 

@@ -18,7 +18,7 @@ impl PeersService {
         let shared = &self.shared;
         let is_reachable = || shared.reachability().is_reachable == Some(true);
         // Introducers are found a moment after the DHT is joined, if there are any.
-        let patience = || {
+        let time_limit = || {
             if shared.dht.is_joined() {
                 INVITATION_INTRODUCER_TIMEOUT
             } else {
@@ -26,7 +26,7 @@ impl PeersService {
             }
         };
         let is_waiting =
-            || shared.dht.is_bootstrapping(patience()) || shared.is_bootstrapping_ipv6();
+            || shared.dht.is_bootstrapping(time_limit()) || shared.is_bootstrapping_ipv6();
         while is_waiting() && !is_reachable() && shared.introducers().is_empty() {
             shared.wait_for_change(JOIN_LOOKED_EVERY);
         }

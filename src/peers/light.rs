@@ -125,7 +125,7 @@ impl PeersContext {
             let meta = view.page(&page).filter(|page| page.is_light_copy()).map(PageView::meta);
             return meta.is_some_and(|meta| lacking.name.is_at_or_below(&meta.name));
         };
-        if self.node.wishes.of(&page).pace == Pace::Paused {
+        if self.node.follow_policies.for_page(&page).pace == Pace::Paused {
             return false;
         }
         let is_within = |since: Tick, span: Duration| now < since + span;

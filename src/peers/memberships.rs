@@ -107,10 +107,10 @@ impl PeersContext {
         keys: &[PublicKey],
     ) -> Vec<ReportedMembership> {
         let family = RequestFamily::Membership;
-        let patience = MEMBERSHIP_ANSWER_PATIENCE;
+        let time_limit = MEMBERSHIP_ANSWER_PATIENCE;
         let bytes = question.encode();
         let answer =
-            self.request_if_supported(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, patience);
+            self.request_if_supported(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, time_limit);
         let found = answer.await.and_then(|answer| question.decode_response(&answer));
         let named = |membership: Membership| {
             Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name))

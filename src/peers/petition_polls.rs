@@ -179,13 +179,13 @@ impl PeersContext {
             let some = petitions.iter().skip(first).take(IDS_MAX).copied().collect();
             let request = StagesRequest { page, petitions: some };
             let bytes = request.encode();
-            let patience = PETITION_ANSWER_PATIENCE;
+            let time_limit = PETITION_ANSWER_PATIENCE;
             let asked = self.request_if_supported(
                 &host,
                 RequestFamily::Stages,
                 bytes,
                 RESPONSE_BYTES_MAX,
-                patience,
+                time_limit,
             );
             let response = request.decode_response(&asked.await?)?;
             all.mark = response.mark;

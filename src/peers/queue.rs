@@ -11,7 +11,7 @@ use std::{
 };
 
 use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
-use djdns_sync::{AskId, Input, ResponseProgress, SourceReport, SyncEngine};
+use djdns_sync::{Input, RequestId, ResponseProgress, SourceReport, SyncEngine};
 use tokio::sync::oneshot;
 
 use crate::limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX};
@@ -24,10 +24,10 @@ pub(crate) enum EngineJob {
     /// The sync settings of a page were changed, or the engine does not know them yet (N8).
     PolicyChanged(Id),
     /// A peer has sent a page in response to this request (N16).
-    SmallPage(AskId, Vec<u8>),
+    SmallPage(RequestId, Vec<u8>),
     /// A part of the response to a request has arrived. The engine says whether the request continues.
     Progress {
-        ask: AskId,
+        ask: RequestId,
         progress: ResponseProgress,
         goes_on: oneshot::Sender<bool>,
     },
@@ -84,7 +84,7 @@ impl EngineQueue {
         let mut state = self.lock_state();
         if bytes > 0 && state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
             state.dropped += 1;
-            if let Input::Told { peer, .. } = &input {
+            if let Input::Notice { peer, .. } = &input {
                 state.unheard.insert(*peer);
             }
             if state.dropped.is_power_of_two() {
@@ -162,10 +162,11 @@ impl EngineQueue {
         self.push_locked(state, EngineJob::Stop);
     }
 
-    /// Takes the next job. Returns `None` if none arrives within `patience`.
-    pub(crate) fn pop_with_timeout(&self, patience: Duration) -> Option<EngineJob> {
+    /// Takes the next job. Returns `None` if none arrives within `time_limit`.
+    pub(crate) fn pop_with_timeout(&self, time_limit: Duration) -> Option<EngineJob> {
         let state = self.lock_state();
-        let waited = self.added.wait_timeout_while(state, patience, |state| state.jobs.is_empty());
+        let waited =
+            self.added.wait_timeout_while(state, time_limit, |state| state.jobs.is_empty());
         let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
         let job = state.jobs.pop_front()?;
         match &job {
@@ -194,7 +195,7 @@ const DEDUP_WINDOW_JOBS: usize = 64;
 
 fn notice_bytes(input: &Input) -> usize {
     match input {
-        Input::Told { notice, .. } => notice.len().max(1),
+        Input::Notice { notice, .. } => notice.len().max(1),
         _ => 0,
     }
 }
@@ -211,14 +212,14 @@ mod tests {
     fn only_notices_are_dropped() {
         let queue = EngineQueue::default();
         let peer = SecretKey::from_seed(&[1; 32]).public();
-        let notice = || Input::Told { peer, notice: vec![0; JOBS_NOTICES_BYTES_MAX / 4] };
+        let notice = || Input::Notice { peer, notice: vec![0; JOBS_NOTICES_BYTES_MAX / 4] };
         for _ in 0..8 {
             queue.push_input(notice());
             queue.push_input(Input::Left { peer });
         }
         let waiting: Vec<EngineJob> = std::iter::from_fn(|| queue.pop_with_timeout(NOW)).collect();
         let notices =
-            waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Told { .. })));
+            waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Notice { .. })));
         let unheard =
             waiting.iter().filter(|job| matches!(job, EngineJob::Input(Input::Unheard { .. })));
         // The peer whose notices were dropped is asked once.

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use djdns_base::time::Tick;
 use djdns_sync::{
-    AskFailed, AskId, Input, Moment, ResponseProgress, transfer_timeout::TransferTimeout,
+    AskFailed, Input, Moment, RequestId, ResponseProgress, transfer_timeout::TransferTimeout,
 };
 
 use super::{ScenarioWorld, ScheduledEvent};
@@ -22,7 +22,7 @@ pub(crate) struct SlowLinks {
     /// The bytes a second of a node's line, in each direction. Other nodes have no limit.
     pub rates: BTreeMap<usize, u64>,
     /// By the asking node and its request.
-    transfers: BTreeMap<(usize, AskId), SlowLinkTransfer>,
+    transfers: BTreeMap<(usize, RequestId), SlowLinkTransfer>,
     is_step_scheduled: bool,
 }
 
@@ -49,12 +49,12 @@ impl SlowLinks {
     }
 
     /// Whether this request travels on a slow line.
-    pub(crate) fn carries_request(&self, asker: usize, ask: AskId) -> bool {
+    pub(crate) fn carries_request(&self, asker: usize, ask: RequestId) -> bool {
         self.transfers.contains_key(&(asker, ask))
     }
 
     /// Begins the response to a request on a slow line.
-    pub(crate) fn begin_response(&mut self, asker: usize, ask: AskId, bytes: Vec<u8>) {
+    pub(crate) fn begin_response(&mut self, asker: usize, ask: RequestId, bytes: Vec<u8>) {
         if let Some(transfer) = self.transfers.get_mut(&(asker, ask)) {
             transfer.message =
                 Some(InFlightMessage { from: transfer.server, to: asker, bytes, arrived: 0 });
@@ -98,14 +98,14 @@ impl ScenarioWorld<'_> {
     /// Sends a request on a slow line.
     pub(super) fn begin_transfer(
         &mut self,
-        (asker, ask): (usize, AskId),
+        (asker, ask): (usize, RequestId),
         server: usize,
         request: Vec<u8>,
         answer_bytes_max: usize,
-        patience: Duration,
+        time_limit: Duration,
     ) {
         let now = Tick(self.now());
-        let timeout = TransferTimeout::new(patience, request.len() + answer_bytes_max, now);
+        let timeout = TransferTimeout::new(time_limit, request.len() + answer_bytes_max, now);
         let message = InFlightMessage { from: asker, to: server, bytes: request, arrived: 0 };
         let message = (!self.is_message_lost(asker, server)).then_some(message);
 
@@ -140,7 +140,7 @@ impl ScenarioWorld<'_> {
             transfer.timeout.on_traffic(ways.iter().filter_map(|way| carried.get(way)).sum(), now);
         }
 
-        let asks: Vec<(usize, AskId)> = self.lines.transfers.keys().copied().collect();
+        let asks: Vec<(usize, RequestId)> = self.lines.transfers.keys().copied().collect();
         for (asker, ask) in asks {
             self.advance_transfer(asker, ask);
         }
@@ -149,7 +149,7 @@ impl ScenarioWorld<'_> {
         self.schedule_link_step();
     }
 
-    fn advance_transfer(&mut self, asker: usize, ask: AskId) {
+    fn advance_transfer(&mut self, asker: usize, ask: RequestId) {
         let now = Tick(self.now());
         let Some(transfer) = self.lines.transfers.get_mut(&(asker, ask)) else { return };
 
@@ -182,7 +182,7 @@ impl ScenarioWorld<'_> {
         }
     }
 
-    fn deliver_message(&mut self, asker: usize, ask: AskId, message: InFlightMessage) {
+    fn deliver_message(&mut self, asker: usize, ask: RequestId, message: InFlightMessage) {
         if message.to == asker {
             self.lines.transfers.remove(&(asker, ask));
             return self.send(asker, Input::Answered { ask, answer: Ok(message.bytes) });
@@ -195,9 +195,9 @@ impl ScenarioWorld<'_> {
         self.schedule_event(wait, ScheduledEvent::Request { from: asker, life, to, ask, request });
     }
 
-    fn fail_transfer(&mut self, asker: usize, ask: AskId, failure: AskFailed) {
+    fn fail_transfer(&mut self, asker: usize, ask: RequestId, failure: AskFailed) {
         self.lines.transfers.remove(&(asker, ask));
-        self.lies.remove(&(asker, ask));
+        self.false_responses.remove(&(asker, ask));
         self.deliver_input(asker, Input::Answered { ask, answer: Err(failure) });
     }
 }

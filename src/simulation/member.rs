@@ -26,7 +26,7 @@ use djdns_store::{
     Notice,
     fake::{Bytes, FakeDisk, Names, Survival},
 };
-use djdns_sync::{AskId, Book, Replica, SyncEngine};
+use djdns_sync::{Book, Replica, RequestId, SyncEngine};
 
 use self::{late::LateMessages, watch::VoteRuleChecker};
 use super::{byzantine::ByzantineBehaviour, people::SIMULATION_START_TIME};
@@ -69,7 +69,7 @@ pub(crate) struct SimulatedNode {
     pub late: LateMessages,
     pub watch: RefCell<VoteRuleChecker>,
     /// The peer of each unanswered request about the rounds.
-    asked_for_rounds: BTreeMap<AskId, PublicKey>,
+    asked_for_rounds: BTreeMap<RequestId, PublicKey>,
     /// Changed pages that were not processed yet.
     changed: Arc<Mutex<BTreeSet<Id>>>,
     clock: SkewedClock,

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use djdns_base::key::PublicKey;
-use djdns_sync::{AskId, Event, Input, Output};
+use djdns_sync::{Event, Input, Output, RequestId};
 
 use super::{CONNECT_TIMEOUT_MS, ScenarioWorld, ScheduledEvent, member::SimulatedNode};
 
@@ -44,7 +44,7 @@ impl Connectivity {
 impl ScenarioWorld<'_> {
     pub(super) fn execute_output(&mut self, n: usize, output: Output) {
         match output {
-            Output::Tell { peer, notice } => {
+            Output::SendNotice { peer, notice } => {
                 let Some(&to) = self.keys.get(&peer) else { return };
                 let count = if self.members[n].deception.duplicates_notices() { 2 } else { 1 };
                 if self.members[n].deception.withholds_notice(&notice, &peer) {
@@ -56,23 +56,29 @@ impl ScenarioWorld<'_> {
                     }
                     let peer = self.members[n].key;
                     let notice = notice.clone();
-                    self.send_in_order(n, to, Input::Told { peer, notice });
+                    self.send_in_order(n, to, Input::Notice { peer, notice });
                 }
             }
-            Output::Ask { ask, peer, request, answer_bytes_max, patience } => {
+            Output::SendRequest { ask, peer, request, answer_bytes_max, time_limit } => {
                 let Some(&to) = self.keys.get(&peer) else { return };
                 if self.lines.is_slow(n, to) {
                     self.messages += 1;
-                    return self.begin_transfer((n, ask), to, request, answer_bytes_max, patience);
+                    return self.begin_transfer(
+                        (n, ask),
+                        to,
+                        request,
+                        answer_bytes_max,
+                        time_limit,
+                    );
                 }
 
                 let life = self.members[n].life;
-                let patience = patience.as_millis() as u64;
+                let time_limit = time_limit.as_millis() as u64;
                 self.asked.insert((n, ask));
                 let wait = self.random_latency();
                 self.messages += 1;
                 let request = ScheduledEvent::Request { from: n, life, to, ask, request };
-                self.schedule_event(patience, ScheduledEvent::Late { to: n, life, ask });
+                self.schedule_event(time_limit, ScheduledEvent::Late { to: n, life, ask });
                 if !self.is_message_lost(n, to) {
                     self.schedule_event(wait, request);
                 }
@@ -99,7 +105,7 @@ impl ScenarioWorld<'_> {
             Output::Event(Event::Lied { peer, what }) => {
                 let Some(&liar) = self.keys.get(&peer) else { return };
                 if self.members[n].is_honest {
-                    self.lied.insert((n, liar));
+                    self.liars_found.insert((n, liar));
                     if self.members[liar].is_honest {
                         let name = &self.members[n].name;
                         let liar = &self.members[liar].name;
@@ -118,7 +124,7 @@ impl ScenarioWorld<'_> {
         from: usize,
         life: u32,
         to: usize,
-        ask: AskId,
+        ask: RequestId,
         request: &[u8],
     ) {
         let is_connected = self.members[to].connected.contains(&self.members[from].key);
@@ -142,7 +148,7 @@ impl ScenarioWorld<'_> {
             return;
         }
         if is_false {
-            self.lies.insert((from, ask), to);
+            self.false_responses.insert((from, ask), to);
         }
 
         if is_slow {
@@ -154,11 +160,11 @@ impl ScenarioWorld<'_> {
     }
 
     /// Records that a provably false answer has arrived. An honest receiver has to detect the liar.
-    pub(super) fn record_provable_lie(&mut self, n: usize, ask: AskId) {
-        let Some(liar) = self.lies.remove(&(n, ask)) else { return };
+    pub(super) fn record_provable_lie(&mut self, n: usize, ask: RequestId) {
+        let Some(liar) = self.false_responses.remove(&(n, ask)) else { return };
         let is_there = self.members[n].connected.contains(&self.members[liar].key);
         if is_there && self.members[n].is_honest {
-            self.deceived.insert((n, liar));
+            self.liars_heard.insert((n, liar));
         }
     }
 

@@ -3,7 +3,7 @@
 use djdns_base::id::Id;
 
 use super::{
-    AskId, Replica,
+    Replica, RequestId,
     engine::SyncEngine,
     light_copy::CopyPolicy,
     message::Request,
@@ -36,7 +36,7 @@ impl SyncEngine {
     /// The request for the whole page, if the driver may send it in place of a request for the genesis (N16).
     ///
     /// The ladder in its response passes through the known seal, if there is one (T9).
-    pub fn small_page_request(&self, ask: AskId, replica: &dyn Replica) -> Option<Vec<u8>> {
+    pub fn small_page_request(&self, ask: RequestId, replica: &dyn Replica) -> Option<Vec<u8>> {
         let Request::Genesis(id) = self.open_request(ask)? else { return None };
         let page = &self.pages.get(id).filter(|_| self.accepts_small_page(id, replica))?.context;
 
@@ -57,7 +57,7 @@ impl SyncEngine {
     }
 
     /// Takes the response to [`SyncEngine::small_page_request`]. The next input continues the sync.
-    pub fn on_small_page(&mut self, ask: AskId, response: &[u8], replica: &dyn Replica) {
+    pub fn on_small_page(&mut self, ask: RequestId, response: &[u8], replica: &dyn Replica) {
         let Some(asked) = self.manager.remove_request(ask) else { return };
         let Request::Genesis(id) = asked.request else { return };
         tracing::debug!(peer = %asked.peer, page = %id.short(), bytes = response.len(), "received a page in one response");

@@ -191,7 +191,7 @@ impl SyncEngine {
                 self.on_peer_disconnected(&peer);
                 self.manager.peers_without_masks.remove(&peer);
             }
-            Input::Told { peer, notice } => self.receive_notice(&peer, &notice, replica),
+            Input::Notice { peer, notice } => self.receive_notice(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.send_standings_soon(&peer),
             Input::Unheard { peer } => self.request_standings(&peer),
             Input::Answered { ask, answer } => self.on_response(ask, answer, replica),

@@ -142,7 +142,7 @@ impl Moment {
 }
 
 /// Identifies a request that is under way.
-pub type AskId = u64;
+pub type RequestId = u64;
 
 /// An event for the [`SyncEngine`].
 #[derive(Clone, Debug)]
@@ -152,13 +152,13 @@ pub enum Input {
     /// A peer has disconnected. Its requests have failed.
     Left { peer: PublicKey },
     /// A notice has arrived.
-    Told { peer: PublicKey, notice: Vec<u8> },
+    Notice { peer: PublicKey, notice: Vec<u8> },
     /// A notice to this peer was dropped, because its queue was full. The standings of this node are sent again later.
     Untold { peer: PublicKey },
     /// Notices of this peer were dropped, because there were too many. The peer is asked for its standings.
     Unheard { peer: PublicKey },
-    /// The result of an [`Output::Ask`]. Each one gets a result, unless its peer disconnects.
-    Answered { ask: AskId, answer: Result<Vec<u8>, AskFailed> },
+    /// The result of an [`Output::SendRequest`]. Each one gets a result, unless its peer disconnects.
+    Answered { ask: RequestId, answer: Result<Vec<u8>, AskFailed> },
     /// A peer has violated the connection protocol.
     Misbehaved { peer: PublicKey, what: String },
     /// A local statement or seal has changed a page, or a page was added or removed. Peers have to be notified.
@@ -243,15 +243,15 @@ pub enum How {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Send a notice. It may be dropped if the queue is full.
-    Tell { peer: PublicKey, notice: Vec<u8> },
+    SendNotice { peer: PublicKey, notice: Vec<u8> },
     /// Send a request. The result comes back as [`Input::Answered`].
-    Ask {
-        ask: AskId,
+    SendRequest {
+        ask: RequestId,
         peer: PublicKey,
         request: Vec<u8>,
         answer_bytes_max: usize,
         /// The longest time in which nothing may arrive.
-        patience: Duration,
+        time_limit: Duration,
     },
     /// Connect to one of these addresses, best first. With a key, accept only the node with that key.
     Connect { addresses: Vec<SocketAddr>, key: Option<PublicKey> },

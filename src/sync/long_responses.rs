@@ -15,7 +15,7 @@ use std::time::Duration;
 use djdns_base::{id::Id, key::PublicKey, time::Tick};
 
 use super::{
-    AskId,
+    RequestId,
     context::PageContext,
     message::Request,
     peer_manager::{OpenRequest, PeerManager},
@@ -38,7 +38,7 @@ const AWAITED_TIME_MIN: Duration = Duration::from_secs(300);
 
 /// Judges a response of which more has arrived. Returns false if it is to be cancelled.
 pub(super) fn should_continue_response(
-    ask: AskId,
+    ask: RequestId,
     page: &mut PageContext,
     manager: &PeerManager,
 ) -> bool {
@@ -199,7 +199,7 @@ mod tests {
         }
 
         /// Asks a peer for the statements with these numbers.
-        fn ask(&mut self, peer: u8, numbers: std::ops::Range<u32>) -> AskId {
+        fn ask(&mut self, peer: u8, numbers: std::ops::Range<u32>) -> RequestId {
             let mut ids: Vec<Id> = numbers.map(|at| Id::hash(&[&at.to_be_bytes()])).collect();
             ids.sort_unstable();
             let request = Request::Statements(StatementsRequest { page: Id::ZERO, ids });
@@ -207,7 +207,7 @@ mod tests {
         }
 
         /// Reports the progress of a response. Returns whether it continues.
-        fn report(&mut self, second: u64, ask: AskId, received: u64, announced: u64) -> bool {
+        fn report(&mut self, second: u64, ask: RequestId, received: u64, announced: u64) -> bool {
             self.manager.now.ticks = second * 1000;
             let progress =
                 ResponseProgress { received_bytes: received, announced_bytes: announced };

@@ -78,8 +78,8 @@ pub(crate) struct PageLookup {
     ask_at: Tick,
     rounds: u32,
     /// No download begins before this, in ticks, because the last ones could not be stored.
-    rests_until: Tick,
-    rests: u32,
+    paused_until: Tick,
+    failed_stores: u32,
 }
 
 impl PageLookup {
@@ -91,8 +91,8 @@ impl PageLookup {
             until,
             ask_at: Tick::START,
             rounds: 0,
-            rests_until: Tick::START,
-            rests: 0,
+            paused_until: Tick::START,
+            failed_stores: 0,
         }
     }
 
@@ -101,8 +101,8 @@ impl PageLookup {
 
         // A person wants it now, whether there was space for it or not.
         if terms.is_chosen_by_user() && terms.is_queried == self.terms.is_queried {
-            self.rests_until = Tick::START;
-            self.rests = 0;
+            self.paused_until = Tick::START;
+            self.failed_stores = 0;
         }
         self.terms = terms;
     }
@@ -136,16 +136,16 @@ impl PageLookup {
 
     /// Until when no download may begin; none: one may begin now.
     pub(crate) fn download_paused_until(&self, now: Tick) -> Option<Tick> {
-        Some(self.rests_until).filter(|until| *until > now)
+        Some(self.paused_until).filter(|until| *until > now)
     }
 
     /// Puts off the next download, for longer each time, because there was no space for the last one. Returns
     /// the end of the pause.
     pub(crate) fn pause_downloads(&mut self, manager: &mut PeerManager) -> Tick {
-        let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).nth_delay(self.rests);
-        self.rests += 1;
-        self.rests_until = manager.jittered_deadline(span);
-        self.rests_until
+        let span = Backoff::new(ROOM_WAIT, ROOM_WAIT_MAX).nth_delay(self.failed_stores);
+        self.failed_stores += 1;
+        self.paused_until = manager.jittered_deadline(span);
+        self.paused_until
     }
 
     /// Why a page with this genesis is not taken from any peer (P6).

@@ -26,7 +26,7 @@ use rand_xoshiro::{
 };
 
 use super::{
-    AskFailed, AskId, Event, Moment, Output,
+    AskFailed, Event, Moment, Output, RequestId,
     audience::Audience,
     book::Book,
     dialling::PeerLinkState,
@@ -149,9 +149,9 @@ pub(crate) struct PeerManager {
     /// The number of masked messages so far.
     nonces: u64,
     chance: SplitMix64,
-    asks: BTreeMap<AskId, OpenRequest>,
-    deadlines: BTreeSet<(Tick, AskId)>,
-    next_ask: AskId,
+    asks: BTreeMap<RequestId, OpenRequest>,
+    deadlines: BTreeSet<(Tick, RequestId)>,
+    next_ask: RequestId,
     /// The credit of peers that broke a rule, for when they reconnect.
     records: BTreeMap<PublicKey, RememberedCredit>,
     outputs: Vec<Output>,
@@ -305,7 +305,7 @@ impl PeerManager {
             if found.sent_notice_bytes.has(notice.len() as u64, self.now.tick()) {
                 found.sent_notice_bytes.spend(notice.len() as u64);
             }
-            self.push_output(Output::Tell { peer: *peer, notice });
+            self.push_output(Output::SendNotice { peer: *peer, notice });
         }
     }
 
@@ -334,7 +334,7 @@ impl PeerManager {
         peer: &PublicKey,
         request: Request,
         answer_bytes_max: usize,
-    ) -> Option<AskId> {
+    ) -> Option<RequestId> {
         let bytes = request.encode();
         self.send_encoded_request(peer, request, RequestEncoding::Plain, bytes, answer_bytes_max)
     }
@@ -347,7 +347,7 @@ impl PeerManager {
         form: RequestEncoding,
         bytes: Vec<u8>,
         answer_bytes_max: usize,
-    ) -> Option<AskId> {
+    ) -> Option<RequestId> {
         let (request, bytes) = self.screen_request(peer, request, bytes)?;
         let found = self.peers.get_mut(peer)?;
         if !found.has_capacity() {
@@ -360,9 +360,9 @@ impl PeerManager {
         let late_at = at + found.late_response_threshold();
         let ask = self.next_ask;
         self.next_ask += 1;
-        let patience = idle_timeout(answer_bytes_max);
+        let time_limit = idle_timeout(answer_bytes_max);
         // The driver enforces the timeout. This is a second line of defence.
-        let deadline = self.now.tick() + (patience + ASK_GRACE);
+        let deadline = self.now.tick() + (time_limit + ASK_GRACE);
         self.deadlines.insert((deadline, ask));
         let peer = *peer;
         let asked = OpenRequest {
@@ -371,24 +371,30 @@ impl PeerManager {
             form,
             bytes_max: answer_bytes_max,
             counted: 0,
-            meter: ResponseMeter::new(patience, answer_bytes_max, at),
+            meter: ResponseMeter::new(time_limit, answer_bytes_max, at),
             is_cancelled: false,
             at,
             late_at,
             deadline,
         };
         self.asks.insert(ask, asked);
-        self.push_output(Output::Ask { ask, peer, request: bytes, answer_bytes_max, patience });
+        self.push_output(Output::SendRequest {
+            ask,
+            peer,
+            request: bytes,
+            answer_bytes_max,
+            time_limit,
+        });
         Some(ask)
     }
 
     /// Records the expected bytes that the rate limit has counted for a request.
-    pub(crate) fn record_expected_bytes(&mut self, ask: AskId, bytes: u64) {
+    pub(crate) fn record_expected_bytes(&mut self, ask: RequestId, bytes: u64) {
         self.asks.get_mut(&ask).into_iter().for_each(|asked| asked.counted = bytes);
     }
 
     /// Records how much of a response has arrived. The report also shows that the driver still watches the request.
-    pub(crate) fn on_progress(&mut self, ask: AskId, progress: ResponseProgress) {
+    pub(crate) fn on_progress(&mut self, ask: RequestId, progress: ResponseProgress) {
         let Some(asked) = self.asks.get_mut(&ask) else { return };
         let now = self.now.tick();
         let new_bytes = progress.received_bytes.saturating_sub(asked.meter.received_bytes());
@@ -405,14 +411,14 @@ impl PeerManager {
     }
 
     /// Marks a request that the driver is told to end.
-    pub(crate) fn cancel_request(&mut self, ask: AskId) {
+    pub(crate) fn cancel_request(&mut self, ask: RequestId) {
         if let Some(asked) = self.asks.get_mut(&ask) {
             asked.is_cancelled = true;
         }
     }
 
     /// A request that is under way.
-    pub(crate) fn open_request(&self, ask: AskId) -> Option<&OpenRequest> {
+    pub(crate) fn open_request(&self, ask: RequestId) -> Option<&OpenRequest> {
         self.asks.get(&ask)
     }
 
@@ -420,7 +426,7 @@ impl PeerManager {
     pub(crate) fn open_requests_for_page(
         &self,
         page: &Id,
-    ) -> impl Iterator<Item = (AskId, &OpenRequest)> {
+    ) -> impl Iterator<Item = (RequestId, &OpenRequest)> {
         let page = Some(*page);
         let asks = self.asks.iter().map(|(ask, asked)| (*ask, asked));
         asks.filter(move |(_, asked)| asked.request.page() == page)
@@ -432,7 +438,7 @@ impl PeerManager {
     }
 
     /// Removes a request that has ended.
-    pub(crate) fn remove_request(&mut self, ask: AskId) -> Option<OpenRequest> {
+    pub(crate) fn remove_request(&mut self, ask: RequestId) -> Option<OpenRequest> {
         let asked = self.asks.remove(&ask)?;
         self.deadlines.remove(&(asked.deadline, ask));
         if let Some(peer) = self.peers.get_mut(&asked.peer) {
@@ -491,7 +497,7 @@ impl PeerManager {
     }
 
     /// Requests whose timeout the driver has not reported.
-    pub(crate) fn overdue_requests(&mut self) -> Vec<AskId> {
+    pub(crate) fn overdue_requests(&mut self) -> Vec<RequestId> {
         let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.now.tick());
         due.map(|(_, ask)| *ask).collect()
     }
@@ -573,7 +579,7 @@ impl PeerManager {
             return;
         }
         self.audience.remove_peer(key);
-        let asks: Vec<AskId> =
+        let asks: Vec<RequestId> =
             self.asks.iter().filter(|(_, asked)| asked.peer == *key).map(|(ask, _)| *ask).collect();
         let orphaned: Vec<OpenRequest> =
             asks.into_iter().filter_map(|ask| self.remove_request(ask)).collect();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use djdns_base::time::{Tick, to_millis};
 
-use super::{AskId, transfer_timeout::TransferTimeout};
+use super::{RequestId, transfer_timeout::TransferTimeout};
 
 /// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
 const LONG_RESPONSE_THRESHOLD: Duration = Duration::from_secs(3);
@@ -33,7 +33,7 @@ pub(super) struct ResponseMeter {
 /// Why a peer gets no requests for a page: they may repeat a response that is arriving.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ResponseWait {
-    pub ask: AskId,
+    pub ask: RequestId,
     /// The bytes a second of the peer's cancelled response. `None`: the peer sends the awaited response itself.
     pub cancelled_rate: Option<u64>,
     /// When the wait ends at the latest.
@@ -41,8 +41,8 @@ pub(super) struct ResponseWait {
 }
 
 impl ResponseMeter {
-    pub(crate) fn new(patience: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
-        let timeout = TransferTimeout::new(patience + REQUEST_SEND_ALLOWANCE, bytes_max, now);
+    pub(crate) fn new(time_limit: Duration, bytes_max: usize, now: Tick) -> ResponseMeter {
+        let timeout = TransferTimeout::new(time_limit + REQUEST_SEND_ALLOWANCE, bytes_max, now);
         ResponseMeter {
             progress: ResponseProgress::default(),
             began_at: now,

@@ -24,13 +24,13 @@ pub struct TransferTimeout {
 }
 
 impl TransferTimeout {
-    /// Begins a transfer of at most `bytes_max`, which times out after `patience` unless there is traffic.
-    pub fn new(patience: Duration, bytes_max: usize, now: Tick) -> TransferTimeout {
-        let deadline = now + patience;
+    /// Begins a transfer of at most `bytes_max`, which times out after `time_limit` unless there is traffic.
+    pub fn new(time_limit: Duration, bytes_max: usize, now: Tick) -> TransferTimeout {
+        let deadline = now + time_limit;
         let shared_bytes = (bytes_max as u64).saturating_mul(ASKS_PER_PEER_MAX as u64);
         let latest = deadline + time_at_minimum_rate(shared_bytes);
 
-        TransferTimeout { pause_max: patience.saturating_mul(PAUSE_FACTOR_MAX), deadline, latest }
+        TransferTimeout { pause_max: time_limit.saturating_mul(PAUSE_FACTOR_MAX), deadline, latest }
     }
 
     /// Counts the bytes that the connection has carried since the last call.

@@ -166,8 +166,8 @@ impl Resolver {
         let socket = self.client().await;
         socket.send(&query(name, 7)).await.unwrap();
         let mut buffer = [0; 2048];
-        let patience = FORWARD_DEADLINE + Duration::from_millis(200);
-        let len = timeout(patience, socket.recv(&mut buffer)).await.expect("in time").unwrap();
+        let time_limit = FORWARD_DEADLINE + Duration::from_millis(200);
+        let len = timeout(time_limit, socket.recv(&mut buffer)).await.expect("in time").unwrap();
         let message = Message::from_vec(&buffer[..len]).unwrap();
         assert_eq!(message.metadata.id, 7);
         assert!(message.metadata.recursion_available);

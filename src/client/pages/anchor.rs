@@ -241,8 +241,8 @@ impl NewAnchor<'_> {
         trusted: &mut TrustedPage,
         is_shared: bool,
     ) -> Result<()> {
-        let patience = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
-        let gives_up_at = clock::monotonic_now() + patience;
+        let time_limit = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
+        let gives_up_at = clock::monotonic_now() + time_limit;
         let is_expected = |client: &mut Client, state| {
             let is_searching = dht_entry::permit_dht(client, Some(self.page), is_shared);
             state == FetchState::Fetching || (state == FetchState::Wanted && is_searching)

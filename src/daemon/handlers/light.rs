@@ -194,7 +194,8 @@ fn report_light_copy(api: Api<'_>, copy: &LightCopy) -> LightCopyReport {
             .filter(|progress| progress.is_snapshot)
             .map(|progress| progress.fetched_thousandths),
     };
-    let following = FollowReport::new(Some(copy.name.clone()), id, node.wishes.of(&id), false);
+    let following =
+        FollowReport::new(Some(copy.name.clone()), id, node.follow_policies.for_page(&id), false);
     LightCopyReport { summary, light, following }
 }
 

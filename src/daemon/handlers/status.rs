@@ -153,7 +153,7 @@ impl Api<'_> {
             following: FollowReport::new(
                 Some(page.name().clone()),
                 id,
-                node.wishes.of(&id),
+                node.follow_policies.for_page(&id),
                 node.is_announced(&id),
             ),
             own_power: seats.own,

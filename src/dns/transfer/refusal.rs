@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 pub use super::secondary::Refusal;
 use super::tsig::{Fault, Key, TsigMessage};
-use crate::limits::{REFUSAL_SAID_EVERY, REFUSALS_SAID_MAX, TRANSFERS_MAX};
+use crate::limits::{REFUSAL_LOG_INTERVAL, REFUSALS_LOGGED_MAX, TRANSFERS_MAX};
 use std::fmt;
 
 impl Refusal {
@@ -42,21 +42,21 @@ impl Refusal {
 
     /// The refusal of a request without a signature, which names the expected key.
     pub fn unsigned(key: &Key) -> Refusal {
-        Refusal::Unsigned { key: key.called(), algorithm: key.algorithm().to_string() }
+        Refusal::Unsigned { key: key.display_name(), algorithm: key.algorithm().to_string() }
     }
 
     /// The refusal that matches a TSIG error.
     pub fn of(fault: Fault, signed: &TsigMessage, key: &Key, now: u64) -> Refusal {
-        let called = key.called();
+        let key_name = key.display_name();
         match fault {
             Fault::Form => Refusal::Malformed,
-            Fault::BadSignature => Refusal::OtherSecret(called),
+            Fault::BadSignature => Refusal::OtherSecret(key_name),
             Fault::BadKey if signed.names(key) => Refusal::OtherAlgorithm {
                 came: signed.algorithm(),
-                key: called,
+                key: key_name,
                 algorithm: key.algorithm().to_string(),
             },
-            Fault::BadKey => Refusal::UnknownKey { came: signed.key(), key: called },
+            Fault::BadKey => Refusal::UnknownKey { came: signed.key(), key: key_name },
             Fault::BadTime => Refusal::OtherTime(signed.ahead(now)),
             Fault::BadTruncation => Refusal::Shortened,
         }
@@ -69,7 +69,7 @@ pub struct RecentRefusals(Vec<(IpAddr, usize, u64)>);
 
 impl RecentRefusals {
     /// Whether a refusal should be logged. It should not if the same address had the same reason within
-    /// [`REFUSAL_SAID_EVERY`], for any page, or if [`REFUSALS_SAID_MAX`] others were logged in that time.
+    /// [`REFUSAL_LOG_INTERVAL`], for any page, or if [`REFUSALS_LOGGED_MAX`] others were logged in that time.
     pub fn is_due(&mut self, from: IpAddr, refusal: &Refusal, now: u64) -> bool {
         self.should_log_reason(from, refusal.index(), now)
     }
@@ -77,9 +77,9 @@ impl RecentRefusals {
     /// Does the same for a reason that the caller has numbered.
     pub fn should_log_reason(&mut self, from: IpAddr, reason: usize, now: u64) -> bool {
         // A clock that was set back must not suppress messages for longer.
-        self.0.retain(|(.., at)| now.abs_diff(*at) < REFUSAL_SAID_EVERY.as_secs());
+        self.0.retain(|(.., at)| now.abs_diff(*at) < REFUSAL_LOG_INTERVAL.as_secs());
         let is_it = |logged: &(IpAddr, usize, u64)| (logged.0, logged.1) == (from, reason);
-        if self.0.len() >= REFUSALS_SAID_MAX || self.0.iter().any(is_it) {
+        if self.0.len() >= REFUSALS_LOGGED_MAX || self.0.iter().any(is_it) {
             return false;
         }
         self.0.push((from, reason, now));
@@ -138,7 +138,7 @@ mod tests {
     fn repeated_refusals_are_logged_once_a_minute() {
         let mut recent = RecentRefusals::default();
         let address = |n: u32| IpAddr::from((0x7f00_0001 + n).to_be_bytes());
-        let every = REFUSAL_SAID_EVERY.as_secs();
+        let every = REFUSAL_LOG_INTERVAL.as_secs();
         let mut check = |n: u32, refusal: &Refusal, now: u64, expect: bool| {
             assert_eq!(recent.is_due(address(n), refusal, now), expect, "{n} {refusal} {now}");
         };
@@ -150,11 +150,11 @@ mod tests {
         check(0, &Refusal::NoPage, 1000 + every, true);
         // The clock was set back.
         check(0, &Refusal::NoPage, 10, true);
-        for n in 1..REFUSALS_SAID_MAX as u32 {
+        for n in 1..REFUSALS_LOGGED_MAX as u32 {
             check(n, &Refusal::Busy, 10, true);
         }
         check(1000, &Refusal::Busy, 10, false);
         check(1000, &Refusal::Busy, 10 + every, true);
-        assert!(recent.0.len() <= REFUSALS_SAID_MAX);
+        assert!(recent.0.len() <= REFUSALS_LOGGED_MAX);
     }
 }

@@ -355,7 +355,7 @@ impl SecondaryTracker {
                 SecondaryFault::Unsigned {
                     rcode: rcode.0,
                     error,
-                    key: key.called(),
+                    key: key.display_name(),
                     algorithm: key.algorithm().to_string(),
                 }
             }

@@ -112,7 +112,7 @@ impl Key {
     }
 
     /// The name without the final dot, as in configuration files.
-    pub fn called(&self) -> String {
+    pub fn display_name(&self) -> String {
         format_key_name(&self.name)
     }
 

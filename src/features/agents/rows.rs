@@ -303,8 +303,8 @@ impl RequestedTask {
         match last.state {
             Some(state) if state.is_final() => true,
             None => {
-                let patience = if is_away { TASK_AWAY_PATIENCE } else { TASK_ACCEPT_PATIENCE };
-                others && now >= since + patience
+                let time_limit = if is_away { TASK_AWAY_PATIENCE } else { TASK_ACCEPT_PATIENCE };
+                others && now >= since + time_limit
             }
             // Half of the time that was left.
             Some(_) => others && now >= since + Timestamp(self.deadline).since(since) / 2,

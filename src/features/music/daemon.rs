@@ -93,7 +93,7 @@ impl Source for NodeContentSource {
                 }
             }
             let peers = self.daemon.peers().ok_or("peers are off")?;
-            let patience = match self.arriving.get() {
+            let time_limit = match self.arriving.get() {
                 Some(_) => CONTENT_SOURCE_PATIENCE,
                 None if is_audio(&self.track.media_type) => SONG_FETCH_TIMEOUT,
                 // A browser has six connections, and absent covers must not occupy them.
@@ -101,7 +101,7 @@ impl Source for NodeContentSource {
             };
             let download =
                 self.arriving.get_or_init(|| peers.start_or_join_download(&self.track, Pin::None));
-            download.read(at, most, patience).await
+            download.read(at, most, time_limit).await
         })
     }
 }

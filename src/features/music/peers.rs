@@ -233,13 +233,13 @@ impl PeersContext {
         has_fetched
     }
 
-    /// The claims of the peers that respond within `patience`.
+    /// The claims of the peers that respond within `time_limit`.
     async fn collect_copy_claims(
         self: &Arc<Self>,
         peers: Vec<PublicKey>,
         page: Id,
         roots: &[Id],
-        patience: Duration,
+        time_limit: Duration,
     ) -> Vec<ReplicaHolder> {
         let roots: Arc<[Id]> = roots.into();
         let shared = self.clone();
@@ -248,7 +248,7 @@ impl PeersContext {
             let roots = roots.clone();
             shared.runtime.spawn(async move {
                 let asked = asker.request_copy_claims(peer, page, &roots);
-                timeout(patience, asked).await.ok().flatten()
+                timeout(time_limit, asked).await.ok().flatten()
             })
         };
 

@@ -235,13 +235,13 @@ pub(crate) fn add_site_diffs(
     diffs.into_iter().zip(compared).for_each(|(diff, site)| diff.site = Some(site));
 }
 
-/// The change of each site. Waits up to `patience` for missing indexes.
+/// The change of each site. Waits up to `time_limit` for missing indexes.
 fn compute_site_changes(
     api: Api<'_>,
     proposed: &[ProposedSiteVersions],
-    patience: Duration,
+    time_limit: Duration,
 ) -> Vec<SiteChange> {
-    let mut compared = compare_files(api, proposed, patience).into_iter();
+    let mut compared = compare_files(api, proposed, time_limit).into_iter();
     let unknown =
         if api.daemon.is_some() { FileChanges::TooManySites } else { FileChanges::NoDaemon };
     let change = |site: &ProposedSiteVersions| {
@@ -263,7 +263,7 @@ fn compute_site_changes(
 fn compare_files(
     api: Api<'_>,
     proposed: &[ProposedSiteVersions],
-    patience: Duration,
+    time_limit: Duration,
 ) -> Vec<(FileChanges, SiteExternalHosts)> {
     let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?, site.is_open)));
     let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
@@ -274,9 +274,9 @@ fn compare_files(
         let mut opening = Vec::new();
         for (before, after, is_open) in pairs {
             let before = OptionFuture::from(
-                before.map(|before| open_with_timeout(&sites, before, patience)),
+                before.map(|before| open_with_timeout(&sites, before, time_limit)),
             );
-            opening.push(join(before, open_and_scan_hosts(&sites, after, is_open, patience)));
+            opening.push(join(before, open_and_scan_hosts(&sites, after, is_open, time_limit)));
         }
         let _ = sender.send(join_all(opening).await);
     });
@@ -301,17 +301,17 @@ fn timeout_result() -> OpenSiteResult {
 async fn open_with_timeout(
     sites: &SiteManager,
     record: SiteRecord,
-    patience: Duration,
+    time_limit: Duration,
 ) -> OpenSiteResult {
-    timeout(patience, sites.open_version(&record)).await.unwrap_or_else(|_| timeout_result())
+    timeout(time_limit, sites.open_version(&record)).await.unwrap_or_else(|_| timeout_result())
 }
 
-/// Both steps together wait up to `patience`.
+/// Both steps together wait up to `time_limit`.
 async fn open_and_scan_hosts(
     sites: &SiteManager,
     record: SiteRecord,
     is_open: bool,
-    patience: Duration,
+    time_limit: Duration,
 ) -> (OpenSiteResult, SiteExternalHosts) {
     let mut opened = timeout_result();
     let mut hosts = SiteExternalHosts::NotSearched;
@@ -324,7 +324,7 @@ async fn open_and_scan_hosts(
             }
         }
     };
-    let _ = timeout(patience, steps).await;
+    let _ = timeout(time_limit, steps).await;
     (opened, hosts)
 }
 

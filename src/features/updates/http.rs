@@ -32,7 +32,7 @@ use djdns_base::{
     },
 };
 use djdns_beacon::scope::is_global;
-use djdns_dns::limits::REFUSAL_SAID_EVERY;
+use djdns_dns::limits::REFUSAL_LOG_INTERVAL;
 use djdns_http::{EndpointFuture, FeatureEndpoint, plain_text_response, proxy::ReverseProxyMarker};
 use djdns_page::{change::RecordUpdate, credential::Credential, name::Name, record::RecordType};
 use http_body_util::Full;
@@ -54,7 +54,7 @@ pub(crate) mod fuzz;
 /// The paths of versions 2 and 3 of the protocol.
 const PATHS: [&str; 2] = ["/nic/update", "/v3/update"];
 /// Refusals that are logged (choice: enough to set up a router, too few to fill the log).
-const LOG_RATE: Rate = Rate::one_per(16, REFUSAL_SAID_EVERY);
+const LOG_RATE: Rate = Rate::one_per(16, REFUSAL_LOG_INTERVAL);
 
 /// Why a request changed nothing.
 #[derive(Debug, thiserror::Error)]

@@ -358,8 +358,8 @@ async fn write_slowly(send: &mut SendStream, head: &[u8], bytes: usize, part_byt
 /// N6 refuses: an answer that stops arriving.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_keeps_arriving_arrives() {
-    let patience = Duration::from_secs(1);
-    let bounds = Bounds { request_time: patience, ..Bounds::default() };
+    let time_limit = Duration::from_secs(1);
+    let bounds = Bounds { request_time: time_limit, ..Bounds::default() };
     let mut bob = node_with(2, How { bounds, ..How::default() });
     let raw = raw(bob.address(), 1 << 20).await;
     let key = bob.joined().await.key;
@@ -370,7 +370,7 @@ async fn what_keeps_arriving_arrives() {
     assert_eq!(recv.read_to_end(30_000).await.unwrap().len(), 5 + 19_999);
 
     let head = AnswerHead { status: Status::Answer, bytes: 20_000 }.write();
-    let ask = || bob.network.ask(&key, b"e".to_vec(), 20_000, patience);
+    let ask = || bob.network.ask(&key, b"e".to_vec(), 20_000, time_limit);
     let (answer, ()) = tokio::join!(ask(), async {
         let (mut send, _recv) = raw.connection.accept_bi().await.unwrap();
         write_slowly(&mut send, &head, 20_000, 500).await;
@@ -382,7 +382,7 @@ async fn what_keeps_arriving_arrives() {
         send.write_all(&[&head[..], &[7; 10_000]].concat()).await.unwrap();
         (send, recv)
     });
-    assert_eq!(answer, Err(AskError::TimedOut(patience)));
+    assert_eq!(answer, Err(AskError::TimedOut(time_limit)));
 }
 
 /// N1 refuses: a certificate with another kind of key, two certificates, none, and another protocol.

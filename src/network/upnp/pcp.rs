@@ -171,7 +171,7 @@ impl PcpClient {
         let socket = socket.map_err(|_| NoMapping::NoAddress)?;
         socket.connect(self.server).await.map_err(|_| NoMapping::NoAddress)?;
         let mut buffer = vec![0; MESSAGE_BYTES_MAX];
-        for patience in MAPPING_RETRANSMIT_TIMEOUTS {
+        for time_limit in MAPPING_RETRANSMIT_TIMEOUTS {
             socket.send(request).await.map_err(|_| NoMapping::NoRouter)?;
             let response = async {
                 loop {
@@ -182,7 +182,7 @@ impl PcpClient {
                     }
                 }
             };
-            if let Ok(outcome) = timeout(patience, response).await {
+            if let Ok(outcome) = timeout(time_limit, response).await {
                 return outcome;
             }
         }

@@ -210,7 +210,8 @@ impl<'n> Backfill<'n> {
 /// The bytes of history that may be fetched for a page. The history is held in memory until it is replayed.
 fn fetch_bytes_max(node: &Node, page: &Id) -> u64 {
     let stored = node.store.disk_bytes(page);
-    let by_user = node.wishes.of(page).bytes_max.map(|max| max.saturating_sub(stored) / 2);
+    let by_user =
+        node.follow_policies.for_page(page).bytes_max.map(|max| max.saturating_sub(stored) / 2);
     let budget = node.memory_budget(&node.lock_state(), None);
     let by_memory =
         budget.map(|budget| budget.free_bytes() / (2 * memory::estimate_for_log(1).max(1)));

@@ -587,7 +587,7 @@ fn a_wildcard_makes_an_unchosen_copy_whole() {
 fn a_page_over_its_size_limit_keeps_its_wildcards() {
     let mut lab = Lab::with_unchosen_light_copy(hosts_with_wildcard());
     let limit = Wish { pace: Pace::Live, bytes_max: Some(1000), bytes_per_second_max: None };
-    lab.node.wishes.set(&lab.node.store, &lab.page, limit).unwrap();
+    lab.node.follow_policies.set(&lab.node.store, &lab.page, limit).unwrap();
     over_the_network(&lab, |peers| assert_eq!(resolve(&lab, peers, "x.ct"), Rcode::NOERROR));
 
     lab.restart();

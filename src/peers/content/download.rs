@@ -23,7 +23,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::{Ask, ContentFetchStatus, ContentTransfer, Pin, Track};
+use super::{ContentFetchStatus, ContentTransfer, PieceRequest, Pin, Track};
 use crate::{
     clock,
     limits::CONTENT_SILENCE,
@@ -49,11 +49,12 @@ pub(super) struct TransferActivity {
 }
 
 impl TransferActivity {
-    /// Whether a reader gives up that has waited `since`, and waits `patience` for a source.
-    fn has_stalled(self, since: Tick, patience: Duration, now: Tick) -> bool {
-        let for_source = if self.is_absent { patience } else { patience.max(AVAILABILITY_TIMEOUT) };
+    /// Whether a reader gives up that has waited `since`, and waits `time_limit` for a source.
+    fn has_stalled(self, since: Tick, time_limit: Duration, now: Tick) -> bool {
+        let for_source =
+            if self.is_absent { time_limit } else { time_limit.max(AVAILABILITY_TIMEOUT) };
         now.since(self.source_at.max(since)) > for_source
-            || now.since(self.advanced_at.max(since)) > patience.max(CONTENT_SILENCE)
+            || now.since(self.advanced_at.max(since)) > time_limit.max(CONTENT_SILENCE)
     }
 }
 
@@ -73,24 +74,27 @@ pub(crate) struct DownloadHandle {
 }
 
 impl DownloadHandle {
-    /// [`ContentTransfer::read`], which waits at most `patience` for a source.
+    /// [`ContentTransfer::read`], which waits at most `time_limit` for a source.
     pub(crate) async fn read(
         &self,
         at: u64,
         most: usize,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Bytes, String> {
         tokio::select! {
             read = self.transfer.read(at, most) => read,
-            Err(error) = self.wait_until_stored(patience) => Err(error.to_string()),
+            Err(error) = self.wait_until_stored(time_limit) => Err(error.to_string()),
         }
     }
 
     /// Waits until the content is stored.
-    pub(crate) async fn wait_until_stored(&self, patience: Duration) -> Result<(), DownloadError> {
+    pub(crate) async fn wait_until_stored(
+        &self,
+        time_limit: Duration,
+    ) -> Result<(), DownloadError> {
         let since = clock::monotonic_now();
         loop {
-            match self.check_outcome(since, patience) {
+            match self.check_outcome(since, time_limit) {
                 Some(outcome) => return outcome,
                 None => sleep(CHECK_INTERVAL).await,
             }
@@ -100,12 +104,12 @@ impl DownloadHandle {
     /// [`DownloadHandle::wait_until_stored`] for a thread. `goes_on` gets the bytes that are here, and the time since any arrived.
     pub(crate) fn wait_blocking(
         &self,
-        patience: Duration,
+        time_limit: Duration,
         goes_on: &mut dyn FnMut(u64, Duration) -> bool,
     ) -> Result<(), DownloadError> {
         let since = clock::monotonic_now();
         loop {
-            if let Some(outcome) = self.check_outcome(since, patience) {
+            if let Some(outcome) = self.check_outcome(since, time_limit) {
                 return outcome;
             }
 
@@ -122,7 +126,11 @@ impl DownloadHandle {
         }
     }
 
-    fn check_outcome(&self, since: Tick, patience: Duration) -> Option<Result<(), DownloadError>> {
+    fn check_outcome(
+        &self,
+        since: Tick,
+        time_limit: Duration,
+    ) -> Option<Result<(), DownloadError>> {
         let progress = self.progress.borrow().clone();
         let activity = *lock(&self.transfer.activity);
         // Storing a large file takes time, and needs no source.
@@ -131,7 +139,7 @@ impl DownloadHandle {
         match progress {
             ContentFetchStatus::Done => Some(Ok(())),
             ContentFetchStatus::Failed(why) => Some(Err(DownloadError::Failed(why))),
-            _ if activity.has_stalled(since, patience, clock::monotonic_now()) && !is_whole() => {
+            _ if activity.has_stalled(since, time_limit, clock::monotonic_now()) && !is_whole() => {
                 Some(Err(self.stalled_error()))
             }
             _ => None,
@@ -170,7 +178,7 @@ impl ContentTransfer {
     }
 
     /// The pieces to request now.
-    pub(super) fn next_requests(&self, has_place: bool, now: Tick) -> Vec<Ask> {
+    pub(super) fn next_requests(&self, has_place: bool, now: Tick) -> Vec<PieceRequest> {
         let Some(plan) = &mut *lock(&self.plan) else { return Vec::new() };
         if plan.peers().next().is_some() {
             self.record_source_seen();

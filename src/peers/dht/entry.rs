@@ -208,9 +208,9 @@ impl PeersContext {
         let looks = self.connected_peers();
         let ask = async |peer| {
             let request = message::Request::Nodes(DHT_HANDED_MAX as u8).encode();
-            let patience = INTRODUCTION_PATIENCE;
+            let time_limit = INTRODUCTION_PATIENCE;
             let answer = self
-                .request_if_supported(peer, RequestFamily::Meeting, request, 256, patience)
+                .request_if_supported(peer, RequestFamily::Meeting, request, 256, time_limit)
                 .await?;
             let look = looks.iter().find(|look| look.key == *peer)?;
             Some(message::read_nodes(&answer, look.address))

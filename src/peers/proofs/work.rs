@@ -274,15 +274,15 @@ impl PagePeers<'_> {
 
     /// Runs `exchange` with each peer until it returns true.
     fn try_each_peer(&self, exchange: &mut dyn FnMut(PeerRequestFn) -> bool) -> bool {
-        let rate = self.shared.node.wishes.of(&self.page).bytes_per_second_max;
+        let rate = self.shared.node.follow_policies.for_page(&self.page).bytes_per_second_max;
 
         for peer in self.best_peers() {
             let mut deadline = clock::monotonic_now() + self.timeout;
             let mut latest = clock::monotonic_now() + self.timeout * PEER_TIME_LIMIT_FACTOR;
             let mut source = |request: Vec<u8>, bytes_max: usize| {
-                let patience =
+                let time_limit =
                     deadline.min(latest).since(clock::monotonic_now()).min(self.timeout * 4);
-                let response = self.send_request(peer, request, bytes_max, patience, latest)?;
+                let response = self.send_request(peer, request, bytes_max, time_limit, latest)?;
                 let millis_at = |rate: u64| response.len() as u64 * 1000 / rate.max(1);
 
                 // The user's bandwidth limit (N8) does not count against the peer.
@@ -324,10 +324,10 @@ impl PagePeers<'_> {
         peer: PublicKey,
         request: Vec<u8>,
         bytes_max: usize,
-        patience: Duration,
+        time_limit: Duration,
         until: Tick,
     ) -> Option<Vec<u8>> {
-        if patience.is_zero() {
+        if time_limit.is_zero() {
             return None;
         }
 
@@ -345,7 +345,7 @@ impl PagePeers<'_> {
                 _ => {
                     let network = shared.network()?;
                     return network
-                        .request_with_progress(&peer, request, bytes_max, patience, &on_progress)
+                        .request_with_progress(&peer, request, bytes_max, time_limit, &on_progress)
                         .await
                         .ok();
                 }
@@ -356,7 +356,7 @@ impl PagePeers<'_> {
                     family,
                     request,
                     bytes_max,
-                    patience,
+                    time_limit,
                     &on_progress,
                 )
                 .await
@@ -369,7 +369,7 @@ impl PagePeers<'_> {
         let began = clock::monotonic_now();
         let remaining = || {
             let earned = time_at_minimum_rate(received_bytes.load(Ordering::Relaxed));
-            until.min(began + patience + earned).since(clock::monotonic_now())
+            until.min(began + time_limit + earned).since(clock::monotonic_now())
         };
         let response = loop {
             match receiver.recv_timeout(remaining()) {

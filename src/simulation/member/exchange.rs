@@ -109,7 +109,7 @@ impl SimulatedNode {
 
     fn check_output(&mut self, node: &Node, output: &Output) {
         match output {
-            Output::Ask { ask, peer, request, .. } if self.is_honest => {
+            Output::SendRequest { ask, peer, request, .. } if self.is_honest => {
                 if let Ok(Request::Rounds(messages)) = Request::decode(request) {
                     self.asked_for_rounds.insert(*ask, *peer);
                     self.watch.borrow_mut().check_sent_messages(node, &self.disk, &messages);

@@ -382,7 +382,7 @@ impl ScaleNetwork {
                     self.nodes[to].repeated += 1;
                 }
                 let peer = self.nodes[from].key;
-                self.deliver_input(to, Input::Told { peer, notice });
+                self.deliver_input(to, Input::Notice { peer, notice });
             }
             ScaleEvent::Request { from, to, ask, request } if self.are_connected(to, from) => {
                 self.handle_request(from, to, ask, &request);
@@ -495,13 +495,13 @@ impl ScaleNetwork {
 
     fn execute_output(&mut self, n: usize, output: Output) {
         match output {
-            Output::Tell { peer, notice } => {
+            Output::SendNotice { peer, notice } => {
                 if let Some(&to) = self.keys.get(&peer) {
                     let size = (notice.len(), is_about_changes(&notice, true));
                     self.send_message(n, to, size, ScaleEvent::Notice { from: n, to, notice });
                 }
             }
-            Output::Ask { ask, peer, request, .. } => {
+            Output::SendRequest { ask, peer, request, .. } => {
                 if let Some(&to) = self.keys.get(&peer) {
                     let size = (request.len(), is_about_changes(&request, false));
                     self.send_message(

@@ -5,18 +5,18 @@ use djdns_page::entry::Rdata;
 
 use super::SyncEngine;
 use crate::{
-    AskFailed, AskId, Replica, ResponseProgress, delta_codec::Common, long_responses,
+    AskFailed, Replica, RequestId, ResponseProgress, delta_codec::Common, long_responses,
     message::Request, peer_manager::OpenRequest, rounds, seal_delta,
 };
 
 impl SyncEngine {
     /// A request that is under way, before it was masked or encoded.
-    pub fn open_request(&self, ask: AskId) -> Option<&Request> {
+    pub fn open_request(&self, ask: RequestId) -> Option<&Request> {
         self.manager.open_request(ask).map(|asked| &asked.request)
     }
 
     /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.
-    pub fn on_response_progress(&mut self, ask: AskId, progress: ResponseProgress) -> bool {
+    pub fn on_response_progress(&mut self, ask: RequestId, progress: ResponseProgress) -> bool {
         self.manager.on_progress(ask, progress);
         let Some(asked) = self.manager.open_request(ask).filter(|asked| !asked.is_cancelled) else {
             return false;
@@ -43,7 +43,7 @@ impl SyncEngine {
     /// Handles the response to a request, or its failure.
     pub(super) fn on_response(
         &mut self,
-        ask: AskId,
+        ask: RequestId,
         answer: Result<Vec<u8>, AskFailed>,
         replica: &dyn Replica,
     ) {

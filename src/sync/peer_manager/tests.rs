@@ -23,7 +23,7 @@ fn joined(manager: &mut PeerManager, n: u8) -> bool {
     is_admitted
 }
 
-fn time_out(manager: &mut PeerManager, asks: &[AskId]) {
+fn time_out(manager: &mut PeerManager, asks: &[RequestId]) {
     for ask in asks {
         let asked = manager.remove_request(*ask).unwrap();
         manager.on_request_failed(&asked, AskFailed::TimedOut);
@@ -40,7 +40,7 @@ fn timeouts_cost_no_credit() {
             manager.now.ticks += 1;
             manager.send_request(&key(1), Request::Genesis(Id::ZERO), 10)
         });
-        asks.collect::<Vec<AskId>>()
+        asks.collect::<Vec<RequestId>>()
     };
     for (times, share) in [(1, 8), (2, 4), (3, 2), (4, 2)] {
         let asks = ask(&mut manager);

@@ -32,7 +32,7 @@ fn invented_ids_do_not_affect_others() {
         let ids = ids(n * NEWS_IDS_MAX as u32, NEWS_IDS_MAX as u32);
         let standing = Standing { open: Id::hash(&[&n.to_be_bytes()]), ..standing };
         let notice = Notice::News(News { standing, ids }).encode();
-        town.input(0, Input::Told { peer, notice });
+        town.input(0, Input::Notice { peer, notice });
         let lacking = town.houses[0].sync.progress(&id).unwrap().lacking;
         assert!(lacking <= DUE_PER_PEER_MAX, "{lacking}");
         town.run(5);
@@ -63,7 +63,7 @@ fn standings_on_unknown_pages_are_ignored() {
             .map(|page| Standing { page, height: 1, seal: page, open: page })
             .collect();
         let notice = Notice::Follow(Follow { live: true, standings }).encode();
-        town.input(0, Input::Told { peer, notice });
+        town.input(0, Input::Notice { peer, notice });
     }
     let reports = town.houses[0].sync.peers();
     assert!(reports.iter().all(|row| row.pages == [page.page().id()]));
@@ -76,7 +76,7 @@ fn malformed_notices_are_reported() {
     let mut town = Town::new(2, 43);
     town.join(0, 1);
     town.run(100);
-    town.input(0, Input::Told { peer: node_key(1).public(), notice: vec![0xc1; 9] });
+    town.input(0, Input::Notice { peer: node_key(1).public(), notice: vec![0xc1; 9] });
     assert!(town.named(0)[0].1.contains("invalid notice"));
 }
 

@@ -68,7 +68,7 @@ impl Lone {
     pub(crate) fn follow(&mut self, node: &Beacon) {
         let standings = vec![Standing::of(&self.house.shelf.held(&self.page()).unwrap())];
         let notice = Notice::Follow(Follow { live: true, standings }).encode();
-        self.input(Input::Told { peer: node.key(), notice });
+        self.input(Input::Notice { peer: node.key(), notice });
     }
 
     /// Fills the outbound places with strangers from the DHT that claim to hold the page.
@@ -311,7 +311,7 @@ fn a_follower_calls_recommended_peers() {
     assert_eq!(lone.until(2 * MINUTE, called), Some(host.key()));
     lone.connect(&host, true);
     let asks_host = |output: &Output| match output {
-        Output::Ask { ask, peer, request, .. } if *peer == host.key() => {
+        Output::SendRequest { ask, peer, request, .. } if *peer == host.key() => {
             matches!(Request::decode(request), Ok(Request::Peers(_))).then_some(*ask)
         }
         _ => None,

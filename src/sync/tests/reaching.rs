@@ -477,7 +477,7 @@ fn a_wrong_clock_is_reported_once() {
             let house = &mut town.houses[0];
             let joined = Input::Joined { peer, address: address(n + 1), outbound: true };
             house.sync.handle(now, joined, &house.shelf);
-            let outputs = house.sync.handle(now, Input::Told { peer, notice }, &house.shelf);
+            let outputs = house.sync.handle(now, Input::Notice { peer, notice }, &house.shelf);
             house.events.extend(outputs.into_iter().filter_map(|output| match output {
                 Output::Event(event) => Some(event),
                 _ => None,

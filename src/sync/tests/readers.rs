@@ -46,7 +46,7 @@ impl Lone {
         let mut calls = Vec::new();
         while let Some(output) = outputs.pop() {
             calls.extend(called(&output));
-            if let Output::Ask { ask, peer, request, .. } = output {
+            if let Output::SendRequest { ask, peer, request, .. } = output {
                 let House { shelf, handed, .. } = Lone::new().house;
                 shelf.copy(&self.house.shelf, &self.page());
                 let response = answer(&peer, address(1), &request, &shelf, &handed).unwrap();
@@ -148,7 +148,7 @@ fn a_reader_leaves_the_host_that_is_behind() {
         (2..5).for_each(|n| lone.source(&remote(n), 1));
         hosts.iter().for_each(|host| lone.source(host, 0));
         let notice = Notice::Follow(Follow { live: true, standings: vec![old] }).encode();
-        lone.input(Input::Told { peer: hosts[stuck].key(), notice });
+        lone.input(Input::Notice { peer: hosts[stuck].key(), notice });
 
         lone.wait(9000);
         assert!(!lone.has_peer(&hosts[stuck]) && lone.has_peer(&hosts[1 - stuck]), "{stuck}");

@@ -440,7 +440,7 @@ fn open_sets_are_compared_despite_a_silent_peer() {
         said.iter().for_each(|statement| town.houses[from].shelf.say(statement));
         let standings = vec![standing(&town, from, &page)];
         let notice = Notice::Follow(Follow { live: true, standings }).encode();
-        town.input(0, Input::Told { peer: node_key(from).public(), notice });
+        town.input(0, Input::Notice { peer: node_key(from).public(), notice });
         town.until(5000, |town| from == 2 || owes(town, 1));
     }
     // A comparison begins after a pause.

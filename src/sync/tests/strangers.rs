@@ -13,8 +13,8 @@ use crate::{
 /// The messages for one peer.
 fn messages_to(key: &PublicKey, outputs: Vec<Output>) -> Vec<Vec<u8>> {
     let message = |output| match output {
-        Output::Tell { peer, notice } if peer == *key => Some(notice),
-        Output::Ask { peer, request, .. } if peer == *key => Some(request),
+        Output::SendNotice { peer, notice } if peer == *key => Some(notice),
+        Output::SendRequest { peer, request, .. } if peer == *key => Some(request),
         _ => None,
     };
     outputs.into_iter().filter_map(message).collect()
@@ -30,7 +30,7 @@ fn want(page: Id) -> Input {
 
 fn follow(peer: PublicKey, page: Id) -> Input {
     let standings = vec![Standing { page, height: 0, seal: page, open: Id::ZERO }];
-    Input::Told { peer, notice: Notice::Follow(Follow { live: true, standings }).encode() }
+    Input::Notice { peer, notice: Notice::Follow(Follow { live: true, standings }).encode() }
 }
 
 /// N21 refuses: a stranger of either version gets the id of neither a held nor a wanted page, whatever she sends back.
@@ -58,7 +58,7 @@ fn a_stranger_gets_no_page_id() {
         for message in received.clone() {
             if let Ok(Notice::MaskedFollow(masked)) = Notice::decode(&message) {
                 masks += 1;
-                let outputs = lone.input(Input::Told { peer: stranger, notice: message });
+                let outputs = lone.input(Input::Notice { peer: stranger, notice: message });
                 received.extend(messages_to(&stranger, outputs));
                 assert_eq!(masked.standings.rows.len(), 1);
             } else if let Ok(Request::MaskedStandings(_)) = Request::decode(&message) {

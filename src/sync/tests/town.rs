@@ -11,7 +11,7 @@ use djdns_page::{codec, name::Name};
 
 use super::{
     super::{
-        AskFailed, AskId, Event, Input, Moment, Output, SharedPeerData, answer,
+        AskFailed, Event, Input, Moment, Output, RequestId, SharedPeerData, answer,
         message::{Notice, Request},
     },
     shelf::Shelf,
@@ -66,7 +66,7 @@ pub(crate) struct Town {
 
 enum Delivery {
     Input(usize, Input),
-    Request { from: usize, to: usize, ask: AskId, request: Vec<u8>, until: u64 },
+    Request { from: usize, to: usize, ask: RequestId, request: Vec<u8>, until: u64 },
     Report { from: usize, to: usize, report: SourceReport },
     Joined(usize, usize),
 }
@@ -199,25 +199,25 @@ impl Town {
     fn output(&mut self, at: usize, output: Output) {
         match output {
             Output::Event(event) => self.houses[at].events.push(event),
-            Output::Tell { peer, notice } => {
+            Output::SendNotice { peer, notice } => {
                 let to = self.who(&peer);
                 assert!(Notice::decode(&notice).is_ok());
                 self.houses[at].sent_notice_bytes += notice.len();
                 if self.is_linked(at, to) && self.chance(800) >= self.lost {
                     let delay = 10 + self.chance(70);
                     let peer = self.houses[at].key.public();
-                    self.post(delay, Delivery::Input(to, Input::Told { peer, notice }));
+                    self.post(delay, Delivery::Input(to, Input::Notice { peer, notice }));
                 }
             }
-            Output::Ask { ask, peer, request, patience, .. } => {
+            Output::SendRequest { ask, peer, request, time_limit, .. } => {
                 let to = self.who(&peer);
                 self.houses[at].asked += 1;
-                let until = self.ticks + patience.as_millis() as u64;
+                let until = self.ticks + time_limit.as_millis() as u64;
                 let delay = 10 + self.chance(70);
                 if self.chance(100) < self.lost {
                     let answer = Err(AskFailed::TimedOut);
-                    let patience = until - self.ticks;
-                    self.post(patience, Delivery::Input(at, Input::Answered { ask, answer }));
+                    let time_limit = until - self.ticks;
+                    self.post(time_limit, Delivery::Input(at, Input::Answered { ask, answer }));
                 } else {
                     let request = Delivery::Request { from: at, to, ask, request, until };
                     self.post(delay, request);
@@ -269,7 +269,7 @@ impl Town {
                 }
             }
             Delivery::Input(at, input) => {
-                if let Input::Told { peer, .. } = &input {
+                if let Input::Notice { peer, .. } = &input {
                     let from = self.who(peer);
                     if !self.is_linked(at, from) {
                         return;

@@ -70,11 +70,11 @@ fn chosen_peers_get_news_first() {
         lone.join(n, address(n), n > 4);
         let follow = Follow { live: true, standings: vec![ours] };
         let notice = Notice::Follow(follow).encode();
-        lone.input(Input::Told { peer: node_key(n).public(), notice });
+        lone.input(Input::Notice { peer: node_key(n).public(), notice });
     }
     let news_in = |outputs: &[Output]| {
         let news = outputs.iter().filter_map(|output| match output {
-            Output::Tell { peer, notice } => match Notice::decode(notice) {
+            Output::SendNotice { peer, notice } => match Notice::decode(notice) {
                 Ok(Notice::News(news)) => Some((*peer, news)),
                 _ => None,
             },
@@ -92,7 +92,7 @@ fn chosen_peers_get_news_first() {
     }
     // One of the others announces the same.
     let news = News { standing: standing.unwrap(), ids: Vec::new() };
-    lone.input(Input::Told { peer: node_key(1).public(), notice: Notice::News(news).encode() });
+    lone.input(Input::Notice { peer: node_key(1).public(), notice: Notice::News(news).encode() });
     let mut later = Vec::new();
     for _ in 0..40 {
         lone.ticks += NEWS_PAUSE.as_millis() as u64 / 20;
@@ -116,7 +116,10 @@ fn news_of_a_busy_page_stays_within_the_budget() {
     let standing = |lone: &Lone| Standing::of(&lone.house.shelf.held(&id).unwrap());
     lone.join(1, address(1), true);
     let follow = Follow { live: true, standings: vec![standing(&lone)] };
-    lone.input(Input::Told { peer: node_key(1).public(), notice: Notice::Follow(follow).encode() });
+    lone.input(Input::Notice {
+        peer: node_key(1).public(),
+        notice: Notice::Follow(follow).encode(),
+    });
     let changes = 5000;
     let mut outputs = Vec::new();
     for sequence in 1..=changes {
@@ -130,7 +133,7 @@ fn news_of_a_busy_page_stays_within_the_budget() {
     let mut bytes = 0;
     let mut newest = None;
     for output in outputs {
-        let Output::Tell { notice, .. } = output else { continue };
+        let Output::SendNotice { notice, .. } = output else { continue };
         bytes += notice.len() as u64;
         if let Ok(Notice::News(news)) = Notice::decode(&notice) {
             newest = Some(news.standing);

@@ -47,12 +47,12 @@ fn within_a_minute(begun: u64, node: &Node, words: &[&str], expect: &str) {
 }
 
 #[track_caller]
-fn within(patience: Duration, begun: u64, node: &Node, words: &[&str], expect: &str) {
+fn within(time_limit: Duration, begun: u64, node: &Node, words: &[&str], expect: &str) {
     loop {
         let said = node.says(words);
         let waited = Duration::from_millis(clock::ticks() - begun);
         assert!(
-            waited < patience,
+            waited < time_limit,
             "`djdns {}` does not print `{expect}` in time: {said}\n{}{}",
             words.join(" "),
             node.says(&["peers"]),

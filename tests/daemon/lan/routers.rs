@@ -26,14 +26,14 @@ fn addresses(node: &Node) -> Vec<SocketAddr> {
 
 /// Waits until a condition holds. Returns how long that took.
 #[track_caller]
-fn wait(node: &Node, patience: Duration, condition: impl Fn() -> bool) -> Duration {
+fn wait(node: &Node, time_limit: Duration, condition: impl Fn() -> bool) -> Duration {
     let begun = clock::ticks();
     loop {
         let waited = Duration::from_millis(clock::ticks() - begun);
         if condition() {
             return waited;
         }
-        assert!(waited < patience, "{:?}\n{}", addresses(node), node.says(&["peers"]));
+        assert!(waited < time_limit, "{:?}\n{}", addresses(node), node.says(&["peers"]));
         back_off(begun);
     }
 }

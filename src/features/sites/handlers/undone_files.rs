@@ -37,16 +37,16 @@ pub(crate) fn find_reverted_files(
     }
 
     // The publisher asks once, and needs the answer. A voter's review has just waited for these two versions.
-    let (patience, earlier_patience) = match entry.files {
+    let (time_limit, earlier_patience) = match entry.files {
         Some(_) => (SITE_REVIEW_TIMEOUT, SITE_REVIEW_TIMEOUT),
         None => (Duration::ZERO, SITE_REVIEW_REPEAT_TIMEOUT),
     };
-    let open = |record, patience| {
+    let open = |record, time_limit| {
         SiteVersionIndex::from_disk(api.node, record)
-            .or_else(|| SiteVersionIndex::fetch(api, record, patience))
+            .or_else(|| SiteVersionIndex::fetch(api, record, time_limit))
     };
-    let Some(served) = open(present, patience) else { return undone };
-    let listed = if entry.files.is_some() { None } else { open(proposed, patience) };
+    let Some(served) = open(present, time_limit) else { return undone };
+    let listed = if entry.files.is_some() { None } else { open(proposed, time_limit) };
     if entry.files.is_none() && listed.is_none() {
         return undone;
     }
@@ -123,13 +123,13 @@ impl SiteVersionIndex {
         SiteIndex::decode_and_check(&record, &manifest, &parts).ok().map(SiteVersionIndex::Stored)
     }
 
-    fn fetch(api: Api<'_>, record: SiteRecord, patience: Duration) -> Option<SiteVersionIndex> {
+    fn fetch(api: Api<'_>, record: SiteRecord, time_limit: Duration) -> Option<SiteVersionIndex> {
         let daemon = api.daemon?;
         let sites = daemon.sites()?.clone();
 
         let (sender, opened) = mpsc::channel();
         daemon.runtime().spawn(async move {
-            let _ = sender.send(super::open_with_timeout(&sites, record, patience).await);
+            let _ = sender.send(super::open_with_timeout(&sites, record, time_limit).await);
         });
         opened.recv().ok()?.ok().map(SiteVersionIndex::Fetched)
     }

@@ -286,7 +286,7 @@ impl Lab {
 
     fn execute(&mut self, output: Output) -> Option<Input> {
         match output {
-            Output::Ask { ask, peer, request: bytes, .. } => {
+            Output::SendRequest { ask, peer, request: bytes, .. } => {
                 let peer = self.peers.iter().position(|node| node.key() == peer).unwrap();
                 let from = SocketAddr::from(([10, 9, 0, 1], 1));
                 let request =
@@ -339,7 +339,7 @@ impl Lab {
                 None
             }
             // The peers have no engines, and only respond.
-            Output::Tell { .. }
+            Output::SendNotice { .. }
             | Output::Report { .. }
             | Output::Ring(_)
             | Output::Stream { .. }

@@ -116,13 +116,13 @@ impl TestNetwork {
         let me = self.key(at);
         match output {
             Output::Event(event) => self.members[at].events.push(event),
-            Output::Tell { peer, notice } => {
+            Output::SendNotice { peer, notice } => {
                 let to = self.who(&peer);
                 if self.links.contains(&(at.min(to), at.max(to))) {
-                    self.queue.push_back((to, Input::Told { peer: me, notice }));
+                    self.queue.push_back((to, Input::Notice { peer: me, notice }));
                 }
             }
-            Output::Ask { ask, peer, request, .. } => {
+            Output::SendRequest { ask, peer, request, .. } => {
                 let member = &self.members[self.who(&peer)];
                 let handed = member.sync.handed();
                 let mut asked = decode_underlying_request(&request).expect("the ladders are small");
