@@ -26,6 +26,7 @@ pub(crate) mod handlers;
 pub(crate) mod hosts;
 pub(crate) mod layout;
 pub(crate) mod limits;
+pub(crate) mod media_types;
 pub(crate) mod node;
 pub(crate) mod paths;
 pub(crate) mod peers;

@@ -13,7 +13,6 @@ mod gateway;
 mod http2;
 mod introduction;
 mod isolation;
-mod media_types;
 pub(crate) mod origin;
 mod owners;
 mod pages;

@@ -65,12 +65,14 @@ impl UrlHost {
 
     fn parse(host: &str) -> Option<UrlHost> {
         // A host is passed on as it is written, so other spellings are refused, such as `127.1` and `n%61s`.
-        match Host::parse(host).ok()? {
-            Host::Ipv6(address) => Some(UrlHost::Address(address.to_canonical())),
-            Host::Ipv4(_) => host.parse().ok().map(UrlHost::Address),
-            Host::Domain(_) => {
+        match Host::parse(host) {
+            Ok(Host::Ipv6(address)) => Some(UrlHost::Address(address.to_canonical())),
+            Ok(Host::Ipv4(_)) => host.parse().ok().map(UrlHost::Address),
+            // A stored share may have a label that only looks like Punycode.
+            Ok(Host::Domain(_)) | Err(url::ParseError::IdnaError) => {
                 Name::from_host(host.strip_suffix('.').unwrap_or(host)).map(UrlHost::Name)
             }
+            Err(_) => None,
         }
     }
 
@@ -170,6 +172,11 @@ pub(crate) fn is_permitted_address(address: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_label_may_only_look_like_punycode() {
+        assert!(matches!(UrlHost::parse("xn--a.lan"), Some(UrlHost::Name(_))));
+    }
 
     #[test]
     fn urls_have_one_spelling() {

@@ -140,19 +140,23 @@ fn parse_mentioned_host(before: &[u8], after: &str) -> Option<String> {
 
 /// The other host that a URL names, and its port unless that is a default port.
 fn parse_url_authority(text: &str) -> Option<(String, Option<u16>)> {
+    const PUNYCODE_STAND_IN: &str = "xn~~";
     static SITE: LazyLock<Url> =
         LazyLock::new(|| Url::parse("http://site.invalid").expect("this is a URL"));
 
     // `https:a.example` would be a path under a base with the same scheme, but a site is served under both schemes.
-    let url = Url::parse(text).or_else(|_| SITE.join(text)).ok()?;
+    // `url` refuses a label with invalid Punycode, which a browser may load. So such labels are read under another prefix.
+    let text = text.to_ascii_lowercase().replace("xn--", PUNYCODE_STAND_IN);
+    let url = Url::parse(&text).or_else(|_| SITE.join(&text)).ok()?;
     if !matches!(url.scheme(), "http" | "https") || url.host() == SITE.host() {
         return None;
     }
-    let host = url.host_str()?.trim_end_matches('.');
+    let host = url.host_str()?.trim_end_matches('.').replace(PUNYCODE_STAND_IN, "xn--");
     // Templates have placeholders such as `{{host}}`.
     let is_host = host.len() <= HOST_BYTES_MAX
-        && host.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[');
-    is_host.then(|| (host.to_owned(), url.port().filter(|port| !matches!(port, 80 | 443))))
+        && host.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[')
+        && !host.contains(['{', '}']);
+    is_host.then(|| (host, url.port().filter(|port| !matches!(port, 80 | 443))))
 }
 
 #[cfg(test)]
@@ -194,6 +198,20 @@ mod tests {
             let hosts = search(&[("a.html", &format!("<script src='{url}'></script>"))]);
             assert_eq!(hosts.loaded.first, ["a.example"], "{url}");
         }
+    }
+
+    #[test]
+    fn no_syntax_hides_a_loaded_host() {
+        for (path, text) in [
+            ("a.svg", r#"<svg><style>@import "https:&#47;&#47;a.example/x.css"</style></svg>"#),
+            ("a.svg", r#"<script><![CDATA["<!--<script>"]]></script><image href="//a.example/"/>"#),
+            ("a.hxt", "<img src=//a.example/><img src='https://cdn.{{domain}}/'>"),
+        ] {
+            assert_eq!(search(&[(path, text)]).loaded.first, ["a.example"], "{text}");
+        }
+
+        let hosts = search(&[("a.html", "<script src='https://XN--a.evil.example/s.js'>")]);
+        assert_eq!(hosts.loaded.first, ["xn--a.evil.example"]);
     }
 
     #[test]

@@ -6,7 +6,10 @@ use djdns_base::util::text_file;
 use flate2::read::MultiGzDecoder;
 use html5gum::{DefaultEmitter, Emitter, ForwardingEmitter, StartTag, State, Token, Tokenizer};
 
-use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, paths, rules::REDIRECTS_FILE};
+use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, media_types, paths, rules::REDIRECTS_FILE};
+
+/// Files that are searched, whatever their media type.
+const OTHER_TEXT_EXTENSIONS: [&str; 6] = ["cjs", "json", "webmanifest", "xsl", "md", "txt"];
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,13 +39,15 @@ fn uncompressed_extension(path: &str) -> String {
 
 /// `None` unless the file is text that may have URLs.
 fn detect_syntax(path: &str) -> Option<FileSyntax> {
-    match &*uncompressed_extension(path) {
-        "html" | "htm" | "shtml" | "xhtml" | "xht" | "svg" => Some(FileSyntax::Html),
-        "css" => Some(FileSyntax::Css),
-        "js" | "mjs" | "cjs" | "json" | "webmanifest" | "xml" | "xsl" | "md" | "txt" => {
+    let extension = uncompressed_extension(path);
+    match media_types::essence_for_path(&format!(".{extension}")) {
+        "text/html" | "application/xhtml+xml" | "image/svg+xml" => Some(FileSyntax::Html),
+        "text/css" => Some(FileSyntax::Css),
+        // A browser also runs the scripts in XML.
+        other if other.ends_with("script") || other.ends_with("xml") => Some(FileSyntax::Other),
+        _ if OTHER_TEXT_EXTENSIONS.contains(&&*extension) || path == REDIRECTS_FILE => {
             Some(FileSyntax::Other)
         }
-        _ if path == REDIRECTS_FILE => Some(FileSyntax::Other),
         _ => None,
     }
 }
@@ -118,8 +123,9 @@ fn visit_html_urls(text: &str, visit: UrlVisitorFn<'_>) {
                 is_in_style = *tag.name == b"style";
                 // html5gum's own choice of states would skip `noscript`, and the rest of an SVG file after `<title/>`.
                 match &tag.name[..] {
-                    b"script" => tokens.set_state(State::ScriptData),
-                    b"style" | b"textarea" => tokens.set_state(State::RawText),
+                    // These states hide nothing that a browser finds in HTML or in SVG, which decodes the entities of a style.
+                    b"script" | b"textarea" => tokens.set_state(State::RawText),
+                    b"style" => tokens.set_state(State::RcData),
                     _ => {}
                 }
             }

@@ -24,17 +24,18 @@ use tokio::time::timeout;
 
 use super::{
     backend::{SiteFailure, SiteFiles},
-    cache::{self, SiteFileCache},
-    media_types,
+    cache,
+    cache::SiteFileCache,
     pages::error_page,
     public_site::PublicSiteExtension,
-    read_ahead::{self, ReadAhead},
+    read_ahead,
+    read_ahead::ReadAhead,
     rewritten_page::RewrittenPage,
     send_file::SendfileQueue,
 };
 use crate::features::{
     gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT},
-    sites::{SiteFile, SiteIndex, paths, rules::RoutingDecision},
+    sites::{SiteFile, SiteIndex, media_types, paths, rules::RoutingDecision},
     web::http::body::{Body, BodyError, from_bytes},
 };
 

@@ -15,12 +15,14 @@ use hyper::{HeaderMap, header};
 use super::{
     backend::{SiteFailure, SiteFiles},
     cache::SiteFileCache,
-    media_types,
-    public::links::{self, HtmlLinkRewriter, PublicHostLookup},
+    public::{
+        links,
+        links::{HtmlLinkRewriter, PublicHostLookup},
+    },
 };
 use crate::features::{
     gateway::limits::public::PUBLIC_MEASURED_PAGE_BYTES_MAX,
-    sites::{SiteFile, rules::SiteRules},
+    sites::{SiteFile, media_types, rules::SiteRules},
     web::http::body::Body,
 };
 

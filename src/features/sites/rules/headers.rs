@@ -11,7 +11,7 @@ use hyper::{
 };
 
 use super::{HEADERS_FILE, IgnoredRule, IgnoredRuleReason, pattern::PathPattern};
-use crate::features::sites::limits::SITE_RULE_BYTES_MAX;
+use crate::features::sites::{limits::SITE_RULE_BYTES_MAX, media_types::is_safe_content_type};
 
 /// The headers whose value is a list. Their lines below one path are joined, as on Netlify.
 const LIST_VALUED_HEADERS: [&str; 5] = [
@@ -134,23 +134,4 @@ fn check_header_allowed(name: &str, value: &str) -> Result<(), IgnoredRuleReason
         _ => return Err(IgnoredRuleReason::Header),
     };
     (is_allowed && value.is_ascii()).then_some(()).ok_or(IgnoredRuleReason::Value)
-}
-
-/// Leaves out the types that carry headers of their own, such as `multipart/x-mixed-replace`, or that a browser installs.
-fn is_safe_content_type(value: &str) -> bool {
-    let is_token = |text: &str| {
-        !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
-    };
-    let (essence, parameter) = value.split_once(';').unwrap_or((value, "charset=utf-8"));
-    let Some((kind, subtype)) = essence.trim().split_once('/') else { return false };
-    let is_ordinary = match kind {
-        "text" | "image" | "audio" | "video" | "font" | "model" => true,
-        "application" => {
-            let plain = ["javascript", "json", "xml", "wasm", "pdf", "zip", "gzip", "octet-stream"];
-            plain.contains(&subtype) || subtype.ends_with("+json") || subtype.ends_with("+xml")
-        }
-        _ => false,
-    };
-    let charset = parameter.trim().strip_prefix("charset=");
-    is_ordinary && is_token(subtype) && charset.is_some_and(is_token)
 }
