@@ -15,7 +15,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::testing::node::log::verify_parallel::admit_each;
 use djdns_base::{
     id::Id,
     key::{KnownKeys, SecretKey},
@@ -26,6 +25,7 @@ use djdns_governance::{
     operation::{Change, Operation, SetEntry},
     statement::{Body, Statement},
 };
+use djdns_node::log::verify_parallel::admit_each;
 use djdns_page::{
     Page,
     genesis::{Parameters, RawGenesis},

@@ -6,7 +6,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use djdns::testing::node::env::Environment;
+use djdns_node::env::Environment;
 use djdns_store::disk::RealDisk;
 
 #[path = "../tests/support/grown.rs"]
@@ -18,7 +18,7 @@ fn main() {
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["prepare", dir, pages, seals] => {
             let (pages, seals) = (number(pages), number(seals));
-            let start = Environment::real().now() - u64::from(pages + seals);
+            let start = Environment::real(djdns::FEATURES).now() - u64::from(pages + seals);
             grown::Grown::open(Arc::new(RealDisk), Path::new(dir), start).grow(pages, seals);
         }
         _ => println!("run benches/change_cost.sh"),

@@ -91,7 +91,9 @@ class Node(nodes.Node):
 
     def serve(self, *options):
         ports = ["--dns", f"127.0.0.1:{self.port}", "--listen", f"127.0.0.1:{self.port + 1}", "--http", "off"]
-        self.start(*ports, "--upstream", "127.0.0.1:9", *options, env={"DJDNS_LOG": "info,djdns::peers::engine_request=trace"})
+        # The peer of version 0.9 has the second target.
+        log = "info,djdns_peers::engine_request=trace,djdns::peers::engine_request=trace"
+        self.start(*ports, "--upstream", "127.0.0.1:9", *options, env={"DJDNS_LOG": log})
         self.wait_for(lambda: self.query("localhost") == "127.0.0.1", "the daemon")
 
     def query(self, name):

@@ -82,7 +82,7 @@ def command_cost(what: str, node: Node) -> Iterator[None]:
 
 def new_reader(name: str, host: Node, parent: History, settings: str = "") -> tuple[Node, int]:
     """A reader who has her first name, and her bytes for it."""
-    reader = Node(name, settings=settings, log="info,djdns::peers::engine_request=trace")
+    reader = Node(name, settings=settings, log="info,djdns_peers::engine_request=trace")
     reader.meet(host)
     reader.run("page", "join", PARENT, parent.id.hex(), "--replace")
     before = reader.interface_bytes()

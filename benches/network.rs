@@ -16,9 +16,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use djdns::testing::clock;
 use djdns_base::key::{PublicKey, SecretKey};
 use djdns_network::{Bounds, ConnectionHandler, Misbehaviour, Network, Options, Peer, quic};
+use djdns_os::clock;
 use tokio::task::JoinSet;
 
 const MIB: usize = 1 << 20;
@@ -107,7 +107,7 @@ impl Nodes {
                 key: key(n),
                 listen: vec![local()],
                 sockets: Vec::new(),
-                features: &[],
+                features: djdns_base::features::FeatureList::EMPTY,
                 ticks: clock::ticks,
                 bounds: Default::default(),
             };

@@ -17,10 +17,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::testing::node::{
-    Node,
-    log::{replay, replay::PageLog},
-};
 use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
@@ -29,6 +25,10 @@ use djdns_governance::{
     attest::Attestation,
     presence::Presence,
     statement::{Body, Statement},
+};
+use djdns_node::{
+    Node,
+    log::{replay, replay::PageLog},
 };
 use djdns_page::{
     Page,
@@ -45,7 +45,8 @@ fn main() {
     let keys: Vec<SecretKey> = (0..seats).map(key).collect();
     let whole = page(&keys);
     let dir = tempfile::tempdir().expect("a directory");
-    let node = Node::open(dir.path(), "a benchmark", &mut |_, _, _| {}).expect("it opens");
+    let node = Node::open(djdns::FEATURES, dir.path(), "a benchmark", &mut |_, _, _| {})
+        .expect("it opens");
     let held = node.admit_page(page(&keys), &mut |_, _, _| {}).expect("it is in order");
     let (id, head) = (held.page().id(), held.page().head());
     node.view();

@@ -21,7 +21,6 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{clock, random};
 use djdns_base::id::Id;
 use djdns_dns::{
     forward::{Ambient, Forward, Rules},
@@ -30,6 +29,7 @@ use djdns_dns::{
     upstream::{Upstream, Upstreams},
     view::{PageMeta, View},
 };
+use djdns_os::{clock, random};
 use djdns_page::{name::Name, zonefile};
 
 const INTERVAL: Duration = Duration::from_micros(500);

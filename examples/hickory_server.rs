@@ -7,8 +7,10 @@
 use std::{path::PathBuf, time::Duration};
 
 use anyhow::Context;
-use djdns::node::Node;
-use djdns_dns::{Face, Service};
+use djdns::{
+    dns::{Face, Service},
+    node::Node,
+};
 use hickory_server::Server;
 use tokio::net::{TcpListener, UdpSocket};
 

@@ -18,6 +18,9 @@
 //! An argument `page: &str` is the page's name, or at least six digits of its id. An id of a proposal or a petition may be
 //! shortened in the same way. The `examples` directory has four complete programs.
 //!
+//! Later versions may add fields and variants to any type, also if it is not marked as non-exhaustive. Build options from their
+//! `Default`, and match with `..` and a wildcard arm.
+//!
 //! # Example
 //!
 //! Two participants create a page and give a name an address.
@@ -59,235 +62,102 @@
 //! # Ok::<(), std::io::Error>(())
 //! ```
 
-#![warn(missing_docs)]
-
-pub(crate) mod attendance;
-mod autostart;
-pub(crate) mod background;
-mod backup;
-pub(crate) mod beacon;
-pub(crate) mod bundle;
-mod configuration;
-mod consent;
-mod copied_home;
-pub(crate) mod demo_names;
-pub(crate) mod dht_entry;
-pub(crate) mod error;
-pub(crate) mod founding;
-pub(crate) mod gone_machines;
-pub(crate) mod grants;
-pub(crate) mod hooks;
-pub(crate) mod inbox;
-pub(crate) mod input;
-pub(crate) mod interactive_command;
-pub(crate) mod json;
-pub(crate) mod key_prefix;
-pub(crate) mod keys;
-mod late_disk;
-pub(crate) mod links;
-pub(crate) mod location;
-mod lookup;
-mod machine_list;
-pub(crate) mod machine_states;
-mod machines;
-mod maintenance;
-pub(crate) mod moderation;
-mod monitoring;
-mod name_list;
-mod names;
-mod notes;
-pub(crate) mod notices;
-mod omissions;
-mod options;
-pub(crate) mod pages;
-pub(crate) mod parse;
-pub(crate) mod participant;
-mod peers;
-pub(crate) mod pending_join;
-mod people;
-pub(crate) mod petition;
-mod portal;
-pub(crate) mod presence;
-pub(crate) mod proposal;
-pub(crate) mod propose;
-mod question;
-mod remarks;
-mod reopen;
-pub(crate) mod repair;
-
-pub(crate) mod restart;
-mod restore;
-mod returning;
-pub(crate) mod review;
-pub(crate) mod session;
-pub(crate) mod settings_file;
-mod sign_options;
-pub(crate) mod signing;
-pub(crate) mod status;
-pub(crate) mod timeline;
-pub(crate) mod tree_file;
-mod ui;
-pub(crate) mod undo;
-pub(crate) mod uninstall;
-mod untouched;
-pub(crate) mod user_files;
-pub(crate) mod vote;
-pub(crate) mod vote_flow;
-
-pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
-pub use autostart::StartedDaemon;
-pub use backup::{BackupContents, BackupOptions};
-pub use beacon::{Beacon, DecodedBeacon};
-pub use bundle::ImportedBundle;
-pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
-pub(crate) use consent::Risk;
 #[doc(inline)]
-pub use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+pub use djdns_agents::{
+    client::Agent, client::AgentOffer, client::AgentOptions, client::AgentProgram,
+    client::messages::AgentMessage, client::messages::Delivery, client::messages::DeliveryState,
+    client::messages::Mailbox, client::permissions::AgentPermissions, client::tasks::Task,
+    client::tasks::TaskInput, client::tasks::TaskOptions, client::tasks::TaskStatus,
+};
+#[doc(inline)]
+pub use djdns_api::{
+    draft::PageSelector, failure::Failure, failure::FailureKind, features::gateway::GatewayProblem,
+    features::gateway::HttpsProblem, features::music::MusicProblem,
+    features::services::share::AdmittedGateway, features::services::share::Proxy,
+    features::services::share::Share, features::services::url::InvalidUrl,
+    features::services::url::ServiceUrl, features::services::visit::KnownApplication,
+    features::services::visit::Rejection, features::services::visit::ServiceFault,
+    features::sites::MissingPart, features::sites::SiteRefusal, inbox::Inbox, inbox::PageInbox,
+    lookup::AnswerRecord, lookup::AnswerStatus, lookup::ResponseCode, machines::MemberMachine,
+    machines::MemberMachines, machines::RemovedMachine, names::ClaimState, names::FollowedName,
+    names::Scope, page::FetchState, page::ImportOutcome, petition::Petition,
+    petition::PetitionList, petition::PetitionState, problem::BindFailure, problem::BindReason,
+    problem::ConfigFault, problem::DaemonProblem, problem::FetchProgress, problem::HeldBack,
+    problem::LiteralPath, problem::LogDamage, problem::MemoryLimit, problem::NameProblem,
+    problem::OtherProblem, problem::OtherRemedy, problem::Outage, problem::PeerProblem,
+    problem::Problem, problem::ProblemArea, problem::ProblemKind, problem::Remedy,
+    problem::RestoreStep, problem::SecondaryFault, problem::SecondaryProblem,
+    problem::SettingProblem, problem::Severity, problem::StaleReason, problem::StorageProblem,
+    proposal::Batch, proposal::Proposal, proposal::ProposalList, proposal::ProposalState,
+    proposal::Vote, quorum::QuorumObstacle, quorum::SealProgress, report::Power,
+    report::history::AuditRow,
+};
 #[doc(inline)]
 pub use djdns_base::{
-    id::Kind as IdKind, key::KeyRefusal, key::KnownKeys, key::RawKey, key::Signature,
-    key::SignerRefusal, key::WrongSignature,
+    id::Id, id::Kind as IdKind, key::KeyRefusal, key::KnownKeys, key::PublicKey, key::RawKey,
+    key::Signature, key::SignerRefusal, key::WrongSignature, time::Timestamp,
+};
+#[doc(inline)]
+pub use djdns_client::{
+    Acceptance, AddMachineOptions, AdmitOptions, Admitted, Applicant, ApplyOptions, Attendance,
+    Attendee, AuditFormat, AuditLog, BackupContents, BackupOptions, Beacon, Change, ChosenSeal,
+    Claim, ClaimOptions, ClaimedName, ClientError, ConfigCheck, Connected, CreatedPage, Decision,
+    DecodedBeacon, DelegateOptions, EffectiveConfig, ErrorKind, EventKind, Explanation,
+    ExportFormat, ExportOptions, FollowOptions, FollowSettings, ForgetOptions, ForgottenPage,
+    FoundOptions, FoundedPage, FoundingState, Freshness, HistoryEvent, HistoryOptions, HostOptions,
+    HostingChange, Identity, ImportedBundle, Invitation, JoinOptions, JoinRequest, JoinedPage,
+    KeyProposal, KeyRef, LightCopy, ListedName, ListedRecord, Log, LogLevel, LogLine, NameChange,
+    NameList, NamesOptions, NewPage, NewRecord, NodeContact, NoteKind, Options, Page,
+    PageAttendance, PageChange, PageDetails, Participant, Passphrase, Peer, Peers, PresenceUpdate,
+    ProposeOptions, ProposedBatch, ProvenPage, RecoveryCode, Release, ReleaseOptions,
+    RemoveMachineOptions, RenewOptions, RenewedPage, ReplacedKey, RequestOptions, Resolution,
+    RestoreOptions, Restored, Result, Reverted, SecretText, SetOptions, Setting, SignOptions,
+    Silent, StartedDaemon, Stats, Status, Submitted, Survival, SystemOptions, Tally, Tolerance,
+    TrustedPage, Ui, Verification, ZoneFile,
 };
 #[doc(inline)]
 pub use djdns_dns::transfer::secondary::Refusal as TransferRefusal;
 #[doc(inline)]
-pub use djdns_governance::attestations::Stale as UnconfirmedReason;
-#[doc(inline)]
-pub use djdns_governance::ballot::Choice;
+pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
 #[doc(inline)]
 pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
 #[doc(inline)]
-pub use djdns_page::genesis::Parameters;
+pub use djdns_page::{
+    genesis::ParameterRefusal, genesis::Parameters, name::Name, name::NameRefusal, name::Owner,
+    record::RecordType,
+};
 #[doc(inline)]
-pub use djdns_page::{genesis::ParameterRefusal, name::NameRefusal, name::Owner};
+pub use djdns_services::{
+    client::PipeReader, client::PipeWriter, client::ShareChange, client::ShareOptions,
+    client::SharedService, client::forward::Forwarding, visit::Visit,
+};
 #[doc(inline)]
-pub use djdns_page::{name::Name, record::RecordType};
+pub use djdns_sites::{
+    client::LeftOut, client::LeftOutReason, client::PublishOptions, client::PublishedSite,
+    client::Site, client::SiteList,
+};
 #[doc(inline)]
 pub use djdns_store::{LogFault, Notice as LogNotice, files::FileLossKind, files::FileNotice};
 #[doc(inline)]
-pub use djdns_sync::Pace;
+pub use djdns_sync::{Pace, light_copy::Staleness};
 #[doc(inline)]
-pub use djdns_sync::light_copy::Staleness;
+pub use djdns_system::{
+    api::ChangedFile, api::FileState, api::HttpsStatus, api::ServiceStatus, api::SystemState,
+    api::SystemStatus, client::NameserverOptions, client::SystemChange, client::SystemPlan,
+    client::https::HttpsOptions,
+};
 #[doc(inline)]
-pub use error::{ClientError, ErrorKind, Result};
-pub use founding::{
-    FoundOptions, FoundedPage,
-    admit::{AdmitOptions, Admitted, Applicant, FoundingState},
-};
-pub use keys::{
-    actions::{Identity, SecretText},
-    code::RecoveryCode,
-    replacement::ReplacedKey,
-    retired::actions::KeyProposal,
-};
-pub use lookup::{Explanation, ProvenPage, Resolution};
-pub use machines::{AddMachineOptions, RemoveMachineOptions};
-pub use monitoring::{Log, LogLevel, LogLine, Stats};
-pub use name_list::{ListedName, ListedRecord, NameList, NamesOptions};
-pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
-pub use options::Options;
-pub use pages::{
-    accept::Acceptance,
-    anchor::TrustedPage,
-    audit::{AuditFormat, AuditLog},
-    create::{CreatedPage, NewPage},
-    export::{ExportFormat, ExportOptions},
-    follow::{FollowOptions, FollowSettings},
-    forget::{ForgetOptions, ForgottenPage},
-    history::{EventKind, HistoryEvent, HistoryOptions},
-    integrity::{ChosenSeal, Freshness, Verification},
-    invite::Invitation,
-    join::{JoinOptions, JoinRequest, JoinedPage},
-    light::LightCopy,
-    renew::{RenewOptions, RenewedPage},
-    summary::{Page, PageDetails, Participant},
-    survival::{Survival, Tolerance},
-    watch::{Decision, PageChange},
-    zone::ZoneFile,
-};
-pub use peers::{Connected, Peer, Peers};
-pub use petition::RequestOptions;
-pub(crate) use presence::seats;
-pub use presence::{DelegateOptions, HostOptions, PresenceUpdate};
-pub use propose::{
-    apply::ApplyOptions,
-    batch::{NameChange, ProposedBatch},
-    change::{Change, NewRecord},
-    everyday::SetOptions,
-    plan::Submitted,
-    revert::Reverted,
-};
-pub(crate) use question::{DeferredConsent, OutputMode, QuestionKind};
-pub use restore::{HostingChange, RestoreOptions, Restored};
-pub use session::Client;
-pub use sign_options::{KeyRef, ProposeOptions, SignOptions};
-pub use status::Status;
-pub(crate) use status::UserStatus;
-pub(crate) use ui::{HASHING_TASK, ProgressReporter};
-pub use ui::{NoteKind, Passphrase, Silent, Ui};
-pub use vote::Tally;
+pub use djdns_updates::{api::NewSecret, api::UpdateSecret};
 
-#[doc(inline)]
-pub use crate::api::lookup::{AnswerRecord, AnswerStatus, ResponseCode};
-#[doc(inline)]
-pub use crate::api::machines::{MemberMachine, MemberMachines, RemovedMachine};
-#[doc(inline)]
-pub use crate::api::names::ClaimState;
-#[doc(inline)]
-pub use crate::api::names::FollowedName;
-#[doc(inline)]
-pub use crate::api::names::Scope;
-#[doc(inline)]
-pub use crate::api::page::{FetchState, ImportOutcome};
-#[doc(inline)]
-pub use crate::api::problem::{
-    BindFailure, BindReason, ConfigFault, DaemonProblem, FetchProgress, HeldBack, LiteralPath,
-    LogDamage, MemoryLimit, NameProblem, OtherProblem, OtherRemedy, Outage, PeerProblem, Problem,
-    ProblemArea, ProblemKind, Remedy, RestoreStep, SecondaryFault, SecondaryProblem,
-    SettingProblem, Severity, StaleReason, StorageProblem,
-};
-#[doc(inline)]
-pub use crate::api::report::Power;
-#[doc(inline)]
-pub use crate::api::report::history::AuditRow;
-#[doc(inline)]
-pub use crate::api::{
-    inbox::{Inbox, PageInbox},
-    petition::{Petition, PetitionList, PetitionState},
-    proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
-};
-// The types of the features.
-#[doc(inline)]
-pub use crate::features::{
-    agents::client::{
-        Agent, AgentOffer, AgentOptions, AgentProgram,
-        messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
-        permissions::AgentPermissions,
-        tasks::{Task, TaskInput, TaskOptions, TaskStatus},
-    },
-    gateway::api::{https::HttpsProblem, public::GatewayProblem},
-    music::{api::MusicProblem, client as music},
-    services::{
-        client::{
-            PipeReader, PipeWriter, ShareChange, ShareOptions, SharedService, forward::Forwarding,
-        },
-        share::{AdmittedGateway, Proxy, Share},
-        url::{InvalidUrl, ServiceUrl},
-        visit::{KnownApplication, Rejection, ServiceFault, Visit},
-    },
-    sites::{
-        api::MissingPart,
-        client::{LeftOut, LeftOutReason, PublishOptions, PublishedSite, Site, SiteList},
-    },
-    system::{
-        api::{ChangedFile, FileState, HttpsStatus, ServiceStatus, SystemState, SystemStatus},
-        client::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, https::HttpsOptions},
-    },
-    updates::api::{NewSecret, UpdateSecret},
-};
-// The types that documented fields and methods name.
-#[doc(inline)]
-pub use crate::{
-    api::draft::PageSelector, api::failure::Failure, api::failure::FailureKind,
-    api::quorum::QuorumObstacle, api::quorum::SealProgress, features::sites::SiteRefusal,
-};
+pub use crate::library::Client;
+
+/// Music that pages list: albums and tracks, their files on this machine, and players.
+///
+/// The actions are methods of [`Client`], beginning with [`Client::music`] and [`Client::add_music`].
+pub mod music {
+    #[doc(inline)]
+    pub use djdns_music::client::{
+        AddOptions, Album, Catalog, Download, PlayerLogin, Selection, Track, TrackState,
+        Verification,
+    };
+}

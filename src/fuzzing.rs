@@ -2,6 +2,7 @@
 //!
 //! Each parser has a module `fuzz`, whose `run` must not panic on any bytes, and whose `seeds` are valid inputs.
 
+mod control_request;
 mod light_copy;
 
 macro_rules! targets {
@@ -18,21 +19,21 @@ macro_rules! targets {
 }
 
 targets! {
-    site_index => crate::features::sites::fuzz,
-    site_rules => crate::features::sites::rules::fuzz,
-    site_text => crate::features::sites::findings::fuzz,
+    site_index => djdns_sites::fuzz,
+    site_rules => djdns_sites::rules::fuzz,
+    site_text => djdns_sites::findings::fuzz,
     krpc_message => djdns_discovery::dht::fuzz,
     search_note => djdns_discovery::port_search::note::fuzz,
     pcp_response => djdns_network::upnp::pcp::fuzz,
     relay_datagram => djdns_network::relay::fuzz,
-    service_request => crate::features::services::fuzz,
-    gateway_pass => crate::features::gateway::pass::fuzz,
+    service_request => djdns_services::fuzz,
+    gateway_pass => djdns_gateway::pass::fuzz,
     delegated_response => djdns_dns::forward::bailiwick::fuzz,
     light_copy => self::light_copy,
-    dyndns_request => crate::features::updates::http::fuzz,
+    dyndns_request => djdns_updates::http::fuzz,
     incremental_bundle => djdns_governance::increment::fuzz,
-    music_file => crate::features::music::client::tags::fuzz,
-    control_request => crate::daemon::handlers::registry::fuzz,
+    music_file => djdns_music::client::tags::fuzz,
+    control_request => self::control_request,
 }
 
 #[cfg(test)]

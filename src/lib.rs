@@ -38,43 +38,40 @@
 //!
 //! The other public modules are hidden from this documentation. `dns` and `node` have what `examples/hickory_server.rs` uses, and the
 //! rest serves only the `djdns` program and its tests.
+//!
+//! This crate is the top of a workspace. It has the list of features and the documented names, and no logic. The crates below it
+//! promise nothing to other programs.
 
 // Here and not in Cargo.toml: the helpers of integration tests may unwrap.
-#![warn(clippy::unwrap_used, clippy::missing_panics_doc)]
-// `pub` shows what is promised to other crates.
-#![warn(unreachable_pub, rustdoc::private_intra_doc_links)]
+#![warn(clippy::unwrap_used, missing_docs, unreachable_pub, rustdoc::private_intra_doc_links)]
 
-mod api;
-#[doc(hidden)]
-pub mod cli;
 pub mod client;
-mod clock;
-mod config;
-mod console;
-mod control;
-mod daemon;
-mod demo;
 #[doc(hidden)]
 pub mod dns {
     pub use djdns_dns::{Face, Service};
 }
-mod features;
-mod hooks;
-mod random;
-mod wiring;
-
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
 pub mod fuzzing;
-mod limits;
-mod mcp;
+mod library;
 #[doc(hidden)]
 pub mod node;
-mod peers;
-mod simulation;
-#[doc(hidden)]
-pub mod testing;
-mod text;
+#[cfg(test)]
+mod tests;
 
 #[doc = include_str!("protocol.md")]
 pub mod protocol {}
+
+use djdns_base::features::FeatureList;
+
+/// The features of the program. Each may know those before it.
+#[doc(hidden)]
+pub const FEATURES: FeatureList = FeatureList(&[
+    djdns_updates::FEATURE,
+    djdns_music::FEATURE,
+    djdns_agents::FEATURE,
+    djdns_sites::FEATURE,
+    djdns_services::FEATURE,
+    djdns_gateway::FEATURE,
+    djdns_system::FEATURE,
+]);

@@ -21,5 +21,5 @@ fn main() -> ExitCode {
     // With its default of a second, reading a large page takes a quarter more memory than keeping it.
     // SAFETY: it stores a number. mimalloc is linked in, and no other thread runs yet.
     unsafe { mi_option_set(PURGE_DELAY, 10) };
-    djdns::cli::main()
+    djdns_cli::main(djdns::FEATURES)
 }

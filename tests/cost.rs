@@ -14,11 +14,7 @@ use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
 };
 
-use djdns::testing::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery},
-        history::HistoryRow,
-    },
+use djdns_api::{
     control::{
         call::Call,
         calls::{
@@ -26,10 +22,12 @@ use djdns::testing::{
             ReadExcerpt, ReadHistory,
         },
     },
-    daemon::handlers::session::NodeSession,
-    node::env::Environment,
+    excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery},
+    history::HistoryRow,
 };
 use djdns_base::id::Id;
+use djdns_daemon::handlers::session::NodeSession;
+use djdns_node::env::Environment;
 use djdns_page::name::Name;
 use djdns_store::{disk::RealDisk, fake::FakeDisk};
 use djdns_sync::{Input, LookupTerms, Moment, Output, SyncEngine};
@@ -265,7 +263,11 @@ fn parts_of_the_history_equal_the_whole() {
 #[ignore = "computes for long: tests/run heavy"]
 fn the_command_prints_a_long_history_in_order() {
     let (home, seals) = (Home::new(), 500);
-    let grown = Grown::open(Arc::new(RealDisk), &home.data_dir(), Environment::real().now() - 600);
+    let grown = Grown::open(
+        Arc::new(RealDisk),
+        &home.data_dir(),
+        Environment::real(djdns::FEATURES).now() - 600,
+    );
     grown.grow(1, seals);
     let whole = [false, true].map(|diff| {
         let fields = |row: &HistoryRow| {

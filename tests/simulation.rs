@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, process::Command};
 
-use djdns::testing::simulation::{
+use djdns_simulation::{
     Crowd, scale,
     scenario::{EMBEDDED, Scenario},
 };
@@ -170,8 +170,7 @@ fn nodes_disagree_while_ballots_are_withheld() {
     let soon = text("withheld").replace("seconds = 600", "seconds = 190");
     let failure = |text: &str| {
         let scenario = read("withheld", text);
-        let outcome =
-            djdns::testing::simulation::run("withheld", &scenario, 1, &mut Crowd::default());
+        let outcome = djdns_simulation::run("withheld", &scenario, 1, &mut Crowd::default());
         outcome.failure.unwrap_or_default()
     };
     assert!(failure(&soon).contains("different answers"), "{}", failure(&soon));
@@ -185,8 +184,7 @@ fn a_run_continues_after_every_crash() {
     for (n, survival) in Survival::all().enumerate() {
         let scenario = Scenario { survival: Some(n), ..scenario("crashes") };
         let seed = n as u64 + 1;
-        let outcome =
-            djdns::testing::simulation::run("crashes", &scenario, seed, &mut Crowd::default());
+        let outcome = djdns_simulation::run("crashes", &scenario, seed, &mut Crowd::default());
         assert!(outcome.ok, "{survival:?}: {outcome:?}");
     }
 }

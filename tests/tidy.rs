@@ -10,9 +10,8 @@ mod tidy {
     pub mod circles;
     pub mod client;
     pub mod commands;
-    pub mod features;
+    pub mod crates;
     pub mod layers;
-    pub mod methods;
     pub mod names;
     pub mod os;
     pub mod purity;
@@ -23,7 +22,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, commands, features, layers, methods, names, os, purity, rules, shape,
+    circles, client, commands, crates, layers, names, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -41,19 +40,14 @@ fn expect_none(refusals: Vec<String>) {
 }
 
 #[test]
-fn imports_go_to_the_same_or_a_lower_layer() {
+fn imports_in_a_crate_go_to_no_higher_layer() {
     expect_none(layers::check_imports(&SRC));
-    expect_none(layers::check_map(&source::read("docs/internals/layers.md")));
 }
 
 #[test]
-fn the_core_names_features_through_one_list() {
-    expect_none(features::check(&SRC, features::DATA_USERS));
-}
-
-#[test]
-fn the_core_calls_no_method_of_a_feature() {
-    expect_none(methods::check(&SRC));
+fn each_crate_is_small_described_and_tested() {
+    let architecture = source::read("docs/internals/architecture.md");
+    expect_none(crates::check(&SRC, &architecture, &source::read("Cargo.toml")));
 }
 
 #[test]

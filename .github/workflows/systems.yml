@@ -30,7 +30,7 @@ jobs:
           - { runner: macos-15, target: aarch64-apple-darwin, program: djdns }
           - { runner: macos-15-intel, target: x86_64-apple-darwin, program: djdns }
     runs-on: ${{ matrix.runner }}
-    # The most that GitHub allows. The build needs 7 GiB, and the runner for Apple silicon has 7 GB, so it swaps.
+    # The most that GitHub allows.
     timeout-minutes: 360
     env:
       TARGET: ${{ matrix.target }}

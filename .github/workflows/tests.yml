@@ -77,8 +77,7 @@ jobs:
       - name: Format
         run: cargo fmt --check
       - name: Lints
-        # With more jobs, the library and its unit tests are checked at once, and need the memory of both.
-        run: cargo clippy -j 1 --locked --all-targets -- -D warnings
+        run: cargo clippy --locked --all-targets -- -D warnings
       - name: Documentation
         run: cargo doc --locked --no-deps
         env:

@@ -11,16 +11,16 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct OpenAdmissions {
     /// While the page is being founded, only the additions that the founder has approved.
-    pub(crate) additions: Vec<OpenAddition>,
+    pub additions: Vec<OpenAddition>,
     /// The operation that lowers the founder's power to 1.
-    pub(crate) handover: Option<Id>,
+    pub handover: Option<Id>,
     /// The participants that have voted on the handover.
-    pub(crate) handover_voters: Vec<RawKey>,
+    pub handover_voters: Vec<RawKey>,
 }
 
 /// An open operation that adds a participant with power 1.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct OpenAddition {
+pub struct OpenAddition {
     pub operation: Id,
     pub key: RawKey,
     /// The participants that have approved it.
@@ -29,7 +29,7 @@ pub(crate) struct OpenAddition {
 
 /// A page whose next addition has its votes, and waits for the nodes of earlier newcomers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct DelayedAdmissions {
+pub struct DelayedAdmissions {
     pub page: Name,
     pub selector: String,
     /// The first newcomers without a node, and the number of the rest.

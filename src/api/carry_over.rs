@@ -49,7 +49,7 @@ pub struct CarryOverReport {
 
 /// The settings of this machine that still belong to a replaced page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CarryOverLeftovers {
+pub struct CarryOverLeftovers {
     pub pages: PageReplacement,
     pub left: Vec<PageBoundItem>,
 }
@@ -82,12 +82,12 @@ pub struct SealingMachine {
 }
 
 impl PageReplacement {
-    pub(crate) fn is_renaming(&self) -> bool {
+    pub fn is_renaming(&self) -> bool {
         self.old.name != self.new.name
     }
 
     /// The name that a name of the old page has in the new page.
-    pub(crate) fn map_to_new_name(&self, name: &Name) -> Option<Name> {
+    pub fn map_to_new_name(&self, name: &Name) -> Option<Name> {
         djdns_page::renaming::rebase_name(name, &self.old.name, &self.new.name)
     }
 }
@@ -96,7 +96,7 @@ impl PageBoundItem {
     /// The setting of this machine that gives a right, if the setting belongs to a page.
     ///
     /// A new kind of right has to be decided here. If its setting does not move, `status` names it.
-    pub(crate) fn for_right(right: &GrantedRight) -> Option<PageBoundItem> {
+    pub fn for_right(right: &GrantedRight) -> Option<PageBoundItem> {
         match right {
             GrantedRight::Gateway { service: name, .. } | GrantedRight::PublicService { name } => {
                 Some(PageBoundItem::Share { name: name.clone() })
@@ -120,13 +120,13 @@ impl PageBoundItem {
     }
 
     /// Whether other people rely on it, or get access by it, so that it must not stay with a replaced page.
-    pub(crate) fn concerns_others(&self) -> bool {
+    pub fn concerns_others(&self) -> bool {
         self.is_movable() && !matches!(self, PageBoundItem::Sites | PageBoundItem::FollowSettings)
             || matches!(self, PageBoundItem::GatewaySetting | PageBoundItem::TransferSetting)
     }
 
     /// Whether the daemon can move it by itself.
-    pub(crate) fn is_movable(&self) -> bool {
+    pub fn is_movable(&self) -> bool {
         match self {
             PageBoundItem::Share { .. }
             | PageBoundItem::Agent { .. }

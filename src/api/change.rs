@@ -24,12 +24,12 @@ use djdns_page::{
 };
 use serde::{Deserialize, Serialize};
 
-pub(crate) use super::subject::OperationSubject;
+pub use super::subject::OperationSubject;
 use super::{links::CheckedLink, review::VoteSummary, totals::ChangeCounts};
 use crate::{
     features::{
-        music::api::review::MusicChange,
-        sites::{api::SiteError, hosts::ExternalHosts},
+        music::review::MusicChange,
+        sites::{ExternalHosts, SiteError},
     },
     limits::REVIEW_VALUES_MAX,
 };
@@ -58,10 +58,10 @@ pub struct ChangeDetails {
     pub dead_targets: Vec<djdns_page::relations::NameReference>,
     /// The work of other people that an open change undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) undoes: Vec<UndoneWork>,
+    pub undoes: Vec<UndoneWork>,
     /// Set if its author no longer wants it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) withdrawal: Option<WithdrawalKind>,
+    pub withdrawal: Option<WithdrawalKind>,
 }
 
 impl ChangeDetails {
@@ -78,7 +78,7 @@ impl ChangeDetails {
 
 /// How an author has given up her proposal. Other members can still pass it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum WithdrawalKind {
+pub enum WithdrawalKind {
     /// She has withdrawn her vote, or rejects the proposal.
     TakenBack,
     /// She has made a later change in its place.
@@ -135,12 +135,12 @@ pub struct CitedRequests {
     /// The voters whose machines approved without a person.
     pub by_rule: Vec<RawKey>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) objections: Vec<RequestObjection>,
+    pub objections: Vec<RequestObjection>,
 }
 
 /// A signed refusal or withdrawal of a request that is proposed all the same.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct RequestObjection {
+pub struct RequestObjection {
     pub requester: RawKey,
     /// `None` in a request to join.
     pub name: Option<Owner>,
@@ -402,33 +402,33 @@ pub struct RosterForecast {
     pub thresholds: ThresholdChanges,
     /// What a member who is to be removed would still hold.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) lasting: Vec<super::grants::AccessGrant>,
+    pub lasting: Vec<super::grants::AccessGrant>,
     /// Whether `lasting` leaves out a page that is too large to search.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_skipped_page: bool,
+    pub has_skipped_page: bool,
     /// Whether the addition waits for the nodes of earlier newcomers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_held_back: bool,
+    pub is_held_back: bool,
     /// What would remain after the removal of a delegate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) departure: Option<Box<super::seats::DepartureForecast>>,
+    pub departure: Option<Box<super::seats::DepartureForecast>>,
     /// For a batch, the seconds from one of its changes to the next. Otherwise 0.
-    pub(crate) seal_interval: u32,
+    pub seal_interval: u32,
     /// For a batch of removals that is too long to check name by name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) not_vanished: Option<ActiveRemovedMembers>,
+    pub not_vanished: Option<ActiveRemovedMembers>,
 }
 
 /// The members whom a batch removes although they have not vanished.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ActiveRemovedMembers {
+pub struct ActiveRemovedMembers {
     /// The members who carry the most votes.
     pub named: Vec<PublicKey>,
     pub count: usize,
 }
 
 /// The threshold of each track before and after a change. `None` if it cannot be reached, or does not matter yet.
-pub(crate) type ThresholdChanges = [Option<(VoteThreshold, VoteThreshold)>; 2];
+pub type ThresholdChanges = [Option<(VoteThreshold, VoteThreshold)>; 2];
 
 /// The votes that a new proposal needs if the strongest participants vote, and if the weakest vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use djdns_governance::presence::Presence;
 use djdns_page::{entry::RecordSet, genesis::Parameters, name::Name};
 use serde::{Deserialize, Serialize};
 
-use crate::api::proposal::ProposalState;
+use crate::proposal::ProposalState;
 
 /// How users name a page: its domain name, or at least six digits of its page id.
 pub type PageSelector = String;

@@ -1,19 +1,20 @@
 //! Failures and notes as plain data, in one file for each area. [`crate::text::error`] has their sentences.
 
-pub(crate) mod action;
-pub(crate) mod claim;
-pub(crate) mod client;
-pub(crate) mod daemon;
-pub(crate) mod increment;
-pub(crate) mod link;
-pub(crate) mod note;
-pub(crate) mod owner;
-pub(crate) mod page;
-pub(crate) mod peer;
-pub(crate) mod plan;
-pub(crate) mod proposal;
-pub(crate) mod request;
-pub(crate) mod restart;
-pub(crate) mod seal;
-pub(crate) mod submit;
-pub(crate) mod successor;
+pub mod action;
+pub mod claim;
+pub mod client;
+pub mod daemon;
+mod files;
+pub mod increment;
+pub mod link;
+pub mod note;
+pub mod owner;
+pub mod page;
+pub mod peer;
+pub mod plan;
+pub mod proposal;
+pub mod request;
+pub mod restart;
+pub mod seal;
+pub mod submit;
+pub mod successor;

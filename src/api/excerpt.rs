@@ -5,7 +5,7 @@ use djdns_page::{entry::Rdata, name::Owner, record::RecordType};
 use serde::{Deserialize, Serialize};
 
 use super::report::PageReport;
-use crate::api::people::ChosenNames;
+use crate::people::ChosenNames;
 
 /// Which part of a page to show.
 #[derive(Clone, Debug, Serialize, Deserialize)]

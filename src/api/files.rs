@@ -7,16 +7,16 @@ use serde::{Deserialize, Serialize};
 use super::grants::StoredAccess;
 
 /// The data directory of the system's service on Linux.
-pub(crate) const SERVICE_DATA_DIR: &str = "/var/lib/djdns";
+pub const SERVICE_DATA_DIR: &str = "/var/lib/djdns";
 
 /// The file in which `djdns system enable` records its changes. It exists until `djdns system disable`.
-pub(crate) const SYSTEM_CHANGES_FILE: &str = "/var/lib/djdns-system/system.json";
+pub const SYSTEM_CHANGES_FILE: &str = "/var/lib/djdns-system/system.json";
 
 /// The record of the service that `djdns system enable` installs on Linux.
-pub(crate) const SERVICE_CHANGES_FILE: &str = "/var/lib/djdns-system/service.json";
+pub const SERVICE_CHANGES_FILE: &str = "/var/lib/djdns-system/service.json";
 
 /// Whether `djdns system enable` is in effect on Linux. While its service is stopped, only the service has a record.
-pub(crate) fn is_system_nameserver() -> bool {
+pub fn is_system_nameserver() -> bool {
     [SYSTEM_CHANGES_FILE, SERVICE_CHANGES_FILE]
         .iter()
         .any(|record| std::path::Path::new(record).exists())
@@ -24,7 +24,6 @@ pub(crate) fn is_system_nameserver() -> bool {
 
 /// The problems of the stored files.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FilesReport {
     /// A message for each file that is lost or not stored yet.
     pub troubles: Vec<String>,
@@ -39,7 +38,7 @@ pub struct FilesReport {
 /// The set-up of a backup's machine, beside the files in the backup.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct OldMachineSetup {
+pub struct OldMachineSetup {
     /// The key of its node.
     pub node: Option<String>,
     /// The nodes that this machine had replaced in an unfinished restore, newest first. Pages may still name them.
@@ -58,12 +57,12 @@ const EARLIER_NODES_MAX: usize = 16;
 
 impl OldMachineSetup {
     /// The machine from whose backup a data directory was restored, while steps of that restore are left.
-    pub(crate) fn load(store: &Store) -> Option<OldMachineSetup> {
+    pub fn load(store: &Store) -> Option<OldMachineSetup> {
         serde_json::from_slice(&store.load(files::OLD_MACHINE)).ok()
     }
 
     /// The nodes that a new backup of this data directory has to name as earlier nodes.
-    pub(crate) fn replaced_nodes(store: &Store) -> Vec<String> {
+    pub fn replaced_nodes(store: &Store) -> Vec<String> {
         let Some(old) = OldMachineSetup::load(store) else { return Vec::new() };
         old.node.into_iter().chain(old.earlier_nodes).take(EARLIER_NODES_MAX).collect()
     }

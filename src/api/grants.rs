@@ -7,12 +7,12 @@ use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 /// The most grants in one list (choice: far more than one person holds, and a small response).
-pub(crate) const GRANTS_MAX: usize = 1000;
+pub const GRANTS_MAX: usize = 1000;
 
 /// The largest page, in entries and members, that `status` and reviews search (choice: milliseconds for each report).
-pub(crate) const SEARCHED_PAGE_SIZE_MAX: usize = 20_000;
+pub const SEARCHED_PAGE_SIZE_MAX: usize = 20_000;
 /// The days for which `status` names what a removed member holds. The members may want to leave it to her.
-pub(crate) const LEFTOVER_GRANTS_DAYS: u64 = 30;
+pub const LEFTOVER_GRANTS_DAYS: u64 = 30;
 
 /// Selects grants. Without keys and nodes, it selects the grants of every holder.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -121,7 +121,7 @@ pub enum StoredAccess {
 
 impl StoredAccess {
     /// The word by which the user selects it.
-    pub(crate) fn selector(&self) -> String {
+    pub fn selector(&self) -> String {
         match self {
             StoredAccess::Share { name } => format!("share:{}", name.to_host()),
             StoredAccess::Secret { id } => format!("secret:{id}"),
@@ -134,7 +134,7 @@ impl StoredAccess {
 
 /// How a right ends, or moves to another holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RevocationMethod {
+pub enum RevocationMethod {
     /// With the member's seat, by a Track 2 change of the roster.
     WithSeat,
     /// By a presence that the member or the lender signs, or with the seat.
@@ -166,7 +166,7 @@ pub struct MemberGrants {
 
 /// A grant that has not followed a change of person or machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum GrantProblem {
+pub enum GrantProblem {
     Left(RemovedMemberGrants),
     /// A service refuses a gateway, because it is no longer the machine of a member.
     GatewayClosed {
@@ -192,7 +192,7 @@ pub(crate) enum GrantProblem {
 
 impl MemberGrants {
     /// The grants that a removal from the page does not end.
-    pub(crate) fn grants_surviving_removal(&self) -> Vec<AccessGrant> {
+    pub fn grants_surviving_removal(&self) -> Vec<AccessGrant> {
         let lasts = |grant: &&AccessGrant| match grant.right {
             GrantedRight::Vote { .. } => grant.page.as_ref() != Some(&self.page),
             GrantedRight::Machine { .. } => {
@@ -206,7 +206,7 @@ impl MemberGrants {
     }
 
     /// The lasting grants that the remaining members can end.
-    pub(crate) fn revocable_grants(&self) -> Vec<AccessGrant> {
+    pub fn revocable_grants(&self) -> Vec<AccessGrant> {
         let mut grants = self.grants_surviving_removal();
         grants.retain(|grant| grant.right.revocation_method() != RevocationMethod::ByPresence);
         grants
@@ -215,7 +215,7 @@ impl MemberGrants {
 
 impl AccessGrant {
     /// The word by which users select it: its name, its agent, or else its page.
-    pub(crate) fn selector(&self) -> String {
+    pub fn selector(&self) -> String {
         match &self.right {
             GrantedRight::ClaimedName { name, .. }
             | GrantedRight::OwnedName { name }
@@ -238,7 +238,7 @@ impl AccessGrant {
 }
 
 impl GrantedRight {
-    pub(crate) fn revocation_method(&self) -> RevocationMethod {
+    pub fn revocation_method(&self) -> RevocationMethod {
         match self {
             GrantedRight::Vote { .. } | GrantedRight::Pass { .. } => RevocationMethod::WithSeat,
             GrantedRight::Machine { .. } | GrantedRight::BorrowedSeats { .. } => {
@@ -259,7 +259,7 @@ impl GrantedRight {
 
 impl GrantFilter {
     /// Whether a grant has one of the selected holders.
-    pub(crate) fn matches(&self, grant: &AccessGrant) -> bool {
+    pub fn matches(&self, grant: &AccessGrant) -> bool {
         let is_holder = match &grant.holder {
             // The sender of a task is named by a key of any kind.
             GrantHolder::Key(key) | GrantHolder::Node(key) => {

@@ -27,7 +27,7 @@ pub struct HistoryRow {
     /// Why it was stored: `founded`, `submitted`, `sealed`, … Only for the audit log.
     #[serde(skip)]
     pub cause: String,
-    pub(crate) kind: RowKind,
+    pub kind: RowKind,
     pub id: Id,
     /// The key that signed it. `None` for a seal.
     pub author: Option<PublicKey>,

@@ -14,24 +14,22 @@ use super::{
 
 /// Everything that waits for one key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Inbox {
     /// The key.
     pub key: PublicKey,
     /// The pages with something to decide, or with a replaced proposal of the key.
     pub pages: Vec<PageInbox>,
-    /// The pages that wait for [`Client::host`](crate::client::Client::host) by this key.
+    /// The pages that wait for [`Client::host`](djdns_client::Client::host) by this key.
     pub unhosted: Vec<String>,
     /// Why changes do not become final, on the pages for which the key has named no node.
-    pub(crate) obstacles: Vec<QuorumObstacle>,
-    pub(crate) removed: Vec<RemovalReport>,
+    pub obstacles: Vec<QuorumObstacle>,
+    pub removed: Vec<RemovalReport>,
     /// Pages of peers that the key takes part in and this node lacks. The client adds them.
-    pub(crate) offered: Vec<OfferedPage>,
+    pub offered: Vec<OfferedPage>,
 }
 
 /// Everything that waits for one key on one page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PageInbox {
     /// The page's name. If that name leads to another page, the first digits of the page id.
     pub page: String,
@@ -45,14 +43,14 @@ pub struct PageInbox {
     pub more: usize,
     /// The waiting petitions.
     pub petitions: Vec<Petition>,
-    pub(crate) name: Name,
+    pub name: Name,
     /// Only for JSON. People read the setbacks of [`super::people::ProposalWithSetback`].
-    pub(crate) superseded: Vec<SupersededProposal>,
+    pub superseded: Vec<SupersededProposal>,
 }
 
 /// A proposal that another proposal has replaced, or will replace.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct SupersededProposal {
+pub struct SupersededProposal {
     pub page: Name,
     pub id: Id,
     pub subject: OperationSubject,
@@ -71,7 +69,7 @@ impl Inbox {
     }
 
     /// Whether nothing waits on the pages of this machine.
-    pub(crate) fn is_empty_here(&self) -> bool {
+    pub fn is_empty_here(&self) -> bool {
         self.pages.is_empty()
             && self.obstacles.is_empty()
             && self.unhosted.is_empty()
@@ -81,7 +79,7 @@ impl Inbox {
 
 impl PageInbox {
     /// The ids of its batches, proposals and petitions.
-    pub(crate) fn ids(&self) -> impl Iterator<Item = Id> {
+    pub fn ids(&self) -> impl Iterator<Item = Id> {
         proposal::vote_target_ids(&self.batches, &self.proposals)
             .chain(self.petitions.iter().map(|petition| petition.id))
     }

@@ -5,7 +5,7 @@ use djdns_governance::route::BundleRoute;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::problem::Problem;
+use crate::problem::Problem;
 
 /// The result of reading or writing an incremental bundle.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -17,7 +17,7 @@ use super::{
 use crate::limits::SHORT_LIST_ROWS;
 
 #[derive(Clone, Copy)]
-pub(crate) enum VotableItem<'r> {
+pub enum VotableItem<'r> {
     Batch(&'r Batch),
     Operation(&'r Proposal),
     Petition(&'r Petition),
@@ -25,7 +25,7 @@ pub(crate) enum VotableItem<'r> {
 
 impl<'r> VotableItem<'r> {
     /// The rows of a list, in the order in which people read them.
-    pub(crate) fn list_all(
+    pub fn list_all(
         batches: &'r [Batch],
         operations: &'r [Proposal],
         petitions: &'r [Petition],
@@ -38,7 +38,7 @@ impl<'r> VotableItem<'r> {
     }
 
     /// All proposals if they are few. Otherwise one screen: the most approved proposals first, and each author in turn.
-    pub(crate) fn list_for_one_screen(
+    pub fn list_for_one_screen(
         batches: &'r [Batch],
         operations: &'r [Proposal],
     ) -> Vec<VotableItem<'r>> {
@@ -68,7 +68,7 @@ impl<'r> VotableItem<'r> {
         }
     }
 
-    pub(crate) fn id(self) -> Id {
+    pub fn id(self) -> Id {
         match self {
             VotableItem::Batch(batch) => batch.id,
             VotableItem::Operation(operation) => operation.id,
@@ -77,7 +77,7 @@ impl<'r> VotableItem<'r> {
     }
 
     /// The id that people vote with. For one change of a batch, it is the id of the batch.
-    pub(crate) fn vote_target_id(self) -> Id {
+    pub fn vote_target_id(self) -> Id {
         match self {
             VotableItem::Operation(operation) => operation.deciding_batch().unwrap_or(operation.id),
             VotableItem::Batch(_) | VotableItem::Petition(_) => self.id(),
@@ -85,7 +85,7 @@ impl<'r> VotableItem<'r> {
     }
 
     /// `None` once it has ended.
-    pub(crate) fn expires_in(self) -> Option<Duration> {
+    pub fn expires_in(self) -> Option<Duration> {
         match self {
             VotableItem::Batch(batch) => batch.expires_in,
             VotableItem::Operation(operation) => operation.expires_in,
@@ -94,7 +94,7 @@ impl<'r> VotableItem<'r> {
     }
 
     /// Some of the proposals that cannot become final together with it.
-    pub(crate) fn rivals(self) -> &'r [RivalProposal] {
+    pub fn rivals(self) -> &'r [RivalProposal] {
         match self {
             VotableItem::Batch(batch) => &batch.rivals,
             VotableItem::Operation(operation) => &operation.rivals,
@@ -103,7 +103,7 @@ impl<'r> VotableItem<'r> {
     }
 
     /// Whether it is no longer offered, because an approval would apply only a part of a batch.
-    pub(crate) fn is_stranded(self) -> bool {
+    pub fn is_stranded(self) -> bool {
         match self {
             VotableItem::Batch(batch) => batch.is_stranded,
             VotableItem::Operation(operation) => operation.is_stranded,
@@ -111,7 +111,7 @@ impl<'r> VotableItem<'r> {
         }
     }
 
-    pub(crate) fn awaits_votes(self) -> bool {
+    pub fn awaits_votes(self) -> bool {
         let is_open = match self {
             VotableItem::Batch(batch) => {
                 batch.states.iter().any(|(state, _)| *state == ProposalState::Open)
@@ -123,7 +123,7 @@ impl<'r> VotableItem<'r> {
     }
 
     /// The names whose records it changes if it gets its votes.
-    pub(crate) fn affected_names(self) -> Vec<&'r Owner> {
+    pub fn affected_names(self) -> Vec<&'r Owner> {
         match self {
             _ if !self.awaits_votes() => Vec::new(),
             VotableItem::Batch(batch) => batch.names.iter().collect(),

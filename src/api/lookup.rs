@@ -8,7 +8,7 @@ use djdns_page::{
 use serde::{Deserialize, Serialize};
 
 use super::problem::{Problem, StaleReason};
-use crate::api::proposal::Proposal;
+use crate::proposal::Proposal;
 
 /// The response to a query.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -44,7 +44,6 @@ pub enum ResponseCode {
 
 /// A record in an answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct AnswerRecord {
     /// The owner name.
     pub name: Name,
@@ -58,7 +57,6 @@ pub struct AnswerRecord {
 
 /// Where an answer comes from, and whether it can still change without a new vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum AnswerStatus {
     /// A seal has made the entry final.
     Final,

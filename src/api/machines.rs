@@ -2,12 +2,13 @@
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::machines::{ListedMachine, MachineList};
+use djdns_os::platform::Platform;
 use djdns_page::name::Name;
 
 use super::draft::Draft;
 
 /// The name of a machine that was chosen for sealing before machines had names.
-pub(crate) const LEGACY_MACHINE_NAME: &str = "first";
+pub const LEGACY_MACHINE_NAME: &str = "first";
 /// The name of a sealing machine that was chosen by its key, and that may belong to another person.
 const SEALING_MACHINE_NAME: &str = "always-on";
 
@@ -43,7 +44,7 @@ pub struct MemberMachine {
 
 impl MemberMachines {
     /// The machines in a member's draft.
-    pub(crate) fn from_draft(draft: &Draft, member: PublicKey) -> MemberMachines {
+    pub fn from_draft(draft: &Draft, member: PublicKey) -> MemberMachines {
         let mut machines = Vec::new();
         if let Some(presence) = &draft.presence {
             let list = MachineList::from_presence(presence);
@@ -78,10 +79,28 @@ impl MemberMachines {
 
 /// A machine that a member has removed from a club.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RemovedMachine {
     /// The machine as it was.
     pub machine: MemberMachine,
     /// The member's remaining machines.
     pub remaining: MemberMachines,
+}
+
+impl MemberMachine {
+    /// Whether the member has not chosen a name for it yet.
+    pub fn is_unnamed(&self) -> bool {
+        // A second machine of the same kind has a number after the default name.
+        let stem =
+            self.name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
+        self.added.is_none() || stem == default_name()
+    }
+}
+
+/// The host name is not used, because anyone who has the page can read the names of machines.
+pub fn default_name() -> &'static str {
+    match Platform::CURRENT {
+        Platform::Linux => "linux-pc",
+        Platform::MacOs => "mac",
+        Platform::Windows => "windows-pc",
+    }
 }

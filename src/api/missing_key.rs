@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// A key whose file is missing or damaged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct MissingKey {
+pub struct MissingKey {
     /// Its last name on this machine.
     pub name: String,
     pub key: PublicKey,
@@ -13,7 +13,7 @@ pub(crate) struct MissingKey {
 
 impl MissingKey {
     /// Its file in a backup. `repair` knows it by this name too.
-    pub(crate) fn file_name(&self) -> String {
+    pub fn file_name(&self) -> String {
         format!("keys/{}.key", self.name)
     }
 }

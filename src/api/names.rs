@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 /// Which addresses of this machine a name follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum Scope {
     /// The addresses at which the internet sees this machine.
     Public,
@@ -36,7 +35,6 @@ pub struct ClaimReport {
 /// Whether a claimed name resolves to its page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ClaimState {
     /// The page above links the page.
     Granted,
@@ -50,7 +48,6 @@ pub enum ClaimState {
 
 /// A name that follows this machine's addresses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FollowedName {
     /// The name.
     pub name: Name,

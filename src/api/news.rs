@@ -101,7 +101,7 @@ pub enum MembershipEvent {
 
 impl MembershipEvent {
     /// Whether the reader has a seat for which no machine seals.
-    pub(crate) fn needs_machine(self) -> bool {
+    pub fn needs_machine(self) -> bool {
         use MembershipEvent::*;
         matches!(self, Admitted { has_machine: false } | KeyAccepted { has_machine: false })
     }
@@ -194,7 +194,7 @@ impl NewsKind {
         }
     }
 
-    pub(crate) fn is_decision_of_others(&self) -> bool {
+    pub fn is_decision_of_others(&self) -> bool {
         matches!(self, NewsKind::Decided { is_of_others: true, .. })
     }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::grants::AccessGrant;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum OldKeyProblem {
+pub enum OldKeyProblem {
     /// The old key or a stolen machine still has this grant. `is_begun`: its end was proposed or requested.
     Remains { grant: Box<AccessGrant>, is_begun: bool },
     /// The user has not said whether a machine or a name was stolen. `selector` is what the user types for it.

@@ -22,7 +22,7 @@ pub struct PageEntriesChunk {
 }
 
 /// Log records with their kinds, and the start of the next part.
-pub(crate) type BundlePart = (Vec<(u8, Rdata)>, Option<u64>);
+pub type BundlePart = (Vec<(u8, Rdata)>, Option<u64>);
 
 /// The changes to how a page is followed (N8). `None` keeps a setting.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +45,6 @@ pub struct AwaitedSeal {
 /// The outcome of the import of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum ImportOutcome {
     /// The page was not on this machine, and was added.
     New,
@@ -124,7 +123,7 @@ pub enum PageCopyState {
 }
 
 impl JoinProgress {
-    pub(crate) fn state(&self) -> FetchState {
+    pub fn state(&self) -> FetchState {
         match self {
             JoinProgress::LightCopy | JoinProgress::Fetched { .. } => FetchState::Fetched,
             JoinProgress::Running(_) => FetchState::Fetching,

@@ -121,3 +121,12 @@ impl NetworkStatus {
         matches!(self.dht, Some(DhtStatus { state: DhtState::Joined { .. }, .. }))
     }
 }
+
+impl Reachability {
+    /// Whether the node was reached, or nothing is known to be in the way.
+    pub fn is_likely_reachable(&self) -> bool {
+        let is_open = self.address.is_some()
+            && matches!(self.router_kind, RouterKind::Open | RouterKind::Mapped);
+        self.is_reachable.unwrap_or(is_open)
+    }
+}

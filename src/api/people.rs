@@ -84,7 +84,7 @@ impl ProposedChange {
     /// The changes that a retry makes again. Each change comes with whether its author still wants it.
     ///
     /// The new name of a rename always stays, or the retry would only delete the name's records.
-    pub(crate) fn select_for_retry(parts: Vec<(ProposedChange, bool)>) -> Vec<ProposedChange> {
+    pub fn select_for_retry(parts: Vec<(ProposedChange, bool)>) -> Vec<ProposedChange> {
         let mut removed = Vec::new();
         for (change, is_wanted) in &parts {
             if let ProposedChange::Entry(entry) = change
@@ -110,12 +110,12 @@ impl ProposedChange {
 
 impl ProposalWithSetback {
     /// Whether these digits begin its id, or the id of one of its operations that have the setback.
-    pub(crate) fn has_id_prefix(&self, prefix: &str) -> bool {
+    pub fn has_id_prefix(&self, prefix: &str) -> bool {
         self.parts.set_back.iter().chain([&self.change.id]).any(|id| id.has_hex_prefix(prefix))
     }
 
     /// Whether it helps to propose the change again. Rejections stand while the rejected proposal is open.
-    pub(crate) fn is_retry_useful(&self) -> bool {
+    pub fn is_retry_useful(&self) -> bool {
         let is_open = self.change.tense == super::change::ChangeTense::Wants;
         self.can_retry() && !(is_open && self.setback == ProposalSetback::Rejected)
     }

@@ -2,7 +2,7 @@
 //!
 //! The fields that serde skips repeat other fields for the library's users. [`crate::text::proposal`] fills them in.
 
-pub(crate) mod mark;
+pub mod mark;
 
 use std::{net::IpAddr, time::Duration};
 
@@ -21,7 +21,6 @@ use super::{
 
 /// A request for records, or to become a participant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Petition {
     /// The petition's id.
     pub id: Id,
@@ -51,43 +50,43 @@ pub struct Petition {
     pub reason: String,
     /// The time until it expires without a decision.
     pub expires_in: Duration,
-    pub(crate) page: Name,
-    pub(crate) owner: Owner,
-    pub(crate) purpose: PetitionPurpose,
-    pub(crate) lines: Vec<DiffLine>,
+    pub page: Name,
+    pub owner: Owner,
+    pub purpose: PetitionPurpose,
+    pub lines: Vec<DiffLine>,
     /// The subpage that it asks to link.
-    pub(crate) link: Option<Id>,
-    pub(crate) origin: PetitionOrigin,
+    pub link: Option<Id>,
+    pub origin: PetitionOrigin,
     /// When it was made, by its author's clock. The other times are this node's.
-    pub(crate) created: Timestamp,
-    pub(crate) received: Timestamp,
-    pub(crate) expires_at: Timestamp,
+    pub created: Timestamp,
+    pub received: Timestamp,
+    pub expires_at: Timestamp,
     /// When the seal is due that makes an accepted participant final.
-    pub(crate) final_from: Option<Timestamp>,
-    pub(crate) responses: Vec<HostResponse>,
+    pub final_from: Option<Timestamp>,
+    pub responses: Vec<HostResponse>,
     /// The petitions of the request that are here, the first too. `owner` and `purpose` are the first's, and `lines` has all.
-    pub(crate) parts: Vec<RequestPart>,
+    pub parts: Vec<RequestPart>,
     /// Whether all parts are here and fit together.
-    pub(crate) is_whole: bool,
+    pub is_whole: bool,
     /// How its author stands to the names. Only in a host's lists, while a request for records waits.
-    pub(crate) standing: Option<AuthorRelation>,
+    pub standing: Option<AuthorRelation>,
     /// Some of the other waiting requests for its names, the requests of other keys first.
-    pub(crate) related: Vec<mark::RelatedRequest>,
+    pub related: Vec<mark::RelatedRequest>,
     /// The links that it asks for. Only in lists, while it waits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) checked_links: Vec<super::links::CheckedLink>,
+    pub checked_links: Vec<super::links::CheckedLink>,
     /// Only in lists, while a request for a linked name waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) link_standing: Option<mark::LinkRequestStatus>,
+    pub link_standing: Option<mark::LinkRequestStatus>,
     /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
-    pub(crate) zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
+    pub zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
     /// A defeated proposal that has one of its changes. Only in a host's lists, while it waits.
-    pub(crate) rejected_in: Option<Id>,
+    pub rejected_in: Option<Id>,
 }
 
 /// One petition of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RequestPart {
+pub struct RequestPart {
     pub id: Id,
     pub owner: Owner,
     /// The state of the proposal that has taken up this petition, if this node knows it.
@@ -96,11 +95,11 @@ pub(crate) struct RequestPart {
 
 impl RequestPart {
     /// A part without a proposal.
-    pub(crate) fn new(id: Id, owner: Owner) -> RequestPart {
+    pub fn new(id: Id, owner: Owner) -> RequestPart {
         RequestPart { id, owner, proposal_state: None }
     }
 
-    pub(crate) fn is_granted(&self) -> bool {
+    pub fn is_granted(&self) -> bool {
         self.proposal_state.is_some_and(ProposalState::is_accepted)
     }
 }
@@ -121,7 +120,6 @@ pub struct RequestDraft {
 
 /// The petitions to one page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PetitionList {
     /// The page's name.
     pub page: String,
@@ -151,7 +149,7 @@ pub enum PetitionState {
 
 /// The purpose of a petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum PetitionPurpose {
+pub enum PetitionPurpose {
     Records(OperationSubject),
     /// To become a participant under this name.
     Join(String),
@@ -161,7 +159,7 @@ pub(crate) enum PetitionPurpose {
 
 /// How a petition came to this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum PetitionOrigin {
+pub enum PetitionOrigin {
     /// It was made here, and waits here.
     Local,
     /// It was made here, and only other nodes host its page.
@@ -171,7 +169,7 @@ pub(crate) enum PetitionOrigin {
 
 /// The response of a page's host to a petition.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct HostResponse {
+pub struct HostResponse {
     pub host: PublicKey,
     /// `Unknown` if the host does not know the petition.
     pub state: PetitionState,
@@ -183,7 +181,7 @@ pub(crate) struct HostResponse {
 
 impl PetitionState {
     /// The state in JSON and in tables.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             PetitionState::OnItsWay => "on its way",
             PetitionState::NotTaken => "not taken",
@@ -197,19 +195,19 @@ impl PetitionState {
 }
 
 /// A petition, and the statement of its author.
-pub(crate) type SignedPetition = (Petition, Rdata);
+pub type SignedPetition = (Petition, Rdata);
 
 impl Petition {
-    pub(crate) fn replaces_key(&self) -> bool {
+    pub fn replaces_key(&self) -> bool {
         self.purpose == PetitionPurpose::ReplaceKey
     }
 
-    pub(crate) fn is_withdrawn(&self) -> bool {
+    pub fn is_withdrawn(&self) -> bool {
         self.refused_by == Some(self.author)
     }
 
     /// Whether a later change of its author has taken its place before it was granted.
-    pub(crate) fn is_replaced(&self) -> bool {
+    pub fn is_replaced(&self) -> bool {
         self.is_withdrawn()
             && self.reason == REPLACED_REASON
             && !self.parts.iter().any(RequestPart::is_granted)
@@ -217,12 +215,12 @@ impl Petition {
     }
 
     /// Whether the proposal for one of its names has lost, or was taken back.
-    pub(crate) fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         self.proposal_state.is_some_and(ProposalState::has_failed)
     }
 
     /// The state in JSON.
-    pub(crate) fn state_label(&self) -> &'static str {
+    pub fn state_label(&self) -> &'static str {
         match self.state {
             PetitionState::Refused if self.is_withdrawn() => "withdrawn",
             state => state.as_str(),
@@ -230,7 +228,7 @@ impl Petition {
     }
 
     /// Whether it has neither ended, nor been accepted or withdrawn.
-    pub(crate) fn can_be_withdrawn(&self) -> bool {
+    pub fn can_be_withdrawn(&self) -> bool {
         match (self.state, self.proposal_state) {
             _ if self.refused_by.is_some() => false,
             (PetitionState::TakenUp, None) => {
@@ -245,94 +243,23 @@ impl Petition {
     }
 
     /// Whether no participant has decided yet.
-    pub(crate) fn is_pending(&self) -> bool {
+    pub fn is_pending(&self) -> bool {
         matches!(self.state, PetitionState::OnItsWay | PetitionState::Waiting)
     }
 
     /// Whether it is pending, or its proposal has yet to take effect.
-    pub(crate) fn is_undecided(&self) -> bool {
+    pub fn is_undecided(&self) -> bool {
         self.is_pending()
             || matches!(self.proposal_state, Some(ProposalState::Open | ProposalState::Passed))
     }
 
     /// Whether it requests a link to this page, and is pending.
-    pub(crate) fn awaits_link_to(&self, page: &Id) -> bool {
+    pub fn awaits_link_to(&self, page: &Id) -> bool {
         self.is_pending() && self.link == Some(*page)
     }
 
     /// Whether its proposal has ended without a decision against it.
-    pub(crate) fn has_lapsed(&self) -> bool {
+    pub fn has_lapsed(&self) -> bool {
         self.proposal_state.is_some_and(ProposalState::has_lapsed)
-    }
-}
-
-#[cfg(test)]
-impl Petition {
-    /// A waiting request of the key with the seed `author`.
-    pub(crate) fn example_for(
-        id: u8,
-        author: u8,
-        name: &str,
-        standing: AuthorRelation,
-    ) -> Petition {
-        let example = Petition::example(id, PetitionState::Waiting);
-        let owner = Owner::parse(name, &example.page).unwrap();
-        let parts = vec![RequestPart::new(example.id, owner.clone())];
-        let author = djdns_base::key::SecretKey::from_seed(&[author; 32]).public();
-        Petition { author, owner, parts, standing: Some(standing), ..example }
-    }
-
-    /// A stranger's petition to ff.ct.
-    pub(crate) fn example(id: u8, state: PetitionState) -> Petition {
-        use djdns_page::record::RecordType;
-        let page = Name::parse("ff.ct").unwrap();
-        let owner = Owner::parse("friend", &page).unwrap();
-        let is_taken = state == PetitionState::TakenUp;
-        let is_refused = state == PetitionState::Refused;
-        let set = vec![RecordType::A];
-        let removed = Vec::new();
-        Petition {
-            id: Id::from_bytes([id; 32]),
-            page_id: Id::ZERO,
-            author: djdns_base::key::SecretKey::from_seed(&[9; 32]).public(),
-            summary: String::new(),
-            diff: Vec::new(),
-            message: "for our\nclub".to_owned(),
-            joins_as: None,
-            state,
-            proposal: is_taken.then_some(Id::from_bytes([0xab; 32])),
-            proposal_state: is_taken.then_some(ProposalState::Open),
-            refused_by: is_refused
-                .then(|| djdns_base::key::SecretKey::from_seed(&[1; 32]).public()),
-            reason: if is_refused { "that is ours".to_owned() } else { String::new() },
-            expires_in: Duration::from_secs(14 * 86_400),
-            page,
-            purpose: PetitionPurpose::Records(OperationSubject::Entry {
-                owner: owner.clone(),
-                is_deletion: false,
-                set,
-                removed,
-            }),
-            parts: vec![RequestPart::new(Id::from_bytes([id; 32]), owner.clone())],
-            is_whole: true,
-            standing: None,
-            related: Vec::new(),
-            checked_links: Vec::new(),
-            link_standing: None,
-            zone_sender: None,
-            rejected_in: None,
-            owner,
-            lines: vec![DiffLine {
-                kind: Some(djdns_page::change::ChangeKind::Added),
-                text: "friend 3600 A 192.0.2.7".to_owned(),
-            }],
-            link: None,
-            origin: PetitionOrigin::Local,
-            created: Timestamp(0),
-            received: Timestamp(0),
-            expires_at: Timestamp(14 * 86_400),
-            final_from: None,
-            responses: Vec::new(),
-        }
     }
 }

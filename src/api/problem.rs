@@ -7,13 +7,13 @@
 //! the paragraph that begins with "Remedy:". A variant without a remedy wraps an enum, whose variants are listed below that sentence.
 
 mod daemon;
-pub(crate) mod home_network;
+pub mod home_network;
 mod internal;
-pub(crate) mod notices;
+pub mod notices;
 mod pages;
 mod peers;
-pub(crate) mod renewal;
-pub(crate) mod stop;
+pub mod renewal;
+pub mod stop;
 mod storage;
 
 use std::{
@@ -27,7 +27,7 @@ use djdns_page::name::Name;
 use djdns_store::files::FileLossKind;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::internal::{InternalProblem, InternalRemedy};
+pub use self::internal::{InternalProblem, InternalRemedy};
 pub use self::{
     daemon::*,
     internal::{OtherProblem, OtherRemedy},
@@ -41,10 +41,10 @@ use super::{
     upstream::LeftOut,
 };
 use crate::features::{
-    gateway::api::{https::HttpsProblem, public::GatewayProblem},
-    music::api::MusicProblem,
+    gateway::{GatewayProblem, HttpsProblem},
+    music::MusicProblem,
     services::{share::Share, visit::ServiceFault},
-    sites::{SiteRefusal, api::MissingPart},
+    sites::{MissingPart, SiteRefusal},
 };
 
 /// Something that needs attention. `Display` describes it, with its cause and remedy.
@@ -421,7 +421,6 @@ pub enum RestoreStep {
 
 /// Upstream resolvers that do not respond.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Outage {
     /// The resolvers, as the configuration writes them.
     pub upstreams: Vec<String>,
@@ -490,22 +489,22 @@ pub enum Remedy {
 }
 
 impl Problem {
-    pub(crate) fn new(kind: ProblemKind) -> Problem {
+    pub fn new(kind: ProblemKind) -> Problem {
         Problem { severity: kind.severity(), kind, remedy: None }
     }
 
-    pub(crate) fn with_remedy(self, remedy: impl Into<Option<Remedy>>) -> Problem {
+    pub fn with_remedy(self, remedy: impl Into<Option<Remedy>>) -> Problem {
         Problem { remedy: remedy.into(), ..self }
     }
 
-    pub(crate) fn as_internal(&self) -> Option<&InternalProblem> {
+    pub fn as_internal(&self) -> Option<&InternalProblem> {
         match &self.kind {
             ProblemKind::Other(OtherProblem(problem)) => Some(problem),
             _ => None,
         }
     }
 
-    pub(crate) fn as_public_names(&self) -> Option<&PublicNamesProblem> {
+    pub fn as_public_names(&self) -> Option<&PublicNamesProblem> {
         match self.as_internal()? {
             InternalProblem::PublicNames(problem) => Some(problem),
             _ => None,
@@ -647,5 +646,12 @@ impl ProblemKind {
             | KeyRemoved { .. } => Severity::Info,
             _ => Severity::Warning,
         }
+    }
+}
+
+impl HeldBack {
+    /// The problem of a page whose seal is held back for this reason.
+    pub fn into_problem(self, page: &Name) -> Problem {
+        Problem::new(ProblemKind::SealHeldBack { page: page.clone(), reason: self })
     }
 }

@@ -14,11 +14,10 @@ use super::{
     quorum::{QuorumObstacle, QuorumShortfall, QuorumWarning},
     report::{Away, Power},
 };
-use crate::api::problem::Problem;
+use crate::problem::Problem;
 
 /// A proposed change of a page. The protocol calls it an operation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Proposal {
     /// The id to vote on.
     pub id: Id,
@@ -59,36 +58,35 @@ pub struct Proposal {
     /// A warning for the participants, before the change takes effect.
     #[serde(skip)]
     pub warning: Option<String>,
-    pub(crate) subject: OperationSubject,
+    pub subject: OperationSubject,
     /// The changed records and files. The records themselves could be too large for a list of proposals.
-    pub(crate) lines: Vec<DiffLine>,
-    pub(crate) cause: ProposalStateCause,
-    pub(crate) rivals: Vec<RivalProposal>,
-    pub(crate) abstaining: Power,
-    pub(crate) total: Power,
+    pub lines: Vec<DiffLine>,
+    pub cause: ProposalStateCause,
+    pub rivals: Vec<RivalProposal>,
+    pub abstaining: Power,
+    pub total: Power,
     /// The number of keys that approve, and the required number.
-    pub(crate) approvers: u32,
-    pub(crate) approvers_needed: usize,
+    pub approvers: u32,
+    pub approvers_needed: usize,
     /// When an open proposal expires, in the page's seal time (G10).
-    pub(crate) expires_at: Option<Timestamp>,
+    pub expires_at: Option<Timestamp>,
     /// The first participants without a vote, the most powerful first, and the number of the rest.
-    pub(crate) awaited: Vec<PublicKey>,
-    pub(crate) awaited_more: usize,
-    pub(crate) awaited_away: Vec<Away>,
+    pub awaited: Vec<PublicKey>,
+    pub awaited_more: usize,
+    pub awaited_away: Vec<Away>,
     /// When the next seal is due, if the proposal waits for it and the page can be sealed.
-    pub(crate) seal_due: Option<Timestamp>,
-    pub(crate) delay: Option<FinalityDelay>,
-    pub(crate) quorum_warning: Option<QuorumWarning>,
+    pub seal_due: Option<Timestamp>,
+    pub delay: Option<FinalityDelay>,
+    pub quorum_warning: Option<QuorumWarning>,
     /// The batch by which people vote on it together with other names.
-    pub(crate) batch: Option<Id>,
+    pub batch: Option<Id>,
     /// Whether it is no longer offered, because it would take a name from a batch that is in effect. The explanation of a
     /// name also sets it if `batch` is no longer offered.
-    pub(crate) is_stranded: bool,
+    pub is_stranded: bool,
 }
 
 /// One participant's vote on a proposal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Vote {
     /// The participant.
     pub voter: PublicKey,
@@ -104,7 +102,6 @@ pub struct Vote {
 
 /// Proposals of one author that are voted on together.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Batch {
     /// The id that votes on all its proposals.
     pub id: Id,
@@ -117,29 +114,28 @@ pub struct Batch {
     /// The time until its first open proposal expires.
     pub expires_in: Option<Duration>,
     /// The lowest and the highest approving and rejecting power among its proposals.
-    pub(crate) approving: [Power; 2],
-    pub(crate) rejecting: [Power; 2],
+    pub approving: [Power; 2],
+    pub rejecting: [Power; 2],
     /// When its first open proposal expires, in the page's seal time.
-    pub(crate) expires_at: Option<Timestamp>,
+    pub expires_at: Option<Timestamp>,
     /// Its first proposals.
-    pub(crate) first: Vec<Proposal>,
+    pub first: Vec<Proposal>,
     /// Some of the proposals that change one of its names.
-    pub(crate) rivals: Vec<RivalProposal>,
+    pub rivals: Vec<RivalProposal>,
     /// Whether it is no longer offered, because one of its changes has failed.
-    pub(crate) is_stranded: bool,
+    pub is_stranded: bool,
     /// The first names whose changes wait for votes. Only the list of a page's open proposals has them.
-    pub(crate) names: Vec<Owner>,
+    pub names: Vec<Owner>,
 }
 
 /// Proposals and batches of one page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ProposalList {
     /// The page's name.
     pub page: String,
     /// The batches.
     pub batches: Vec<Batch>,
-    /// The proposals outside batches. From [`Client::batch`](crate::client::Client::batch), the proposals of that batch.
+    /// The proposals outside batches. From [`Client::batch`](djdns_client::Client::batch), the proposals of that batch.
     pub proposals: Vec<Proposal>,
     /// The number of proposals that are not listed.
     pub more: usize,
@@ -147,7 +143,6 @@ pub struct ProposalList {
 
 /// The state of a [`Proposal`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum ProposalState {
     /// It needs more votes.
     Open,
@@ -221,7 +216,7 @@ pub enum VotesNeeded {
 
 /// Why an accepted proposal is not final yet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum FinalityDelay {
+pub enum FinalityDelay {
     /// Too few newcomers have named a node for a handover (G14), or for another addition (G4).
     Unhosted,
     Obstacle(Box<QuorumObstacle>),
@@ -236,7 +231,7 @@ pub(crate) enum FinalityDelay {
 
 /// A proposal that cannot become final together with another proposal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct RivalProposal {
+pub struct RivalProposal {
     pub id: Id,
     pub author: PublicKey,
     pub subject: OperationSubject,
@@ -246,7 +241,7 @@ pub(crate) struct RivalProposal {
 
 impl RivalProposal {
     /// The id under which lists show it.
-    pub(crate) fn listed_id(&self) -> Id {
+    pub fn listed_id(&self) -> Id {
         self.batch.unwrap_or(self.id)
     }
 }
@@ -261,7 +256,7 @@ pub struct VotedProposals {
 
 impl ProposalState {
     /// The state in JSON.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             ProposalState::Open => "open",
             ProposalState::Withdrawn => "withdrawn",
@@ -281,17 +276,17 @@ impl ProposalState {
     }
 
     /// Whether the proposal has enough votes, and waits for a seal.
-    pub(crate) fn awaits_seal(self) -> bool {
+    pub fn awaits_seal(self) -> bool {
         matches!(self, ProposalState::Ratified | ProposalState::Passed)
     }
 
     /// Whether the proposal has enough votes, or is final.
-    pub(crate) fn is_accepted(self) -> bool {
+    pub fn is_accepted(self) -> bool {
         self.awaits_seal() || self == ProposalState::Sealed
     }
 
     /// Whether the proposal is neither accepted nor waiting for votes.
-    pub(crate) fn has_failed(self) -> bool {
+    pub fn has_failed(self) -> bool {
         !self.is_accepted()
             && !matches!(
                 self,
@@ -300,42 +295,42 @@ impl ProposalState {
     }
 
     /// Whether the proposal has ended without a decision against it, so that it can be made again.
-    pub(crate) fn has_lapsed(self) -> bool {
+    pub fn has_lapsed(self) -> bool {
         matches!(self, ProposalState::Superseded | ProposalState::Expired | ProposalState::Dropped)
     }
 }
 
 impl Proposal {
     /// Whether it is on track 1.
-    pub(crate) fn changes_records(&self) -> bool {
+    pub fn changes_records(&self) -> bool {
         self.track == Track::One as u8
     }
 
     /// The batch that decides it, while it needs votes.
-    pub(crate) fn deciding_batch(&self) -> Option<Id> {
+    pub fn deciding_batch(&self) -> Option<Id> {
         self.batch.filter(|_| self.state == ProposalState::Open)
     }
 
     /// The height of the seal at which it ended.
-    pub(crate) fn end_height(&self) -> Option<u64> {
+    pub fn end_height(&self) -> Option<u64> {
         let ProposalStateCause::Ended(outcome) = self.cause else { return None };
         Some(outcome.height())
     }
 
-    pub(crate) fn is_approved_by(&self, key: PublicKey) -> bool {
+    pub fn is_approved_by(&self, key: PublicKey) -> bool {
         self.votes.iter().any(|vote| vote.voter == key && vote.choice == Choice::Approve)
     }
 }
 
 impl Batch {
     /// The number of its proposals.
-    pub(crate) fn size(&self) -> usize {
+    pub fn size(&self) -> usize {
         self.states.iter().map(|(_, count)| count).sum()
     }
 }
 
 /// The proposals of a list, and the first proposals of its batches.
-pub(crate) fn all_proposals_mut<'a>(
+pub fn all_proposals_mut<'a>(
     batches: &'a mut [Batch],
     proposals: &'a mut [Proposal],
 ) -> impl Iterator<Item = &'a mut Proposal> {
@@ -343,14 +338,14 @@ pub(crate) fn all_proposals_mut<'a>(
 }
 
 /// Whether one of these changes has enough votes, and waits for a seal.
-pub(crate) fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool {
+pub fn any_awaits_seal(batches: &[Batch], proposals: &[Proposal]) -> bool {
     let mut states = batches.iter().flat_map(|batch| &batch.states);
     states.any(|(state, _)| state.awaits_seal())
         || proposals.iter().any(|proposal| proposal.state.awaits_seal())
 }
 
 /// The ids to vote on: first of the batches, and then of the proposals.
-pub(crate) fn vote_target_ids<'a>(
+pub fn vote_target_ids<'a>(
     batches: &'a [Batch],
     proposals: &'a [Proposal],
 ) -> impl Iterator<Item = Id> + 'a {

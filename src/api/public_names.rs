@@ -15,13 +15,13 @@ pub enum PortalChange {
 /// Portal mode while it is on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PortalMode {
-    pub(crate) resolvers: Vec<String>,
-    pub(crate) time_left: Duration,
+    pub resolvers: Vec<String>,
+    pub time_left: Duration,
 }
 
 /// Why portal mode does not start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PortalError {
+pub enum PortalError {
     /// The duration is zero or too long.
     Duration,
     /// The network announces no resolver.
@@ -34,7 +34,7 @@ pub(crate) enum PortalError {
 
 /// A problem with names outside the pages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum PublicNamesProblem {
+pub enum PublicNamesProblem {
     /// No public name resolves, and the network may have a login page.
     ///
     /// Remedy: If you expect a login page here, run `djdns portal`.
@@ -67,13 +67,13 @@ pub(crate) enum PublicNamesProblem {
 
 impl PublicNamesProblem {
     /// Whether it means that no public name resolves.
-    pub(crate) fn is_outage(&self) -> bool {
+    pub fn is_outage(&self) -> bool {
         use PublicNamesProblem::*;
         matches!(self, MayBePortal | NoValidAnswers | OnlyServfail { .. })
     }
 
     /// Whether it is only a fact, which needs no attention.
-    pub(crate) fn is_harmless(&self) -> bool {
+    pub fn is_harmless(&self) -> bool {
         matches!(self, PublicNamesProblem::AnswersRefused { .. })
     }
 }

@@ -58,7 +58,7 @@ impl ParticipantSample {
 
 /// How a change of participants or rules would make seals harder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum QuorumWarning {
+pub enum QuorumWarning {
     /// Too few nodes could sign.
     Obstacle(Box<QuorumObstacle>),
     /// The node of every participant would have to sign.

@@ -2,9 +2,8 @@
 
 use djdns_base::id::Id;
 use djdns_governance::successors::comparison::SuccessorComparison;
-pub(crate) use djdns_governance::successors::readers::{
-    MemberActivity, NotOfferedReason, SuccessorSupport,
-};
+pub(crate) use djdns_governance::successors::readers::NotOfferedReason;
+pub use djdns_governance::successors::readers::{MemberActivity, SuccessorSupport};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
@@ -55,14 +54,14 @@ pub struct ReplacedPage {
 
 /// The user has switched to a successor, and its parent still links the old page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct OutdatedLink {
+pub struct OutdatedLink {
     pub name: Name,
     /// Whether a proposal or a request of this machine for the new link is open.
     pub is_asked: bool,
 }
 
 impl SuccessorNews {
-    pub(crate) fn support_for(&self, candidate: &SuccessorCandidate) -> SuccessorSupport {
+    pub fn support_for(&self, candidate: &SuccessorCandidate) -> SuccessorSupport {
         self.hearing.classify_support(candidate.page, candidate.power)
     }
 
@@ -86,7 +85,7 @@ impl From<&SuccessorComparison> for DifferenceCounts {
 
 impl DifferenceCounts {
     /// Whether the successor differs in more than its name and the members that it leaves out.
-    pub(crate) fn has_changes(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         self.records.unwrap_or(0) + self.added + self.changed_power + self.parameters > 0
             || self.has_other_founding
     }

@@ -3,15 +3,15 @@
 //! Scripts rely on the serialised names. JSON has ids, keys and names as text, and times as seconds since 1970 (UTC).
 
 pub(crate) mod attested;
-pub(crate) mod connections;
-pub(crate) mod day;
-pub(crate) mod effect;
-pub(crate) mod history;
-pub(crate) mod machines;
-pub(crate) mod peers;
+pub mod connections;
+pub mod day;
+pub mod effect;
+pub mod history;
+pub mod machines;
+pub mod peers;
 pub(crate) mod people;
-pub(crate) mod replacement;
-pub(crate) mod running;
+pub mod replacement;
+pub mod running;
 pub(crate) mod votes;
 
 use std::net::SocketAddr;
@@ -25,13 +25,13 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use self::peers::Alongside;
 pub use self::votes::Power;
-pub(crate) use self::{
+pub use self::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     people::RemovalReport,
     votes::Away,
 };
 use super::prevalidated;
-use crate::api::{
+use crate::{
     freshness::PageFreshness,
     page::{AwaitedSeal, ImportOutcome, PageDamage},
     problem::Problem,
@@ -79,7 +79,7 @@ pub struct PageSummary {
 
 impl PageSummary {
     /// The row of a page of which nothing else is known.
-    pub(crate) fn new(name: Option<Name>, page_id: Id) -> PageSummary {
+    pub fn new(name: Option<Name>, page_id: Id) -> PageSummary {
         PageSummary {
             name: name.unwrap_or_else(unknown_name),
             page_id,
@@ -100,16 +100,16 @@ impl PageSummary {
     }
 
     /// The name, unless the log is too damaged to contain it.
-    pub(crate) fn known_name(&self) -> Option<&Name> {
+    pub fn known_name(&self) -> Option<&Name> {
         (self.damaged.is_none() || self.name != unknown_name()).then_some(&self.name)
     }
 
     /// The name for messages.
-    pub(crate) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         self.known_name().map_or_else(|| UNKNOWN_NAME.to_owned(), Name::to_string)
     }
 
-    pub(crate) fn is_too_large(&self) -> bool {
+    pub fn is_too_large(&self) -> bool {
         self.damaged == Some(PageDamage::TooLarge)
     }
 }
@@ -150,7 +150,7 @@ pub enum StorageReason {
 
 impl StorageReason {
     /// Whether a user of this machine chose the page itself, so that it belongs in the user's lists.
-    pub(crate) fn is_users_choice(self) -> bool {
+    pub fn is_users_choice(self) -> bool {
         matches!(
             self,
             StorageReason::Trusted
@@ -162,7 +162,7 @@ impl StorageReason {
 }
 
 /// Replaces the name of a page whose log is too damaged to contain it.
-pub(crate) const UNKNOWN_NAME: &str = "?";
+pub const UNKNOWN_NAME: &str = "?";
 
 /// The answer to `djdns page show` and `djdns page participants`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -203,17 +203,17 @@ pub struct PageReport {
 }
 
 impl PageReport {
-    pub(crate) fn find_member(&self, key: &PublicKey) -> Option<&Member> {
+    pub fn find_member(&self, key: &PublicKey) -> Option<&Member> {
         self.roster.iter().find(|member| member.key == *key)
     }
 
     /// The founder and the number of expected friends, while the page is being founded.
-    pub(crate) fn find_founder(&self) -> Option<(PublicKey, u32)> {
+    pub fn find_founder(&self) -> Option<(PublicKey, u32)> {
         founding::find_founder(self.roster.iter().map(|member| (member.key, member.power)))
     }
 
     /// Whether any member has named a node.
-    pub(crate) fn has_host(&self) -> bool {
+    pub fn has_host(&self) -> bool {
         self.roster.iter().any(|member| member.node.is_some())
     }
 }
@@ -252,7 +252,7 @@ pub struct FollowReport {
 }
 
 impl FollowReport {
-    pub(crate) fn new(
+    pub fn new(
         name: Option<Name>,
         page_id: Id,
         policy: Wish,
@@ -338,7 +338,7 @@ pub struct Member {
 
 impl Member {
     /// Whether the member has named this node, or the node still signs for the member.
-    pub(crate) fn uses_node(&self, node: PublicKey) -> bool {
+    pub fn uses_node(&self, node: PublicKey) -> bool {
         self.node == Some(node) || self.sealing_node == Some(node)
     }
 }

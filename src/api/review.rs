@@ -23,21 +23,21 @@ pub struct VoteSummary {
     /// Whether other operations of the batch have other votes.
     pub is_uneven: bool,
     /// Beside [`MissingApprovals::About`], the strongest delegates each of whose votes would be enough.
-    pub(crate) deciders: Vec<PublicKey>,
+    pub deciders: Vec<PublicKey>,
     /// Whether a viewer carries lent votes, and her vote would be enough.
-    pub(crate) viewer_decides: bool,
+    pub viewer_decides: bool,
     /// The first long absent members without whom it cannot pass, each with the length of the absence.
-    pub(crate) absent: Vec<(PublicKey, Duration)>,
-    pub(crate) more_absent: usize,
+    pub absent: Vec<(PublicKey, Duration)>,
+    pub more_absent: usize,
     /// How the lent votes of the viewers count.
-    pub(crate) lent: Vec<LentVote>,
+    pub lent: Vec<LentVote>,
     /// On a large page, the share of all power that still has to agree, in basis points. Otherwise 0.
-    pub(crate) lacking_bp: u16,
+    pub lacking_bp: u16,
 }
 
 /// How a lent vote counts on a proposal, in basis points of that vote.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct LentVote {
+pub struct LentVote {
     pub lender: PublicKey,
     /// Each share with the members whose ballots cast it.
     pub agreed: (u16, VoterGroup),
@@ -96,12 +96,12 @@ pub struct FinalChange<R> {
     pub can_undo: bool,
     /// The keys in this row that have been replaced since.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) replaced_keys: Vec<ReplacedKey>,
+    pub replaced_keys: Vec<ReplacedKey>,
 }
 
 impl Voter {
     /// A voter without a reason or lent power.
-    pub(crate) fn new(key: PublicKey) -> Voter {
+    pub fn new(key: PublicKey) -> Voter {
         Voter { key, reason: String::new(), has_lent_power: false, lends_to: Vec::new() }
     }
 }

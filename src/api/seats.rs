@@ -9,7 +9,7 @@ use djdns_governance::lent_seats::SingleNodeRisk;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::subject::OperationSubject;
+use crate::subject::OperationSubject;
 
 /// The seats that one node signs for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,14 +76,14 @@ pub struct SeatOverview {
 
 impl SeatOverview {
     /// When a participant's own machine was last seen. The node that signs for her may be another, or new to this node.
-    pub(crate) fn last_seen(&self, participant: &PublicKey) -> Option<Timestamp> {
+    pub fn last_seen(&self, participant: &PublicKey) -> Option<Timestamp> {
         let key = participant.raw();
         let index = self.heard.binary_search_by_key(&key, |(member, _)| *member).ok()?;
         Some(self.heard[index].1)
     }
 
     /// Whether a participant, who has named `node`, has lent her seat in this page.
-    pub(crate) fn is_lender(&self, participant: &PublicKey, node: Option<PublicKey>) -> bool {
+    pub fn is_lender(&self, participant: &PublicKey, node: Option<PublicKey>) -> bool {
         node.is_some_and(|node| {
             self.lenders.binary_search(&(participant.raw(), node.raw())).is_ok()
         })
@@ -155,7 +155,7 @@ pub enum DepartureKind {
 
 impl DepartureForecast {
     /// Whether all votes and seats would remain, and nothing would pass because of it.
-    pub(crate) fn is_harmless(&self) -> bool {
+    pub fn is_harmless(&self) -> bool {
         self.votes_bp.min(self.seats_bp) >= u32::from(djdns_governance::limits::BASIS_POINTS)
             && self.passing.is_empty()
     }
@@ -168,7 +168,7 @@ impl DepartureForecast {
 
 /// A seat that needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum SeatProblem {
+pub enum SeatProblem {
     /// Loans have given a node the power to stall or fork a page.
     Concentrated { page: Name, node: NodePower },
     /// Lent seats name a node that is no member's machine any more.

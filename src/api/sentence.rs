@@ -7,7 +7,7 @@ use super::{
     change::{ChangeDetails, ChangeDiff, ChangeTense},
     review::{Timeline, VoteSummary},
 };
-use crate::features::music::api::review::ProposedAlbum;
+use crate::features::music::review::ProposedAlbum;
 
 /// Reviews as data, or in sentences if the data is too large for a message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -46,9 +46,9 @@ pub struct RichText(pub Vec<SentencePart>);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Clause {
     /// The name that is to do something. Empty if the author does it.
-    pub(crate) subject: RichText,
+    pub subject: RichText,
     pub(crate) verb: String,
-    pub(crate) rest: RichText,
+    pub rest: RichText,
 }
 
 /// A consequence that the sentence does not state.
@@ -82,7 +82,7 @@ pub struct ChangeReview {
     /// `None` for a petition, and if the votes on an ended proposal were not looked up.
     pub votes: Option<VoteSummary>,
     /// Whether its author no longer wants it.
-    pub(crate) is_taken_back: bool,
+    pub is_taken_back: bool,
     /// Empty if the daemon sent sentences. The lines of its report are then all that can be shown.
     #[serde(skip)]
     pub diffs: Vec<ChangeDiff>,

@@ -23,7 +23,7 @@ impl PowerShares {
     }
 
     /// Participants whose own power is not known.
-    pub(crate) fn from_total_power(total: u64) -> PowerShares {
+    pub fn from_total_power(total: u64) -> PowerShares {
         PowerShares { total, equal: None }
     }
 

@@ -4,16 +4,15 @@ use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SpaceReport {
     /// Measured on request, or if the disk is small.
-    pub(crate) disk: Option<DiskUse>,
-    pub(crate) copies: Vec<ReplicationWarning>,
+    pub disk: Option<DiskUse>,
+    pub copies: Vec<ReplicationWarning>,
 }
 
 /// Bytes on the disk of the data directory.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct DiskUse {
+pub struct DiskUse {
     /// With the index.
     pub pages: u64,
     /// With the files of tasks.
@@ -25,13 +24,13 @@ pub(crate) struct DiskUse {
 }
 
 impl DiskUse {
-    pub(crate) fn is_free_space_low(&self) -> bool {
+    pub fn is_free_space_low(&self) -> bool {
         self.free < 2 * self.reserve
     }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum ReplicationWarning {
+pub enum ReplicationWarning {
     /// Tracks that exactly one running machine is known to keep.
     SingleCopies { page: Name, tracks: usize },
     /// This machine has no space for its share.

@@ -20,7 +20,7 @@ use super::{
 };
 
 /// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).
-pub(crate) const WAITING_PROPOSALS_MAX: usize = 5;
+pub const WAITING_PROPOSALS_MAX: usize = 5;
 
 /// The state of a node, and its problems. All is well if there are none.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -88,14 +88,14 @@ pub struct UpstreamStatus {
 
 impl WaitingProposal {
     /// The id under which lists show it.
-    pub(crate) fn listed_id(&self) -> Id {
+    pub fn listed_id(&self) -> Id {
         self.batch.unwrap_or(self.id)
     }
 }
 
 impl NodeStatus {
     /// The first proposals of each page that wait for votes. The first operation of a batch stands for the batch.
-    pub(crate) fn waiting_items(&self) -> Vec<&WaitingProposal> {
+    pub fn waiting_items(&self) -> Vec<&WaitingProposal> {
         let mut seen = HashSet::new();
         self.waiting.iter().filter(|proposal| seen.insert(proposal.listed_id())).collect()
     }

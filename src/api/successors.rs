@@ -1,8 +1,9 @@
 //! The successors of a page, as its participants endorse them (G16).
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-pub(crate) use djdns_governance::successors::comparison::{
-    GenesisDifferences, RecordDifference, SuccessorComparison, TruncatedList,
+pub(crate) use djdns_governance::successors::comparison::GenesisDifferences;
+pub use djdns_governance::successors::comparison::{
+    RecordDifference, SuccessorComparison, TruncatedList,
 };
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
@@ -96,17 +97,17 @@ pub enum SuccessorEvent {
 }
 
 impl Succession {
-    pub(crate) fn successor(&self, page: Id) -> Option<&Successor> {
+    pub fn successor(&self, page: Id) -> Option<&Successor> {
         self.successors.first.iter().find(|successor| successor.page == page)
     }
 
     /// The successor that the user has switched to.
-    pub(crate) fn chosen_successor(&self) -> Option<&Successor> {
+    pub fn chosen_successor(&self) -> Option<&Successor> {
         self.successor(self.switched_to?)
     }
 
     /// The successor whose id begins with these digits. Without digits, the chosen or the only successor.
-    pub(crate) fn select_successor(
+    pub fn select_successor(
         &self,
         digits: Option<&str>,
     ) -> Result<&Successor, Box<SuccessorError>> {
@@ -135,7 +136,7 @@ impl Succession {
     }
 
     /// Whether a compared successor differs from this page only in the members that it leaves out.
-    pub(crate) fn only_drops_members(&self, successor: &Successor) -> bool {
+    pub fn only_drops_members(&self, successor: &Successor) -> bool {
         let namesake = successor.stored.as_ref().filter(|stored| stored.name == self.name);
         namesake
             .and_then(|stored| stored.comparison.as_ref())
@@ -153,19 +154,19 @@ impl Succession {
     }
 
     /// Whether the club has gone on without the user. A minority's page is a split, which she follows only with her explicit consent.
-    pub(crate) fn can_rejoin(&self, successor: &Successor) -> bool {
+    pub fn can_rejoin(&self, successor: &Successor) -> bool {
         let has_support =
             successor.power > self.total_power / 2 || !self.needs_replace_option(successor);
         self.is_member() && successor.leaves_user_out() && has_support
     }
 
     /// Whether the user is a participant of the old page.
-    pub(crate) fn is_member(&self) -> bool {
+    pub fn is_member(&self) -> bool {
         !self.own_keys.is_empty()
     }
 
     /// Whether the user is no member of both pages, and the successor lacks the support for a reader's one step (G17).
-    pub(crate) fn needs_replace_option(&self, successor: &Successor) -> bool {
+    pub fn needs_replace_option(&self, successor: &Successor) -> bool {
         let remains = |key: &PublicKey| {
             successor.stored.as_ref().is_none_or(|stored| stored.own_keys.contains(key))
         };
@@ -193,7 +194,7 @@ impl Succession {
 
     /// The successors that wait for a member's decision. After a switch, only a rival with more power does, or an equal page that
     /// comes first.
-    pub(crate) fn undecided_successors(&self) -> impl Iterator<Item = &Successor> {
+    pub fn undecided_successors(&self) -> impl Iterator<Item = &Successor> {
         let chosen_power =
             self.switched_to.map(|page| self.successor(page).map_or(0, |chosen| chosen.power));
 
@@ -214,7 +215,7 @@ impl Succession {
 
 impl Successor {
     /// Whether the successor is stored, and lacks all of the user's keys.
-    pub(crate) fn leaves_user_out(&self) -> bool {
+    pub fn leaves_user_out(&self) -> bool {
         self.stored.as_ref().is_some_and(|stored| stored.own_keys.is_empty())
     }
 }

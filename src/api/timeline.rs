@@ -34,7 +34,7 @@ pub struct ProposalCard {
     pub is_open: bool,
     pub final_since: Option<Timestamp>,
     pub not_voted: VoterGroup,
-    pub(crate) replaced_keys: Vec<ReplacedKey>,
+    pub replaced_keys: Vec<ReplacedKey>,
 }
 
 /// The proposals of some events, in sentences, whose size is bounded.
@@ -44,7 +44,7 @@ pub struct EventCards {
     pub cards: Vec<(Id, ChangeReview)>,
     /// How the ended proposals among them have failed.
     pub failures: Vec<(Id, ProposalState)>,
-    pub(crate) replaced_keys: Vec<ReplacedKey>,
+    pub replaced_keys: Vec<ReplacedKey>,
 }
 
 /// The last final change of a name. `R` is a change as data or in sentences.

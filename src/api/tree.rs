@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PageHierarchy {
     /// Each page is followed by the pages below it. Empty after a change.
-    pub(crate) pages: Vec<TreeRow>,
+    pub pages: Vec<TreeRow>,
     /// The followed trees, or after a change only the changed tree.
-    pub(crate) trees: Vec<TreeSummary>,
+    pub trees: Vec<TreeSummary>,
 }
 
 /// A trusted or linked page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct TreeRow {
+pub struct TreeRow {
     pub name: Name,
     pub page: Id,
     /// The number of links that lead to it.
@@ -36,7 +36,7 @@ pub(crate) struct TreeRow {
 /// How the page of a link is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum PageStorageState {
+pub enum PageStorageState {
     Whole,
     Light,
     Missing,
@@ -47,23 +47,23 @@ pub(crate) enum PageStorageState {
 
 /// A followed tree.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TreeSummary {
-    pub(crate) name: Name,
-    pub(crate) bytes_max: u64,
-    pub(crate) bytes: u64,
+pub struct TreeSummary {
+    pub name: Name,
+    pub bytes_max: u64,
+    pub bytes: u64,
     /// The numbers of its pages that are stored whole, that are not, and that do not fit.
-    pub(crate) stored: usize,
-    pub(crate) missing: usize,
-    pub(crate) excess: usize,
+    pub stored: usize,
+    pub missing: usize,
+    pub excess: usize,
 }
 
 /// The entries of a root page that are not served (T2).
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct UnservedRootNames {
     /// Names of the public DNS.
-    pub(crate) public: Vec<Name>,
+    pub public: Vec<Name>,
     /// Private reverse names, about which the user has not answered yet.
-    pub(crate) offered: Vec<Name>,
+    pub offered: Vec<Name>,
     /// Reverse names of this machine's networks.
-    pub(crate) own: Vec<Name>,
+    pub own: Vec<Name>,
 }

@@ -38,7 +38,7 @@ impl HistoryGap {
 
 /// Why a hole was not filled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum HistoryGapCause {
+pub enum HistoryGapCause {
     NoSource,
     TooLarge,
     NoSpace,
@@ -46,7 +46,7 @@ pub(crate) enum HistoryGapCause {
 
 /// A seal with a valid certificate that does not follow from the statements that it lists.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct FalseSeal {
+pub struct FalseSeal {
     pub seal: KnownSeal,
     pub signers: Vec<PublicKey>,
     /// The refusal of the replay.
@@ -55,7 +55,7 @@ pub(crate) struct FalseSeal {
 
 /// Why the link to a page needs a newer known seal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum LinkWeakness {
+pub enum LinkWeakness {
     /// Keys that have lost their share of the power hold a quorum of the link's seal, or of the genesis.
     FormerQuorum,
     /// A change of the linked page has left the link without a seal.
@@ -66,14 +66,14 @@ pub(crate) enum LinkWeakness {
 
 /// Something that weakens the proof of a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct TrustProblem {
+pub struct TrustProblem {
     pub page: Id,
     pub name: Name,
     pub fault: TrustFault,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum TrustFault {
+pub enum TrustFault {
     /// The page is missing, because no peer proves its known seal.
     Unproved {
         known: KnownSeal,

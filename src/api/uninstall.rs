@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// The data that the user has asked to delete, besides the program and its set-up.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct DeletionScope {
+pub struct DeletionScope {
     /// The data directory and the settings.
     pub data: bool,
     pub keys: bool,
@@ -14,7 +14,7 @@ pub(crate) struct DeletionScope {
 
 /// Everything of djdns on this machine, in the order of its removal.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct Installation {
+pub struct Installation {
     pub items: Vec<InstalledItem>,
     /// The clubs in which the user is a member, with their ids.
     pub clubs: Vec<(String, String)>,
@@ -24,7 +24,7 @@ pub(crate) struct Installation {
 
 /// A part of an [`Installation`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct InstalledItem {
+pub struct InstalledItem {
     pub kind: InstalledItemKind,
     pub path: Option<PathBuf>,
     /// Why djdns cannot remove it.
@@ -33,7 +33,7 @@ pub(crate) struct InstalledItem {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum InstalledItemKind {
+pub enum InstalledItemKind {
     /// The changes of `system enable`.
     Nameserver,
     HttpsRoot,
@@ -52,7 +52,7 @@ pub(crate) enum InstalledItemKind {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum RemovalObstacle {
+pub enum RemovalObstacle {
     NeedsRoot,
     /// The Debian package has installed the program.
     Packaged,
@@ -64,7 +64,7 @@ pub(crate) enum RemovalObstacle {
 
 /// The result of removing an [`Installation`].
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct UninstallReport {
+pub struct UninstallReport {
     pub removed: Vec<InstalledItem>,
     /// The items that the user keeps, or has to remove.
     pub kept: Vec<InstalledItem>,
@@ -74,7 +74,7 @@ pub(crate) struct UninstallReport {
 
 impl InstalledItem {
     /// Whether an uninstall removes it.
-    pub(crate) fn will_be_removed(&self, deleting: DeletionScope) -> bool {
+    pub fn will_be_removed(&self, deleting: DeletionScope) -> bool {
         let is_wanted = match self.kind {
             InstalledItemKind::Data | InstalledItemKind::Settings => deleting.data,
             InstalledItemKind::Keys => deleting.keys,
@@ -86,7 +86,7 @@ impl InstalledItem {
 
 impl Installation {
     /// Whether root has to undo the set-up of the system first. Without its daemon, the machine would resolve no names.
-    pub(crate) fn needs_root_first(&self) -> bool {
+    pub fn needs_root_first(&self) -> bool {
         let is_set_up = |item: &&InstalledItem| {
             matches!(item.kind, InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot)
         };

@@ -18,7 +18,7 @@ pub struct LeftOut {
 
 /// The containers' nameserver, which passes queries back to this machine's nameserver. No network uses 198.18.0.0/15 (RFC 2544),
 /// and proxies take their stand-in addresses from its first half.
-pub(crate) const CONTAINER_NAMESERVER: Ipv4Addr = Ipv4Addr::new(198, 19, 0, 53);
+pub const CONTAINER_NAMESERVER: Ipv4Addr = Ipv4Addr::new(198, 19, 0, 53);
 
 /// Why a server is not used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +33,7 @@ pub enum Reason {
 
 /// What a daemon's settings ask of the machine's set-up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ResolverRequirements {
+pub struct ResolverRequirements {
     /// Whether any upstream is encrypted, or answers are validated.
     pub is_protected: bool,
     /// Whether a default upstream is encrypted.

@@ -8,15 +8,15 @@ use djdns_store::files::{BackupPolicy, FileClass, FileSpec, beside_keys};
 use crate::limits::TEXT_FILE_BYTES_MAX;
 
 /// The folder of the watcher's files.
-pub(crate) const NOTICES_DIR: &str = "notices";
+pub const NOTICES_DIR: &str = "notices";
 /// The file whose lock a command holds while it changes one of these files.
-pub(crate) const LOCK_FILE: &str = "djdns.lock";
+pub const LOCK_FILE: &str = "djdns.lock";
 /// Ends the name under which a damaged file is kept after it was replaced.
-pub(crate) const DAMAGED_SUFFIX: &str = ".damaged";
+pub const DAMAGED_SUFFIX: &str = ".damaged";
 
 /// A file in the key directory that is not a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum UserFile {
+pub enum UserFile {
     /// The names that the user gave to other people's keys.
     People,
     /// The identity keys that this machine has had.
@@ -51,7 +51,7 @@ pub(crate) enum UserFile {
 
 impl UserFile {
     /// All files with a fixed name.
-    pub(crate) const FIXED: [UserFile; 14] = [
+    pub const FIXED: [UserFile; 14] = [
         UserFile::People,
         UserFile::KnownKeys,
         UserFile::Joining,
@@ -69,13 +69,13 @@ impl UserFile {
     ];
 
     /// Its row in the store's table.
-    pub(crate) fn file_spec(self) -> &'static FileSpec {
+    pub fn file_spec(self) -> &'static FileSpec {
         let row = UserFile::FIXED.iter().position(|file| *file == self);
         &beside_keys::FILES[row.unwrap_or(UserFile::FIXED.len())]
     }
 
     /// Its path in the key directory, and in a backup.
-    pub(crate) fn name(self) -> String {
+    pub fn name(self) -> String {
         let name = self.file_spec().name;
         match self {
             UserFile::SentNotices(hash) => {
@@ -86,14 +86,14 @@ impl UserFile {
     }
 
     /// The file with exactly this [`UserFile::name`].
-    pub(crate) fn from_name(name: &str) -> Option<UserFile> {
+    pub fn from_name(name: &str) -> Option<UserFile> {
         let hash = name.rsplit_once('-').and_then(|(_, hash)| u32::from_str_radix(hash, 16).ok());
         let sent = hash.map(|hash| UserFile::SentNotices(hash.to_be_bytes()));
         UserFile::FIXED.into_iter().chain(sent).find(|file| file.name() == name)
     }
 
     /// A longer file is damaged (choice: more than the most rows of the file, or than a command line).
-    pub(crate) fn bytes_max(self) -> u64 {
+    pub fn bytes_max(self) -> u64 {
         match self {
             UserFile::People | UserFile::Recovery | UserFile::Retired => TEXT_FILE_BYTES_MAX,
             UserFile::SentNotices(_) => 8 << 20,
@@ -102,22 +102,22 @@ impl UserFile {
     }
 
     /// Whether a loss only repeats notices or a merge. A damaged cache is overwritten, and other damaged files are kept.
-    pub(crate) fn is_cache(self) -> bool {
+    pub fn is_cache(self) -> bool {
         self.file_spec().class == FileClass::Cache
     }
 
     /// Whether backups have the file. Another machine has not lost the keys of this machine.
-    pub(crate) fn is_backed_up(self) -> bool {
+    pub fn is_backed_up(self) -> bool {
         self.file_spec().saved != BackupPolicy::Never
     }
 
     /// Whether its loss is listed by a repair, which can take it from a backup.
-    pub(crate) fn is_repairable(self) -> bool {
+    pub fn is_repairable(self) -> bool {
         self.is_backed_up() && !self.is_cache()
     }
 
     /// Whether only a backup with keys has the file. Anyone who knows the address of an ntfy topic can read its notices.
-    pub(crate) fn is_secret(self) -> bool {
+    pub fn is_secret(self) -> bool {
         self.file_spec().saved == BackupPolicy::WithKeys
     }
 }

@@ -13,7 +13,7 @@ use super::{
     report::machines::PageMachines,
     sentence::ReviewPayload,
 };
-use crate::api::people::ChosenNames;
+use crate::people::ChosenNames;
 
 /// Asks for the votes on some proposals and batches.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -48,17 +48,17 @@ pub struct BallotDraft {
     /// The voter's own batches that she has corrected, each with the later batch.
     pub own_corrections: Vec<(Id, Id)>,
     /// The proposals in the place of replaced targets that the voter has made or has voted on.
-    pub(crate) replacements: Vec<BatchReplacement>,
+    pub replacements: Vec<BatchReplacement>,
     /// The operations that the voter has dropped from her own batches among the targets.
-    pub(crate) dropped: Vec<Id>,
+    pub dropped: Vec<Id>,
     /// The marks in the voter's present approvals, each with the covered operations that have it.
-    pub(crate) marks: BTreeMap<String, Vec<Id>>,
+    pub marks: BTreeMap<String, Vec<Id>>,
     pub draft: Draft,
 }
 
 /// A batch, and a batch or operation that its author has put in its place.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct BatchReplacement {
+pub struct BatchReplacement {
     pub batch: Id,
     pub later: Id,
     pub author: PublicKey,
@@ -105,7 +105,7 @@ pub enum NotVotableReason {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TallyReport {
     /// Whether no other machine gets the ballots now.
-    pub(crate) is_unsent: bool,
+    pub is_unsent: bool,
     pub list: ProposalList,
     pub overview: Option<TallyOverview>,
 }

@@ -4,8 +4,12 @@
 
 #![warn(clippy::unwrap_used, unreachable_pub)]
 
+pub mod features;
 pub mod id;
 pub mod key;
 pub mod limits;
 pub mod time;
 pub mod util;
+
+/// Whether the compiler optimises this build. The dev profile has no debug assertions, so they do not show that.
+pub const IS_OPTIMISED: bool = !cfg!(unoptimised);

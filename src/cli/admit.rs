@@ -3,7 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_api::{
+    draft::PageSelector,
+    text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
+};
 use djdns_base::util::plural::format_count;
+use djdns_client::{
+    AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState, PublicKey,
+    QuestionKind, Result, Risk, key_prefix,
+};
 use serde::Serialize;
 
 use super::{
@@ -11,14 +19,6 @@ use super::{
     context::CommandContext,
     members,
     output::{self, sanitize},
-};
-use crate::{
-    api::draft::PageSelector,
-    client::{
-        AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState,
-        PublicKey, QuestionKind, Result, Risk, key_prefix,
-    },
-    text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
 };
 
 /// Confirm people who requested to join a page.

@@ -1,11 +1,10 @@
 //! Prints the result of trusting a page.
 
-use crate::{
-    cli::{context::CommandContext, output},
-    client::{Result, TrustedPage},
-    demo,
-    text::{display_domain, shell_word::shell_quote},
-};
+use djdns_api::text::{display_domain, shell_word::shell_quote};
+use djdns_client::{Result, TrustedPage};
+use djdns_node::demo;
+
+use crate::{context::CommandContext, output};
 
 /// Prints where the names come from now, and how to go back.
 ///

@@ -12,19 +12,16 @@ use clap::{
     Arg, Args, Command,
     builder::{PathBufValueParser, TypedValueParser},
 };
+pub(crate) use djdns_client::parse::parse_key_and_power;
+pub use djdns_client::parse::{
+    format_duration, parse_duration, parse_id_prefix, parse_name, parse_page_selector,
+};
+use djdns_config::paths;
+pub use djdns_config::size::{size, size_words};
 use djdns_governance::known_seal::{KnownSeal, ParseKnownSealError};
 use djdns_page::{
     name::{Name, NameRefusal},
     rdata,
-};
-
-use crate::config::paths;
-pub(crate) use crate::{
-    client::parse::{
-        format_duration, parse_duration, parse_id_prefix, parse_key_and_power, parse_name,
-        parse_page_selector,
-    },
-    config::size::{size, size_words},
 };
 
 /// The letters of the short options that every command has.
@@ -35,7 +32,7 @@ const GLOBAL_OPTIONS_WITH_VALUE: [&str; 2] = ["--data-dir", "--config"];
 
 /// The identity that signs.
 #[derive(Args, Clone, Default)]
-pub(crate) struct SignerArgs {
+pub struct SignerArgs {
     /// The key that signs: its name, its did:key, or demo:alice [default: your only key that is a member]
     #[arg(id = "signing-key", long = "as", value_name = "KEY", global = true)]
     pub key: Option<String>,

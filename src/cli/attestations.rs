@@ -1,23 +1,21 @@
 //! `djdns attestations`: which seal of a page other nodes confirm as the newest (T6).
 
 use clap::Args;
+use djdns_api::{
+    draft::PageSelector,
+    report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
+};
 use djdns_base::{
     id::Id,
     util::plural::{format_padded_percent, join_displayed},
 };
+use djdns_client::{Result, signing::KeyNames};
 
 use super::{
     args,
     context::CommandContext,
     output::{self, TerminalStyle, TextColor, sanitize},
     table::{TextTable, number_cell, text_cell},
-};
-use crate::{
-    api::{
-        draft::PageSelector,
-        report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
-    },
-    client::{Result, signing::KeyNames},
 };
 
 /// Show whether other nodes confirm that a page is up to date.
@@ -117,14 +115,14 @@ fn describe_contradiction(contradiction: &Contradiction) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::{
+        freshness::{FreshnessReason, PageFreshness},
+        problem::StaleReason,
+    };
     use djdns_base::{key::SecretKey, time::Timestamp};
     use djdns_page::name::Name;
 
     use super::*;
-    use crate::api::{
-        freshness::{FreshnessReason, PageFreshness},
-        problem::StaleReason,
-    };
 
     #[test]
     fn lists_nodes_per_seal_and_contradictions() {

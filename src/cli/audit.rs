@@ -3,26 +3,24 @@
 use std::{ops::Range, path::PathBuf};
 
 use clap::{Args, ValueEnum};
+use djdns_api::{draft::PageSelector, history::HistoryRow};
 use djdns_base::{
     time,
     util::plural::{join_displayed, singular_or_plural},
 };
+use djdns_client::{
+    AuditFormat, ClientError, HistoryOptions, Result,
+    pages::{audit::input_size_limit, history::HistoryPager},
+    signing::KeyNames,
+};
+use djdns_os::clock;
 
 use crate::{
-    api::{draft::PageSelector, history::HistoryRow},
-    cli::{
-        args,
-        context::CommandContext,
-        input, output,
-        output::TerminalStyle,
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::{
-        AuditFormat, ClientError, HistoryOptions, Result,
-        pages::{audit::input_size_limit, history::HistoryPager},
-        signing::KeyNames,
-    },
-    clock,
+    args,
+    context::CommandContext,
+    input, output,
+    output::TerminalStyle,
+    table::{TextTable, number_cell, text_cell},
 };
 
 /// Export the history of a page, with hashes that reveal changed rows.

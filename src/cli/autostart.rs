@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_client::{Result, notices::settings::NoticeSettings};
 use serde::Serialize;
 
 use super::{beginning, context::CommandContext, output, watch::NoticeTargetArgs};
-use crate::client::{Result, notices::settings::NoticeSettings};
 
 /// Start djdns and its notices, now and at each login.
 ///

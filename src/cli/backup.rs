@@ -7,18 +7,17 @@ use std::{
 };
 
 use clap::Args;
+use djdns_client::{
+    BackupContents, BackupOptions, ClientError, Result, limits::BACKUP_CHUNK_BYTES,
+};
 use djdns_os::{file_system, stdio};
 use serde::Serialize;
 
 use crate::{
-    cli::{
-        context::CommandContext,
-        out::is_stdout_path,
-        output, stats,
-        table::{TextTable, label_cell, text_cell},
-    },
-    client::{BackupContents, BackupOptions, ClientError, Result},
-    limits::BACKUP_CHUNK_BYTES,
+    context::CommandContext,
+    out::is_stdout_path,
+    output, stats,
+    table::{TextTable, label_cell, text_cell},
 };
 
 /// Back up pages, music and settings to one file.

@@ -1,7 +1,9 @@
 //! `djdns beacon`: this node's address as a code for other nodes (D1).
 
 use clap::{Args, Subcommand};
+use djdns_api::{draft::PageSelector, report::peers::PEERS_OFF_MESSAGE};
 use djdns_base::time;
+use djdns_client::{ClientError, DecodedBeacon, Result};
 use serde::Serialize;
 
 use super::{
@@ -11,10 +13,6 @@ use super::{
     propose::{self, ProposerArgs},
     qr,
     table::{TextTable, label_cell, text_cell},
-};
-use crate::{
-    api::{draft::PageSelector, report::peers::PEERS_OFF_MESSAGE},
-    client::{ClientError, DecodedBeacon, Result},
 };
 
 /// Show the code by which other nodes find this node.

@@ -3,12 +3,12 @@
 use std::{env, path::PathBuf};
 
 use clap::Args;
-
-use super::{context::CommandContext, terminal};
-use crate::client::{
+use djdns_client::{
     ClientError, QuestionKind, Result, keys::ring::Keyring, location::LocationSource,
     presence::parse_person_name,
 };
+
+use super::{context::CommandContext, terminal};
 
 /// The options that `found` and `join` share.
 #[derive(Args)]

@@ -2,10 +2,10 @@
 
 use clap::{Args, Subcommand};
 use djdns_base::util::plural::format_count;
+use djdns_client::Result;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::client::Result;
 
 /// Empty the cache of names outside the pages.
 #[derive(Args)]

@@ -2,10 +2,10 @@
 
 use clap::{Args, Subcommand};
 use djdns_base::time::date;
+use djdns_client::Result;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::client::Result;
 
 /// Confirm this machine's clock after a gap of more than a day.
 #[derive(Args)]

@@ -6,14 +6,12 @@ use std::{any::TypeId, env, ffi::OsStr, path::PathBuf};
 
 use clap::{Arg, Command};
 use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
-use djdns_base::id::Id;
+use djdns_api::text::display_domain_ascii;
+use djdns_base::{features::FeatureList, id::Id};
+use djdns_client::{Client, Name, NamesOptions, Options, pages::lookup};
+use djdns_config::paths;
 
 use super::{args::TypedName, output::sanitize};
-use crate::{
-    client::{Client, Name, NamesOptions, Options, pages::lookup},
-    config::paths,
-    text::display_domain_ascii,
-};
 
 /// The environment variable by which the script requests completions. Its value is the name of the shell.
 pub(crate) const COMPLETION_ENV_VAR: &str = "DJDNS_COMPLETE";
@@ -29,11 +27,11 @@ const MEMBER_ARGUMENTS: [(&str, &str); 4] =
 const NAMES_OFFERED_MAX: usize = 200;
 
 /// Adds candidates to each argument that takes a page, a proposal, a name or a member, in a command and its subcommands.
-pub(crate) fn with_candidates(command: Command) -> Command {
-    add_candidates(command, "")
+pub(crate) fn with_candidates(features: FeatureList, command: Command) -> Command {
+    add_candidates(features, command, "")
 }
 
-fn add_candidates(command: Command, parent: &str) -> Command {
+fn add_candidates(features: FeatureList, command: Command, parent: &str) -> Command {
     let owned_name = command.get_name().to_owned();
     let command_name = owned_name.as_str();
     let is_about_people = parent == "people" || !matches!(command_name, "remove" | "show");
@@ -47,18 +45,24 @@ fn add_candidates(command: Command, parent: &str) -> Command {
             && !NAMING_COMMANDS.contains(&command_name);
 
         match arg.get_value_names().and_then(<[_]>::first).map(clap::builder::Str::as_str) {
-            Some("PAGE" | "CLUB") => arg.add(ArgValueCandidates::new(|| {
-                complete_pages(&mut create_client(&command_line_words()))
+            Some("PAGE" | "CLUB") => arg.add(ArgValueCandidates::new(move || {
+                complete_pages(&mut create_client(features, &command_line_words()))
             })),
-            Some("PROPOSAL") => {
-                arg.add(ArgValueCandidates::new(|| complete_proposals(&command_line_words())))
+            Some("PROPOSAL") => arg.add(ArgValueCandidates::new(move || {
+                complete_proposals(features, &command_line_words())
+            })),
+            _ if is_member => {
+                arg.add(ArgValueCandidates::new(move || members(features, &command_line_words())))
             }
-            _ if is_member => arg.add(ArgValueCandidates::new(|| members(&command_line_words()))),
-            _ if is_name => arg.add(ArgValueCompleter::new(names)),
+            _ if is_name => {
+                arg.add(ArgValueCompleter::new(move |typed: &OsStr| names(features, typed)))
+            }
             _ => arg,
         }
     };
-    command.mut_args(complete).mut_subcommands(|below| add_candidates(below, command_name))
+    command
+        .mut_args(complete)
+        .mut_subcommands(|below| add_candidates(features, below, command_name))
 }
 
 /// The words of the command line that is being completed, after the program's name.
@@ -68,14 +72,14 @@ fn command_line_words() -> Vec<String> {
 }
 
 /// A client for the data directory that the command line names.
-fn create_client(words: &[String]) -> Client {
+fn create_client(features: FeatureList, words: &[String]) -> Client {
     let path = |option| {
         let path = PathBuf::from(find_option_value(words, option)?);
         Some(paths::resolve("".as_ref(), &path, &|name| env::var_os(name)))
     };
     let data_dir = path("--data-dir");
     let config_file = path("--config");
-    Client::new(Options { data_dir, config_file, ..Options::default() })
+    Client::new(features, Options { data_dir, config_file, ..Options::default() })
 }
 
 /// The value of an option. Bash splits `--option=value` into three words.
@@ -112,8 +116,8 @@ fn chosen_page(client: &mut Client, words: &[String]) -> Option<String> {
 }
 
 /// The whole names in the user's pages that begin with the typed letters.
-fn names(typed: &OsStr) -> Vec<CompletionCandidate> {
-    let mut client = create_client(&command_line_words());
+fn names(features: FeatureList, typed: &OsStr) -> Vec<CompletionCandidate> {
+    let mut client = create_client(features, &command_line_words());
     let typed = typed.to_string_lossy().to_lowercase();
     let first_label = typed.split('.').next().unwrap_or_default();
     let options = NamesOptions::default().find(first_label).limit(NAMES_OFFERED_MAX);
@@ -127,8 +131,8 @@ fn names(typed: &OsStr) -> Vec<CompletionCandidate> {
     names.into_iter().map(CompletionCandidate::new).collect()
 }
 
-fn members(words: &[String]) -> Vec<CompletionCandidate> {
-    let mut client = create_client(words);
+fn members(features: FeatureList, words: &[String]) -> Vec<CompletionCandidate> {
+    let mut client = create_client(features, words);
     let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
 
     let names = client.member_names(&page).unwrap_or_default();
@@ -136,8 +140,8 @@ fn members(words: &[String]) -> Vec<CompletionCandidate> {
 }
 
 /// The open proposals of the chosen page, each with its summary.
-fn complete_proposals(words: &[String]) -> Vec<CompletionCandidate> {
-    let mut client = create_client(words);
+fn complete_proposals(features: FeatureList, words: &[String]) -> Vec<CompletionCandidate> {
+    let mut client = create_client(features, words);
     let Some(page) = chosen_page(&mut client, words) else { return Vec::new() };
     let Ok(open) = client.list_proposals_from_offset(&page, false, 0) else { return Vec::new() };
     let batches = open.batches.iter().map(|batch| (batch.id, "a batch of changes".to_owned()));

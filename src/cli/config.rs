@@ -10,14 +10,11 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_client::{ConfigCheck, Result, Setting, session::read_env_var};
+use djdns_config::variables;
 use djdns_os::platform::Platform;
 
 use super::{context::CommandContext, output};
-use crate::{
-    client::{ConfigCheck, Result, Setting, session::read_env_var},
-    config,
-    config::variables,
-};
 
 /// Show and change settings, such as upstreams and blocked names.
 ///
@@ -100,7 +97,7 @@ impl ConfigCommand {
             ConfigSubcommand::Set { words } => edit::set(context, &words),
             ConfigSubcommand::Unset { settings } => edit::unset(context, &settings),
             ConfigSubcommand::Show => show(context),
-            ConfigSubcommand::Example => output::print(config::EXAMPLE),
+            ConfigSubcommand::Example => output::print(djdns_config::EXAMPLE),
             ConfigSubcommand::Reload => reload(context),
         }
     }

@@ -1,10 +1,11 @@
 //! `djdns connect`: connects the running daemon to a peer.
 
 use clap::Args;
+use djdns_api::{report::peers::DialledAddress, text::peers::display_host};
+use djdns_client::Result;
 use djdns_sync::introduction::is_relayed;
 
 use super::{context::CommandContext, output};
-use crate::{api::report::peers::DialledAddress, client::Result, text::peers::display_host};
 
 /// Connect to another node now, and remember it.
 ///

@@ -6,21 +6,20 @@ use std::{
     ops::{Deref, DerefMut},
 };
 
+use djdns_base::features::FeatureList;
+use djdns_client::{
+    Client, Options, OutputMode, Proposal, Result, attendance::MemberListLength, signing::KeyNames,
+};
+use djdns_daemon::log_buffer::LogBuffer;
+
 use super::{
     GlobalOptions,
     output::{self, TerminalStyle},
     terminal::TerminalUi,
 };
-use crate::{
-    client::{
-        Client, Options, OutputMode, Proposal, Result, attendance::MemberListLength,
-        signing::KeyNames,
-    },
-    daemon::log_buffer::LogBuffer,
-};
 
 /// A [`Client`] that talks to the terminal.
-pub(crate) struct CommandContext {
+pub struct CommandContext {
     pub json: bool,
     /// Whether to show keys, ids, records and vote power too.
     pub details: bool,
@@ -33,14 +32,19 @@ pub(crate) struct CommandContext {
 
 impl CommandContext {
     /// The context of the command with this name. Opens nothing.
-    pub(super) fn new(global: &GlobalOptions, command: &str, recent: LogBuffer) -> CommandContext {
+    pub(super) fn new(
+        features: FeatureList,
+        global: &GlobalOptions,
+        command: &str,
+        recent: LogBuffer,
+    ) -> CommandContext {
         let options = Options {
             data_dir: global.data_dir.clone(),
             config_file: global.config.clone(),
             key_dir: None,
             program: Some(command.to_owned()),
         };
-        let mut client = Client::new(options).with_ui(TerminalUi::new(global.quiet));
+        let mut client = Client::new(features, options).with_ui(TerminalUi::new(global.quiet));
         client.output_mode = match (global.json, global.quiet) {
             (true, _) => OutputMode::Json,
             (false, true) => OutputMode::Quiet,
@@ -55,7 +59,8 @@ impl CommandContext {
 
     /// From now on the command asks nothing, and acts as it does in a script.
     pub(super) fn stop_asking(&mut self) {
-        let client = mem::replace(&mut self.client, Client::new(Options::default()));
+        let placeholder = self.factory().create();
+        let client = mem::replace(&mut self.client, placeholder);
         self.client = client.with_ui(TerminalUi::without_questions(self.quiet));
     }
 
@@ -84,7 +89,7 @@ impl CommandContext {
     }
 
     /// Shows text, through a pager if it is long. Other commands can use the data directory while the user reads.
-    pub(crate) fn print_paged(&mut self, text: &str) -> Result<()> {
+    pub fn print_paged(&mut self, text: &str) -> Result<()> {
         self.release_data_dir();
         output::print_paged(text)
     }
@@ -104,9 +109,18 @@ impl DerefMut for CommandContext {
     }
 }
 
+/// An enum that `commands!` has declared.
+pub trait CommandEnum: clap::Subcommand {
+    /// The heading and the variant of each command that has a group.
+    const GROUPS: &[(&str, &str)];
+
+    fn run(self, context: &mut CommandContext) -> Result<()>;
+}
+
 /// Declares an enum of commands, whose `run` calls the `run` of the variant's value.
 ///
 /// `in "Group"` lists a command under that heading of `djdns --help`, where `cli::help` has a place for features.
+#[macro_export]
 macro_rules! commands {
     ($visibility:vis enum $name:ident {
         $($(#[$attribute:meta])* $variant:ident($command:ty) $(in $group:literal)?,)*
@@ -116,12 +130,10 @@ macro_rules! commands {
             $($(#[$attribute])* $variant($command),)*
         }
 
-        impl $name {
-            /// The heading and the variant of each command that has a group.
-            #[allow(dead_code, reason = "`cli::help` lists the commands of the core itself")]
-            $visibility const GROUPS: &[(&str, &str)] = &[$($(($group, stringify!($variant)),)?)*];
+        impl $crate::context::CommandEnum for $name {
+            const GROUPS: &[(&str, &str)] = &[$($(($group, stringify!($variant)),)?)*];
 
-            $visibility fn run(self, context: &mut CommandContext) -> $crate::client::Result<()> {
+            fn run(self, context: &mut $crate::context::CommandContext) -> djdns_client::Result<()> {
                 match self {
                     $($name::$variant(command) => command.run(context),)*
                 }
@@ -129,4 +141,4 @@ macro_rules! commands {
         }
     };
 }
-pub(crate) use commands;
+pub use commands;

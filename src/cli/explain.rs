@@ -1,6 +1,20 @@
 //! `djdns explain`: why a name is answered as it is, and what is still missing.
 
 use clap::Args;
+use djdns_api::{
+    excerpt::{ExcerptQuery, ExcerptSubject},
+    lookup::{AnswerReason, LookupResult, NameExplanation},
+    problem::ProblemKind,
+    sentence::ChangeReview,
+    text::{
+        answer_source, display_domain, plain_text::format_list_item, record_kinds,
+        shell_word::shell_quote,
+    },
+};
+use djdns_client::{
+    AnswerStatus, ClientError, ProposalState, ResponseCode, Result, review::ReviewsById,
+    signing::KeyNames, timeline,
+};
 use djdns_page::{name::Name, record::RecordType};
 
 use super::{
@@ -10,25 +24,8 @@ use super::{
     proposals, resolve,
 };
 use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        lookup::{AnswerReason, LookupResult, NameExplanation},
-        problem::ProblemKind,
-        sentence::ChangeReview,
-    },
-    cli::{
-        proposals::{cards, cards::TerminalCardRenderer},
-        table::{TextTable, text_cell},
-    },
-    client::{
-        AnswerStatus, ClientError, ProposalState, ResponseCode, Result, hooks::ClientHooks,
-        review::ReviewsById, signing::KeyNames, timeline,
-    },
-    hooks::Features,
-    text::{
-        answer_source, display_domain, plain_text::format_list_item, record_kinds,
-        shell_word::shell_quote,
-    },
+    proposals::{cards, cards::TerminalCardRenderer},
+    table::{TextTable, text_cell},
 };
 
 /// Explain why a name is answered as it is.
@@ -44,7 +41,7 @@ use crate::{
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
 pub(crate) struct ExplainCommand {
     /// The domain name, a URL, or an IP address
-    #[arg(value_parser = crate::client::parse::parse_name_or_url)]
+    #[arg(value_parser = djdns_client::parse::parse_name_or_url)]
     name: Name,
 }
 
@@ -78,9 +75,10 @@ impl ExplainCommand {
                 ));
             }
         }
-        if let Some(obstacle) =
-            Features::find_resolver_problem(&context.data_dir()?, name, explained.page.is_some())
-        {
+        let data_dir = context.data_dir()?;
+        if let Some(obstacle) = context.features().find_map(|feature| {
+            feature.find_resolver_problem(&data_dir, name, explained.page.is_some())
+        }) {
             context.warn(obstacle);
         } else if !context.json
             && !lookup.records.is_empty()
@@ -297,7 +295,8 @@ fn is_bypassed_by_system(
     explained: &NameExplanation,
 ) -> Result<bool> {
     let Some(step) = &explained.page else { return Ok(false) };
-    if Features::is_nameserver(&context.data_dir()?)
+    let data_dir = context.data_dir()?;
+    if context.features().any(|feature| feature.is_nameserver(&data_dir))
         || context.node_status()?.dns.iter().any(|address| address.port() == 53)
     {
         return Ok(false);

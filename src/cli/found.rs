@@ -3,7 +3,21 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
+use djdns_api::{
+    links::ParentPage,
+    text::{
+        display_domain, display_page_name,
+        links::{format_parent_name, link_command},
+        shell_word::quote_page_name,
+    },
+};
 use djdns_base::util::plural::format_count;
+use djdns_client::{
+    AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
+    Result, ZoneFile, founding::FoundingSpec, links::LinkSubmission, pages::lookup, participant,
+    presence::parse_person_name, propose::hosts::SuffixPolicy,
+};
+use djdns_os::clock;
 use djdns_page::outside_use::OutsideUse;
 use serde::Serialize;
 
@@ -13,20 +27,6 @@ use super::{
     beginning::{self, OnboardingArgs},
     context::CommandContext,
     output, qr, terminal, zone,
-};
-use crate::{
-    api::links::ParentPage,
-    client::{
-        AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
-        Result, ZoneFile, founding::FoundingSpec, links::LinkSubmission, pages::lookup,
-        participant, presence::parse_person_name, propose::hosts::SuffixPolicy,
-    },
-    clock,
-    text::{
-        display_domain, display_page_name,
-        links::{format_parent_name, link_command},
-        shell_word::quote_page_name,
-    },
 };
 
 /// Found a page for you and your friends, or for your own machines.

@@ -39,7 +39,7 @@ const UPGRADE_TIP: CommandTip =
     ("to upgrade, install the new program over the old program, and run", "djdns serve --restart");
 
 /// The guessed words, with their tips. The most likely meaning comes first.
-const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
+pub const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
     // People.
     (&["leave"], &[LEAVE_TIP, LEAVE_PAGE_TIP]),
     (
@@ -178,7 +178,7 @@ const TIPS_BY_GUESSED_WORD: &[(&[&str], &[CommandTip])] = &[
 ];
 
 /// The guessed subcommands of some commands, with their tips. A row without words is for any other word.
-const SUBCOMMAND_GUESSES: &[(&str, &[&str], &[CommandTip])] = &[
+pub const SUBCOMMAND_GUESSES: &[(&str, &[&str], &[CommandTip])] = &[
     ("propose", &["set"], &[("to set a record", "djdns set NAME TYPE DATA --page PAGE")]),
     ("propose", &["add"], &[("to add a record", "djdns add NAME TYPE DATA --page PAGE")]),
     ("propose", &["delete"], &[("to delete a name", "djdns delete NAME --page PAGE")]),
@@ -200,7 +200,7 @@ const SUBCOMMAND_GUESSES: &[(&str, &[&str], &[CommandTip])] = &[
 ];
 
 /// The guessed options of some commands, with their tips. clap would advise to pass such an option as a value.
-const OPTION_GUESSES: &[(&[&str], &str, &[CommandTip])] = &[
+pub const OPTION_GUESSES: &[(&[&str], &str, &[CommandTip])] = &[
     (&["proposals"], "--mine", &[("to see your latest proposal", "djdns undo --dry-run"), STATUS]),
     (
         &["set", "add", "delete"],
@@ -296,92 +296,5 @@ fn find_unknown_command(command: Command, arguments: &[OsString]) -> Option<Stri
     match matches.subcommand()? {
         ("help", rest) => Some(rest.get_raw("")?.next()?.to_str()?.to_owned()),
         (word, _) => Some(word.to_owned()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::CommandFactory;
-
-    use super::*;
-    use crate::cli::{Cli, parse_arguments};
-
-    fn error_of(line: &str) -> Option<clap::Error> {
-        parse_arguments(line.split(' ').map(OsString::from).collect()).err()
-    }
-
-    #[test]
-    fn every_named_command_parses() {
-        let tips = TIPS_BY_GUESSED_WORD.iter().flat_map(|(_, tips)| tips.iter());
-        let tips = tips.chain(SUBCOMMAND_GUESSES.iter().flat_map(|(.., tips)| tips.iter()));
-        let tips = tips.chain(OPTION_GUESSES.iter().flat_map(|(.., tips)| tips.iter()));
-
-        for (_, command) in tips {
-            let line = command.replace("PROPOSAL", "1f2e3d4c").replace("ADDRESS", "192.0.2.1");
-            let line = line.replace("PAGE-ID", &"5f".repeat(32)).replace("LABEL", "friends");
-            let line = line.replace(" ID ", " 4c5d6e ").replace("TYPE", "TXT");
-            let error = error_of(&line).filter(|error| {
-                !matches!(error.kind(), ErrorKind::DisplayVersion | ErrorKind::DisplayHelp)
-            });
-            assert!(error.is_none(), "{command}: {error:?}");
-        }
-    }
-
-    #[test]
-    fn a_guess_is_no_command_and_has_one_row() {
-        let program = Cli::command();
-        let words: Vec<&str> =
-            TIPS_BY_GUESSED_WORD.iter().flat_map(|(words, _)| words.iter().copied()).collect();
-
-        for word in &words {
-            assert!(program.find_subcommand(*word).is_none(), "{word} is a command");
-            assert_eq!(words.iter().filter(|other| *other == word).count(), 1, "{word}");
-        }
-    }
-
-    #[test]
-    fn a_guess_gets_its_tip_among_other_arguments() {
-        for line in [
-            "djdns leave",
-            "djdns Leave",
-            "djdns leave ourclub --as ann",
-            "djdns leave --help",
-            "djdns --json --data-dir stop -v leave",
-            "djdns help leave",
-        ] {
-            let error = error_of(line).unwrap();
-            let text = error.render().to_string();
-
-            assert_eq!(error.exit_code(), 2, "{line}");
-            assert!(text.contains("tip: to leave your club: `djdns people leave`"), "{text}");
-            assert!(!text.contains("serve"), "{text}");
-        }
-    }
-
-    #[test]
-    fn a_guessed_subcommand_gets_its_tip() {
-        for (line, tip) in [
-            ("propose ct set www A 192.0.2.1 --as ann", "djdns set NAME"),
-            ("--json propose ct --as ann add www A 192.0.2.1", "djdns add NAME"),
-            ("propose delete www", "djdns delete NAME"),
-            ("propose ct apply zone --dry-run", "djdns names PAGE import FILE"),
-            ("page import ct file", "djdns page carry FILE"),
-            ("page leave ct", "djdns people PAGE leave"),
-            ("names ct ls", "`djdns names`"),
-            ("request refuse 4c5d6e --reason no", "--refuse"),
-            ("request ct www A 192.0.2.1", "djdns request PAGE set"),
-        ] {
-            let text = error_of(&format!("djdns {line}")).unwrap().render().to_string();
-            assert!(text.contains(tip), "{line}: {text}");
-        }
-    }
-
-    #[test]
-    fn other_unknown_words_keep_the_usual_error() {
-        for line in ["djdns site leave", "djdns help site leave", "djdns statsu"] {
-            let text = error_of(line).unwrap().render().to_string();
-            assert!(text.contains("unrecognized subcommand") && !text.contains('`'), "{text}");
-        }
-        assert!(error_of("djdns statsu").unwrap().render().to_string().contains("'status'"));
     }
 }

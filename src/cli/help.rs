@@ -3,15 +3,17 @@
 use std::fmt::Write;
 
 use clap::{Command, builder::StyledStr};
+use djdns_base::features::FeatureList;
+use djdns_client::Result;
 
-use super::hooks::FeatureCommand;
-use crate::{cli::context::CommandContext, client::Result};
+use super::hooks;
+use crate::context::CommandContext;
 
-/// Stands for the commands that [`FeatureCommand`] puts into the group.
+/// Stands for the commands that features put into the group.
 const FEATURES_PLACEHOLDER: &str = "";
 
 /// The groups in order, with their commands.
-const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
+pub const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
     ("Start here", &["found", "join", "invite", "admit", "open", "serve"]),
     ("Every day", &["status", "names", "set", "add", "delete", "inbox", "vote", "undo", "people"]),
     (
@@ -61,15 +63,18 @@ const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
 ];
 
 /// The commands of a group, in order.
-fn commands_in_group<'a>(
+pub fn commands_in_group<'a>(
+    features: FeatureList,
     command: &'a Command,
     (title, names): &(&str, &[&str]),
 ) -> Vec<&'a Command> {
-    let of_features = FeatureCommand::GROUPS.iter().filter(|(group, _)| group == title);
+    let sets = hooks::features(features).filter_map(hooks::CliFeature::commands);
+    let of_features: Vec<_> =
+        sets.flat_map(|set| set.groups).filter(|(group, _)| group == title).collect();
     let mut all = Vec::new();
     for name in *names {
         if *name == FEATURES_PLACEHOLDER {
-            all.extend(of_features.clone().map(|(_, variant)| *variant));
+            all.extend(of_features.iter().map(|(_, variant)| *variant));
         } else {
             all.push(name);
         }
@@ -84,7 +89,7 @@ fn commands_in_group<'a>(
 }
 
 /// The commands of `djdns --help`. With the other lines they fill a terminal of 24 lines.
-const SHORT_HELP_COMMANDS: [&str; 19] = [
+pub const SHORT_HELP_COMMANDS: [&str; 19] = [
     "serve", "system", "found", "invite", "join", "status", "open", "names", "set", "delete",
     "resolve", "site", "share", "inbox", "vote", "delegate", "people", "machines", "config",
 ];
@@ -97,13 +102,14 @@ pub(crate) struct ListCommandsCommand {}
 impl ListCommandsCommand {
     #[expect(clippy::unused_self, reason = "all commands run in the same way")]
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let command = <super::Cli as clap::CommandFactory>::command();
-        context.print_paged(&with_grouped_help(command).render_help().to_string())
+        let command = super::build_command(context.feature_list());
+        let help = with_grouped_help(context.feature_list(), command).render_help();
+        context.print_paged(&help.to_string())
     }
 }
 
 /// Reduces the top-level help to [`SHORT_HELP_COMMANDS`].
-pub(crate) fn with_short_help(command: Command) -> Command {
+pub fn with_short_help(command: Command) -> Command {
     let literal = command.get_styles().get_literal();
     let mut template = StyledStr::from("{about}\n{usage-heading} {usage}\n\n");
     for found in SHORT_HELP_COMMANDS.iter().filter_map(|name| command.find_subcommand(name)) {
@@ -118,7 +124,7 @@ pub(crate) fn with_short_help(command: Command) -> Command {
 }
 
 /// Replaces the flat list of commands in the top-level help with [`COMMAND_GROUPS`].
-fn with_grouped_help(command: Command) -> Command {
+fn with_grouped_help(features: FeatureList, command: Command) -> Command {
     let styles = command.get_styles();
     let header = styles.get_header();
     let literal = styles.get_literal();
@@ -128,7 +134,7 @@ fn with_grouped_help(command: Command) -> Command {
     let _ = write!(template, "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n");
     for group @ (title, _) in &COMMAND_GROUPS {
         let _ = writeln!(template, "\n{header}{title}:{header:#}");
-        for found in commands_in_group(&command, group) {
+        for found in commands_in_group(features, &command, group) {
             let name = found.get_name();
             let about = found.get_about().cloned().unwrap_or_default();
             let _ = writeln!(template, "  {literal}{name:width$}{literal:#}  {about}");
@@ -136,40 +142,4 @@ fn with_grouped_help(command: Command) -> Command {
     }
     let _ = write!(template, "\n{header}Options:{header:#}\n{{options}}{{after-help}}");
     command.long_about(None).help_template(template)
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::CommandFactory;
-
-    use super::*;
-    use crate::cli::Cli;
-
-    #[test]
-    fn every_command_is_in_one_group() {
-        let command = Cli::command();
-        let visible = command.get_subcommands().filter(|command| !command.is_hide_set());
-        let mut visible: Vec<&str> = visible.map(Command::get_name).collect();
-        let mut listed: Vec<&str> = COMMAND_GROUPS
-            .iter()
-            .flat_map(|group| commands_in_group(&command, group))
-            .map(Command::get_name)
-            .collect();
-        visible.sort_unstable();
-        listed.sort_unstable();
-        assert_eq!(listed, visible);
-    }
-
-    #[test]
-    fn the_help_fits_on_one_screen() {
-        let help = with_short_help(Cli::command()).term_width(80).render_long_help().to_string();
-        // A terminal of 24 lines shows 23 and the prompt.
-        assert!(help.lines().count() <= 23, "{help}");
-        assert_eq!(
-            help.lines().filter(|line| line.starts_with("  ")).count(),
-            SHORT_HELP_COMMANDS.len(),
-            "{help}"
-        );
-        assert!(help.lines().all(|line| line.chars().count() <= 80), "{help}");
-    }
 }

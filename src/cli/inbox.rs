@@ -6,7 +6,25 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::{
+    item::VotableItem,
+    proposal::vote_target_ids,
+    report::{RemovalReport, peers::OfferedPage},
+    text::{
+        display_domain,
+        news::Notice,
+        plain_text::format_list_item,
+        quorum,
+        review::standing,
+        shell_word::{quote_page_name, shell_quote},
+    },
+};
 use djdns_base::{id::Id, util::plural::join_displayed};
+use djdns_client::{
+    Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
+    attendance::MemberListLength, inbox::unhosted_problem, petition::equal_grants,
+    review::ReviewsById, signing::KeyNames, timeline, timeline::seen,
+};
 use serde::Serialize;
 
 use super::{
@@ -17,27 +35,6 @@ use super::{
     page::successors::{self, SuccessionJson},
     proposals::{self, cards::TerminalCardRenderer, single},
     requests, retry,
-};
-use crate::{
-    api::{
-        item::VotableItem,
-        proposal::vote_target_ids,
-        report::{RemovalReport, peers::OfferedPage},
-    },
-    client,
-    client::{
-        Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
-        attendance::MemberListLength, inbox::unhosted_problem, petition::equal_grants,
-        review::ReviewsById, signing::KeyNames, timeline, timeline::seen,
-    },
-    text::{
-        display_domain,
-        news::Notice,
-        plain_text::format_list_item,
-        quorum,
-        review::standing,
-        shell_word::{quote_page_name, shell_quote},
-    },
 };
 
 mod review;
@@ -264,7 +261,7 @@ impl InboxRenderer<'_> {
     /// The pages and notices of an inbox. If the user `is_asked` about its items, they come later, each with its question.
     fn render_inbox(
         &self,
-        inbox: &client::Inbox,
+        inbox: &djdns_client::Inbox,
         is_asked: bool,
         shown: &mut HashSet<Id>,
     ) -> String {
@@ -282,7 +279,7 @@ impl InboxRenderer<'_> {
         parts.join("\n")
     }
 
-    fn render_notices(&self, inbox: &client::Inbox) -> String {
+    fn render_notices(&self, inbox: &djdns_client::Inbox) -> String {
         let obstacles = inbox.obstacles.iter().map(|obstacle| {
             if self.details {
                 quorum::describe_obstacle(obstacle, self.known.people()).to_string()

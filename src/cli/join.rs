@@ -1,21 +1,19 @@
 //! `djdns join`: accepts an invitation to a page.
 
 use clap::Args;
+use djdns_api::text::{display_domain, shell_word::quote_page_name};
 use djdns_beacon::{Invitation, InvitationRefusal};
+use djdns_client::{
+    ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
+    pages::join, presence::parse_person_name, seats::planned::LoanChoice,
+};
 use serde::Serialize;
 
 use super::{
     anchor,
     beginning::{self, OnboardingArgs},
 };
-use crate::{
-    cli::{args::SignerArgs, context::CommandContext, output, output::sanitize, terminal},
-    client::{
-        ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
-        pages::join, presence::parse_person_name, seats::planned::LoanChoice,
-    },
-    text::{display_domain, shell_word::quote_page_name},
-};
+use crate::{args::SignerArgs, context::CommandContext, output, output::sanitize, terminal};
 
 mod returning;
 

@@ -7,5 +7,5 @@ pub(crate) mod inbox;
 pub(super) mod lookup;
 pub(super) mod peers;
 pub(crate) mod petitions;
-pub(crate) mod proposals;
+pub mod proposals;
 pub(super) mod status;

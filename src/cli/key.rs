@@ -7,16 +7,16 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_client::{
+    ClientError, Identity, Passphrase, QuestionKind, Result,
+    keys::{retired::review::TheftAnswers, ring::Keyring},
+};
 use serde::Serialize;
 
 use super::{
     context::CommandContext,
     output::{self, TextColor},
     table::{TextTable, label_cell, text_cell},
-};
-use crate::client::{
-    ClientError, Identity, Passphrase, QuestionKind, Result,
-    keys::{retired::review::TheftAnswers, ring::Keyring},
 };
 
 pub(crate) mod passphrase;
@@ -29,7 +29,7 @@ pub(crate) mod recovery;
      An identity key belongs to a person and signs proposals and votes. It is a file in $DJDNS_KEYS or \
      {} that only you can read. The daemon never sees it. The keys of the demonstration \
      are public and need no files: demo:alice, demo:bob, demo:carol, demo:dave and demo:erin.",
-    crate::config::directories::DEFAULT_PATHS.keys
+    djdns_config::directories::DEFAULT_PATHS.keys
 ))]
 #[command(after_help = "EXAMPLE\n  djdns key new alice --passphrase\n  djdns key list")]
 pub(crate) struct KeyCommand {

@@ -1,16 +1,14 @@
 //! `djdns logs`: the newest log lines of the running daemon.
 
 use clap::Args;
+use djdns_api::report::running::{LogLine, LogSeverity};
+use djdns_client::Result;
 
 use super::{
     context::CommandContext,
     output::{self, TerminalStyle, TextColor, sanitize},
     status::client_despite_config_error,
     terminal::TerminalUi,
-};
-use crate::{
-    api::report::running::{LogLine, LogSeverity},
-    client::Result,
 };
 
 /// Show the newest log lines of the running daemon.
@@ -71,7 +69,7 @@ fn format_log_line(line: &LogLine, style: TerminalStyle) -> String {
         LogSeverity::Debug => (TextColor::Dim, "debug"),
         LogSeverity::Trace => (TextColor::Dim, "trace"),
     };
-    let message = crate::text::plain_text::join_lines(&sanitize(message));
+    let message = djdns_api::text::plain_text::join_lines(&sanitize(message));
     format!("{time} {} {message}\n", style.paint(paint, &format!("{level:5}")))
 }
 

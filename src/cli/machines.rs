@@ -3,8 +3,20 @@
 use std::env;
 
 use clap::{Args, Subcommand, ValueEnum};
+use djdns_api::text::{
+    copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name,
+};
 use djdns_base::time::Timestamp;
+use djdns_client::{
+    AddMachineOptions, ClientError, MemberMachine, MemberMachines, QuestionKind,
+    RemoveMachineOptions, Result,
+    attendance::MemberListLength,
+    keys::retired::review::TheftAnswers,
+    machine_states::{MEMBERS_LISTED_MAX, MemberMachineStatus},
+    parse::normalize_typed_name,
+};
 use djdns_governance::machines::is_same_name;
+use djdns_os::clock;
 use serde::Serialize;
 
 use super::{
@@ -13,19 +25,7 @@ use super::{
     key::recovery,
     output,
 };
-use crate::{
-    cli::table::TextTable,
-    client::{
-        AddMachineOptions, ClientError, MemberMachine, MemberMachines, QuestionKind,
-        RemoveMachineOptions, Result,
-        attendance::MemberListLength,
-        keys::retired::review::TheftAnswers,
-        machine_states::{MEMBERS_LISTED_MAX, MemberMachineStatus},
-        parse::normalize_typed_name,
-    },
-    clock,
-    text::{copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name},
-};
+use crate::table::TextTable;
 
 /// Show which machines are on and where; add or remove your machines.
 ///
@@ -374,7 +374,7 @@ fn print_result(context: &CommandContext, sentence: &str) -> Result<()> {
 
 /// Replaces lost machines before a report, which would otherwise name them as a problem.
 pub(super) fn replace_lost_machines(context: &mut CommandContext) {
-    if let Err(error) = crate::client::gone_machines::replace_gone_machines(context, false) {
+    if let Err(error) = djdns_client::gone_machines::replace_gone_machines(context, false) {
         tracing::debug!(%error, "the lost machines cannot be replaced yet");
     }
 }

@@ -6,12 +6,10 @@ use std::{
 };
 
 use clap::Args;
+use djdns_client::{ClientError, Result, signing};
+use djdns_mcp::Toolbox;
 
 use super::context::CommandContext;
-use crate::{
-    client::{ClientError, Result, signing},
-    mcp::{self, Toolbox},
-};
 
 /// Let an assistant use djdns (Model Context Protocol).
 ///
@@ -41,12 +39,12 @@ impl McpCommand {
             );
         }
         let toolbox = Toolbox {
-            options: context.options().clone(),
+            clients: context.factory(),
             proposer,
             agent: self.from,
             started_tasks: Mutex::default(),
         };
-        mcp::serve(&toolbox, &mut io::stdin().lock(), &mut io::stdout())
+        djdns_mcp::serve(&toolbox, &mut io::stdin().lock(), &mut io::stdout())
             .map_err(|error| ClientError::refused(format!("the MCP server cannot go on: {error}")))
     }
 }

@@ -2,12 +2,17 @@
 
 use std::path::Path;
 
+use djdns_api::text::{display_domain, shell_word::quote_page_name, truncate_with_length};
 use djdns_base::{
     key::Signature,
     util::{
         plural::{join_displayed, to_strings},
         text_file,
     },
+};
+use djdns_client::{
+    ClientError, Id, KeyRef, Result, input::InputLimit, parse, parse::normalize_typed_name,
+    propose::members::ProposedMembers,
 };
 use djdns_governance::operation::NewParticipant;
 use serde::Serialize;
@@ -18,13 +23,6 @@ use super::{
     output::{self, TerminalStyle, sanitize},
     page::accept,
     sentences,
-};
-use crate::{
-    client::{
-        ClientError, Id, KeyRef, Result, input::InputLimit, parse, parse::normalize_typed_name,
-        propose::members::ProposedMembers,
-    },
-    text::{display_domain, shell_word::quote_page_name, truncate_with_length},
 };
 
 /// The most bytes of a list of people (choice: thousands of lines).

@@ -3,14 +3,12 @@
 use std::env;
 
 use clap::Args;
+use djdns_client::{ClientError, Result};
+use djdns_console::assets::ICON;
 use djdns_os::{desktop, menu, platform::Platform};
 use serde_json::json;
 
 use super::{context::CommandContext, open::OpenCommand, output};
-use crate::{
-    client::{ClientError, Result},
-    console::assets::ICON,
-};
 
 /// Add djdns to the menu of programs.
 ///

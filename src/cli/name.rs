@@ -1,12 +1,10 @@
 //! `djdns name`: names that this machine keeps current without further votes.
 
 use clap::Args;
+use djdns_client::Result;
 
-use super::{
-    context::{CommandContext, commands},
-    hooks::FeatureNameCommand,
-};
-use crate::client::Result;
+use super::context::{CommandContext, commands};
+use crate::context::CommandEnum as _;
 
 mod claims;
 
@@ -26,8 +24,6 @@ commands! {
         List(claims::ListClaimsCommand),
         Follow(claims::FollowAddressCommand),
         Release(claims::ReleaseCommand),
-        #[command(flatten)]
-        Feature(FeatureNameCommand),
     }
 }
 

@@ -3,6 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use djdns_api::text::display_domain;
+use djdns_client::{
+    ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
+    propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
+};
 use djdns_page::name::Name;
 use serde_json::{Value, json};
 
@@ -14,13 +19,6 @@ use super::{
     sentences,
     table::{TextTable, text_cell},
     zone,
-};
-use crate::{
-    client::{
-        ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
-        propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
-    },
-    text::display_domain,
 };
 
 /// The names of one page in a list (choice: a search finds the other names).

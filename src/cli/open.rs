@@ -3,19 +3,15 @@
 use std::{net::Ipv4Addr, sync::Arc};
 
 use clap::Args;
+use djdns_api::problem::BindFailure;
+use djdns_client::{ClientError, Result, parse};
+use djdns_console::server::ConsoleSite;
 use djdns_http::{Admits, Http, RunningServer};
-use djdns_os::{browser, browser::LocalhostSupport, process::start_browser};
+use djdns_os::{browser, browser::LocalhostSupport, clock, process::start_browser};
 use djdns_page::name::Name;
 
-use super::{context::CommandContext, hooks::CliHooks, output};
-use crate::{
-    api::problem::BindFailure,
-    client::{ClientError, Result, parse},
-    clock,
-    console::server::ConsoleSite,
-    hooks::Features,
-    limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME},
-};
+use super::{context::CommandContext, hooks::CliFeature, output};
+use crate::limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME};
 
 /// Open the console, a site or a service in a browser.
 ///
@@ -51,7 +47,10 @@ impl OpenCommand {
 
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(name) = &self.name {
-            let url = Features::web_url(context, name)?;
+            let url = context.ask_features::<dyn CliFeature, _>(|feature, client| {
+                feature.web_url(client, name)
+            })?;
+            let url = url.ok_or_else(|| ClientError::refused("this program serves no sites"))?;
             if let Some(web) = context.find_web_target(name)?.filter(|web| web.trouble().is_some())
             {
                 context.warn(web.lines(&name.to_host()));
@@ -68,7 +67,7 @@ impl OpenCommand {
         context.node_status()?;
         context.disconnect();
         let http = self.bind_console_socket()?;
-        let site = Arc::new(ConsoleSite::new(context.options()));
+        let site = Arc::new(ConsoleSite::new(&context.factory()));
         let serving = RunningServer::start_on_own_runtime(|runtime| {
             let admits: Admits = Arc::new(|client| client.is_loopback());
             http.serve_site(runtime, site.clone(), admits, CONSOLE_REQUEST_TIME)
@@ -105,8 +104,13 @@ impl OpenCommand {
     fn open_site(&self, context: &mut CommandContext, name: &Name, url: &str) -> Result<()> {
         let finds =
             if self.print { LocalhostSupport::Yes } else { browser::default_finds_localhost() };
-        let https =
-            if finds == LocalhostSupport::Yes { None } else { Features::https_url(context, name)? };
+        let https = if finds == LocalhostSupport::Yes {
+            None
+        } else {
+            context.ask_features::<dyn CliFeature, _>(|feature, client| {
+                feature.https_url(client, name)
+            })?
+        };
         context.disconnect();
         if let Some(https) = https {
             return self.open_or_print_url(context, &https).map(drop);

@@ -6,13 +6,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_client::{ClientError, Result};
 use djdns_os::pending_file::{PendingFile, create_with_default_mode, leads_to_stdout};
 
 use super::output;
-use crate::client::{ClientError, Result};
 
 /// The destination of an output.
-pub(crate) enum OutputDestination {
+pub enum OutputDestination {
     Stdout,
     /// A pipe or device, which is written directly.
     Through {
@@ -29,7 +29,7 @@ pub(crate) enum OutputDestination {
 }
 
 /// Whether the user means standard output by this path: `-`, or a name such as `/dev/stdout`.
-pub(crate) fn is_stdout_path(path: &Path) -> bool {
+pub fn is_stdout_path(path: &Path) -> bool {
     path.as_os_str() == "-" || leads_to_stdout(path)
 }
 
@@ -38,7 +38,7 @@ impl OutputDestination {
     ///
     /// # Errors
     /// When it cannot be written.
-    pub(crate) fn open(path: Option<&Path>) -> Result<OutputDestination> {
+    pub fn open(path: Option<&Path>) -> Result<OutputDestination> {
         let Some(path) = path.filter(|path| !is_stdout_path(path)) else {
             return Ok(OutputDestination::Stdout);
         };
@@ -65,7 +65,7 @@ impl OutputDestination {
     ///
     /// # Errors
     /// When it cannot be written.
-    pub(crate) fn create_new(path: &Path) -> Result<OutputDestination> {
+    pub fn create_new(path: &Path) -> Result<OutputDestination> {
         let file = PendingFile::begin(path, create_with_default_mode)
             .map_err(|error| ClientError::from_file_error("written", path, &error))?;
         Ok(OutputDestination::File {
@@ -76,7 +76,7 @@ impl OutputDestination {
     }
 
     /// Whether it is a terminal.
-    pub(crate) fn is_terminal(&self) -> bool {
+    pub fn is_terminal(&self) -> bool {
         matches!(self, OutputDestination::Stdout) && io::stdout().is_terminal()
     }
 
@@ -84,7 +84,7 @@ impl OutputDestination {
     ///
     /// # Errors
     /// The system's.
-    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<()> {
+    pub fn write(&mut self, bytes: &[u8]) -> Result<()> {
         match self {
             OutputDestination::Stdout => output::print_bytes(bytes),
             OutputDestination::Through { path, file } => file
@@ -100,7 +100,7 @@ impl OutputDestination {
     ///
     /// # Errors
     /// The system's.
-    pub(crate) fn finish(self) -> Result<()> {
+    pub fn finish(self) -> Result<()> {
         let OutputDestination::File { path, mut file, replaces } = self else { return Ok(()) };
         let moved = file.flush().and_then(|()| match replaces {
             true => file.get_ref().finish_replacing(),

@@ -10,24 +10,21 @@ use std::{
 };
 
 use clap::builder::StyledStr;
+pub use djdns_api::text::plain_text::sanitize;
+use djdns_api::text::{shell_word::shell_quote, truncate_with_length};
+use djdns_client::{ClientError, Result, json};
+use djdns_daemon::{log_buffer::LogBuffer, log_output::LogOutput};
+use djdns_node::flow;
 use djdns_os::{permissions, platform::Platform, process, stdio, terminal::TerminalOutput};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
 
 use super::wrap::wrap;
-pub(crate) use crate::text::plain_text::sanitize;
-use crate::{
-    client,
-    client::{ClientError, Result, json},
-    daemon::{log_buffer::LogBuffer, log_output::LogOutput},
-    node::flow,
-    text::{shell_word::shell_quote, truncate_with_length},
-};
 
 /// Colour and line width of an output stream.
 #[derive(Clone, Copy)]
-pub(crate) struct TerminalStyle {
+pub struct TerminalStyle {
     colour: bool,
     /// Columns of the terminal; `None` for a pipe or file.
     pub width: Option<usize>,
@@ -35,7 +32,7 @@ pub(crate) struct TerminalStyle {
 
 /// The meaning of a colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TextColor {
+pub enum TextColor {
     Plain,
     Bold,
     Dim,
@@ -46,7 +43,7 @@ pub(crate) enum TextColor {
 
 impl TerminalStyle {
     /// The style of standard output: coloured on a terminal, unless `NO_COLOR` is set or it is dumb.
-    pub(crate) fn for_stdout() -> TerminalStyle {
+    pub fn for_stdout() -> TerminalStyle {
         TerminalStyle::for_stream(&io::stdout())
     }
 
@@ -72,7 +69,7 @@ impl TerminalStyle {
     }
 
     /// No colour at all.
-    pub(crate) fn plain() -> TerminalStyle {
+    pub fn plain() -> TerminalStyle {
         TerminalStyle { colour: false, width: None }
     }
 
@@ -83,7 +80,7 @@ impl TerminalStyle {
     }
 
     /// The text in its colour.
-    pub(crate) fn paint(self, paint: TextColor, text: &str) -> String {
+    pub fn paint(self, paint: TextColor, text: &str) -> String {
         let code = match paint {
             TextColor::Plain => return text.to_owned(),
             TextColor::Bold => "1",
@@ -129,7 +126,7 @@ fn replace_program_name(text: &str, program: &str) -> String {
 ///
 /// # Errors
 /// [`ClientError::Cancelled`] when the reader closed the output; a refusal when it cannot be written.
-pub(crate) fn print(text: &str) -> Result<()> {
+pub fn print(text: &str) -> Result<()> {
     print_bytes(text.as_bytes())
 }
 
@@ -152,7 +149,7 @@ pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
 /// Closes the file to other users if standard output is redirected to one. Call it before a secret is printed.
 ///
 /// A shell creates such a file with the user's umask, which usually lets everyone read it.
-pub(crate) fn make_output_private() {
+pub fn make_output_private() {
     let Ok(file) = stdio::output_file() else { return };
     let Some(metadata) = file.metadata().ok().filter(std::fs::Metadata::is_file) else { return };
     // The user has chosen the place, which may have no permissions, like a USB stick.
@@ -160,7 +157,7 @@ pub(crate) fn make_output_private() {
 }
 
 /// Prints one JSON value on a line.
-pub(crate) fn print_json<T: Serialize>(value: &T) -> Result<()> {
+pub fn print_json<T: Serialize>(value: &T) -> Result<()> {
     let text = json::to_string(value).map_err(|error| {
         ClientError::refused(format!("cannot write the answer as JSON: {error}"))
     })?;
@@ -168,7 +165,7 @@ pub(crate) fn print_json<T: Serialize>(value: &T) -> Result<()> {
 }
 
 /// The JSON view of each value.
-pub(crate) fn to_json_reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
+pub fn to_json_reports<'a, T, R: From<&'a T>>(values: &'a [T]) -> Vec<R> {
     values.iter().map(R::from).collect()
 }
 
@@ -240,7 +237,7 @@ fn write_through_pager(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) 
 
 /// Writes a command's error to standard error, and returns the exit code.
 pub(crate) fn report_error(error: &ClientError) -> ExitCode {
-    if error.kind() != client::ErrorKind::Cancelled {
+    if error.kind() != djdns_client::ErrorKind::Cancelled {
         print_error(&error.to_string());
     }
     ExitCode::from(exit_code(error))
@@ -249,11 +246,11 @@ pub(crate) fn report_error(error: &ClientError) -> ExitCode {
 /// The exit code that scripts can rely on. A reader that closes the output, as `head` does, causes no failure.
 pub(crate) fn exit_code(error: &ClientError) -> u8 {
     match error.kind() {
-        client::ErrorKind::Cancelled => 0,
-        client::ErrorKind::Refused => 1,
-        client::ErrorKind::InvalidInput => 2,
-        client::ErrorKind::NotFound => 3,
-        client::ErrorKind::Unreachable => 4,
+        djdns_client::ErrorKind::Cancelled => 0,
+        djdns_client::ErrorKind::Refused => 1,
+        djdns_client::ErrorKind::InvalidInput => 2,
+        djdns_client::ErrorKind::NotFound => 3,
+        djdns_client::ErrorKind::Unreachable => 4,
     }
 }
 

@@ -1,9 +1,9 @@
 //! `djdns page`: shows, founds, copies and trusts pages.
 
 use clap::{Args, Subcommand};
+use djdns_client::Result;
 
 use super::context::CommandContext;
-use crate::client::Result;
 
 pub(crate) mod accept;
 mod ask_parent;

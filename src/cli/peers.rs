@@ -3,6 +3,14 @@
 use std::cmp::Reverse;
 
 use clap::Args;
+use djdns_api::{
+    peers::PeerList,
+    report::{
+        connections::ConnectionsReport,
+        peers::{Liar, Peer, SharedPage},
+    },
+    text::{peers::describe_no_peers, plain_text::format_list_item},
+};
 use djdns_base::{
     time::{lasted, since},
     util::{
@@ -10,23 +18,13 @@ use djdns_base::{
         plural::{join_displayed, singular_or_plural},
     },
 };
+use djdns_client::{Result, signing::KeyNames};
 
 use super::{
     context::CommandContext,
     json,
     output::{TerminalStyle, TextColor, sanitize},
     table::{TextTable, key_cell, number_cell, text_cell},
-};
-use crate::{
-    api::{
-        peers::PeerList,
-        report::{
-            connections::ConnectionsReport,
-            peers::{Liar, Peer, SharedPage},
-        },
-    },
-    client::{Result, signing::KeyNames},
-    text::{peers::describe_no_peers, plain_text::format_list_item},
 };
 
 /// Show the peers of this node.
@@ -58,7 +56,7 @@ impl PeersCommand {
         }
         let known = KeyNames::load(context);
         let mut text =
-            render(&peers, &connections.unwrap_or_default(), crate::clock::now(), context.style);
+            render(&peers, &connections.unwrap_or_default(), djdns_os::clock::now(), context.style);
         for problem in &peers.problems {
             text += &context.style.paint(
                 TextColor::Notice,
@@ -181,15 +179,15 @@ fn build_peer_table(peers: &[Peer], connections: &ConnectionsReport) -> TextTabl
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::{
+        peers::{DhtState, DhtStatus, NetworkStatus, PortMapping, RouterPorts},
+        report::connections::PeerRoute,
+    };
     use djdns_base::{id::Id, key::SecretKey, time::Timestamp};
     use djdns_page::name::Name;
     use djdns_sync::How;
 
     use super::*;
-    use crate::api::{
-        peers::{DhtState, DhtStatus, NetworkStatus, PortMapping, RouterPorts},
-        report::connections::PeerRoute,
-    };
 
     fn report(state: DhtState) -> PeerList {
         let router = Some(RouterPorts { ipv4: PortMapping::Asking, pinhole: None });

@@ -7,7 +7,16 @@ pub(super) mod lending;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use djdns_api::{
+    change::OperationSubject,
+    draft::PageSelector,
+    text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
+};
 use djdns_base::util::plural::format_count;
+use djdns_client::{
+    ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames,
+};
+use djdns_os::clock;
 use serde::Serialize;
 
 use super::{
@@ -20,12 +29,6 @@ use super::{
     proposals::cards::TerminalCardRenderer,
     status,
     table::{TextTable, text_cell},
-};
-use crate::{
-    api::{change::OperationSubject, draft::PageSelector},
-    client::{ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames},
-    clock,
-    text::{display_domain, plain_text::format_list_item, shell_word::quote_page_name},
 };
 
 /// Print an invitation to your club.

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use clap::Args;
+use djdns_api::{
+    limits::PORTAL_DURATION_DEFAULT,
+    public_names::{PortalChange, PortalMode, PublicNamesProblem},
+    text::public_names::PORTAL_MODE_IS_OFF,
+};
 use djdns_base::time;
+use djdns_client::Result;
+use djdns_os::clock;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::{
-    api::public_names::{PortalChange, PortalMode, PublicNamesProblem},
-    client::Result,
-    clock,
-    limits::PORTAL_DURATION_DEFAULT,
-    text::public_names::PORTAL_MODE_IS_OFF,
-};
 
 /// Let the login page of a hotel's or train's network open.
 ///

@@ -1,23 +1,23 @@
 //! `djdns host`, `unhost` and `delegate`: a participant's sealing node and lent votes (G6).
 
 use clap::{ArgGroup, Args};
+use djdns_api::{
+    draft::PageSelector,
+    text::{absence, display_domain},
+};
 use djdns_base::{time, util::plural::format_percent};
+use djdns_client::{
+    ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
+    presence::parse_person_name, seats::SeatControl,
+};
 use djdns_governance::limits::BASIS_POINTS;
+use djdns_os::clock;
 use serde::Serialize;
 
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
     output, seats,
-};
-use crate::{
-    api::draft::PageSelector,
-    client::{
-        ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
-        presence::parse_person_name, seats::SeatControl,
-    },
-    clock,
-    text::{absence, display_domain},
 };
 
 /// Choose the node that signs final changes of a page for you.
@@ -280,7 +280,7 @@ fn parse_name_argument(text: &str) -> Result<String, String> {
 /// Splits `KEY[=PERCENT]` into the key and basis points; all of them without a share.
 fn parse_delegate_share(text: &str) -> Result<(String, u16), String> {
     match text.rsplit_once('=') {
-        Some((key, share)) => Ok((key.to_owned(), crate::client::parse::parse_percentage(share)?)),
+        Some((key, share)) => Ok((key.to_owned(), djdns_client::parse::parse_percentage(share)?)),
         None => Ok((text.to_owned(), BASIS_POINTS)),
     }
 }

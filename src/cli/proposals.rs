@@ -3,6 +3,18 @@
 use std::time::Duration;
 
 use clap::Args;
+use djdns_api::{
+    change::{DiffLine, OperationSubject},
+    draft::PageSelector,
+    proposal::{RivalProposal, vote_target_ids},
+    report::{Away, Power, machines::PageMachines},
+    review::VoteSummary,
+    sentence::ChangeReview,
+    text::{
+        display_domain, proposal as words, review::standing::INCOMPLETE_BATCH_LABEL,
+        shell_word::shell_quote,
+    },
+};
 use djdns_base::{
     key::PublicKey,
     time::left,
@@ -11,7 +23,11 @@ use djdns_base::{
         plural::{format_count, format_percent},
     },
 };
+use djdns_client::{
+    Batch, Proposal, ProposalList, ProposalState, Result, review::ReviewsById, signing::KeyNames,
+};
 use djdns_governance::petition::citation::RequestCitation;
+use djdns_os::clock;
 use djdns_page::{change::ChangeKind, name::Owner};
 use serde::Serialize;
 
@@ -22,25 +38,6 @@ use super::{
     output::{self, TerminalStyle, TextColor, sanitize},
     sentences,
     table::{TextTable, number_cell, text_cell},
-};
-use crate::{
-    api::{
-        change::{DiffLine, OperationSubject},
-        draft::PageSelector,
-        proposal::{RivalProposal, vote_target_ids},
-        report::{Away, Power, machines::PageMachines},
-        review::VoteSummary,
-        sentence::ChangeReview,
-    },
-    client::{
-        Batch, Proposal, ProposalList, ProposalState, Result, review::ReviewsById,
-        signing::KeyNames,
-    },
-    clock,
-    text::{
-        display_domain, proposal as words, review::standing::INCOMPLETE_BATCH_LABEL,
-        shell_word::shell_quote,
-    },
 };
 
 pub(crate) mod cards;
@@ -513,14 +510,12 @@ fn state_color(state: ProposalState) -> TextColor {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use djdns_api::proposal::{FinalityDelay, ProposalStateCause, Vote, VotesNeeded};
     use djdns_base::{key::SecretKey, time::Timestamp};
+    use djdns_client::{Choice, Id, Name, RecordType};
     use djdns_governance::limits::POWER_UNITS;
 
     use super::*;
-    use crate::{
-        api::proposal::{FinalityDelay, ProposalStateCause, Vote, VotesNeeded},
-        client::{Choice, Id, Name, RecordType},
-    };
 
     fn owner(name: &str) -> Owner {
         Owner::parse(name, &Name::root()).unwrap()
@@ -537,7 +532,7 @@ pub(crate) mod tests {
 
     /// An operation of alice's that another participant has yet to vote on.
     pub(crate) fn operation() -> Proposal {
-        let alice = crate::demo::key("alice").unwrap().public();
+        let alice = djdns_node::demo::key("alice").unwrap().public();
         let away = SecretKey::from_seed(&[9; 32]).public();
         let power = |n: u128| Power(n * POWER_UNITS);
         let set = vec![RecordType::A];
@@ -596,7 +591,7 @@ pub(crate) mod tests {
 
     #[test]
     fn an_operation_is_a_row_with_its_records_below() {
-        let demo = crate::demo::key("alice").unwrap().public();
+        let demo = djdns_node::demo::key("alice").unwrap().public();
         let known = KeyNames::just(demo, "demo:alice");
         let expect = "\
 ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
@@ -638,7 +633,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
 
     #[test]
     fn a_batch_is_a_row_with_its_first_changes_below() {
-        let demo = crate::demo::key("alice").unwrap().public();
+        let demo = djdns_node::demo::key("alice").unwrap().public();
         let known = KeyNames::just(demo, "demo:alice");
         let expect = "\
 BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
@@ -685,12 +680,11 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
 
     #[test]
     fn a_ratified_operation_says_when_it_is_final() {
-        use djdns_page::name::Name;
-
-        use crate::api::{
+        use djdns_api::{
             problem::{Problem, ProblemKind},
             quorum::{AlternativeSigners, NextSigner, SealProgress},
         };
+        use djdns_page::name::Name;
         let check = |seal_due: Option<Timestamp>, expect: &str| {
             let found = explain_proposal_state(
                 &Proposal { seal_due, ..operation() },
@@ -701,7 +695,7 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
         check(None, "");
         check(Some(Timestamp(4_107_542_399)), "; final from 2100-02-28T23:59:59Z on");
         check(Some(Timestamp(1)), "; final as soon as `djdns serve` runs");
-        let bob = crate::demo::key("bob").unwrap().public();
+        let bob = djdns_node::demo::key("bob").unwrap().public();
         let next = NextSigner::Turn(AlternativeSigners { first: vec![bob], more: 0 });
         let progress = SealProgress { page: Name::root(), percent: None, next };
         let delay =

@@ -6,9 +6,19 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_api::{
+    change::{DiffLine, SiteChange},
+    draft::PageSelector,
+    text,
+    text::change::diff,
+};
 use djdns_base::{
     key::Signature,
     util::people::{DisplayNames, DisplayWithNames},
+};
+use djdns_client::{
+    Change, ClientError, KeyRef, Proposal, ProposalState, ProposeOptions, Result, Reverted,
+    seats::LeavingMember,
 };
 use djdns_governance::operation::write_acceptance;
 
@@ -26,20 +36,8 @@ use super::{
     seats,
     subpage::SubpageArgs,
 };
-use crate::{
-    api::{
-        change::{DiffLine, SiteChange},
-        draft::PageSelector,
-    },
-    client::{
-        Change, ClientError, KeyRef, Proposal, ProposalState, ProposeOptions, Result, Reverted,
-        seats::LeavingMember,
-    },
-    text,
-    text::change::diff,
-};
 
-pub(crate) mod batch;
+pub mod batch;
 
 /// Propose a link, a revert, or a change of members or parameters.
 ///
@@ -69,7 +67,7 @@ pub(crate) struct ProposeCommand {
 
 /// The proposer's key, vote and reason.
 #[derive(Args, Clone, Default)]
-pub(crate) struct ProposerArgs {
+pub struct ProposerArgs {
     #[command(flatten)]
     pub author: SignerArgs,
     /// Do not vote for the change yourself
@@ -82,12 +80,12 @@ pub(crate) struct ProposerArgs {
 
 impl ProposerArgs {
     /// Whether any of these options is on the command line.
-    pub(crate) fn has_any_option(&self) -> bool {
+    pub fn has_any_option(&self) -> bool {
         self.author.key.is_some() || self.no_vote || self.reason.is_some()
     }
 
     /// The options for the client.
-    pub(crate) fn options(&self) -> ProposeOptions {
+    pub fn options(&self) -> ProposeOptions {
         let key = self.author.key.clone();
         let reason = self.reason.clone();
         ProposeOptions { key, reason, no_vote: self.no_vote, ..ProposeOptions::default() }
@@ -241,7 +239,7 @@ impl ProposeCommand {
                 print_proposal(context, &page, &proposal)
             }
             (None, Some(petition)) => {
-                let key = crate::client::participant::unlock_participant_key(
+                let key = djdns_client::participant::unlock_participant_key(
                     context,
                     &page,
                     options.key.as_deref(),
@@ -346,7 +344,7 @@ impl ParticipantSubcommand {
 }
 
 /// Prints only the id to standard output, for scripts, and the proposal to standard error.
-pub(crate) fn print_proposal(
+pub fn print_proposal(
     context: &mut CommandContext,
     page: &str,
     operation: &Proposal,
@@ -415,7 +413,7 @@ fn describe_proposed_site(
 }
 
 /// The change, its state and what is missing, in a sentence.
-pub(crate) fn describe_proposal_state(operation: &Proposal, people: &DisplayNames) -> String {
+pub fn describe_proposal_state(operation: &Proposal, people: &DisplayNames) -> String {
     let change = operation.subject.named(people);
     let state = text::proposal::state_label(operation.state);
     format!("{change} ({state}): {}", proposals::explain_proposal_state(operation, people))
@@ -424,7 +422,7 @@ pub(crate) fn describe_proposal_state(operation: &Proposal, people: &DisplayName
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::proposals::tests::operation;
+    use crate::proposals::tests::operation;
 
     #[test]
     fn the_state_of_an_operation_is_one_sentence() {

@@ -3,10 +3,10 @@
 //! Scanners need dark squares on a light ground with a quiet zone of four squares (ISO/IEC 18004). So on
 //! a terminal both colours are set explicitly. A pipe gets no colours: print on paper is dark anyway.
 
+use djdns_client::{ClientError, Result};
 use qrcode::{EcLevel, QrCode, render::unicode::Dense1x2};
 
 use super::output::TerminalStyle;
-use crate::client::{ClientError, Result};
 
 /// Black on white from the 256 colours; themes change only the first sixteen.
 const DARK_ON_LIGHT: &str = "\x1b[38;5;16;48;5;231m";
@@ -21,7 +21,7 @@ const QUIET_ZONE_WIDTH: usize = 4;
 ///
 /// # Errors
 /// When the terminal is too narrow, or the text too long.
-pub(crate) fn draw(text: &str, style: TerminalStyle) -> Result<String> {
+pub fn draw(text: &str, style: TerminalStyle) -> Result<String> {
     let text = text.to_ascii_uppercase();
     let mut columns = 0;
     for level in [EcLevel::M, EcLevel::L] {

@@ -7,15 +7,12 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::{grants::StoredAccess, text::grants::describe_stored_access};
+use djdns_client::{ClientError, Result, repair::RepairReport};
 use djdns_store::files::NODE_KEY;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
-use crate::{
-    api::grants::StoredAccess,
-    client::{ClientError, Result, repair::RepairReport},
-    text::grants::describe_stored_access,
-};
 
 /// Get back a damaged or missing file of the data directory or of the key directory.
 ///

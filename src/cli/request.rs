@@ -5,7 +5,17 @@
 use std::{collections::BTreeSet, path::PathBuf};
 
 use clap::{Args, Subcommand};
+use djdns_api::{
+    draft::PageSelector,
+    petition::PetitionOrigin,
+    text::{display_domain, display_page_name},
+};
 use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_client::{
+    Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
+    petition::{RequestedChange, parse_page_id, zone::request_zone},
+    signing::KeyNames,
+};
 use djdns_page::{change::ChangeKind, name::Name, record::RecordType};
 
 use super::{
@@ -16,15 +26,6 @@ use super::{
     requests,
     subpage::SubpageArgs,
     zone,
-};
-use crate::{
-    api::{draft::PageSelector, petition::PetitionOrigin},
-    client::{
-        Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
-        petition::{RequestedChange, parse_page_id, zone::request_zone},
-        signing::KeyNames,
-    },
-    text::{display_domain, display_page_name},
 };
 
 /// Request a name in another group's page.

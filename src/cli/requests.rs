@@ -3,11 +3,22 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use clap::{ArgGroup, Args};
+use djdns_api::{
+    draft::PageSelector,
+    petition::{HostResponse, mark::TriageMark},
+    sentence::ChangeReview,
+    text::{request, request::RequestProgress},
+};
 use djdns_base::{
     time,
     time::{Timestamp, left as time_left},
     util::plural::format_count,
 };
+use djdns_client::{
+    Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
+    moderation::RequestFilter, propose::entry, review::ReviewsById, signing, signing::KeyNames,
+};
+use djdns_os::clock;
 use serde::Serialize;
 
 use self::decide::BulkDecision;
@@ -19,19 +30,6 @@ use super::{
     proposals::render_diff_line,
     sentences,
     table::{TextTable, text_cell},
-};
-use crate::{
-    api::{
-        draft::PageSelector,
-        petition::{HostResponse, mark::TriageMark},
-        sentence::ChangeReview,
-    },
-    client::{
-        Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
-        moderation::RequestFilter, propose::entry, review::ReviewsById, signing, signing::KeyNames,
-    },
-    clock,
-    text::{request, request::RequestProgress},
 };
 
 mod decide;
@@ -358,7 +356,7 @@ fn describe_outcome(petition: &Petition, known: &KeyNames) -> Option<String> {
                 format!(
                     "proposed as operation {}: {}",
                     operation.short(),
-                    crate::text::proposal::state_label(state)
+                    djdns_api::text::proposal::state_label(state)
                 )
             }
             None => format!("proposed as operation {}", operation.short()),
@@ -412,9 +410,9 @@ fn state_cell(petition: &Petition) -> (&'static str, TextColor) {
 #[cfg(test)]
 mod tests {
     use djdns_base::key::SecretKey;
+    use djdns_client::PetitionState::*;
 
     use super::*;
-    use crate::client::PetitionState::*;
 
     #[test]
     fn a_petition_is_a_row_with_its_result_below() {

@@ -3,7 +3,13 @@
 use std::net::IpAddr;
 
 use clap::Args;
+use djdns_api::{
+    failure::Failure,
+    lookup::{AnswerNote, AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult},
+    text::answer_source,
+};
 use djdns_base::util::plural::format_padded_percent;
+use djdns_client::{ClientError, ResponseCode, Result};
 use djdns_page::{name::Name, outside_use::allows_https, record::RecordType};
 
 use super::{
@@ -12,16 +18,6 @@ use super::{
     json,
     output::{self, TerminalStyle, TextColor, sanitize},
     table::{TextTable, label_cell, text_cell},
-};
-use crate::{
-    api::{
-        failure::Failure,
-        lookup::{
-            AnswerNote, AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult,
-        },
-    },
-    client::{ClientError, ResponseCode, Result},
-    text::answer_source,
 };
 
 /// Resolve a name as the daemon does.
@@ -246,10 +242,10 @@ fn check_response_code(context: &CommandContext, resolution: &LookupResult) -> R
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::lookup::{AnswerStatus, LinkProofResult};
     use djdns_base::id::Id;
 
     use super::*;
-    use crate::api::lookup::{AnswerStatus, LinkProofResult};
 
     fn resolution() -> LookupResult {
         let name = Name::parse("a.ct").unwrap();

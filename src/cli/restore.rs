@@ -6,13 +6,11 @@ use std::{
 };
 
 use clap::Args;
+use djdns_client::{ClientError, RestoreOptions, Result, keys::code};
 use serde::Serialize;
 
 use super::backup::BackupContentsReport;
-use crate::{
-    cli::{context::CommandContext, output},
-    client::{ClientError, RestoreOptions, Result, keys::code},
-};
+use crate::{context::CommandContext, output};
 
 /// Restore a backup on this machine.
 ///

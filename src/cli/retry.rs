@@ -1,7 +1,9 @@
 //! `djdns retry`: proposes a failed proposal again. Also such proposals in the JSON of other commands.
 
 use clap::Args;
+use djdns_api::people::{ProposalSetback, ProposalWithSetback};
 use djdns_base::util::plural::to_strings;
+use djdns_client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames};
 use serde::Serialize;
 
 use super::{
@@ -10,10 +12,6 @@ use super::{
     output::TerminalStyle,
     proposals::cards::TerminalCardRenderer,
     propose::{self, batch},
-};
-use crate::{
-    api::people::{ProposalSetback, ProposalWithSetback},
-    client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames},
 };
 
 /// Propose again what was dropped, rejected or has expired.

@@ -1,21 +1,20 @@
 //! The questions about lent seats: the offer to lend, and what would remain without a delegate (G6).
 
-use djdns_base::{key::PublicKey, util::plural::to_strings};
-
-use super::{context::CommandContext, members, output};
-use crate::{
-    api::seats::DepartureForecast,
-    client::{
-        ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result,
-        TrustedPage,
-        propose::batch_size::PruningPlan,
-        seats::{LeavingMember, pick_seat_delegate, planned::LoanChoice},
-        signing,
-        signing::KeyNames,
-    },
+use djdns_api::{
     limits::REVIEW_PARTS_MAX,
+    seats::DepartureForecast,
     text::{member_batch, seats as text, shell_word::quote_page_name},
 };
+use djdns_base::{key::PublicKey, util::plural::to_strings};
+use djdns_client::{
+    ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result, TrustedPage,
+    propose::batch_size::PruningPlan,
+    seats::{LeavingMember, pick_seat_delegate, planned::LoanChoice},
+    signing,
+    signing::KeyNames,
+};
+
+use super::{context::CommandContext, members, output};
 
 /// Offers a user at a terminal to lend the seat with the vote, and puts the reply into `options`.
 pub(super) fn offer_seat_loan(

@@ -1,17 +1,17 @@
 //! Prints the sentences about proposals, batches and petitions that the console shows too.
 
+use djdns_api::{
+    change::{ChangeTense, DiffLine},
+    sentence::{ChangeReview, DescriptionNote, RichText},
+    text::{
+        change::{diff, music::format_song_list},
+        sentence::words,
+    },
+};
 use djdns_base::id::Id;
+use djdns_client::signing::KeyNames;
 
 use super::output::{TerminalStyle, TextColor};
-use crate::{
-    api::{
-        change::{ChangeTense, DiffLine},
-        sentence::{ChangeReview, DescriptionNote, RichText},
-    },
-    client::signing::KeyNames,
-    hooks::Features,
-    text::{change::diff, hooks::TextHooks, sentence::words},
-};
 
 /// A text with the names that the user knows.
 pub(crate) fn render_text(text: &RichText, known: &KeyNames) -> String {
@@ -61,7 +61,7 @@ pub(crate) fn render_review_body(
         out += &format!("  {}\n", words!["* ", part].line(reader));
     }
     out += &render_notes(&review.description.notes, "  ", known, style);
-    for detail in Features::review_detail_lines(review) {
+    for detail in review.albums.iter().map(format_song_list) {
         out += &format!("  {}\n", render_text(&detail, known));
     }
     out

@@ -8,40 +8,33 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::{files::SERVICE_DATA_DIR, text::shell_word::shell_quote};
+use djdns_client::{
+    ClientError, Options, Result, background,
+    location::LocationSource,
+    session::{LOCK_ATTEMPTS_MAX, LOCK_RETRY_DELAY, greet_daemon_at, read_env_var},
+};
+use djdns_config::{
+    Config,
+    dht::{DhtArguments, DhtListen, DhtNode},
+    door::HttpListen,
+    errors, last_good,
+    peers::{Contact, Listen, PeerListen},
+    public_address::PublicAddress,
+};
+use djdns_console::server::read_only;
+use djdns_daemon::{
+    ServeOptions, Startup, log_output, ports,
+    ports::{FallbackPorts, ListenerAddresses},
+    sockets,
+    systemd::notify,
+};
 use djdns_dns::{Places, Upstream};
-use djdns_os::{autostart, platform::Platform, process};
+use djdns_node::Node;
+use djdns_os::{autostart, clock, platform::Platform, process};
 use djdns_store::StoreError;
 
-use super::{GlobalOptions, beginning, context::CommandContext, hooks::CliHooks};
-use crate::{
-    api::files::SERVICE_DATA_DIR,
-    client::{
-        ClientError, Options, Result, background,
-        hooks::ClientHooks,
-        location::LocationSource,
-        session::{LOCK_ATTEMPTS_MAX, LOCK_RETRY_DELAY, greet_daemon_at, read_env_var},
-    },
-    clock,
-    config::{
-        Config,
-        dht::{DhtArguments, DhtListen, DhtNode},
-        door::HttpListen,
-        errors, last_good,
-        peers::{Contact, Listen, PeerListen},
-        public_address::PublicAddress,
-    },
-    console::server::read_only,
-    daemon,
-    daemon::{
-        ServeOptions, Startup, log_output, ports,
-        ports::{FallbackPorts, ListenerAddresses},
-        sockets,
-        systemd::notify,
-    },
-    hooks::Features,
-    node::Node,
-    text::shell_word::shell_quote,
-};
+use super::{GlobalOptions, beginning, context::CommandContext, hooks::SystemService};
 
 /// Run the daemon, which answers DNS on this machine.
 ///
@@ -194,7 +187,7 @@ fn start_in_background(context: &CommandContext, data_dir: &Path) -> Result<()> 
 
 /// Says what has become of the machine's names, if they came from the daemon that has stopped.
 fn warn_if_nameserver(context: &CommandContext) {
-    let problem = context.data_dir().ok().and_then(|dir| Features::machine_problems(&dir));
+    let problem = context.data_dir().ok().and_then(|dir| context.find_machine_problem(&dir));
     problem.into_iter().for_each(|problem| context.warn(problem));
 }
 
@@ -218,7 +211,12 @@ fn context_for_user_node(context: &CommandContext) -> Result<CommandContext> {
         quiet: context.quiet,
         ..GlobalOptions::default()
     };
-    Ok(CommandContext::new(&global, LOCK_HOLDER_NAME, context.recent.clone()))
+    Ok(CommandContext::new(
+        context.feature_list(),
+        &global,
+        LOCK_HOLDER_NAME,
+        context.recent.clone(),
+    ))
 }
 
 impl ServeCommand {
@@ -234,8 +232,10 @@ impl ServeCommand {
             return context.restart_daemon(&program);
         }
 
-        self.service = self.service.or_else(Features::service_dir);
-        if let Some(dir) = self.service.clone() {
+        let features = context.feature_list();
+        let service = features.parts::<dyn SystemService>().next();
+        self.service = self.service.or_else(|| service?.dir_from_environment());
+        if let (Some(service), Some(dir)) = (service, self.service.clone()) {
             let recent = context.recent.clone();
             let Options { data_dir, config_file, .. } = context.options().clone();
             // On Windows and macOS the service names the user's configuration file, which need not exist.
@@ -244,8 +244,10 @@ impl ServeCommand {
             });
             let global =
                 GlobalOptions { data_dir, config, quiet: true, ..GlobalOptions::default() };
-            let serve = move || self.serve(&CommandContext::new(&global, LOCK_HOLDER_NAME, recent));
-            return Features::run_service(&dir, serve);
+            let serve = move || {
+                self.serve(&CommandContext::new(features, &global, LOCK_HOLDER_NAME, recent))
+            };
+            return service.run(&dir, Box::new(serve));
         }
         let Some(log) = autostart::launch_agent_log().filter(|_| autostart::is_launch_agent())
         else {
@@ -267,7 +269,7 @@ impl ServeCommand {
         }
 
         let data_dir = data_dir(context)?;
-        let Err(refusal) = Features::check_may_serve(&data_dir) else { return self.serve(context) };
+        let Err(refusal) = context.check_may_serve(&data_dir) else { return self.serve(context) };
 
         // Many messages say to start a missing daemon with this command.
         if context.ui().can_confirm()
@@ -278,7 +280,7 @@ impl ServeCommand {
                 "starting the service, which serves this data directory with its own options",
             );
             let program = env::current_exe().map_err(ClientError::refused)?;
-            Features::restart_service(context, &program)?;
+            context.restart_service(&program)?;
             context.show_note("the service runs");
             return Ok(());
         }
@@ -357,8 +359,10 @@ impl ServeCommand {
         config.content.argument = listeners.content;
         config.peers.dht_arguments = DhtArguments { door: self.dht, nodes: self.dht_bootstrap };
         let mut dns = if self.dns.is_empty() { config.dns.clone() } else { self.dns };
-        if self.service.is_some() {
-            Features::add_service_addresses(&mut dns, &ports.port_53);
+        let features = context.feature_list();
+        let service = features.parts::<dyn SystemService>().next().zip(self.service);
+        if let Some((service, _)) = &service {
+            service.add_addresses(&mut dns, &ports.port_53);
         }
         let or = |said: Vec<SocketAddr>, configured: &[SocketAddr]| match said.is_empty() {
             true => configured.to_vec(),
@@ -390,17 +394,21 @@ impl ServeCommand {
             recent,
         };
         // Sockets come first: opening them drops privileges, and threads inherit those of their parent.
-        let bound = sockets::bind_all(&options, &mut ports)?;
+        let bound = sockets::bind_all(features, &options, &mut ports)?;
         let _log = log_output::start_thread().map_err(anyhow::Error::from)?;
         let startup = Startup::begin()?;
         let node = {
             let mut progress = context.start_progress();
             let mut tries = 0;
             loop {
-                let opened =
-                    Node::open_to_serve(&data_dir, LOCK_HOLDER_NAME, &mut |label, done, total| {
+                let opened = Node::open_to_serve(
+                    features,
+                    &data_dir,
+                    LOCK_HOLDER_NAME,
+                    &mut |label, done, total| {
                         progress.update(label, done, total);
-                    });
+                    },
+                );
                 // A command has the lock only briefly, so that waiting helps; a daemon keeps it.
                 if tries == LOCK_ATTEMPTS_MAX || !opened.as_ref().is_err_and(is_locked_by_command) {
                     break opened.map_err(sockets::about_rights)?;
@@ -414,10 +422,18 @@ impl ServeCommand {
         for notice in node.notices() {
             tracing::warn!("{notice}");
         }
-        let start = |dir| {
-            Features::serve_for_service(&node, startup.daemon.clone(), &bound.dns_addresses(), dir)
-        };
-        let _service = self.service.map(start).transpose().map_err(anyhow::Error::from)?;
-        Ok(daemon::serve_until_shutdown(&node, bound, &options, read_only::serve_path, startup)?)
+        let _service = service
+            .map(|(service, dir)| {
+                service.start(&node, startup.daemon.clone(), &bound.dns_addresses(), &dir)
+            })
+            .transpose()
+            .map_err(anyhow::Error::from)?;
+        Ok(djdns_daemon::serve_until_shutdown(
+            &node,
+            bound,
+            &options,
+            read_only::serve_path,
+            startup,
+        )?)
     }
 }

@@ -1,6 +1,18 @@
 //! `djdns set`, `add` and `delete`: change the records of a name.
 
 use clap::Args;
+use djdns_api::{
+    draft::PageSelector,
+    plan::PageToChange,
+    text::{
+        display_domain,
+        shell_word::{quote_full_name, shell_quote},
+    },
+};
+use djdns_client::{
+    ProposeOptions, Result, SetOptions, Submitted, participant,
+    propose::{everyday::EditAction, plan::EditPlan},
+};
 use djdns_page::name::Owner;
 
 use super::{
@@ -8,17 +20,6 @@ use super::{
     context::CommandContext,
     propose::{self, ProposerArgs},
     request,
-};
-use crate::{
-    api::{draft::PageSelector, plan::PageToChange},
-    client::{
-        ProposeOptions, Result, SetOptions, Submitted, participant,
-        propose::{everyday::EditAction, plan::EditPlan},
-    },
-    text::{
-        display_domain,
-        shell_word::{quote_full_name, shell_quote},
-    },
 };
 
 mod removal;

@@ -5,12 +5,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use clap::{Args, Command, CommandFactory, builder::Resettable};
+use clap::{Args, Command, builder::Resettable};
 use clap_complete::{Shell, env::Shells};
+use djdns_client::{ClientError, Result};
 use djdns_os::pending_file;
 
-use super::{Cli, complete, context::CommandContext, output};
-use crate::client::{ClientError, Result};
+use super::{build_command, complete, context::CommandContext, output};
 
 /// Print the completion script for a shell.
 ///
@@ -59,16 +59,17 @@ impl CompletionsCommand {
 }
 
 impl ManCommand {
-    pub(crate) fn run(self, _: &mut CommandContext) -> Result<()> {
+    pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(dir) = self.dir {
             let written = std::fs::create_dir_all(&dir);
-            let mut command = Cli::command().disable_help_subcommand(true);
+            let mut command = build_command(context.feature_list()).disable_help_subcommand(true);
             command.build();
             let written = written.and_then(|()| write_man_pages(command, "djdns".to_owned(), &dir));
             return written.map_err(|error| ClientError::from_file_error("written", &dir, &error));
         }
         let mut text = Vec::new();
-        let rendered = clap_mangen::Man::new(Cli::command()).render(&mut text);
+        let rendered =
+            clap_mangen::Man::new(build_command(context.feature_list())).render(&mut text);
         rendered.map_err(|error| {
             ClientError::refused(format!("cannot make the manual page: {error}"))
         })?;
@@ -106,7 +107,8 @@ mod tests {
     #[test]
     fn a_manual_page_has_all_arguments() {
         let dir = tempfile::tempdir().unwrap();
-        let mut command = Cli::command().disable_help_subcommand(true);
+        let mut command =
+            build_command(djdns_base::features::FeatureList::EMPTY).disable_help_subcommand(true);
         command.build();
         write_man_pages(command, "djdns".to_owned(), dir.path()).unwrap();
         let check = |page: &str, begin: &str, end: &str| {

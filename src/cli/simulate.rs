@@ -1,27 +1,24 @@
 //! `djdns simulate`: runs many nodes in one process, in virtual time, with random faults.
 
 use clap::Args;
+use djdns_api::limits::TEXT_FILE_BYTES_MAX;
 use djdns_base::util::text_file;
+use djdns_client::{ClientError, Result, input::InputLimit, session::read_env_var};
+use djdns_config::paths;
+use djdns_simulation::{
+    Crowd,
+    laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
+    life,
+    life::{LifeOutcome, RareStateCounts},
+    scale::{NODES_MAX, NODES_MIN},
+    scenario::{EMBEDDED, Scenario},
+};
 use serde::Serialize;
 
 use super::{
     context::CommandContext,
     input, output,
     table::{TextTable, number_cell, text_cell},
-};
-use crate::{
-    client::{ClientError, Result, input::InputLimit, session::read_env_var},
-    config::paths,
-    limits::TEXT_FILE_BYTES_MAX,
-    simulation,
-    simulation::{
-        Crowd,
-        laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
-        life,
-        life::{LifeOutcome, RareStateCounts},
-        scale::{NODES_MAX, NODES_MIN},
-        scenario::{EMBEDDED, Scenario},
-    },
 };
 
 mod laptops;
@@ -114,7 +111,7 @@ impl SimulateCommand {
         let mut crowd = Crowd::default();
         let mut outcomes = Vec::new();
         for seed in self.seeds() {
-            let outcome = simulation::run(name, &scenario, seed, &mut crowd);
+            let outcome = djdns_simulation::run(name, &scenario, seed, &mut crowd);
             if !context.json {
                 output::print(&format_outcome(&outcome))?;
             }
@@ -146,7 +143,7 @@ impl SimulateCommand {
     }
 }
 
-fn check_outcome(outcome: &simulation::Outcome) -> Result<()> {
+fn check_outcome(outcome: &djdns_simulation::Outcome) -> Result<()> {
     let Some(failure) = &outcome.failure else { return Ok(()) };
     Err(ClientError::refused(format!("{failure}. To repeat it: {}", outcome.again)))
 }
@@ -197,9 +194,10 @@ fn list_scenarios(context: &mut CommandContext) -> Result<()> {
     context.print_paged(&table.render(context.style))
 }
 
-fn format_outcome(outcome: &simulation::Outcome) -> String {
-    let simulation::Outcome { scenario, seed, seconds, events, messages, seals, .. } = outcome;
-    let simulation::Outcome { changes, questions, answered, lied, .. } = outcome;
+fn format_outcome(outcome: &djdns_simulation::Outcome) -> String {
+    let djdns_simulation::Outcome { scenario, seed, seconds, events, messages, seals, .. } =
+        outcome;
+    let djdns_simulation::Outcome { changes, questions, answered, lied, .. } = outcome;
     let word = if outcome.ok { "ok" } else { "failed" };
     format!(
         "{scenario}, seed {seed}: {word}; {seconds} s, {events} events, {messages} messages, {seals} \

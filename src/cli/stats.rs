@@ -3,20 +3,18 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use djdns_api::report::running::{
+    ContentStats, ForwardingCounts, MirrorStats, PeerStats, Queries, Stats as Report, Times,
+    UpstreamReport,
+};
 pub(super) use djdns_base::util::plural::size;
 use djdns_base::{time::since, util::plural::format_count};
+use djdns_client::Result;
 
 use super::{
     context::CommandContext,
     output::{self, TerminalStyle, TextColor},
     table::{TextTable, number_cell, text_cell},
-};
-use crate::{
-    api::report::running::{
-        ContentStats, ForwardingCounts, MirrorStats, PeerStats, Queries, Stats as Report, Times,
-        UpstreamReport,
-    },
-    client::Result,
 };
 
 /// Show counters of the running daemon: queries, cache, upstream resolvers, peers.
@@ -267,12 +265,12 @@ fn format_duration(seconds: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::report::running::{Bucket, PageStats};
     use djdns_base::{id::Id, time::Timestamp};
     use djdns_dns::transfer::{metrics::End, refusal::Refusal};
     use djdns_page::name::Name;
 
     use super::*;
-    use crate::api::report::running::{Bucket, PageStats};
 
     fn counted(rows: &[(&str, u64)]) -> BTreeMap<String, u64> {
         rows.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect()

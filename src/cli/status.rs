@@ -3,43 +3,12 @@
 use std::path::Path;
 
 use clap::Args;
-use djdns_base::{
-    id::Id,
-    time::Timestamp,
-    util::{
-        people::DisplayWithNames,
-        plural::{format_count, join_displayed, singular_or_plural},
-    },
-};
-use djdns_dns::transfer::secondary::SecondaryState;
-use djdns_page::outside_use::OutsideUse;
-
-use super::{
-    context::CommandContext,
-    hooks::CliHooks,
-    inbox, json,
-    output::{self, TerminalStyle, TextColor},
-    proposals::{self, cards::TerminalCardRenderer},
-    table::{Cell, TextTable, label_cell, text_cell},
-    terminal::TerminalUi,
-};
-use crate::{
-    api::{
-        light::LightCopyReport,
-        problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
-        report,
-        report::{connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
-        status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
-    },
-    client::{
-        Attendance, Client, ErrorKind, NodeContact, Options, Result, UserStatus,
-        attendance::MemberListLength, location::service_dir, notices::ObjectedProposal,
-        participant, session::read_env_var, signing::KeyNames,
-    },
-    clock, config,
-    config::paths,
-    hooks::Features,
-    node,
+use djdns_api::{
+    light::LightCopyReport,
+    problem::{InternalProblem, Problem, ProblemArea, ProblemKind},
+    report,
+    report::{connections::ConnectionsReport, machines::PageMachines, running::EncryptedDoors},
+    status::{NodeStatus, UpstreamStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
     text::{
         display_domain, member_batch,
         news::Notice,
@@ -48,6 +17,33 @@ use crate::{
         review::standing,
         shell_word::quote_page_name,
     },
+};
+use djdns_base::{
+    id::Id,
+    time::Timestamp,
+    util::{
+        people::DisplayWithNames,
+        plural::{format_count, join_displayed, singular_or_plural},
+    },
+};
+use djdns_client::{
+    Attendance, Client, ErrorKind, NodeContact, Options, Result, UserStatus,
+    attendance::MemberListLength, location::service_dir, notices::ObjectedProposal, participant,
+    session::read_env_var, signing::KeyNames,
+};
+use djdns_config::paths;
+use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_os::clock;
+use djdns_page::outside_use::OutsideUse;
+
+use super::{
+    context::CommandContext,
+    hooks, inbox, json, output,
+    output::{TerminalStyle, TextColor},
+    proposals,
+    proposals::cards::TerminalCardRenderer,
+    table::{Cell, TextTable, label_cell, text_cell},
+    terminal::TerminalUi,
 };
 
 mod check;
@@ -85,7 +81,9 @@ impl StatusCommand {
         let light = context.light_copy_reports(None)?;
         if context.json {
             json::status::print(&status, &light)?;
-            Features::on_problems_shown(context, &status.node.problems);
+            for feature in hooks::features(context.feature_list()) {
+                feature.on_problems_shown(context, &status.node.problems);
+            }
             return Ok(());
         }
         let mut losses =
@@ -131,7 +129,9 @@ impl StatusCommand {
         if context.details {
             let connections = status.connections.take().unwrap_or_default();
             let connections = connections.named(|key| known.name(key).map(str::to_owned));
-            let mut rows = Features::status_rows(&status);
+            let mut rows: Vec<_> = hooks::features(context.feature_list())
+                .flat_map(|feature| feature.status_rows(&status))
+                .collect();
             rows.extend(space.disk.map(|disk| ("disk", disk.format_line())));
             if context.is_dnssec_enabled()? {
                 rows.push(("DNSSEC", "validation is on".to_owned()));
@@ -148,7 +148,9 @@ impl StatusCommand {
             text += &details_hint(style);
         }
 
-        Features::on_problems_shown(context, &status.node.problems);
+        for feature in hooks::features(context.feature_list()) {
+            feature.on_problems_shown(context, &status.node.problems);
+        }
         context.print_paged(&text)
     }
 }
@@ -177,11 +179,18 @@ pub(super) fn client_despite_config_error(context: &CommandContext) -> Option<Cl
         .data_dir
         .clone()
         .or(of_variable.map(|dir| paths::resolve(Path::new(""), Path::new(&dir), &read_env_var)))
-        .or_else(|| config::data_dir_despite_errors(options.config_file.as_deref(), &read_env_var));
-    let own = || config::default_data_dir(&read_env_var).ok().filter(|dir| !node::is_new(dir));
+        .or_else(|| {
+            djdns_config::data_dir_despite_errors(options.config_file.as_deref(), &read_env_var)
+        });
+    let own = || {
+        djdns_config::default_data_dir(&read_env_var).ok().filter(|dir| !djdns_node::is_new(dir))
+    };
     let dir = chosen.or_else(own).or_else(|| service_dir().map(Path::to_owned))?;
 
-    let mut client = Client::new(Options { config_file: None, ..options.clone() }.data_dir(dir));
+    let mut client = Client::new(
+        context.feature_list(),
+        Options { config_file: None, ..options.clone() }.data_dir(dir),
+    );
     client.require_daemon().ok()?;
     Some(client)
 }
@@ -618,13 +627,11 @@ fn render_waiting_proposal(
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::peers::{DhtState, DhtStatus, PeerSummary, PortMapping, RouterPorts};
     use djdns_base::key::SecretKey;
+    use djdns_client::{Attendee, Name, PageAttendance};
 
     use super::*;
-    use crate::{
-        api::peers::{DhtState, DhtStatus, PeerSummary, PortMapping, RouterPorts},
-        client::{Attendee, Name, PageAttendance},
-    };
 
     fn club(contacts: &[(&str, NodeContact)]) -> Attendance {
         let key = SecretKey::from_seed(&[1; 32]).public();

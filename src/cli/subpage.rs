@@ -1,8 +1,7 @@
 //! The arguments that name a label and the page to link there.
 
 use clap::Args;
-
-use crate::client::{Change, Name, links::is_invitation, parse};
+use djdns_client::{Change, Name, links::is_invitation, parse};
 
 #[derive(Args)]
 pub(crate) struct SubpageArgs {

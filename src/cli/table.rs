@@ -9,13 +9,13 @@ use super::{
 };
 
 /// A table under construction.
-pub(crate) struct TextTable {
+pub struct TextTable {
     heads: Vec<&'static str>,
     rows: Vec<Vec<Cell>>,
 }
 
 /// A cell: text, colour and alignment.
-pub(crate) struct Cell {
+pub struct Cell {
     text: String,
     /// A shorter text for narrow terminals.
     short: Option<String>,
@@ -35,17 +35,17 @@ const COLUMN_GAP: &str = "  ";
 
 impl TextTable {
     /// A table with these column heads. If all are empty, no heads are shown.
-    pub(crate) fn new<const N: usize>(heads: [&'static str; N]) -> TextTable {
+    pub fn new<const N: usize>(heads: [&'static str; N]) -> TextTable {
         TextTable { heads: heads.to_vec(), rows: Vec::new() }
     }
 
     /// Adds a row.
-    pub(crate) fn add_row<const N: usize>(&mut self, cells: [Cell; N]) {
+    pub fn add_row<const N: usize>(&mut self, cells: [Cell; N]) {
         self.rows.push(cells.into());
     }
 
     /// Removes the column with this head.
-    pub(crate) fn remove_column(&mut self, head: &str) {
+    pub fn remove_column(&mut self, head: &str) {
         let Some(at) = self.heads.iter().position(|other| *other == head) else { return };
         self.heads.remove(at);
         for row in &mut self.rows {
@@ -54,7 +54,7 @@ impl TextTable {
     }
 
     /// The line of heads, if there is one, and the rows. A row has several lines on a narrow terminal.
-    pub(crate) fn lines(&self, style: TerminalStyle) -> (Option<String>, Vec<String>) {
+    pub fn lines(&self, style: TerminalStyle) -> (Option<String>, Vec<String>) {
         let columns = self.fit_columns(style.width);
         let shown = self.heads.iter().any(|head| !head.is_empty());
         if let Some(width) = style.width.filter(|width| shown && total_width(&columns) > *width) {
@@ -74,7 +74,7 @@ impl TextTable {
     }
 
     /// The whole table as text; empty when there are no rows.
-    pub(crate) fn render(&self, style: TerminalStyle) -> String {
+    pub fn render(&self, style: TerminalStyle) -> String {
         if self.rows.is_empty() {
             return String::new();
         }
@@ -188,8 +188,8 @@ fn render_row(cells: &[Cell], columns: &[Column], style: TerminalStyle) -> Strin
 }
 
 /// A cell of text.
-pub(crate) fn text_cell(text: impl ToString) -> Cell {
-    let text = crate::text::plain_text::join_lines(&sanitize(&text.to_string()));
+pub fn text_cell(text: impl ToString) -> Cell {
+    let text = djdns_api::text::plain_text::join_lines(&sanitize(&text.to_string()));
     Cell { text, short: None, paint: TextColor::Plain, right: false }
 }
 
@@ -204,7 +204,7 @@ pub(crate) fn key_cell(key: &str, short: &str) -> Cell {
 }
 
 /// A cell with a number, aligned to the right.
-pub(crate) fn number_cell(number: impl ToString) -> Cell {
+pub fn number_cell(number: impl ToString) -> Cell {
     Cell { right: true, ..text_cell(number) }
 }
 

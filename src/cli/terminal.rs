@@ -6,13 +6,13 @@ use std::{
 };
 
 use djdns_base::util::mutex::lock;
+use djdns_client::{ClientError, Passphrase, Result, Ui};
 use djdns_os::limits::PROMPT_BYTES_MAX;
 
 use super::{
     key::passphrase,
     output::{self, TerminalProgress},
 };
-use crate::client::{ClientError, Passphrase, Result, Ui};
 
 /// The most lines of one reply (choice: a short mail).
 const PROMPT_LINES_MAX: usize = 100;

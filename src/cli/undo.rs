@@ -3,6 +3,12 @@
 use std::io::{self, IsTerminal};
 
 use clap::Args;
+use djdns_api::{draft::PageSelector, sentence::ChangeReview};
+use djdns_client::{
+    ClientError, Id, Result, Risk,
+    signing::KeyNames,
+    undo::{UndoPlan, UndoRequest},
+};
 use serde_json::json;
 
 use super::{
@@ -10,14 +16,6 @@ use super::{
     context::CommandContext,
     output::{self, TerminalStyle},
     proposals::cards::TerminalCardRenderer,
-};
-use crate::{
-    api::{draft::PageSelector, sentence::ChangeReview},
-    client::{
-        ClientError, Id, Result, Risk,
-        signing::KeyNames,
-        undo::{UndoPlan, UndoRequest},
-    },
 };
 
 /// Take back your proposal, or propose to revert a change.

@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
-
-use super::{context::CommandContext, output};
-use crate::{
-    api::uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind},
-    client::{Result, Risk, SystemOptions},
+use djdns_api::{
     text::{
         shell_word::shell_quote,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
     },
+    uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind},
 };
+use djdns_client::{Result, Risk, options::SystemOptions};
+
+use super::{context::CommandContext, output};
 
 /// Remove djdns from this machine.
 ///

@@ -3,6 +3,15 @@
 use std::collections::BTreeSet;
 
 use clap::{ArgGroup, Args};
+use djdns_api::{
+    draft::PageSelector,
+    text::{review::standing, truncate_with_length},
+    vote::{NameScope, TallyOverview},
+};
+use djdns_client::{
+    ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
+    vote::VoteMode,
+};
 use djdns_governance::ballot::Choice;
 use serde::Serialize;
 
@@ -14,18 +23,7 @@ use super::{
     output,
     proposals::{self, ProposalDisplayData, ProposalsCommand},
 };
-use crate::{
-    api::{
-        draft::PageSelector,
-        vote::{NameScope, TallyOverview},
-    },
-    client::{
-        ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
-        vote::VoteMode,
-    },
-    limits::VOTE_INPUT_BYTES_MAX,
-    text::{review::standing, truncate_with_length},
-};
+use crate::limits::VOTE_INPUT_BYTES_MAX;
 
 /// Vote on proposed changes of a page.
 ///

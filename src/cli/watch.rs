@@ -7,19 +7,17 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::text::news::Notice;
+use djdns_client::{
+    Client, ClientError, Result,
+    notices::{
+        approver::AutoApprover, channel::NoticeChannel, settings::NoticeSettings,
+        watcher::NoticeWatcher,
+    },
+};
 use djdns_os::autostart;
 
 use super::{args, context::CommandContext, output};
-use crate::{
-    client::{
-        Client, ClientError, Result,
-        notices::{
-            approver::AutoApprover, channel::NoticeChannel, settings::NoticeSettings,
-            watcher::NoticeWatcher,
-        },
-    },
-    text::news::Notice,
-};
 
 /// Get a notice when something waits for you.
 ///
@@ -120,7 +118,9 @@ impl WatchCommand {
         }
         if let Some(keys) = self.login {
             let ui = super::terminal::TerminalUi::new(context.quiet);
-            let mut client = Client::new(context.options().clone().key_dir(keys)).with_ui(ui);
+            let mut client =
+                Client::new(context.feature_list(), context.options().clone().key_dir(keys))
+                    .with_ui(ui);
             let Some(mut watcher) = NoticeWatcher::for_login(&mut client)? else { return Ok(()) };
             return watcher.run(&mut |_| Ok(()));
         }

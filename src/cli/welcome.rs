@@ -1,15 +1,15 @@
 //! `djdns` without a command: says what to do next on this machine.
 
+use djdns_api::text::{news::Notice, problem::RESTART_COMMAND, shell_word::quote_page_name};
 use djdns_base::util::plural::format_count;
+use djdns_client::{
+    ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join,
+};
 
 use super::{
     context::CommandContext,
     output::{self, TerminalStyle},
     wrap::display_width,
-};
-use crate::{
-    client::{ClientError, Result, keys::ring::Keyring, pages::lookup, participant, pending_join},
-    text::{news::Notice, problem::RESTART_COMMAND, shell_word::quote_page_name},
 };
 
 /// A command, and what it is for.

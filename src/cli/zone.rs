@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
+use djdns_client::{Result, pages::zone::FILE_SIZE_LIMIT};
+
 use super::input;
-use crate::client::{Result, input::InputSource, pages::zone::FILE_SIZE_LIMIT};
+use crate::input::open_input;
 
 /// Reads a zone file or a bundle; `-` is standard input.
 ///
@@ -21,7 +23,7 @@ pub(crate) fn read_if_header_matches(
     file: &Path,
     is_right: impl Fn(&[u8]) -> bool,
 ) -> Result<Option<Vec<u8>>> {
-    let mut input = InputSource::open(file)?;
+    let mut input = open_input(file)?;
     let mut head = Vec::new();
     input.read_next(&mut head, HEADER_BYTES)?;
     is_right(&head).then(|| input.read_to_end(head, FILE_SIZE_LIMIT)).transpose()

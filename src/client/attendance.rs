@@ -1,26 +1,23 @@
 //! The participants of the user's pages, and who is online.
 
+use djdns_api::{
+    control::calls,
+    excerpt::{ExcerptQuery, ExcerptSubject},
+    limits::SHORT_LIST_ROWS,
+    report::{Member, PageReport, PageSummary, StorageReason, connections::ConnectionsReport},
+    text::founding::founding_notice,
+};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::limits::LARGE_PAGE_MEMBERS;
 use djdns_page::name::Name;
 
 use super::{error::Result, keys::ring::Keyring, session::Client, signing::KeyNames};
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        report::{Member, PageReport, PageSummary, StorageReason, connections::ConnectionsReport},
-    },
-    control::calls,
-    limits::SHORT_LIST_ROWS,
-    text::founding::founding_notice,
-};
 
 /// The most pages whose participants are looked up (choice: people are in a few pages, a server may host thousands).
 const PAGES_MAX: usize = 8;
 
 /// The user's pages with their participants.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Attendance {
     /// Up to eight pages that were trusted, created, used or hosted here. Pages that their names resolve to come first.
     pub pages: Vec<PageAttendance>,
@@ -32,7 +29,6 @@ pub struct Attendance {
 
 /// A page and its participants.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct PageAttendance {
     /// The page name.
     pub name: Name,
@@ -43,24 +39,23 @@ pub struct PageAttendance {
     /// The number of final entries.
     pub entries: usize,
     /// The number of names with a change that is not final yet.
-    pub(crate) not_final: usize,
+    pub not_final: usize,
     /// The number of proposals that wait for votes.
-    pub(crate) undecided: usize,
+    pub undecided: usize,
     /// The number of open proposals.
     pub open_proposals: usize,
     /// The number of participants.
-    pub(crate) members: usize,
+    pub members: usize,
     /// The participants: first the user, then by name.
     pub participants: Vec<Attendee>,
     /// While the page is being founded: who decides, and what has to happen next.
     pub founding: Option<String>,
     /// Sentences about lent seats and powerful nodes.
-    pub(crate) seats: Vec<String>,
+    pub seats: Vec<String>,
 }
 
 /// A participant, and the state of the node that seals for them.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Attendee {
     /// The participant's key.
     pub key: PublicKey,
@@ -74,7 +69,6 @@ pub struct Attendee {
 
 /// This node's contact with the node of a participant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum NodeContact {
     /// It is this node.
     ThisNode,
@@ -94,15 +88,12 @@ pub enum NodeContact {
 
 impl Client {
     /// Returns the user's pages with their participants, and who is online or was last heard.
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
     pub fn attendance(&mut self) -> Result<Attendance> {
         self.attendance_with_names(None, MemberListLength::All)
     }
 
     /// [`Client::attendance`] with the names that the caller has loaded.
-    pub(crate) fn attendance_with_names(
+    pub fn attendance_with_names(
         &mut self,
         known: Option<&KeyNames>,
         listing: MemberListLength,
@@ -132,7 +123,7 @@ impl Client {
     }
 
     /// [`Client::attendance`] for one page.
-    pub(crate) fn page_attendance(
+    pub fn page_attendance(
         &mut self,
         page: &str,
         listing: MemberListLength,
@@ -143,7 +134,7 @@ impl Client {
     }
 
     /// The report on a page, with all its participants or with a short list.
-    pub(crate) fn page_report_with_members(
+    pub fn page_report_with_members(
         &mut self,
         page: &str,
         listing: MemberListLength,
@@ -166,7 +157,7 @@ impl Client {
 
 /// Which members of a large page are listed. Other pages list all their members.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MemberListLength {
+pub enum MemberListLength {
     All,
     /// The members who carry the most power, the strongest first.
     Short,
@@ -229,7 +220,7 @@ impl<'k> AttendanceBuilder<'k> {
             founding: info
                 .founding_progress()
                 .map(|progress| founding_notice(&progress, is_ending, self.known.people())),
-            seats: crate::text::seats::status_lines(&seats, self.known.people()),
+            seats: djdns_api::text::seats::status_lines(&seats, self.known.people()),
             name: info.summary.name.clone(),
             id: info.summary.page_id,
             is_linked: page.linked,
@@ -259,10 +250,10 @@ impl<'k> AttendanceBuilder<'k> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::report::connections::PeerRoute;
     use djdns_base::{key::SecretKey, time::Timestamp};
 
     use super::*;
-    use crate::api::report::connections::PeerRoute;
 
     #[test]
     fn only_a_connected_node_is_online() {

@@ -7,23 +7,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::text::{settings_file::late_disk_advice, shell_word::shell_quote};
 use djdns_os::{
     autostart,
     autostart::{AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome},
-    launcher,
+    clock, launcher,
     launcher::ProcessLauncher,
 };
 
 use super::{
-    Client, ClientError, Result,
-    background::{self, START_FAILED_LOG_PREFIX, start_failed_error},
-    hooks::ClientHooks,
+    Client, ClientError, Result, background,
+    background::{START_FAILED_LOG_PREFIX, start_failed_error},
     location::{LocationSource, service_dir},
-};
-use crate::{
-    clock,
-    hooks::Features,
-    text::{settings_file::late_disk_advice, shell_word::shell_quote},
 };
 
 /// How often the client checks whether the new daemon runs, and the pause between two checks (choice: 30 s).
@@ -42,13 +37,6 @@ pub struct StartedDaemon {
 
 impl Client {
     /// Starts `program serve` for this client's data directory, now and at each login, and waits until it runs.
-    ///
-    /// `program` is the path of the `djdns` executable. On Linux this installs a systemd user service or, without systemd,
-    /// an autostart entry of the desktop. macOS gets a launch agent, and Windows a value in the user's `Run` key.
-    ///
-    /// # Errors
-    /// If another daemon is already set up to start in this way, or this client means the system's service, or the
-    /// daemon does not start. The error then has the daemon's own message.
     pub fn start_daemon(&mut self, program: &Path) -> Result<StartedDaemon> {
         let location = self.location()?;
         if location.source == LocationSource::Service || location.is_foreign_service() {
@@ -57,7 +45,7 @@ impl Client {
                 false => ClientError::NoDaemon { data_dir: location.data_dir },
             });
         }
-        Features::check_may_serve(&location.data_dir)?;
+        self.check_may_serve(&location.data_dir)?;
         let command = self.login_command(program, "serve", true).map_err(start_failed_error)?;
 
         // The daemon needs the lock of the data directory.
@@ -133,7 +121,7 @@ impl Client {
 
     /// Starts the daemon and `djdns watch`, now and at each login. A daemon of the system needs no entry, and a program that
     /// runs already is not started twice. A watcher that is outdated or failing is replaced.
-    pub(crate) fn start_at_login(&mut self, program: &Path) -> Result<()> {
+    pub fn start_at_login(&mut self, program: &Path) -> Result<()> {
         let is_running = self.daemon_runs()?;
         let has_own_daemon = !self.uses_system_service()?;
         if has_own_daemon && !is_running {
@@ -217,13 +205,13 @@ impl Client {
     }
 
     /// Whether this client's daemon is a service of the system.
-    pub(crate) fn uses_system_service(&self) -> Result<bool> {
+    pub fn uses_system_service(&self) -> Result<bool> {
         let dir = self.data_dir()?;
-        Ok(service_dir() == Some(dir.as_path()) || Features::check_may_serve(&dir).is_err())
+        Ok(service_dir() == Some(dir.as_path()) || self.check_may_serve(&dir).is_err())
     }
 
     /// Whether the running daemon was started by hand, so that nothing starts it after a reboot.
-    pub(crate) fn is_started_by_hand(&self) -> Result<bool> {
+    pub fn is_started_by_hand(&self) -> Result<bool> {
         let has_entry = !autostart::entries(
             AutostartProgram::Daemon,
             &self.login_entry_argument(AutostartProgram::Daemon)?,
@@ -241,15 +229,12 @@ impl Client {
     }
 
     /// Whether `djdns watch` starts at login.
-    pub(crate) fn watches_at_login(&self) -> bool {
+    pub fn watches_at_login(&self) -> bool {
         let argument = self.login_entry_argument(AutostartProgram::Watcher);
         argument.is_ok_and(|keys| !autostart::entries(AutostartProgram::Watcher, &keys).is_empty())
     }
 
     /// The files that start this client's daemon and `djdns watch` at login. On Windows, values in the registry.
-    ///
-    /// # Errors
-    /// If the configuration is invalid, or the user has no home directory.
     pub fn login_entries(&self) -> Result<Vec<PathBuf>> {
         let mut entries = Vec::new();
         for program in [AutostartProgram::Daemon, AutostartProgram::Watcher] {
@@ -259,11 +244,6 @@ impl Client {
     }
 
     /// Removes the [`Client::login_entries`], and returns them.
-    ///
-    /// A running daemon continues to run. The `djdns watch` of the login ends with the daemon, or within a minute.
-    ///
-    /// # Errors
-    /// If an entry cannot be removed.
     pub fn remove_login_entries(&self) -> Result<Vec<PathBuf>> {
         let mut removed = Vec::new();
         for program in [AutostartProgram::Daemon, AutostartProgram::Watcher] {

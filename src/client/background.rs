@@ -8,17 +8,19 @@ use std::{
     thread,
 };
 
+use djdns_api::{control::calls, error::action::ActionError};
+use djdns_os::clock;
+
 use super::{
     ClientError, ErrorKind, Result,
     session::{LOCK_RETRY_DELAY, call_daemon_at},
 };
-use crate::{api::error::action::ActionError, clock, control::calls};
 
 /// Bytes of the daemon's standard error that are kept (choice: far more than a start writes).
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 /// Precedes the cause in the log of a daemon that launchd has started. launchd keeps no message.
-pub(crate) const START_FAILED_LOG_PREFIX: &str = "the daemon has failed: ";
+pub const START_FAILED_LOG_PREFIX: &str = "the daemon has failed: ";
 
 pub(super) fn start_failed_error(cause: impl Display) -> ClientError {
     ActionError::DaemonNotStarted { cause: cause.to_string() }.into()
@@ -28,7 +30,7 @@ pub(super) fn start_failed_error(cause: impl Display) -> ClientError {
 ///
 /// # Errors
 /// The daemon's own message, as soon as it ends.
-pub(crate) fn start_daemon(mut command: Command, data_dir: &Path) -> Result<u32> {
+pub fn start_daemon(mut command: Command, data_dir: &Path) -> Result<u32> {
     // Once the pipe is closed, the daemon's writes to it fail, which it ignores.
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut daemon = command.spawn().map_err(start_failed_error)?;

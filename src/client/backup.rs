@@ -17,8 +17,17 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::{
+    control::calls,
+    error::action::ActionError,
+    files::{OldMachineSetup, is_system_nameserver},
+    missing_key::MissingKey,
+    text::{missing_key, user_files::describe_damaged_file},
+    user_files::UserFile,
+};
 use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
-use djdns_os::platform::Platform;
+use djdns_config::file;
+use djdns_os::{clock, platform::Platform};
 use djdns_store::{
     Store,
     backup::{
@@ -38,35 +47,22 @@ use self::{
     sudo::SudoUser,
     target::BackupDestination,
 };
-use super::hooks::ClientHooks;
+use super::hooks::list_backup_paths;
 use crate::{
-    api::{
-        error::action::ActionError,
-        files::{OldMachineSetup, is_system_nameserver},
-        missing_key::MissingKey,
-        user_files::UserFile,
-    },
-    client::{
-        Client, ClientError, ProgressReporter, Result,
-        keys::{copies, known::KnownKeys, people::AddressBook, ring::Keyring},
-    },
-    clock,
-    config::file,
-    control::calls,
-    hooks::Features,
-    node,
-    text::{missing_key, user_files::describe_damaged_file},
+    Client, ClientError, ProgressReporter, Result,
+    hooks::ClientFeature,
+    keys::{copies, known::KnownKeys, people::AddressBook, ring::Keyring},
+    user_files::{try_read_file, user_file_path},
 };
 
 /// Options for [`Client::backup`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct BackupOptions {
     /// Include the identity keys as they are stored, the node key, the name keys, the password for music players, and the
     /// options for notices.
     pub keys: bool,
     /// Include these keys also without `keys`, if the file is private. Under `sudo`, the user's identity keys still need `keys`.
-    pub(crate) keys_if_private: bool,
+    pub keys_if_private: bool,
     /// Leave out the music.
     pub no_music: bool,
     /// Replace an existing file.
@@ -92,16 +88,11 @@ pub struct BackupContents {
     /// Whether the node key is included.
     pub node_key: bool,
     /// The keys that the backup lacks, and that cannot be made again.
-    pub(crate) left_out_keys: Vec<String>,
+    pub left_out_keys: Vec<String>,
 }
 
 impl Client {
     /// Writes a backup to a new file that only the user can read. The file appears when it is complete.
-    ///
-    /// # Errors
-    /// If the data directory is empty or unreadable, or the file exists or cannot be written. A backup of damaged data is
-    /// written, but is an error too. Neither it nor one that lacks an identity key of the earlier backup replaces a file: it is written
-    /// to `FILE.incomplete`.
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
         let mut target = BackupDestination::open(file, options.force)?;
         let selection = BackupSelection::new(self, options, target.is_private())?;
@@ -138,9 +129,6 @@ impl Client {
     }
 
     /// Writes a backup to a stream. `name` stands for the stream in errors.
-    ///
-    /// # Errors
-    /// If the data directory is empty or unreadable, or `out` fails. A backup of damaged data is written, but is an error too.
     pub fn backup_to(
         &mut self,
         name: &Path,
@@ -200,7 +188,7 @@ impl BackupSelection {
         let mut machine = describe_machine(client, &dir);
         let survey = BackupSurvey::open(&dir).map_err(ClientError::refused)?;
         let files = survey
-            .expected_files(Features::backup_paths)
+            .expected_files(&|dir| list_backup_paths(client.feature_list(), dir))
             .map_err(|(path, error)| read_error(&path, &error))?;
         let is_kept = |file: &SavedFile| keys || !matches!(file.part, Part::Secret | Part::Node);
         let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
@@ -330,7 +318,10 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
     let mut had_https = false;
     if had_daemon {
         // A backup reads the files itself, and is needed most when the daemon is stuck or about to be replaced.
-        match client.call_daemon(calls::CheckFiles).and_then(|_| Features::has_https(client)) {
+        match client
+            .call_daemon(calls::CheckFiles)
+            .and_then(|_| client.any_feature(<dyn ClientFeature>::has_https))
+        {
             Ok(has_https) => had_https = has_https,
             Err(error) => {
                 client.warn(format!("the backup is made without the daemon's help: {error}"));
@@ -340,7 +331,7 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
 
     let store = Store::open_read_only(Arc::new(RealDisk), dir);
     OldMachineSetup {
-        node: node::key::read_existing_public_key(dir).map(|key| key.to_string()),
+        node: djdns_node::key::read_existing_public_key(dir).map(|key| key.to_string()),
         earlier_nodes: store.map_or_default(|store| OldMachineSetup::replaced_nodes(&store)),
         had_daemon,
         was_nameserver: is_system_nameserver(),
@@ -466,8 +457,9 @@ impl BackupBuilder<'_> {
         client: &Client,
         with_keys: bool,
     ) -> Result<Vec<PublicKey>, BackupError> {
-        for file in
-            UserFile::list_all(&client.key_dir()?).into_iter().filter(|file| file.is_backed_up())
+        for file in crate::user_files::list_user_files(&client.key_dir()?)
+            .into_iter()
+            .filter(|file| file.is_backed_up())
         {
             self.add_user_file(client, file, with_keys)?;
         }
@@ -525,18 +517,19 @@ impl BackupBuilder<'_> {
             self.contents.people = people.rows.len();
             people.to_text().into_bytes()
         } else if file.is_secret() && !with_keys {
-            self.left_out
-                .extend(file.path(&dir).exists().then(|| file.file_spec().holds.to_owned()));
+            self.left_out.extend(
+                user_file_path(file, &dir).exists().then(|| file.file_spec().holds.to_owned()),
+            );
             Vec::new()
-        } else if file.is_damaged(&dir) {
-            let path = file.path(&dir).display().to_string();
+        } else if crate::user_files::is_damaged(file, &dir) {
+            let path = user_file_path(file, &dir).display().to_string();
             self.damage.extend(
                 (!file.is_cache()).then(|| describe_damaged_file(Some(file), &path).to_string()),
             );
             Vec::new()
         } else {
-            file.try_read(&dir)
-                .map_err(|error| read_error(&file.path(&dir), &error))?
+            try_read_file(file, &dir)
+                .map_err(|error| read_error(&user_file_path(file, &dir), &error))?
                 .unwrap_or_default()
         };
         if !bytes.is_empty() {
@@ -553,7 +546,7 @@ impl BackupBuilder<'_> {
         dir: &Path,
         files: &[SavedFile],
     ) -> Result<(), BackupError> {
-        let node = node::key::read_existing_public_key(dir);
+        let node = djdns_node::key::read_existing_public_key(dir);
         self.damage.extend(pages::describe_missing_pages(&survey.store, node));
         for saved in files {
             let path = dir.join(&saved.path);

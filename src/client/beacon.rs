@@ -2,8 +2,14 @@
 
 use std::net::SocketAddr;
 
+use djdns_api::{control::calls, error::action::ActionError, report::BeaconReport};
 use djdns_base::{key::PublicKey, limits::PRESENCE_BEACON_BYTES_MAX};
 use djdns_beacon::{Code, Short, limits::BEACON_RECORD_LETTERS};
+use djdns_daemon::{
+    ports,
+    ports::{FallbackPorts, ListenerAddresses},
+};
+use djdns_os::clock;
 use djdns_page::{entry::RecordSet, record::RecordType};
 use djdns_sync::limits::PEERS_PORT;
 
@@ -13,16 +19,7 @@ use super::{
     propose::entry,
     session::{Client, read_env_var},
 };
-use crate::{
-    api::{error::action::ActionError, report::BeaconReport},
-    client::propose::plan::EditPlan,
-    clock,
-    control::calls,
-    daemon::{
-        ports,
-        ports::{FallbackPorts, ListenerAddresses},
-    },
-};
+use crate::propose::plan::EditPlan;
 
 /// The code by which other nodes find this node. Pass either form to [`Client::connect`] there.
 #[derive(Clone, Debug)]
@@ -96,9 +93,6 @@ impl DecodedBeacon {
 
 impl Client {
     /// Proposes a BEACON record for this node at a name of a page, in place of this node's older beacon there.
-    ///
-    /// # Errors
-    /// If no address of this node is known, or as [`Client::propose`].
     pub fn publish_beacon(
         &mut self,
         page: &str,
@@ -117,15 +111,12 @@ impl Client {
     }
 
     /// Returns this node's beacon. Without a daemon it has only the short form.
-    ///
-    /// # Errors
-    /// If the node cannot be reached, or has no usable key.
     pub fn beacon(&mut self) -> Result<Beacon> {
         self.beacon_report(false).map(Beacon::from_report)
     }
 
     /// The node's report, and whether the daemon runs without peers.
-    pub(crate) fn beacon_report(&mut self, needs_long: bool) -> Result<(BeaconReport, bool)> {
+    pub fn beacon_report(&mut self, needs_long: bool) -> Result<(BeaconReport, bool)> {
         let report = fetch_own_beacon(self, PRESENCE_BEACON_BYTES_MAX)?;
         if needs_long && report.long.is_none() {
             return Err(no_address_error(self, &report)?);
@@ -134,15 +125,12 @@ impl Client {
     }
 
     /// Returns this node's beacon, and requires its long form.
-    ///
-    /// # Errors
-    /// As [`Client::beacon`], and with the cause if no address of this node is known.
     pub fn long_beacon(&mut self) -> Result<Beacon> {
         self.beacon_report(true).map(Beacon::from_report)
     }
 
     /// This node's beacon in the size of a record: the long form, if an address is known.
-    pub(crate) fn beacon_for_record(&mut self) -> Result<String> {
+    pub fn beacon_for_record(&mut self) -> Result<String> {
         let report = fetch_own_beacon(self, BEACON_RECORD_LETTERS)?;
         Ok(report.long.unwrap_or(report.short))
     }

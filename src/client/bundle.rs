@@ -1,24 +1,22 @@
 //! Imports a bundle, which is a page with its history in one file. Also writes and imports incremental bundles.
 
+use djdns_api::{
+    control::{calls, calls::transfer},
+    error::{action::ActionError, increment::IncrementError},
+    increment::IncrementReport,
+    page::ImportOutcome,
+    problem::InternalProblem,
+    report::ImportReport,
+    trust::{HistoryGapCause, TrustFault},
+};
 use djdns_base::id::{Id, Kind};
 use djdns_governance::increment::IncrementalBundle;
+use djdns_node::log::replay;
 use djdns_page::{
     bundle, entry::Rdata, genesis::Genesis, limits::FOUNDING_ENTRIES_MAX, name::Name,
 };
 
 use super::{Client, ClientError, Result, input, pages::stage, parse};
-use crate::{
-    api::{
-        error::{action::ActionError, increment::IncrementError},
-        increment::IncrementReport,
-        page::ImportOutcome,
-        problem::InternalProblem,
-        report::ImportReport,
-        trust::{HistoryGapCause, TrustFault},
-    },
-    control::{calls, calls::transfer},
-    node::log::replay,
-};
 
 /// The result of importing a bundle.
 #[derive(Clone, Debug)]
@@ -36,12 +34,6 @@ pub struct ImportedBundle {
 
 impl Client {
     /// Verifies a bundle and imports its page. Creates the data directory if it is missing.
-    ///
-    /// With `page` (a name, or the first digits of an id), a bundle of any other page is refused. An import does
-    /// not make the page trusted. After an incremental bundle, the node signs what it can of the page's next seal.
-    ///
-    /// # Errors
-    /// If the bundle is invalid, or has another page.
     pub fn import_bundle(&mut self, bundle: &[u8], page: Option<&str>) -> Result<ImportedBundle> {
         if IncrementalBundle::matches_file_header(bundle) {
             let report = import_incremental_bundle(self, bundle, page)?;
@@ -80,7 +72,7 @@ impl Client {
 ///
 /// # Errors
 /// The first error of the bundle.
-pub(crate) fn import_bundle(
+pub fn import_bundle(
     client: &mut Client,
     bytes: &[u8],
     check: impl FnOnce(&[u8]) -> Result<()>,
@@ -115,7 +107,7 @@ fn warn_of_unstored_history(client: &mut Client, page: Id) {
 
 /// Sends an incremental bundle to the node (S10). With `page`, a name or the first digits of an id, a file of any other page is
 /// refused.
-pub(crate) fn import_incremental_bundle(
+pub fn import_incremental_bundle(
     client: &mut Client,
     file: &[u8],
     page: Option<&str>,
@@ -126,14 +118,14 @@ pub(crate) fn import_incremental_bundle(
         check_page_id(file, client.resolve_page_id(page)?)?;
     }
     client.check_data_dir_mounted(&client.data_dir()?)?;
-    if !client.daemon_runs()? && crate::node::is_new(&client.data_dir()?) {
+    if !client.daemon_runs()? && djdns_node::is_new(&client.data_dir()?) {
         return Err(ClientError::refused(IncrementError::NoPage { page: found }));
     }
     client.call(transfer::ImportIncrement { file: Rdata(file.into()) })
 }
 
 /// An incremental bundle with what follows the height `since` (S10).
-pub(crate) fn export_increment(
+pub fn export_increment(
     client: &mut Client,
     page: &str,
     since: u64,
@@ -143,7 +135,7 @@ pub(crate) fn export_increment(
 }
 
 /// Refuses a file whose page, or whose first page, has another id.
-pub(crate) fn check_page_id(file: &[u8], expected: Id) -> Result<()> {
+pub fn check_page_id(file: &[u8], expected: Id) -> Result<()> {
     let found = read_page_id(file)?;
     if found != expected {
         return Err(ClientError::refused(IncrementError::OtherPage { expected, found }));

@@ -6,6 +6,22 @@ use std::{
 };
 
 use djdns_base::util::plural::to_strings;
+use djdns_config::{
+    content, dht,
+    dht::DhtListen,
+    door::HttpListen,
+    limits::CONTENT_STORE_BYTES,
+    settings::{Origin, Settings},
+    size::{Size, size_words},
+    streams::StreamEndpointSetting,
+    system_dns,
+    transfer::KeyName,
+};
+use djdns_daemon::{
+    certificate, ports,
+    ports::{FallbackPorts, ListenerAddresses},
+};
+use djdns_os::clock;
 use djdns_store::files::PORTS;
 use serde::Serialize;
 
@@ -13,25 +29,6 @@ use super::{
     error::{ClientError, Result},
     location::{LocationSource, NodeLocation},
     session::{Client, read_env_var},
-};
-use crate::{
-    clock, config,
-    config::{
-        content, dht,
-        dht::DhtListen,
-        door::HttpListen,
-        settings::{Origin, Settings},
-        size::{Size, size_words},
-        streams::StreamEndpointSetting,
-        system_dns,
-        transfer::KeyName,
-    },
-    daemon::{
-        certificate, ports,
-        ports::{FallbackPorts, ListenerAddresses},
-    },
-    limits::CONTENT_STORE_BYTES,
-    node::hooks::FeatureSettings,
 };
 
 /// A configuration that passed [`Client::check_config`].
@@ -70,12 +67,11 @@ pub struct Setting {
 
 impl Client {
     /// Checks a configuration file and the files that it names. `None` checks the file that this client reads.
-    ///
-    /// # Errors
-    /// The first error in the file, or the settings that would have no effect.
     pub fn check_config(&self, file: Option<&Path>) -> Result<ConfigCheck> {
         let read = match file {
-            Some(_) => config::Config::load(file, &read_env_var).map_err(ClientError::refused)?,
+            Some(_) => {
+                djdns_config::Config::load(file, &read_env_var).map_err(ClientError::refused)?
+            }
             None => self.config()?,
         };
         if file.is_none() {
@@ -95,7 +91,7 @@ impl Client {
             self.warn(line);
         }
         read.transfer_rules().map_err(ClientError::refused)?;
-        config::dnssec::load(&read, &read_env_var).map_err(ClientError::refused)?;
+        djdns_config::dnssec::load(&read, &read_env_var).map_err(ClientError::refused)?;
         let files = read.tls_files();
         let note = files.map(|files| certificate::look(&files, clock::now())).transpose();
         let note = note.map_err(ClientError::refused)?.flatten();
@@ -103,17 +99,16 @@ impl Client {
     }
 
     /// Returns all settings with their values and sources.
-    ///
-    /// # Errors
-    /// If the configuration is invalid.
     pub fn effective_config(&self) -> Result<EffectiveConfig> {
         let config = self.config()?;
         let NodeLocation { data_dir, source } = self.location()?;
         // The user's file may name the service's directory, and the service reads another file.
         let data_from = match source {
             LocationSource::Configuration => {
-                let own =
-                    config::Config::load(self.options().config_file.as_deref(), &read_env_var);
+                let own = djdns_config::Config::load(
+                    self.options().config_file.as_deref(),
+                    &read_env_var,
+                );
                 own.map_err(ClientError::refused)?.origin().to_string()
             }
             source => source.label().to_owned(),
@@ -126,29 +121,29 @@ impl Client {
     }
 
     /// The file that this client's node reads. It may be missing, or have errors.
-    pub(crate) fn config_path(&self) -> Result<PathBuf> {
+    pub fn config_path(&self) -> Result<PathBuf> {
         let named = self.options().config_file.as_deref();
         if named.is_none() && self.location().is_ok_and(|location| location.is_foreign_service()) {
-            return Ok(config::SYSTEM_FILE.into());
+            return Ok(djdns_config::SYSTEM_FILE.into());
         }
-        config::find_file(named, &read_env_var)
-            .map_or_else(|| config::own_file(&read_env_var).map_err(ClientError::refused), Ok)
+        djdns_config::find_file(named, &read_env_var)
+            .map_or_else(|| djdns_config::own_file(&read_env_var).map_err(ClientError::refused), Ok)
     }
 
     /// Says that the user's own file has no effect, if this client means the system's service.
-    fn describe_ignored_config(&self, in_force: &config::Config) -> Option<String> {
-        let own = config::own_file(&read_env_var).ok().filter(|file| file.is_file())?;
+    fn describe_ignored_config(&self, in_force: &djdns_config::Config) -> Option<String> {
+        let own = djdns_config::own_file(&read_env_var).ok().filter(|file| file.is_file())?;
         let is_ignored =
             self.options().config_file.is_none() && in_force.file.as_ref() != Some(&own);
 
         is_ignored.then(|| {
-            format!("the system service reads {}, not {}", config::SYSTEM_FILE, own.display())
+            format!("the system service reads {}, not {}", djdns_config::SYSTEM_FILE, own.display())
         })
     }
 }
 
 /// Replaces the default ports that the daemon has left to another program.
-fn apply_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir: &Path) {
+fn apply_moved_ports(settings: &mut [Setting], config: &djdns_config::Config, data_dir: &Path) {
     let ports = FallbackPorts::load(data_dir);
     let configured = ListenerAddresses::new(config, &read_env_var);
     let default = Origin::Default.to_string();
@@ -172,7 +167,7 @@ fn apply_moved_ports(settings: &mut [Setting], config: &config::Config, data_dir
 }
 
 fn build_effective_config(
-    config: &config::Config,
+    config: &djdns_config::Config,
     (data_dir, data_from): (&Path, &str),
     root: &Path,
 ) -> EffectiveConfig {
@@ -185,7 +180,7 @@ fn build_effective_config(
     let mut rows = Vec::new();
     let mut row = |setting: &str, value: Vec<String>, from: &dyn std::fmt::Display| {
         let value = if value.is_empty() { vec!["none".to_owned()] } else { value };
-        let variable = config::variables::variable_for_setting(setting, &read_env_var);
+        let variable = djdns_config::variables::variable_for_setting(setting, &read_env_var);
         let source = variable.filter(|_| setting != "data-dir").unwrap_or_else(|| from.to_string());
         rows.push(Setting { name: setting.to_owned(), value, source });
     };
@@ -209,7 +204,7 @@ fn build_effective_config(
         vec![config.trust_ad.unwrap_or(false).to_string()],
         &origin(config.trust_ad.is_some()),
     );
-    for setting in config::dnssec::setting_rows(config) {
+    for setting in djdns_config::dnssec::setting_rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
     for suffix in config.rules.keys() {
@@ -231,7 +226,7 @@ fn build_effective_config(
     row("allow-tld", allowed, &origin(!config.allow_tld.is_empty()));
     row("http", vec![config.http.unwrap_or_default().to_string()], &origin(config.http.is_some()));
     let names = &config.http_names;
-    row(config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
+    row(djdns_config::http_names::NAME, names.clone(), &origin(!names.is_empty()));
     for setting in config.features.top_level_rows(config) {
         row(&setting.name, setting.value, &origin(setting.is_set));
     }
@@ -336,7 +331,7 @@ mod tests {
     fn explained() -> Vec<String> {
         let mut section = String::new();
         let mut settings = Vec::new();
-        for line in config::EXAMPLE.lines() {
+        for line in djdns_config::EXAMPLE.lines() {
             if let Some(name) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
                 section = format!("{name}.");
             }
@@ -351,7 +346,7 @@ mod tests {
 
     #[test]
     fn no_setting_of_the_example_file_is_left_out() {
-        let config = config::Config::parse("").unwrap();
+        let config = djdns_config::Config::parse("").unwrap();
         let report =
             build_effective_config(&config, (Path::new("/d"), "--data-dir"), Path::new("/none"));
         let shown: Vec<&str> = report.settings.iter().map(|row| &*row.name).collect();
@@ -371,7 +366,7 @@ mod tests {
         std::fs::create_dir(root.path().join("etc")).unwrap();
         std::fs::write(root.path().join("etc/resolv.conf"), "nameserver 192.0.2.1\n").unwrap();
         std::fs::write(root.path().join("etc/hosts"), "x y\n").unwrap();
-        let config = config::Config::load(Some(&file), &|_| None).unwrap();
+        let config = djdns_config::Config::load(Some(&file), &|_| None).unwrap();
         let report = build_effective_config(&config, (Path::new("/d"), "--data-dir"), root.path());
         let from = |setting: &str| {
             let row = report.settings.iter().find(|row| row.name == setting).unwrap();

@@ -10,7 +10,7 @@ use djdns_base::util::mutex::lock;
 use super::{Client, ClientError, Result};
 
 /// What a step can lose or expose, in words for the user.
-pub(crate) struct Risk {
+pub struct Risk {
     facts: String,
     question: String,
     option: &'static str,
@@ -20,23 +20,13 @@ impl Risk {
     /// The first line of `facts` says what is at stake. Further lines have details, and a safer way if there is one.
     ///
     /// The console recognises an answer by its `question`, so two risks of one action need different questions.
-    pub(crate) fn new(facts: impl Display, question: impl Display) -> Risk {
+    pub fn new(facts: impl Display, question: impl Display) -> Risk {
         Risk { facts: facts.to_string(), question: question.to_string(), option: "--yes" }
     }
 
     /// Names the option that gives consent, for a command in which that is not `--yes`.
-    pub(crate) fn with_option(self, option: &'static str) -> Risk {
+    pub fn with_option(self, option: &'static str) -> Risk {
         Risk { option, ..self }
-    }
-}
-
-impl ClientError {
-    /// Turns a missing consent into the variant by which programs know this risk.
-    pub(crate) fn map_no_consent(self, variant: impl FnOnce(String) -> ClientError) -> ClientError {
-        match self {
-            ClientError::NoConsent { message } => variant(message),
-            other => other,
-        }
     }
 }
 
@@ -47,7 +37,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::NoConsent`] if the user declines, or cannot be asked.
-    pub(crate) fn require_consent(&self, risk: &Risk, is_given: bool) -> Result<()> {
+    pub fn require_consent(&self, risk: &Risk, is_given: bool) -> Result<()> {
         let Risk { facts, question, option } = risk;
         if is_given {
             return Ok(());
@@ -91,7 +81,7 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{DeferredConsent, Options, OutputMode, Ui};
+    use crate::{DeferredConsent, Options, OutputMode, Ui};
 
     /// A user at a terminal, who always gives this reply.
     struct User(bool);
@@ -113,7 +103,7 @@ mod tests {
 
     #[test]
     fn a_script_needs_the_option() {
-        let client = Client::new(Options::default());
+        let client = Client::new(djdns_base::features::FeatureList::EMPTY, Options::default());
         assert!(client.has_consent(&last_copy(), true).unwrap());
         assert_eq!(
             client.require_consent(&last_copy(), false).unwrap_err().to_string(),
@@ -125,7 +115,9 @@ mod tests {
     fn a_terminal_is_asked_whatever_the_output() {
         for mode in [OutputMode::Text, OutputMode::Quiet, OutputMode::Json] {
             for reply in [false, true] {
-                let mut client = Client::new(Options::default()).with_ui(User(reply));
+                let mut client =
+                    Client::new(djdns_base::features::FeatureList::EMPTY, Options::default())
+                        .with_ui(User(reply));
                 client.output_mode = mode;
                 assert_eq!(client.has_consent(&last_copy(), false).unwrap(), reply);
             }
@@ -134,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_deferred_answer_covers_only_its_question() {
-        let mut client = Client::new(Options::default());
+        let mut client = Client::new(djdns_base::features::FeatureList::EMPTY, Options::default());
         let agreed = vec!["Delete it?".to_owned()];
         client.deferred_consent = Some(DeferredConsent { agreed, ..DeferredConsent::default() });
         client.require_consent(&last_copy(), false).unwrap();

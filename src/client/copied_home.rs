@@ -2,22 +2,23 @@
 
 use std::path::Path;
 
-use super::{AddMachineOptions, Client, MemberMachines, Result};
-use crate::{
-    api::copied_home::{CopiedHomeAnswer, CopiedHomeStage},
+use djdns_api::{
     control::calls::AnswerCopiedHome,
+    copied_home::{CopiedHomeAnswer, CopiedHomeStage},
     text::copied_home as text,
 };
 
+use super::{AddMachineOptions, Client, MemberMachines, Result};
+
 impl Client {
     /// Records that the old machine never runs djdns again. This node keeps its key.
-    pub(crate) fn confirm_old_machine_gone(&mut self) -> Result<()> {
+    pub fn confirm_old_machine_gone(&mut self) -> Result<()> {
         self.call(AnswerCopiedHome { answer: CopiedHomeAnswer::OldMachineGone }).map(drop)
     }
 
     /// Gives this node a key of its own, and lists it as a further machine in the user's clubs, which it returns. A running
     /// daemon is restarted as `program`. After a failure, a second call continues.
-    pub(crate) fn become_additional_machine(
+    pub fn become_additional_machine(
         &mut self,
         program: &Path,
     ) -> Result<Vec<MemberMachines>> {

@@ -3,17 +3,18 @@
 //! `alice` is short for `demo:alice` if no local key has that name. But a real friend can be called Alice too, and anyone can sign with
 //! the demonstration's keys. So where a key gets new rights, the short name counts only in a page that has such a member already.
 
+use djdns_api::error::action::ActionError;
 use djdns_base::key::{PublicKey, SecretKey};
+use djdns_node::demo;
 use djdns_page::name::Name;
 
 use super::{Client, Result, signing};
-use crate::{api::error::action::ActionError, demo};
 
 /// The key that `text` names, for a step that gives it rights in `page`, or outside any page.
 ///
 /// # Errors
 /// If the text names no key, or a public key that the user may not have meant.
-pub(crate) fn resolve_grantee(
+pub fn resolve_grantee(
     client: &mut Client,
     text: &str,
     page: Option<&str>,
@@ -26,7 +27,7 @@ pub(crate) fn resolve_grantee(
 }
 
 /// [`resolve_grantee`] for a first member of a new page, which is judged by the page above it.
-pub(crate) fn resolve_founder(client: &mut Client, text: &str, page: &Name) -> Result<PublicKey> {
+pub fn resolve_founder(client: &mut Client, text: &str, page: &Name) -> Result<PublicKey> {
     // Real clubs are founded below the demonstration's root too.
     let above = page.parent().filter(|above| !above.is_root()).map(|above| above.to_string());
     resolve_grantee(client, text, above.as_deref())

@@ -1,14 +1,15 @@
 //! Notifies the node that the user has done something that concerns other machines, which permits the public DHT (D3).
 
+use djdns_api::control::calls;
 use djdns_base::id::Id;
 
 use super::{Client, Result};
-use crate::{client::NoteKind, control::calls};
+use crate::NoteKind;
 
 /// Permits the DHT, and prints the notice if this is the first time. Returns whether the DHT is joined, or about to be.
 ///
 /// `is_shared`: the page is announced there. A failure does not stop the command, which can do without the DHT.
-pub(crate) fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
+pub fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool) -> bool {
     match client.call(calls::EnterDht { page, is_shared }) {
         Ok((notice, is_joined)) => {
             notice
@@ -24,6 +25,6 @@ pub(crate) fn permit_dht(client: &mut Client, page: Option<Id>, is_shared: bool)
 }
 
 /// Announces a page in the DHT for an invitation. Returns the notice for the user, if this is the first use of the DHT.
-pub(crate) fn announce_page(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
+pub fn announce_page(client: &mut Client, page: Option<Id>) -> Result<Option<String>> {
     Ok(client.call(calls::EnterDht { page, is_shared: true })?.0)
 }

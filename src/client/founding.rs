@@ -2,9 +2,18 @@
 
 pub(crate) mod admit;
 pub(crate) mod finish;
-pub(crate) mod newcomer;
-pub(crate) mod reminders;
+pub mod newcomer;
+pub mod reminders;
 
+use djdns_api::{
+    admissions::OpenAdmissions,
+    control::calls,
+    error::{action::ActionError, link::LinkError},
+    excerpt::{ExcerptQuery, ExcerptSubject},
+    links::ParentPage,
+    report::PageReport,
+    text::{display_domain, shell_word::quote_page_name},
+};
 use djdns_base::{
     key::{PublicKey, SecretKey},
     util::advice::advice,
@@ -19,21 +28,9 @@ use super::{
     propose::hosts::{self, SuffixPolicy},
     signing::KeyNames,
 };
-use crate::{
-    api::{
-        admissions::OpenAdmissions,
-        error::{action::ActionError, link::LinkError},
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        links::ParentPage,
-        report::PageReport,
-    },
-    control::calls,
-    text::{display_domain, shell_word::quote_page_name},
-};
 
 /// Options of [`Client::found`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct FoundOptions {
     /// The founder's name, which the friends see. Default: the name of the key.
     pub name: Option<String>,
@@ -44,7 +41,7 @@ pub struct FoundOptions {
 }
 
 /// A page for [`Client::found_page`].
-pub(crate) struct FoundingSpec {
+pub struct FoundingSpec {
     pub name: Name,
     /// `None` if the founder stays alone.
     pub friends: Option<u32>,
@@ -73,25 +70,6 @@ pub struct FoundedPage {
 
 impl Client {
     /// Founds a page, trusts it for its name, hosts it on this node, and returns the invitation.
-    ///
-    /// The friends call [`Client::join`], and the founder confirms them with [`Client::admit`]. The founder decides alone
-    /// until all friends are admitted and host the page. Then all participants have equal power, and the page has the
-    /// default parameters. While the page is being founded, another call only returns the invitation.
-    ///
-    /// ```
-    /// use djdns::client::{Client, FoundOptions, FoundingState, Name, Options};
-    ///
-    /// # let dir = tempfile::tempdir()?;
-    /// # let mut client = Client::new(Options::default().data_dir(dir.path().join("data")).key_dir(dir.path().join("keys")));
-    /// let founded = client.found(&Name::parse("ourclub")?, 4, &FoundOptions::default())?;
-    /// assert!(founded.invitation.line.starts_with("DJDNS:OURCLUB/"));
-    /// assert!(matches!(client.founding_state("ourclub")?, FoundingState::Open { places: 4, .. }));
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
-    ///
-    /// # Errors
-    /// [`ClientError::NameInUse`] if this machine already uses another page of this name, or if `friends` is not between
-    /// 1 and 100. [`ClientError::WouldReplacePublicNames`] for a name such as `com`, without [`FoundOptions::yes`].
     pub fn found(
         &mut self,
         name: &Name,
@@ -110,7 +88,7 @@ impl Client {
     }
 
     /// [`Client::found`] with all choices. Also returns the founder's unlocked key.
-    pub(crate) fn found_page(
+    pub fn found_page(
         &mut self,
         founding: FoundingSpec,
         options: &FoundOptions,
@@ -183,7 +161,7 @@ impl Client {
     }
 
     /// Says who decides alone while a page is being founded, and what has to happen next.
-    pub(crate) fn founding_notice(&mut self, page: &str) -> Result<Option<String>> {
+    pub fn founding_notice(&mut self, page: &str) -> Result<Option<String>> {
         // The two most powerful participants show it, however large the page is.
         let strongest =
             ExcerptQuery { participants: 2, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
@@ -200,7 +178,7 @@ impl Client {
         let is_ending = self.is_founding_ending(&info)?;
         let known = KeyNames::load(self);
         Ok(info.founding_progress().map(|progress| {
-            crate::text::founding::founding_notice(&progress, is_ending, known.people())
+            djdns_api::text::founding::founding_notice(&progress, is_ending, known.people())
         }))
     }
 
@@ -213,7 +191,7 @@ impl Client {
     }
 
     /// Shows [`Client::founding_notice`] as a note.
-    pub(crate) fn show_founding_notice(&mut self, page: &str) -> Result<()> {
+    pub fn show_founding_notice(&mut self, page: &str) -> Result<()> {
         if let Some(notice) = self.founding_notice(page)? {
             self.show_note(notice);
         }
@@ -221,7 +199,7 @@ impl Client {
     }
 
     /// The open operations that admit participants or end the founding.
-    pub(crate) fn open_admissions(&mut self, page: &str) -> Result<OpenAdmissions> {
+    pub fn open_admissions(&mut self, page: &str) -> Result<OpenAdmissions> {
         self.call(calls::ListAdmissions { page: page.to_owned() })
     }
 

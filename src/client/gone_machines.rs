@@ -11,12 +11,16 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    control::calls, seats::SeatProblem, text::machines as text, tree::PageStorageState,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Timestamp,
     util::{people::DisplayNames, sort::CompactSort as _},
 };
+use djdns_os::clock;
 use djdns_page::name::Name;
 
 use super::{
@@ -25,12 +29,6 @@ use super::{
     keys::{ring::Keyring, standing::is_in_sync},
     pages::lookup,
     signing,
-};
-use crate::{
-    api::{seats::SeatProblem, tree::PageStorageState},
-    clock,
-    control::calls,
-    text::machines as text,
 };
 
 /// The most pages that are searched (choice: people are in a few pages, a server may host thousands).
@@ -61,7 +59,7 @@ impl GoneMachineListing {
 /// Removes the gone machines from the user's pages. Without `may_ask`, no passphrase is requested.
 ///
 /// Returns whether a page is left for later.
-pub(crate) fn replace_gone_machines(client: &mut Client, may_ask: bool) -> Result<bool> {
+pub fn replace_gone_machines(client: &mut Client, may_ask: bool) -> Result<bool> {
     let mut is_any_left = false;
     for leftover in find_gone_listings(client)? {
         let is_replaced = replace_in_page(client, &leftover, may_ask).unwrap_or_else(|error| {
@@ -103,12 +101,12 @@ pub(super) fn find_seat_problems(client: &mut Client) -> Vec<SeatProblem> {
 }
 
 /// Whether the user has said on this machine that a machine is gone for good.
-pub(crate) fn is_gone(client: &Client, node: &PublicKey) -> bool {
+pub fn is_gone(client: &Client, node: &PublicKey) -> bool {
     client.retired_keys().gone.iter().any(|gone| gone.node == *node)
 }
 
 /// The pages in which [`replace_gone_machines`] has removed a machine.
-pub(crate) fn pages_with_replacement(client: &Client) -> Vec<Id> {
+pub fn pages_with_replacement(client: &Client) -> Vec<Id> {
     client.retired_keys().gone.into_iter().flat_map(|gone| gone.replaced_in).collect()
 }
 

@@ -7,6 +7,14 @@ pub(crate) mod pending;
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    control::calls,
+    grants::{
+        AccessGrant, GrantFilter, GrantHolder, GrantList, GrantedRight, MemberGrants,
+        RemovedMemberGrants,
+    },
+    user_files::UserFile,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -17,24 +25,10 @@ use djdns_page::{rdata::ServiceRecord, record::RecordType};
 use self::pending::PendingRemoval;
 use super::{
     Change, Client, ClientError, ErrorKind, OutputMode, ProposeOptions, QuestionKind, Result,
-    hooks::ClientHooks,
-    keys::ring::Keyring,
-    propose::{self, entry::EntryRecordSets},
-    signing,
+    keys::ring::Keyring, propose, propose::entry::EntryRecordSets, signing,
     user_files::lock::UserFilesLock,
 };
-use crate::{
-    api::{
-        grants::{
-            AccessGrant, GrantFilter, GrantHolder, GrantList, GrantedRight, MemberGrants,
-            RemovedMemberGrants,
-        },
-        user_files::UserFile,
-    },
-    client::propose::plan::EditPlan,
-    control::calls,
-    hooks::Features,
-};
+use crate::propose::plan::EditPlan;
 
 /// The most removals that wait to become final (choice: several of the largest batches).
 const PENDING_REMOVALS_MAX: usize = 4 * ROSTER_BATCH_MAX;
@@ -43,7 +37,7 @@ const PENDING_REMOVALS_MAX: usize = 4 * ROSTER_BATCH_MAX;
 const DEFAULT_REASON: &str = "its holder is no longer a member";
 
 /// What was done about one grant.
-pub(crate) struct RevocationResult {
+pub struct RevocationResult {
     pub grant: AccessGrant,
     /// The proposal that ends it. `None` if this machine has ended it.
     pub outcome: Result<Option<Id>>,
@@ -56,7 +50,7 @@ impl Client {
     }
 
     /// What a person holds in a page and below it. `name` may also mean a former member, or be a key.
-    pub(crate) fn list_member_grants(&mut self, page: &str, name: &str) -> Result<MemberGrants> {
+    pub fn list_member_grants(&mut self, page: &str, name: &str) -> Result<MemberGrants> {
         let member = match self.find_member_by_name(page, name) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 self.find_other_person_by_name(name).ok_or(error)?
@@ -80,7 +74,7 @@ impl Client {
     }
 
     /// What the members who were removed from a page lately still hold.
-    pub(crate) fn list_removed_member_grants(
+    pub fn list_removed_member_grants(
         &mut self,
         page: &str,
     ) -> Result<Vec<RemovedMemberGrants>> {
@@ -88,7 +82,7 @@ impl Client {
     }
 
     /// Ends grants of this machine, and proposes to end the others. One failure does not stop the rest.
-    pub(crate) fn revoke_grants(
+    pub fn revoke_grants(
         &mut self,
         grants: &[AccessGrant],
         options: &ProposeOptions,
@@ -119,7 +113,7 @@ impl Client {
         key: Option<&SecretKey>,
         options: &ProposeOptions,
     ) -> Result<Option<Id>> {
-        if Features::revoke_local_grant(self, grant)? {
+        if self.revoke_local_grant(grant)? {
             return Ok(None);
         }
 
@@ -219,14 +213,14 @@ impl Client {
     }
 
     /// Whether the grants of one of these members are still to end.
-    pub(crate) fn has_pending_removal(&self, members: &[PublicKey]) -> bool {
+    pub fn has_pending_removal(&self, members: &[PublicKey]) -> bool {
         self.pending_removals().iter().any(|row| !row.keeps_grants && members.contains(&row.member))
     }
 
     /// Ends the certain grants of the members whose removal has become final. Without a pending removal, this sends no request.
     ///
     /// Unsure grants are left to `status`. A removal stays pending while the key is locked, or the user has no free slot.
-    pub(crate) fn run_due_revocations(&mut self) -> Result<Vec<RevocationResult>> {
+    pub fn run_due_revocations(&mut self) -> Result<Vec<RevocationResult>> {
         let mut results = Vec::new();
         let mut keys = Vec::new();
         let mut finished = HashSet::new();

@@ -1,18 +1,16 @@
 //! Everything that waits for a participant, on all pages.
 
+use djdns_api::{
+    control::calls,
+    problem::{Problem, ProblemKind, Remedy},
+    report::peers::OfferedPage,
+};
 use djdns_base::key::{PublicKey, RawKey, SecretKey};
 
 use super::{Client, Inbox, Result, keys::ring::Keyring, signing};
-use crate::{
-    api::{
-        problem::{Problem, ProblemKind, Remedy},
-        report::peers::OfferedPage,
-    },
-    control::calls,
-};
 
 /// The problem of a page on which no node seals for a participant yet.
-pub(crate) fn unhosted_problem(page: &str) -> Problem {
+pub fn unhosted_problem(page: &str) -> Problem {
     let selector =
         page.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(page).to_owned();
     Problem::new(ProblemKind::KeyNotHosted { selector: page.to_owned() })
@@ -21,11 +19,6 @@ pub(crate) fn unhosted_problem(page: &str) -> Problem {
 
 impl Client {
     /// Returns the inbox of one key, or by default the inboxes of the user's keys. Needs no passphrase.
-    ///
-    /// Empty inboxes are left out. If all are empty, the first is returned.
-    ///
-    /// # Errors
-    /// If the key is unknown, or the user has no key.
     pub fn inbox(&mut self, key: Option<&str>) -> Result<Vec<Inbox>> {
         let keys = match key {
             None => Keyring::open(self)?.load_all()?.0,
@@ -52,14 +45,14 @@ impl Client {
     }
 
     /// The inbox of one key on the pages of this machine. Queries no peer.
-    pub(crate) fn inbox_for_key(&mut self, key: RawKey) -> Result<Inbox> {
+    pub fn inbox_for_key(&mut self, key: RawKey) -> Result<Inbox> {
         self.call(calls::ReadInbox { key })
     }
 
     /// The pages that peers have and in which these keys participate. Empty without peers.
     ///
     /// Peers respond only for a key that has signed the question (N10), so keys with a passphrase and other people's keys are left out.
-    pub(crate) fn offered_pages(&mut self, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>> {
+    pub fn offered_pages(&mut self, keys: Vec<RawKey>) -> Result<Vec<OfferedPage>> {
         let Ok(ring) = Keyring::open(self) else { return Ok(Vec::new()) };
         let stored = ring.load_all()?.0;
         let stored = stored.iter().filter(|stored| keys.contains(&stored.file.public().raw()));
@@ -74,7 +67,7 @@ impl Client {
     }
 
     /// The number of proposals, batches and petitions that wait for these keys.
-    pub(crate) fn count_waiting(&mut self, keys: Vec<RawKey>) -> Result<usize> {
+    pub fn count_waiting(&mut self, keys: Vec<RawKey>) -> Result<usize> {
         if keys.is_empty() {
             return Ok(0);
         }

@@ -16,7 +16,7 @@ use super::{ClientError, Result};
 
 /// The size limit for one kind of input.
 #[derive(Clone, Copy)]
-pub(crate) struct InputLimit<'a> {
+pub struct InputLimit<'a> {
     pub bytes: u64,
     /// The kind of input, as in "the limit for a message".
     pub of: &'a str,
@@ -25,7 +25,7 @@ pub(crate) struct InputLimit<'a> {
 }
 
 /// An open file or pipe.
-pub(crate) struct InputSource {
+pub struct InputSource {
     file: File,
     /// Its name in messages.
     name: String,
@@ -38,7 +38,7 @@ impl InputSource {
     ///
     /// # Errors
     /// If the file cannot be opened.
-    pub(crate) fn open_file(path: &Path) -> Result<InputSource> {
+    pub fn open_file(path: &Path) -> Result<InputSource> {
         let file = File::open(path).map_err(|error| path_error::explained(path, error));
         InputSource::from_open_result(file, path.display().to_string())
     }
@@ -47,7 +47,7 @@ impl InputSource {
     ///
     /// # Errors
     /// The error in `file`, with that name.
-    pub(crate) fn from_open_result(file: io::Result<File>, name: String) -> Result<InputSource> {
+    pub fn from_open_result(file: io::Result<File>, name: String) -> Result<InputSource> {
         let mut file = file.map_err(|error| read_error(&name, &error))?;
         let regular = file.metadata().ok().filter(std::fs::Metadata::is_file);
         // Windows describes a pipe as a file whose length is the bytes that wait in it. `finish` reads on after any length.
@@ -60,7 +60,7 @@ impl InputSource {
     ///
     /// # Errors
     /// The limit and its remedy.
-    pub(crate) fn check_size(&self, bytes_read: u64, limit: InputLimit<'_>) -> Result<()> {
+    pub fn check_size(&self, bytes_read: u64, limit: InputLimit<'_>) -> Result<()> {
         if self.length.unwrap_or(0).max(bytes_read) <= limit.bytes {
             return Ok(());
         }
@@ -76,7 +76,7 @@ impl InputSource {
     ///
     /// # Errors
     /// When they cannot be read, or do not fit in memory.
-    pub(crate) fn read_next(&mut self, bytes: &mut Vec<u8>, count: u64) -> Result<u64> {
+    pub fn read_next(&mut self, bytes: &mut Vec<u8>, count: u64) -> Result<u64> {
         if !try_reserve(bytes, count) {
             return Err(out_of_memory_error(&self.name));
         }
@@ -88,11 +88,7 @@ impl InputSource {
     ///
     /// # Errors
     /// As [`InputSource::check_size`] and [`InputSource::read_next`].
-    pub(crate) fn read_to_end(
-        mut self,
-        mut bytes: Vec<u8>,
-        limit: InputLimit<'_>,
-    ) -> Result<Vec<u8>> {
+    pub fn read_to_end(mut self, mut bytes: Vec<u8>, limit: InputLimit<'_>) -> Result<Vec<u8>> {
         loop {
             let read = bytes.len() as u64;
             self.check_size(read, limit)?;

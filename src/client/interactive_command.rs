@@ -2,10 +2,11 @@
 
 use std::process::{Command, Stdio};
 
-use super::Result;
-use crate::api::error::restart::RestartError;
+use djdns_api::error::restart::RestartError;
 
-pub(crate) fn run_interactive_command(words: &[&str]) -> Result<()> {
+use super::Result;
+
+pub fn run_interactive_command(words: &[&str]) -> Result<()> {
     let command = words.iter().map(|word| (*word).to_owned()).collect();
     let Some((program, arguments)) = words.split_first() else { return Ok(()) };
 

@@ -1,15 +1,14 @@
 //! Writes JSON that is safe to show in a terminal.
 
+use djdns_api::text::plain_text::is_bidi_control;
 use serde::Serialize;
-
-use crate::text::plain_text::is_bidi_control;
 
 /// Serializes a value on one line. JSON requires escapes only below U+0020. DEL, C1 controls, bidi marks and Unicode's
 /// line separators are escaped as well, which does not change the value.
 ///
 /// # Errors
 /// When the value cannot be written as JSON.
-pub(crate) fn to_string(value: &impl Serialize) -> serde_json::Result<String> {
+pub fn to_string(value: &impl Serialize) -> serde_json::Result<String> {
     let text = serde_json::to_string(value)?;
     if !text.contains(needs_escape) {
         return Ok(text);

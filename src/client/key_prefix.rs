@@ -5,16 +5,17 @@
 //!
 //! A name such as `alice` means the user's own key with that name, and the demonstration's key only if she has none.
 
+use djdns_api::{control::calls, error::action::ActionError};
 use djdns_base::{
     key::{PublicKey, STUB_CHARS},
     util::plural::join_displayed,
 };
+use djdns_node::demo;
 
 use super::{
     Client, ClientError, Result,
     keys::ring::{Keyring, StoredKey},
 };
-use crate::{api::error::action::ActionError, control::calls, demo};
 
 /// Keys that an ambiguous prefix lists in its refusal (choice: a line).
 const AMBIGUOUS_KEYS_LISTED_MAX: usize = 5;
@@ -23,7 +24,7 @@ const AMBIGUOUS_KEYS_LISTED_MAX: usize = 5;
 ///
 /// A prefix has at least as many letters as tables show: a few letters can be chosen when a key is made,
 /// so that a shorter prefix could name a forged key.
-pub(crate) fn parse_key_prefix(text: &str) -> Option<&str> {
+pub fn parse_key_prefix(text: &str) -> Option<&str> {
     let text = text.strip_prefix("did:key:").unwrap_or(text);
     let text = text.strip_suffix('…').unwrap_or(text);
     let is_word = text.bytes().all(|byte| byte.is_ascii_alphanumeric());

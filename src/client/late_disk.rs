@@ -19,17 +19,14 @@
 
 use std::{path::Path, sync::Arc};
 
+use djdns_api::error::action::ActionError;
 use djdns_base::id::Id;
+use djdns_config::in_use::{DataDirMarker, DataDirUsage};
+use djdns_node::key;
 use djdns_page::genesis::Genesis;
 use djdns_store::{Store, disk::RealDisk};
 
 use super::{Client, Result, session::read_env_var};
-use crate::{
-    api::error::action::ActionError,
-    config::in_use::{DataDirMarker, DataDirUsage},
-    node,
-    node::key,
-};
 
 impl Client {
     pub(super) fn data_dir_marker(&self) -> Option<DataDirMarker> {
@@ -37,11 +34,11 @@ impl Client {
     }
 
     /// Fails if `dir` is the configured data directory, and lacks both its node and its disk.
-    pub(crate) fn check_data_dir_mounted(&self, dir: &Path) -> Result<()> {
+    pub fn check_data_dir_mounted(&self, dir: &Path) -> Result<()> {
         let Some(marker) = self.data_dir_marker() else { return Ok(()) };
         let Some(usage) = marker.read(dir) else { return Ok(()) };
 
-        if !marker.is_disk_mounted() && (node::is_new(dir) || is_stray_node(dir, &usage)) {
+        if !marker.is_disk_mounted() && (djdns_node::is_new(dir) || is_stray_node(dir, &usage)) {
             return Err(
                 ActionError::DataDirGone { dir: dir.to_owned(), marker: marker.path }.into()
             );
@@ -50,9 +47,9 @@ impl Client {
     }
 
     /// Records the node in `dir`, if that is the configured data directory.
-    pub(crate) fn record_data_dir_in_use(&self, dir: &Path) {
+    pub fn record_data_dir_in_use(&self, dir: &Path) {
         let Some(marker) = self.data_dir_marker() else { return };
-        if node::is_new(dir) || !marker.is_for_dir(dir) {
+        if djdns_node::is_new(dir) || !marker.is_for_dir(dir) {
             return;
         }
 

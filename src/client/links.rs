@@ -6,6 +6,12 @@
 //! A new link has the subpage's known seal, from the invitation or from the stored copy, and the beacons of up to three of its hosts. A
 //! `relink` writes neither.
 
+use djdns_api::{
+    control::calls::links,
+    error::{link::LinkError, note::ActionNote},
+    links::{CheckedLink, LinkCheck, LinkDefect, NewLink, ParentPage},
+    text::display_domain,
+};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_beacon::{Invitation, InvitationRefusal};
 use djdns_page::{
@@ -19,29 +25,21 @@ use super::{
     parse,
     propose::entry::{self, EntryRecordSets},
 };
-use crate::{
-    api::{
-        error::{link::LinkError, note::ActionNote},
-        links::{CheckedLink, LinkCheck, LinkDefect, NewLink, ParentPage},
-    },
-    client::propose::plan::{EditPlan, Submitted},
-    control::calls::links,
-    text::display_domain,
-};
+use crate::propose::plan::{EditPlan, Submitted};
 
 /// The unchecked links of one command that get a warning (choice: a zone file may have thousands).
 const WARNINGS_MAX: usize = 3;
 
 /// How a parent page was asked for a link.
 #[derive(Clone, Debug)]
-pub(crate) enum LinkSubmission {
+pub enum LinkSubmission {
     /// The user is a participant of the parent page.
     Proposed(Box<Proposal>),
     Requested(Box<Petition>),
 }
 
 impl LinkSubmission {
-    pub(crate) fn id(&self) -> Id {
+    pub fn id(&self) -> Id {
         match self {
             LinkSubmission::Proposed(proposal) => proposal.id,
             LinkSubmission::Requested(petition) => petition.id,
@@ -50,13 +48,13 @@ impl LinkSubmission {
 }
 
 /// Whether a text is meant as an invitation. It may be damaged.
-pub(crate) fn is_invitation(text: &str) -> bool {
+pub fn is_invitation(text: &str) -> bool {
     text.parse::<Invitation>() != Err(InvitationRefusal::Foreign)
 }
 
 impl Client {
     /// The page that can link a name. Fetches it if trusted pages lead to it.
-    pub(crate) fn find_parent_page(&mut self, name: &Name) -> Result<ParentPage> {
+    pub fn find_parent_page(&mut self, name: &Name) -> Result<ParentPage> {
         self.allow_creating_data_dir();
         self.call(links::FindParent { name: name.clone() })
     }
@@ -127,7 +125,7 @@ impl Client {
     }
 
     /// Asks a parent page to link a stored page. `None` if there is no such parent, or if it has the link already.
-    pub(crate) fn link_to_parent(
+    pub fn link_to_parent(
         &mut self,
         name: &Name,
         page: Id,

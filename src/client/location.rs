@@ -11,27 +11,25 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_api::{
+    control::{client::Client as Connection, socket_path},
+    files::SERVICE_DATA_DIR,
+};
+use djdns_config::{Config, ConfigError, Environment, paths};
 use djdns_os::{permissions, platform::Platform, systemd, users};
 
 use super::options::Options;
-use crate::{
-    api::files::SERVICE_DATA_DIR,
-    config,
-    config::{Config, ConfigError, Environment, paths},
-    control::{client::Client as Connection, socket_path},
-    node,
-};
 
 /// The data directory of a node, and why a command means that node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NodeLocation {
+pub struct NodeLocation {
     pub data_dir: PathBuf,
     pub source: LocationSource,
 }
 
 /// The step of the rule that has applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LocationSource {
+pub enum LocationSource {
     Option,
     Variable,
     Configuration,
@@ -42,7 +40,7 @@ pub(crate) enum LocationSource {
 
 impl LocationSource {
     /// The source as `config show` names it.
-    pub(crate) const fn label(self) -> &'static str {
+    pub const fn label(self) -> &'static str {
         match self {
             LocationSource::Option => "--data-dir",
             LocationSource::Variable => "$DJDNS_DATA_DIR",
@@ -55,13 +53,13 @@ impl LocationSource {
 
 /// [`SERVICE_DATA_DIR`], on Linux. Elsewhere the service runs on its user's data directory, and on Windows any user can create that
 /// path.
-pub(crate) fn service_dir() -> Option<&'static Path> {
+pub fn service_dir() -> Option<&'static Path> {
     (Platform::CURRENT == Platform::Linux).then(|| Path::new(SERVICE_DATA_DIR))
 }
 
 impl NodeLocation {
     /// Applies the rule for a user with these options and this environment. That may be another user, such as the one who ran `sudo`.
-    pub(crate) fn find(
+    pub fn find(
         options: &Options,
         env: Environment<'_>,
     ) -> Result<NodeLocation, ConfigError> {
@@ -88,10 +86,10 @@ impl NodeLocation {
             return Ok(named);
         }
 
-        let own = config::default_data_dir(env);
+        let own = djdns_config::default_data_dir(env);
         // A directory that systemd has prepared for a unit is that unit's node, even while it is empty.
         let is_prepared = env("STATE_DIRECTORY").is_some_and(|dir| !dir.is_empty());
-        let has_own = is_prepared || own.as_ref().is_ok_and(|dir| !node::is_new(dir));
+        let has_own = is_prepared || own.as_ref().is_ok_and(|dir| !djdns_node::is_new(dir));
         if !has_own && let Some(dir) = service() {
             return Ok(NodeLocation { data_dir: dir.to_owned(), source: LocationSource::Service });
         }

@@ -1,21 +1,19 @@
 //! Resolves a name, and explains its answer.
 
+use djdns_api::{
+    control::calls,
+    lookup::{
+        AnswerOrigin, AnswerRecord, AnswerStatus, LookupPathPage, LookupResult, NameExplanation,
+        ResponseCode,
+    },
+    trace::WebTarget,
+};
 use djdns_base::{id::Id, util::people::DisplayNames};
 use djdns_page::{name::Name, record::RecordType};
 
 use super::{
     error::{ClientError, Result},
     session::Client,
-};
-use crate::{
-    api::{
-        lookup::{
-            AnswerOrigin, AnswerRecord, AnswerStatus, LookupPathPage, LookupResult,
-            NameExplanation, ResponseCode,
-        },
-        trace::WebTarget,
-    },
-    control::calls,
 };
 
 /// The response to a query.
@@ -78,22 +76,16 @@ pub struct Explanation {
 
 impl Client {
     /// Resolves a name as the daemon does. A name that does not exist is no error: see [`Resolution::code`].
-    ///
-    /// # Errors
-    /// If records cannot have the type, or the node cannot be reached.
     pub fn resolve(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
         self.look_up(name, rtype, false).map(to_resolution)
     }
 
     /// Resolves a name from the pages on this machine, without querying upstream resolvers or peers.
-    ///
-    /// # Errors
-    /// As [`Client::resolve`].
     pub fn resolve_offline(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
         self.look_up(name, rtype, true).map(to_resolution)
     }
 
-    pub(crate) fn look_up(
+    pub fn look_up(
         &mut self,
         name: &Name,
         rtype: RecordType,
@@ -108,14 +100,11 @@ impl Client {
     }
 
     /// The site or the service that a name leads to.
-    pub(crate) fn find_web_target(&mut self, name: &Name) -> Result<Option<WebTarget>> {
+    pub fn find_web_target(&mut self, name: &Name) -> Result<Option<WebTarget>> {
         self.call(calls::FindWebTarget { name: name.clone() })
     }
 
     /// Explains the answer for a name: its page, whether it is final, and which votes are missing.
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
     pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
         let explained = self.fetch_explanation(name)?;
         let proposals = explained.operations.iter().map(|operation| operation.id);
@@ -129,7 +118,7 @@ impl Client {
     }
 
     /// The answer that `resolve` gets, with its reasons. The reasons come first, since the query fills the cache.
-    pub(crate) fn look_up_and_explain(
+    pub fn look_up_and_explain(
         &mut self,
         name: &Name,
         rtype: RecordType,
@@ -140,7 +129,7 @@ impl Client {
     }
 
     /// The served records of the entry that answers for a name. Empty for a light copy.
-    pub(crate) fn entry_records(
+    pub fn entry_records(
         &mut self,
         explained: &NameExplanation,
     ) -> Vec<djdns_page::entry::RecordSet> {
@@ -156,7 +145,7 @@ impl Client {
     }
 
     /// [`Client::explain`] as data.
-    pub(crate) fn fetch_explanation(&mut self, name: &Name) -> Result<NameExplanation> {
+    pub fn fetch_explanation(&mut self, name: &Name) -> Result<NameExplanation> {
         self.call(calls::ExplainName { name: name.clone() })
     }
 }

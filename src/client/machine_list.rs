@@ -1,14 +1,13 @@
 //! Edits the list of machines in a participant's presence (G6).
 
+use djdns_api::{draft::Draft, error::action::ActionError, machines::default_name};
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::{
     machines::{ListedMachine, MachineLane, MachineList},
     presence::Presence,
 };
-use djdns_os::platform::Platform;
 
 use super::{Result, signing};
-use crate::api::{draft::Draft, error::action::ActionError, machines::MemberMachine};
 
 /// The key of this node.
 pub(super) fn own_node_key(draft: &Draft) -> Result<RawKey> {
@@ -61,23 +60,4 @@ pub(super) fn remove_machine(presence: &mut Presence, node: &RawKey) {
     let mut list = MachineList::from_presence(presence);
     list.remove(node, presence.sequence);
     list.write_to_presence(presence);
-}
-
-impl MemberMachine {
-    /// Whether the member has not chosen a name for it yet.
-    pub(crate) fn is_unnamed(&self) -> bool {
-        // A second machine of the same kind has a number after the default name.
-        let stem =
-            self.name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');
-        self.added.is_none() || stem == default_name()
-    }
-}
-
-/// The host name is not used, because anyone who has the page can read the names of machines.
-pub(super) fn default_name() -> &'static str {
-    match Platform::CURRENT {
-        Platform::Linux => "linux-pc",
-        Platform::MacOs => "mac",
-        Platform::Windows => "windows-pc",
-    }
 }

@@ -3,14 +3,14 @@
 use std::net::IpAddr;
 
 use djdns_base::key::PublicKey;
+use djdns_daemon::certificate::machine_addresses;
 
 use super::{Client, MemberMachine, MemberMachines, Peers, signing};
-use crate::daemon::certificate::machine_addresses;
 
 /// The members whose machines are listed (choice: each member costs a call).
-pub(crate) const MEMBERS_LISTED_MAX: usize = 64;
+pub const MEMBERS_LISTED_MAX: usize = 64;
 
-pub(crate) struct MemberMachineStatus {
+pub struct MemberMachineStatus {
     pub member: PublicKey,
     pub machine: MemberMachine,
     /// `None` without peer connections.
@@ -46,7 +46,7 @@ impl MemberMachineStatus {
     }
 
     /// Such as "on at 192.0.2.7".
-    pub(crate) fn describe_state(&self) -> Option<String> {
+    pub fn describe_state(&self) -> Option<String> {
         Some(match (self.is_on?, self.address) {
             (true, Some(address)) => format!("on at {address}"),
             (true, None) => "on".to_owned(),
@@ -56,7 +56,7 @@ impl MemberMachineStatus {
 }
 
 impl Client {
-    pub(crate) fn machine_states(
+    pub fn machine_states(
         &mut self,
         page: &str,
         members: &[PublicKey],

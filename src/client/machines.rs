@@ -1,5 +1,10 @@
 //! A member's machines: lists, adds and removes them (G6).
 
+use djdns_api::{
+    draft::Draft,
+    machines::{LEGACY_MACHINE_NAME, default_name},
+    text::{plain_text::sanitize, shell_word::quote_page_name, truncate_with_length},
+};
 use djdns_base::{
     key::{PublicKey, RawKey, SecretKey},
     util::people::DisplayNames,
@@ -12,19 +17,14 @@ use djdns_governance::{
 
 use super::{
     Client, ClientError, MemberMachines, RemovedMachine, Result, dht_entry,
-    machine_list::{add_machine, add_this_machine, default_name, own_node_key, remove_machine},
+    machine_list::{add_machine, add_this_machine, own_node_key, remove_machine},
     participant,
     presence::{assign_sealing_node, update_sealing_node},
     signing,
 };
-use crate::{
-    api::{draft::Draft, machines::LEGACY_MACHINE_NAME},
-    text::{plain_text::sanitize, shell_word::quote_page_name, truncate_with_length},
-};
 
 /// Options of [`Client::add_this_machine`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct AddMachineOptions {
     /// The signing key. Default: the user's only key that is a member.
     pub key: Option<String>,
@@ -34,7 +34,6 @@ pub struct AddMachineOptions {
 
 /// Options of [`Client::remove_machine`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct RemoveMachineOptions {
     /// The signing key. Default: the user's only key that is a member.
     pub key: Option<String>,
@@ -45,9 +44,6 @@ pub struct RemoveMachineOptions {
 
 impl Client {
     /// The user's machines in one club, or in all clubs of the user. There is one list for each key that is a member.
-    ///
-    /// # Errors
-    /// If the page is not here, or the keys cannot be read.
     pub fn machines(
         &mut self,
         page: Option<&str>,
@@ -73,13 +69,6 @@ impl Client {
 
     /// Lists this machine as one of the member's machines, or renames it. It then opens the club's services and gets requests
     /// to join. The sealing stays where it is, and no vote is needed.
-    ///
-    /// A new machine that replaces a machine which is gone for good calls [`Client::remove_machine`] with `is_lost` for the old
-    /// machine next; [`Client::machines`] lists the candidates. If the old machine is the sealing machine, [`Client::host`] with
-    /// `old_node_lost` does all of that in one step: it lists this machine, takes over the sealing, and removes the old machine.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], if the name is invalid or taken, or if the member has five machines.
     pub fn add_this_machine(
         &mut self,
         page: &str,
@@ -121,11 +110,6 @@ impl Client {
     }
 
     /// Removes one of the member's machines. If that machine seals, this machine takes over.
-    ///
-    /// This revokes no key: the identity key on the removed machine still votes, and can add the machine again.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], if the member has no such machine, or if it is this machine and it seals.
     pub fn remove_machine(
         &mut self,
         page: &str,

@@ -2,31 +2,24 @@
 
 use std::io;
 
-use djdns_os::signals;
+use djdns_api::{
+    control::{calls, client::Client as Connection},
+    error::action::ActionError,
+};
+use djdns_os::{clock, signals};
 
 use super::{
     error::{ClientError, Result},
     session::Client,
 };
-use crate::{
-    api::error::action::ActionError,
-    clock,
-    control::{calls, client::Client as Connection},
-};
 
 impl Client {
     /// Removes all answers of upstream resolvers from the daemon's cache, and returns their number.
-    ///
-    /// # Errors
-    /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn flush_cache(&mut self) -> Result<u64> {
         self.call_daemon(calls::FlushCache)
     }
 
     /// Stops the daemon of this client's data directory, and waits until it has ended.
-    ///
-    /// # Errors
-    /// [`ClientError::NoDaemon`], or if this user may not stop the daemon, or it has not ended after half a minute.
     pub fn stop_daemon(&mut self) -> Result<()> {
         match self.signal_daemon(signals::SignalRequest::Stop, "stop")?.wait_for_daemon_exit() {
             true => Ok(()),
@@ -35,9 +28,6 @@ impl Client {
     }
 
     /// Asks the daemon to read its configuration again, and does not wait for it. The daemon logs the result.
-    ///
-    /// # Errors
-    /// [`ClientError::NoDaemon`], or if this user may not ask the daemon.
     pub fn reload_config(&mut self) -> Result<()> {
         self.signal_daemon(signals::SignalRequest::Reload, "reload").map(drop)
     }
@@ -59,11 +49,6 @@ impl Client {
     }
 
     /// Confirms this machine's clock after it jumped ahead by more than a day, so that seals are dated by it.
-    ///
-    /// Returns the confirmed time in seconds since 1970 (UTC).
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
     pub fn confirm_clock(&mut self) -> Result<u64> {
         self.call(calls::ConfirmClock)?;
         Ok(clock::now())

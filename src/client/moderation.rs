@@ -1,15 +1,15 @@
 //! Filters the requests to a page, and decides many of them at once (G13, G15).
 
+use djdns_api::petition::mark::TriageMark;
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::name::Owner;
 
 use super::{Client, ClientError, Petition, Result, SignOptions, participant};
-use crate::api::petition::mark::TriageMark;
 
 /// Which requests a moderator means. A request has to meet every condition.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct RequestFilter {
+pub struct RequestFilter {
     /// The first digits of ids. Empty: any request.
     pub ids: Vec<String>,
     pub mark: Option<TriageMark>,
@@ -22,7 +22,7 @@ pub(crate) struct RequestFilter {
 
 /// The result of deciding several requests.
 #[derive(Default)]
-pub(crate) struct DecisionReport {
+pub struct DecisionReport {
     /// The batch of an approval.
     pub batch: Option<Id>,
     /// The proposals of an approval that are not in that batch.
@@ -33,7 +33,7 @@ pub(crate) struct DecisionReport {
 }
 
 impl RequestFilter {
-    pub(crate) fn matches(&self, request: &Petition) -> bool {
+    pub fn matches(&self, request: &Petition) -> bool {
         let is_named = |top: &Owner| {
             let names = request.parts.iter().map(|part| &part.owner);
             let names =
@@ -52,7 +52,7 @@ impl RequestFilter {
     }
 
     /// Checks that each id stands for exactly one of these requests.
-    pub(crate) fn check_ids(&self, requests: &[Petition]) -> Result<()> {
+    pub fn check_ids(&self, requests: &[Petition]) -> Result<()> {
         for prefix in &self.ids {
             match requests.iter().filter(|request| has_id_prefix(request, prefix)).count() {
                 1 => {}
@@ -75,7 +75,7 @@ impl RequestFilter {
     /// Whether a decision on many requests includes a matching request.
     ///
     /// A request that could take something from a person is approved only if the moderator names its id or its mark.
-    pub(crate) fn includes_in_decision(&self, request: &Petition, is_approval: bool) -> bool {
+    pub fn includes_in_decision(&self, request: &Petition, is_approval: bool) -> bool {
         let is_named = !self.ids.is_empty() || self.mark.is_some();
         match request.triage_mark() {
             // The moderator has not read the parts that are still on their way.
@@ -96,7 +96,7 @@ fn has_id_prefix(request: &Petition, prefix: &str) -> bool {
 
 impl Client {
     /// Proposes requests as one batch, with the moderator's vote.
-    pub(crate) fn approve_requests(
+    pub fn approve_requests(
         &mut self,
         page: &str,
         ids: &[Id],
@@ -113,7 +113,7 @@ impl Client {
     }
 
     /// Refuses requests with one reason.
-    pub(crate) fn refuse_requests(
+    pub fn refuse_requests(
         &mut self,
         page: &str,
         ids: &[Id],
@@ -142,15 +142,15 @@ impl DecisionReport {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::{
+        links::{CheckedLink, KnownSealChange, LinkCheck},
+        petition::mark::LinkRequestStatus,
+    };
     use djdns_base::key::SecretKey;
     use djdns_governance::owners::AuthorRelation;
     use djdns_page::name::Name;
 
     use super::*;
-    use crate::api::{
-        links::{CheckedLink, KnownSealChange, LinkCheck},
-        petition::mark::LinkRequestStatus,
-    };
 
     fn requests() -> [Petition; 4] {
         let owner = SecretKey::from_seed(&[2; 32]).public();

@@ -2,19 +2,15 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_api::{
+    control::calls,
+    error::action::ActionError,
+    report::{day::HourReport, running, running::LogSeverity},
+};
+
 use super::{
     error::{ErrorKind, Result},
     session::Client,
-};
-use crate::{
-    api::{
-        error::action::ActionError,
-        report::{
-            day::HourReport,
-            running::{self, LogSeverity},
-        },
-    },
-    control::calls,
 };
 
 /// Counters since the start of the daemon. Nothing is counted by name or by client.
@@ -75,9 +71,6 @@ pub enum LogLevel {
 
 impl Client {
     /// Returns the counters of the running daemon.
-    ///
-    /// # Errors
-    /// [`ClientError::NoDaemon`](super::ClientError::NoDaemon), or if the daemon cannot be reached.
     pub fn stats(&mut self) -> Result<Stats> {
         let report = self.stats_report()?;
         Ok(Stats {
@@ -92,38 +85,32 @@ impl Client {
         })
     }
 
-    pub(crate) fn stats_report(&mut self) -> Result<running::Stats> {
+    pub fn stats_report(&mut self) -> Result<running::Stats> {
         self.call_daemon(calls::ReadStats).map(|stats| *stats)
     }
 
     /// Whether a daemon runs and validates answers by DNSSEC.
-    pub(crate) fn is_dnssec_enabled(&mut self) -> Result<bool> {
+    pub fn is_dnssec_enabled(&mut self) -> Result<bool> {
         self.call(calls::IsValidating)
     }
 
     /// The daemon's counters for each of the last 24 hours.
-    pub(crate) fn hourly_stats(&mut self) -> Result<Vec<HourReport>> {
+    pub fn hourly_stats(&mut self) -> Result<Vec<HourReport>> {
         self.call_daemon(calls::ReadLastDay)
     }
 
     /// Returns the newest log lines, of which the daemon keeps a thousand.
-    ///
-    /// # Errors
-    /// As [`Client::stats`].
     pub fn logs(&mut self) -> Result<Log> {
         self.fetch_log_lines(None).map(Log::from_log_part)
     }
 
     /// Waits for log lines after the position [`Log::next`]. Returns no lines if none is logged for a while.
-    ///
-    /// # Errors
-    /// Of kind [`ErrorKind::Unreachable`] if the daemon has stopped.
     pub fn wait_for_logs(&mut self, next: u64) -> Result<Log> {
         self.fetch_log_lines(Some(next)).map(Log::from_log_part)
     }
 
     /// The newest lines, or the lines after a position, for which this waits.
-    pub(crate) fn fetch_log_lines(&mut self, next: Option<u64>) -> Result<running::LogPart> {
+    pub fn fetch_log_lines(&mut self, next: Option<u64>) -> Result<running::LogPart> {
         let part =
             self.call_daemon(calls::ReadLog { from: next.unwrap_or(0), wait: next.is_some() });
         part.map_err(|error| match error.kind() {

@@ -2,6 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::{
+    control::calls,
+    excerpt::{ExcerptQuery, ExcerptSubject, NameRow},
+    item::VotableItem,
+    report::PageSummary,
+    text::{
+        change::diff::format_rdata, display_domain, record_kinds, record_kinds::RecordDescription,
+    },
+};
 use djdns_base::id::Id;
 use djdns_page::{
     name::{Name, Owner},
@@ -10,17 +19,6 @@ use djdns_page::{
 };
 
 use super::{Client, ClientError, ResponseCode, Result};
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject, NameRow},
-        item::VotableItem,
-        report::PageSummary,
-    },
-    control::calls,
-    text::{
-        change::diff::format_rdata, display_domain, record_kinds, record_kinds::RecordDescription,
-    },
-};
 
 /// The most names in one response (choice: it stays well below the limit of a message).
 const NAMES_PER_REQUEST: usize = 2000;
@@ -51,7 +49,6 @@ impl NamesOptions {
 
 /// The result of [`Client::names`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct NameList {
     /// The page's name.
     pub page: Name,
@@ -59,7 +56,7 @@ pub struct NameList {
     pub names: Vec<ListedName>,
     /// The number of names beyond the limit.
     pub more: usize,
-    pub(crate) page_id: Id,
+    pub page_id: Id,
 }
 
 /// A name that is served or proposed.
@@ -78,7 +75,7 @@ pub struct ListedName {
     pub proposals: Vec<Id>,
     /// Why the name leads nowhere, in words for people.
     pub fault: Option<String>,
-    pub(crate) owner: Owner,
+    pub owner: Owner,
 }
 
 /// A record of a [`ListedName`].
@@ -89,21 +86,18 @@ pub struct ListedRecord {
     pub rtype: RecordType,
     /// The data as in a zone file. Songs without an album are listed as one record without data.
     pub data: String,
-    pub(crate) description: RecordDescription,
+    pub description: RecordDescription,
 }
 
 impl ListedName {
     /// The records as people read them.
-    pub(crate) fn descriptions(&self) -> Vec<&RecordDescription> {
+    pub fn descriptions(&self) -> Vec<&RecordDescription> {
         record_kinds::sort_for_listing(self.records.iter().map(|record| &record.description))
     }
 }
 
 impl Client {
     /// Lists the names of a page with their records, as `djdns names` does.
-    ///
-    /// # Errors
-    /// If the page is not on this machine, or the node cannot be reached.
     pub fn names(&mut self, page: &str, options: &NamesOptions) -> Result<NameList> {
         let find = options.find.clone().unwrap_or_default();
         let limit = options.limit.unwrap_or(usize::MAX).max(1);
@@ -130,7 +124,7 @@ impl Client {
     }
 
     /// Describes served names. With `with_new`, the names that are only proposed come first, so `served` has to be complete.
-    pub(crate) fn describe_names(
+    pub fn describe_names(
         &mut self,
         page: &PageSummary,
         served: &[NameRow],
@@ -243,7 +237,7 @@ impl Client {
     }
 
     /// The number of open proposals of a page, or of the user's pages, which have so many open operations. A batch counts once.
-    pub(crate) fn count_proposals(&mut self, page: Option<&str>, operations: usize) -> usize {
+    pub fn count_proposals(&mut self, page: Option<&str>, operations: usize) -> usize {
         if operations < 2 {
             return operations;
         }
@@ -252,7 +246,7 @@ impl Client {
     }
 
     /// The number of proposals that still wait for votes. A summary also counts the accepted changes that are not final.
-    pub(crate) fn count_undecided_proposals(&mut self, page: &PageSummary) -> usize {
+    pub fn count_undecided_proposals(&mut self, page: &PageSummary) -> usize {
         let estimate = page.open_operations.saturating_sub(page.soft_entries);
         if estimate == 0 {
             return 0;

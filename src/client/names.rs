@@ -1,19 +1,17 @@
 //! Names that this machine keeps current without further votes (U1).
 
+use djdns_api::{
+    control::{call::Call, calls},
+    error::{action::ActionError, note::ActionNote},
+    names::{ClaimReport, ClaimState, FollowedName, Scope},
+    text::omissions,
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{name::Name, record::RecordType};
 
 use super::{
     Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, Risk,
     dht_entry, links::LinkSubmission, pages::join, participant, propose::entry,
-};
-use crate::{
-    api::{
-        error::{action::ActionError, note::ActionNote},
-        names::{ClaimReport, ClaimState, FollowedName, Scope},
-    },
-    control::{call::Call, calls},
-    text::omissions,
 };
 
 /// A name whose page has only one participant: a name key that this machine keeps.
@@ -39,7 +37,6 @@ pub struct ClaimedName {
 
 /// Options of [`Client::claim_name`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ClaimOptions {
     /// The identity key that signs the proposal or the petition. Default: the user's key that is a participant of the
     /// page above, or else the user's only key. A user without a key gets a new key.
@@ -62,7 +59,6 @@ pub struct Claim {
 
 /// Options of [`Client::release_name`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ReleaseOptions {
     /// The identity key that proposes to remove the link. Default: the user's key that is a participant.
     pub key: Option<String>,
@@ -90,27 +86,6 @@ impl ClaimedName {
 
 impl Client {
     /// Claims a name directly below a page: founds a subpage with a new name key, and requests the link to it.
-    ///
-    /// A participant proposes the link, and any other user sends a petition. Records that the name has move into the
-    /// subpage. Another call repeats only the missing steps, and moves the page to this node after a restore.
-    ///
-    /// ```
-    /// use djdns::client::{ClaimOptions, ClaimState, Client, Name, NewPage, Options};
-    ///
-    /// # let dir = tempfile::tempdir()?;
-    /// # let mut client = Client::new(Options::default().data_dir(dir.path().join("data")).key_dir(dir.path().join("keys")));
-    /// let (ann, ben) = (client.new_key("ann", None)?, client.new_key("ben", None)?);
-    /// client.create_page(&NewPage::new(Name::parse("ourclub")?).participant(ann.key, 1).participant(ben.key, 1))?;
-    ///
-    /// let mut options = ClaimOptions::default();
-    /// options.key = Some("ann".to_owned());
-    /// let claim = client.claim_name(&Name::parse("home.ourclub")?, &options)?;
-    /// assert_eq!(claim.claimed.state, ClaimState::Waiting);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
-    ///
-    /// # Errors
-    /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page_id(name)?;
         let claim = calls::ClaimName { name: name.clone(), parent: Some(parent.clone()) };
@@ -151,9 +126,6 @@ impl Client {
     }
 
     /// Founds a page whose only participant is a new name key, and trusts it for its name on this machine.
-    ///
-    /// # Errors
-    /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
         self.allow_creating_data_dir();
         let claimed =
@@ -163,20 +135,12 @@ impl Client {
     }
 
     /// Lists the names that this machine has claimed.
-    ///
-    /// # Errors
-    /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
         let claims = self.call(calls::ListClaims)?;
         claims.into_iter().map(ClaimedName::from_report).collect()
     }
 
     /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
-    ///
-    /// `None` stops that, and leaves the records as they are. Only a running daemon changes records.
-    ///
-    /// # Errors
-    /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
         let claimed = self.send_claim_request(calls::FollowName { name: name.clone(), scope })?;
         if scope == Some(Scope::Public) {
@@ -187,11 +151,6 @@ impl Client {
     }
 
     /// Gives up a claimed name: deletes its name key, and the records of a subpage.
-    ///
-    /// A participant of the page above also proposes to remove the link, or withdraws the open claim.
-    ///
-    /// # Errors
-    /// [`ClientError::OnlyCopy`] if neither `force` nor the user allows it, or if the name is not claimed.
     pub fn release_name(&mut self, name: &Name, options: &ReleaseOptions) -> Result<Release> {
         let claimed = self.claimed_name(name)?;
         if !options.force {

@@ -2,21 +2,19 @@
 
 use std::cell::LazyCell;
 
+use djdns_api::{
+    error::{
+        note::{ActionNote, NodeOwnership},
+        owner::OwnerNote,
+    },
+    report::PageReport,
+    text::error::note::describe,
+};
 use djdns_base::{key::PublicKey, util::people::DisplayWithNames};
 
 use super::{
     Client, MemberMachines,
     signing::{self, KeyNames},
-};
-use crate::{
-    api::{
-        error::{
-            note::{ActionNote, NodeOwnership},
-            owner::OwnerNote,
-        },
-        report::PageReport,
-    },
-    text::error::note::describe,
 };
 
 /// The most members whose machines are searched for a node (choice: more than a club has; each costs a request).
@@ -78,14 +76,17 @@ mod tests {
     use djdns_base::key::SecretKey;
 
     use super::*;
-    use crate::client::{AddMachineOptions, ExportFormat, ExportOptions, Name, NewPage, Options};
+    use crate::{AddMachineOptions, ExportFormat, ExportOptions, Name, NewPage, Options};
 
     #[test]
     fn a_node_is_named_by_its_owner() {
         let home = tempfile::tempdir().unwrap();
         let on = |machine: &str| {
             let options = Options::default().key_dir(home.path().join("keys"));
-            Client::new(options.data_dir(home.path().join(machine)))
+            Client::new(
+                djdns_base::features::FeatureList::EMPTY,
+                options.data_dir(home.path().join(machine)),
+            )
         };
         let mut laptop = on("laptop");
         let mut other = on("other");

@@ -5,16 +5,22 @@
 //!
 //! Desktop notices use `notify-send` or `gdbus` on Linux, `osascript` on macOS, and PowerShell on Windows.
 
-pub(crate) mod approver;
-pub(crate) mod channel;
+pub mod approver;
+pub mod channel;
 mod click;
 pub(crate) mod health;
 mod pace;
 pub(crate) mod post;
 mod sent;
-pub(crate) mod settings;
-pub(crate) mod watcher;
+pub mod settings;
+pub mod watcher;
 
+use djdns_api::{
+    control::calls,
+    news::{ClubNews, NewsItem, NewsKind, NewsSection},
+    sentence::ChangeReview,
+    text::{news::Notice, sentence::ReaderContext},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::name::Name;
 
@@ -23,17 +29,9 @@ use super::{
     keys::ring::Keyring,
     signing::{self, KeyNames},
 };
-use crate::{
-    api::{
-        news::{ClubNews, NewsItem, NewsKind, NewsSection},
-        sentence::ChangeReview,
-    },
-    control::calls,
-    text::{news::Notice, sentence::ReaderContext},
-};
 
 /// An open proposal of the user that a member has rejected.
-pub(crate) struct ObjectedProposal {
+pub struct ObjectedProposal {
     pub page: Name,
     pub page_id: Id,
     pub review: ChangeReview,
@@ -41,7 +39,7 @@ pub(crate) struct ObjectedProposal {
 
 impl Client {
     /// The first `count` things that wait for the user, and the number of further things.
-    pub(crate) fn waiting_notices(&mut self, count: usize) -> Result<(Vec<Notice>, usize)> {
+    pub fn waiting_notices(&mut self, count: usize) -> Result<(Vec<Notice>, usize)> {
         let keys = self.own_keys()?;
         let mut clubs = self.renewal_news()?;
         clubs.extend(self.vote_loan_news(&keys)?);
@@ -56,7 +54,7 @@ impl Client {
 
     /// What other pages have lately decided about the pages and names of one key, or by default of the user's keys, and which
     /// of its withdrawals a seal has overridden.
-    pub(crate) fn name_decision_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+    pub fn name_decision_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
         let keys = self.selected_or_own_keys(key)?;
         if keys.is_empty() {
             return Ok(Vec::new());
@@ -79,14 +77,14 @@ impl Client {
     }
 
     /// A notice for each objection to the proposals of one key, or by default of the user's keys.
-    pub(crate) fn objection_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+    pub fn objection_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
         let keys = self.selected_or_own_keys(key)?;
         let clubs = self.fetch_news(&keys, &[NewsSection::Objections])?;
         self.build_notices(&Vec::from_iter(flatten_news_items(&clubs)), &keys)
     }
 
     /// The open proposals of these keys that a member has rejected.
-    pub(crate) fn objected_proposals(
+    pub fn objected_proposals(
         &mut self,
         keys: &[PublicKey],
     ) -> Result<Vec<ObjectedProposal>> {
@@ -111,7 +109,7 @@ impl Client {
     }
 
     /// One key, or by default the user's keys.
-    pub(crate) fn selected_or_own_keys(&mut self, key: Option<&str>) -> Result<Vec<PublicKey>> {
+    pub fn selected_or_own_keys(&mut self, key: Option<&str>) -> Result<Vec<PublicKey>> {
         match key {
             Some(_) => Ok(vec![signing::signer_public_key(self, key)?]),
             None => self.own_keys(),

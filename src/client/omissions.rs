@@ -10,7 +10,7 @@ use super::{Client, ClientError, Result};
 
 impl Client {
     /// Reports that a part of the job is not done. The message names that part, and the way to go on.
-    pub(crate) fn report_omission(&self, message: impl Display) {
+    pub fn report_omission(&self, message: impl Display) {
         match lock(&self.omissions).as_mut() {
             Some(omissions) => omissions.push(message.to_string()),
             None => self.warn_with_remedy(Advice::quoting(message)),
@@ -18,16 +18,16 @@ impl Client {
     }
 
     /// Keeps the omissions for [`Client::require_whole_job`].
-    pub(crate) fn collect_omissions(&self) {
+    pub fn collect_omissions(&self) {
         *lock(&self.omissions) = Some(Vec::new());
     }
 
-    pub(crate) fn has_omissions(&self) -> bool {
+    pub fn has_omissions(&self) -> bool {
         lock(&self.omissions).as_ref().is_some_and(|omissions| !omissions.is_empty())
     }
 
     /// Ends the collection, for a dry run or a command that has failed anyway.
-    pub(crate) fn warn_of_omissions(&self) {
+    pub fn warn_of_omissions(&self) {
         let omissions = lock(&self.omissions).take();
         for message in omissions.unwrap_or_default() {
             self.warn(message);
@@ -38,7 +38,7 @@ impl Client {
     ///
     /// # Errors
     /// If anything was left out.
-    pub(crate) fn require_whole_job(&self) -> Result<()> {
+    pub fn require_whole_job(&self) -> Result<()> {
         let omissions = lock(&self.omissions).take().unwrap_or_default();
         if omissions.is_empty() { Ok(()) } else { Err(ClientError::refused(omissions.join("\n"))) }
     }

@@ -3,16 +3,7 @@
 use std::path::PathBuf;
 
 /// The locations that a [`Client`](super::Client) uses. The defaults are the defaults of the `djdns` command.
-///
-/// ```
-/// use djdns::client::{Client, Options};
-///
-/// let client = Client::new(Options::default().data_dir("/srv/djdns"));
-/// assert_eq!(client.data_dir()?, std::path::Path::new("/srv/djdns"));
-/// # Ok::<(), djdns::client::ClientError>(())
-/// ```
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Options {
     /// The data directory. Default: `$DJDNS_DATA_DIR`, the configuration, or on Linux `~/.local/share/djdns`.
     pub data_dir: Option<PathBuf>,
@@ -42,4 +33,16 @@ impl Options {
     pub fn key_dir(self, dir: impl Into<PathBuf>) -> Options {
         Options { key_dir: Some(dir.into()), ..self }
     }
+}
+
+/// Options of every action on the machine's nameserver.
+#[derive(Clone, Debug, Default)]
+pub struct SystemOptions {
+    /// Also overwrite files that were edited since djdns wrote them.
+    pub force: bool,
+    /// For tests: a directory to use instead of `/`. No queries are sent, and no programs outside it are run.
+    pub root: Option<PathBuf>,
+    /// The `djdns` executable that ends a pause. Default: `djdns` in `$PATH`. The service is a copy of it, and has no default:
+    /// without this option, Windows and macOS refuse, and Linux gets no service.
+    pub program: Option<PathBuf>,
 }

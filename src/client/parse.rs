@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use djdns_api::draft::PageSelector;
 use djdns_base::{time, util::pasted};
 use djdns_governance::limits::BASIS_POINTS;
 use djdns_page::{
@@ -11,21 +12,19 @@ use djdns_page::{
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-use crate::api::draft::PageSelector;
-
 /// The fewest digits that may stand for a whole id.
-pub(crate) const PREFIX_DIGITS_MIN: usize = 6;
+pub const PREFIX_DIGITS_MIN: usize = 6;
 
 /// Reads an absolute domain name, in any script.
 ///
 /// # Errors
 /// Any [`NameRefusal`].
-pub(crate) fn parse_name(text: &str) -> Result<Name, NameRefusal> {
+pub fn parse_name(text: &str) -> Result<Name, NameRefusal> {
     Name::parse(&to_ascii(text)?)
 }
 
 /// [`parse_name`], also from a URL in a browser's address bar.
-pub(crate) fn parse_name_or_url(text: &str) -> Result<Name, NameRefusal> {
+pub fn parse_name_or_url(text: &str) -> Result<Name, NameRefusal> {
     let url = Url::parse(text).ok();
     let Some(host) = url.as_ref().and_then(Url::host_str) else { return parse_name(text) };
     // The host of a scheme such as ssh comes percent-encoded.
@@ -34,7 +33,7 @@ pub(crate) fn parse_name_or_url(text: &str) -> Result<Name, NameRefusal> {
 }
 
 /// The name of a person or a machine, without what keyboards and spreadsheets add: quotes, other spaces and apostrophes, NFD.
-pub(crate) fn normalize_typed_name(text: &str) -> String {
+pub fn normalize_typed_name(text: &str) -> String {
     let text = text.trim().trim_end_matches([',', ';']).trim_matches(['"', '“', '”', '„']);
     let plain = text.trim().replace(['’', '‘'], "'").replace(['\u{a0}', '\u{202f}'], " ");
     unicode_normalization::UnicodeNormalization::nfc(plain.as_str()).collect()
@@ -44,7 +43,7 @@ pub(crate) fn normalize_typed_name(text: &str) -> String {
 ///
 /// # Errors
 /// Any [`NameRefusal`].
-pub(crate) fn parse_page_selector(text: &str) -> Result<PageSelector, NameRefusal> {
+pub fn parse_page_selector(text: &str) -> Result<PageSelector, NameRefusal> {
     // Short ids look like names, in which a final dot and `_` count.
     let is_name = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     if let Some(id) = parse_id_prefix(text).ok().filter(|id| !is_name || id.len() == 64) {
@@ -59,7 +58,7 @@ pub(crate) fn parse_page_selector(text: &str) -> Result<PageSelector, NameRefusa
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn parse_id_prefix(text: &str) -> Result<String, String> {
+pub fn parse_id_prefix(text: &str) -> Result<String, String> {
     let code = pasted::code(text);
     // Only a whole id is wrapped. Otherwise these may be two ids.
     let is_one = code.len() == 64 || text.contains(&code) || text.split_whitespace().count() == 1;
@@ -82,7 +81,7 @@ fn invalid_id_message(text: &str) -> String {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn parse_key_and_power(text: &str) -> Result<(String, u32), String> {
+pub fn parse_key_and_power(text: &str) -> Result<(String, u32), String> {
     let Some((key, power)) = text.rsplit_once('=') else { return Ok((text.to_owned(), 1)) };
     Ok((key.to_owned(), parse_power(power)?))
 }
@@ -102,7 +101,7 @@ pub(crate) fn parse_power(power: &str) -> Result<u32, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn parse_percentage(text: &str) -> Result<u16, String> {
+pub fn parse_percentage(text: &str) -> Result<u16, String> {
     let digits = text.strip_suffix('%').map_or(text, str::trim_end);
     let (whole, decimals) = digits.split_once('.').unwrap_or((digits, ""));
     let points = format!("{whole}{decimals:0<2}");
@@ -124,7 +123,7 @@ pub(crate) fn parse_percentage(text: &str) -> Result<u16, String> {
 ///
 /// # Errors
 /// A message for the user.
-pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
+pub fn parse_duration(text: &str) -> Result<Duration, String> {
     time::span(text).filter(|seconds| *seconds > 0).map(Duration::from_secs).ok_or_else(|| {
         format!(
             "`{text}` is not a duration: expected a number with its unit, such as 90s, 30m, 6h or 1d"
@@ -133,7 +132,7 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Writes a duration in the largest unit that needs no fraction.
-pub(crate) fn format_duration(seconds: u64) -> String {
+pub fn format_duration(seconds: u64) -> String {
     djdns_base::util::plural::format_in_whole_unit(
         seconds,
         &[("d", 86_400), ("h", 3600), ("m", 60)],

@@ -1,5 +1,6 @@
 //! The identity that signs for a page.
 
+use djdns_api::control::calls;
 use djdns_base::key::{PublicKey, SecretKey};
 
 use super::{
@@ -7,13 +8,12 @@ use super::{
     keys::ring::{Keyring, StoredKey},
     signing,
 };
-use crate::control::calls;
 
 /// The secret key that `--as` names, or the user's only key that is a participant of the page.
 ///
 /// # Errors
 /// When none or several of the user's keys are participants; else as [`signing::unlock_signer`].
-pub(crate) fn unlock_participant_key(
+pub fn unlock_participant_key(
     client: &mut Client,
     page: &str,
     name: Option<&str>,
@@ -39,7 +39,7 @@ pub(crate) fn identity(client: &mut Client, page: &str, name: Option<&str>) -> R
 ///
 /// # Errors
 /// When the keys cannot be read, or the page is not here.
-pub(crate) fn own_participant_keys(client: &mut Client, page: &str) -> Result<Vec<StoredKey>> {
+pub fn own_participant_keys(client: &mut Client, page: &str) -> Result<Vec<StoredKey>> {
     let (keys, _) = Keyring::open(client)?.load_all()?;
     if keys.is_empty() {
         return Ok(keys);

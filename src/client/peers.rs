@@ -2,12 +2,20 @@
 
 use std::{net::SocketAddr, time::Duration};
 
+use djdns_api::{
+    control::calls,
+    peers::PeerList,
+    report::{connections::ConnectionsReport, peers as report, peers::DialledAddress},
+    space::SpaceReport,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
     util::{pasted, people::DisplayNames},
 };
 use djdns_beacon::{Code, web_address::WebAddress};
+use djdns_config::peers::Contact;
+use djdns_os::clock;
 use djdns_sync::introduction::ConnectionPath;
 
 use super::{
@@ -16,16 +24,6 @@ use super::{
     key_prefix,
     session::Client,
     signing::{self, KeyNames},
-};
-use crate::{
-    api::{
-        peers::PeerList,
-        report::{connections::ConnectionsReport, peers as report, peers::DialledAddress},
-        space::SpaceReport,
-    },
-    clock,
-    config::peers::Contact,
-    control::calls,
 };
 
 /// This node and the nodes that it is connected to.
@@ -80,9 +78,6 @@ pub struct Connected {
 
 impl Client {
     /// Returns the peers of the running daemon.
-    ///
-    /// # Errors
-    /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn peers(&mut self) -> Result<Peers> {
         let PeerList { node, network, peers, known: disconnected, liars, .. } = self.peer_list()?;
         let known = KeyNames::load_with_key_suffixes(self);
@@ -101,16 +96,11 @@ impl Client {
     }
 
     /// [`Client::peers`] with all that the daemon reports.
-    pub(crate) fn peer_list(&mut self) -> Result<PeerList> {
+    pub fn peer_list(&mut self) -> Result<PeerList> {
         self.call_daemon(calls::ListPeers)
     }
 
     /// Connects the running daemon to another node, and remembers that node.
-    ///
-    /// `to` is a beacon, an address, a host name, the name of a BEACON record, or the key or key prefix of a known node.
-    ///
-    /// # Errors
-    /// If `to` is malformed, no daemon runs, or the node cannot be reached.
     pub fn connect(&mut self, to: &str) -> Result<Connected> {
         let report::ConnectReport { key, address, before } = self.connect_with_report(to)?;
         let address = match address {
@@ -121,7 +111,7 @@ impl Client {
     }
 
     /// What uses the disk, and which files have too few copies among the peers.
-    pub(crate) fn space_report(&mut self, always_measures: bool) -> SpaceReport {
+    pub fn space_report(&mut self, always_measures: bool) -> SpaceReport {
         self.call_if_possible(calls::MeasureSpace { always_measures }).unwrap_or_default()
     }
 
@@ -141,7 +131,7 @@ impl Client {
         self.unsent_checked_until = clock::monotonic_now() + Duration::from_secs(5);
     }
 
-    pub(crate) fn connect_with_report(&mut self, to: &str) -> Result<report::ConnectReport> {
+    pub fn connect_with_report(&mut self, to: &str) -> Result<report::ConnectReport> {
         let named = pasted::key(to);
         if let Some(too_short) = key_prefix::prefix_too_short_error(&named) {
             return Err(too_short);
@@ -165,7 +155,7 @@ impl Client {
     }
 
     /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
-    pub(crate) fn connections(
+    pub fn connections(
         &mut self,
         known: &DisplayNames,
     ) -> Result<Option<ConnectionsReport>> {

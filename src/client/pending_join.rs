@@ -8,7 +8,7 @@ use super::{Client, Petition, PetitionState, ProposalState, Result};
 ///
 /// # Errors
 /// When petitions cannot be read.
-pub(crate) fn find_pending_join(
+pub fn find_pending_join(
     client: &mut Client,
     page: Id,
     author: Option<PublicKey>,

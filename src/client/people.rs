@@ -2,8 +2,14 @@
 
 use std::collections::HashMap;
 
+use djdns_api::{
+    error::action::ActionError,
+    report::PageSummary,
+    text::{display_domain_ascii, shell_word::quote_page_name},
+};
 use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::presence::is_name;
+use djdns_node::demo;
 use djdns_page::name::Name;
 
 use super::{
@@ -14,11 +20,6 @@ use super::{
     participant,
     propose::batch::format_first_names,
     signing,
-};
-use crate::{
-    api::{error::action::ActionError, report::PageSummary},
-    demo,
-    text::{display_domain_ascii, shell_word::quote_page_name},
 };
 
 /// A member with every name that the user may know the member by.
@@ -39,7 +40,7 @@ impl NamedMember {
 
 impl Client {
     /// The ids of the pages that the user chose, and whose names resolve here.
-    pub(crate) fn own_page_ids(&mut self) -> Result<Vec<String>> {
+    pub fn own_page_ids(&mut self) -> Result<Vec<String>> {
         let mut pages = super::pages::lookup::list_current_pages(self)?;
         pages.retain(|page| is_users_page(page) && page.damaged.is_none() && page.linked);
         Ok(pages.into_iter().map(|page| page.page_id.to_string()).collect())
@@ -47,7 +48,7 @@ impl Client {
 
     /// The club that the user has named, or else the user's only club. Pages in which a key of the user takes part come
     /// before pages that are only stored for the user, and a club comes before its subpages.
-    pub(crate) fn resolve_club(&mut self, named: Option<String>) -> Result<String> {
+    pub fn resolve_club(&mut self, named: Option<String>) -> Result<String> {
         if let Some(named) = named {
             return Ok(named);
         }
@@ -61,7 +62,7 @@ impl Client {
     }
 
     /// [`Client::resolve_club`] for a command that changes the page. A member of a club and of its subpage has to name one.
-    pub(crate) fn resolve_only_page(&mut self, named: Option<String>) -> Result<String> {
+    pub fn resolve_only_page(&mut self, named: Option<String>) -> Result<String> {
         named.map_or_else(|| select_only_page(&self.list_own_pages()?), Ok)
     }
 
@@ -85,9 +86,6 @@ impl Client {
 
     /// Proposes to remove a member from a page. `name` is the name that the user or the member has chosen, or the first
     /// letters of the member's key.
-    ///
-    /// # Errors
-    /// If no member has this name, or several do. Otherwise as [`Client::propose`].
     pub fn remove_member(
         &mut self,
         page: &str,
@@ -99,7 +97,7 @@ impl Client {
     }
 
     /// The key of the only member of a page who has this name.
-    pub(crate) fn find_member_by_name(&mut self, page: &str, name: &str) -> Result<PublicKey> {
+    pub fn find_member_by_name(&mut self, page: &str, name: &str) -> Result<PublicKey> {
         let (members, club) = self.list_named_members(page)?;
         select_member(&members, name, &club)
     }
@@ -108,7 +106,7 @@ impl Client {
     ///
     /// The user's own names for keys come first, then the names of members. The demonstration's names come last, because
     /// a real member can be called Bob too.
-    pub(crate) fn find_delegate_by_name(&mut self, page: &str, name: &str) -> Result<KeyRef> {
+    pub fn find_delegate_by_name(&mut self, page: &str, name: &str) -> Result<KeyRef> {
         let known = signing::resolve_public_key(self, name).ok();
         if known.is_some_and(|key| !signing::is_demo_key(&key)) {
             return Ok(KeyRef::from(name.to_owned()));
@@ -125,7 +123,7 @@ impl Client {
     }
 
     /// [`Client::find_member_by_name`] for each name. A member who is named twice comes once.
-    pub(crate) fn find_members_by_name(
+    pub fn find_members_by_name(
         &mut self,
         page: &str,
         names: &[String],
@@ -143,7 +141,7 @@ impl Client {
     }
 
     /// The first name of each member who has one.
-    pub(crate) fn member_names(&mut self, page: &str) -> Result<Vec<String>> {
+    pub fn member_names(&mut self, page: &str) -> Result<Vec<String>> {
         let (members, _) = self.list_named_members(page)?;
         Ok(members.into_iter().filter_map(|member| member.names.into_iter().next()).collect())
     }

@@ -1,12 +1,21 @@
 //! Petitions: requests to a page by people who are not its participants (G13).
 
 mod changes;
-pub(crate) mod equal_grants;
+pub mod equal_grants;
 mod withdrawal;
-pub(crate) mod zone;
+pub mod zone;
 
 use changes::EntryEditStep;
-pub(crate) use changes::RequestedChange;
+pub use changes::RequestedChange;
+use djdns_api::{
+    control::calls,
+    error::{action::ActionError, plan::PlanError, proposal::ProposalError},
+    failure::Failure,
+    links::NewLink,
+    page::FetchState,
+    petition::{PetitionOrigin, RequestDraft},
+    text::{display_domain, shell_word::shell_quote},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -19,10 +28,12 @@ use djdns_governance::{
         Petition as SignedPetition, Refusal, RefusalBody, request, request::RequestedEntry,
     },
 };
+use djdns_os::clock;
 use djdns_page::{
     entry::Rdata,
     name::{Name, Owner},
 };
+use djdns_peers::limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE};
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
@@ -33,23 +44,9 @@ use super::{
     },
     signing,
 };
-use crate::{
-    api::{
-        error::{action::ActionError, plan::PlanError, proposal::ProposalError},
-        failure::Failure,
-        links::NewLink,
-        page::FetchState,
-        petition::{PetitionOrigin, RequestDraft},
-    },
-    clock,
-    control::calls,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
-    text::{display_domain, shell_word::shell_quote},
-};
 
 /// Options of [`Client::request`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct RequestOptions {
     /// The signing key: its name, its `did:key`, or `demo:alice`. Default: the user's only key.
     pub key: Option<String>,
@@ -59,13 +56,6 @@ pub struct RequestOptions {
 
 impl Client {
     /// Sends a petition for a change of names to a page in which the key is not a participant.
-    ///
-    /// The petition includes the key's undecided requests for the name, and withdraws them. If the change only takes them
-    /// back, the result is a withdrawn petition.
-    ///
-    /// # Errors
-    /// [`ClientError::AlreadyParticipant`], [`ClientError::Unchanged`], or if the change is not a valid `Set`, `Add`,
-    /// `Delete`, `Link`, `Relink` or `Unlink`.
     pub fn request(
         &mut self,
         page: &str,
@@ -76,7 +66,7 @@ impl Client {
     }
 
     /// Sends one request for several changes, with one petition for each name that they change.
-    pub(crate) fn request_changes(
+    pub fn request_changes(
         &mut self,
         page: &str,
         requested: &[RequestedChange],
@@ -224,7 +214,7 @@ impl Client {
     }
 
     /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
-    pub(crate) fn fetch_page_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
+    pub fn fetch_page_for_request(&mut self, name: &Name, page: Id) -> Result<()> {
         let time_limit = MEETING_PUNCH_DURATION.saturating_sub(JOIN_PATIENCE);
         let gives_up_at = clock::monotonic_now() + time_limit;
         loop {
@@ -246,9 +236,6 @@ impl Client {
     }
 
     /// Refuses a petition, as a participant of its page. `id` is its id, or the first six or more digits.
-    ///
-    /// # Errors
-    /// If the reason is empty, the petition is unknown or decided, or the key is not a participant.
     pub fn refuse_petition(
         &mut self,
         id: &str,
@@ -261,7 +248,7 @@ impl Client {
     }
 
     /// [`Client::refuse_petition`] with an unlocked key.
-    pub(crate) fn refuse_petition_with_key(
+    pub fn refuse_petition_with_key(
         &mut self,
         id: &str,
         reason: &str,
@@ -289,25 +276,16 @@ impl Client {
     }
 
     /// Lists the waiting petitions to a page. With `all`, also the decided and expired petitions.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
     pub fn petitions(&mut self, page: &str, all: bool) -> Result<PetitionList> {
         self.call(calls::ListPetitions { page: page.to_owned(), all })
     }
 
     /// Lists the petitions that were made on this machine.
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
     pub fn own_petitions(&mut self) -> Result<Vec<Petition>> {
         self.call(calls::ListOwnPetitions)
     }
 
     /// Finds a petition by its id, or the first six or more digits.
-    ///
-    /// # Errors
-    /// If this node has no such petition.
     pub fn petition(&mut self, id: &str) -> Result<Petition> {
         Ok(self.fetch_verified_petition(id)?.0)
     }
@@ -368,7 +346,7 @@ pub(super) fn check_reason(reason: &str) -> Result<()> {
 }
 
 /// Parses a whole page id.
-pub(crate) fn parse_page_id(text: &str) -> Result<Id, String> {
+pub fn parse_page_id(text: &str) -> Result<Id, String> {
     Id::from_hex(text)
         .ok_or_else(|| format!("`{text}` is not a page id: expected 64 digits 0-9 a-f"))
 }

@@ -2,31 +2,27 @@
 
 use std::{io, path::PathBuf};
 
+use djdns_api::{
+    control::{calls::ChangePortal, client::Client as Connection},
+    public_names::{PortalChange, PortalError, PortalMode},
+    uninstall::InstalledItemKind,
+};
 use djdns_os::privileges;
 
-use super::{
-    Client, ClientError, Result, SystemOptions, hooks::ClientHooks, location::LocationSource,
-};
-use crate::{
-    api::{
-        public_names::{PortalChange, PortalError, PortalMode},
-        uninstall::InstalledItemKind,
-    },
-    control::{calls::ChangePortal, client::Client as Connection},
-    hooks::Features,
-};
+use super::{Client, ClientError, Result, location::LocationSource};
+use crate::options::SystemOptions;
 
 impl Client {
     /// Changes portal mode, and returns it if it is on afterwards.
     ///
     /// The browser queries the machine's nameserver, which may be another node than the user's own. That node is changed
     /// too, unless the user has named a data directory on the command line or in a variable.
-    pub(crate) fn set_portal_mode(&mut self, change: PortalChange) -> Result<Option<PortalMode>> {
+    pub fn set_portal_mode(&mut self, change: PortalChange) -> Result<Option<PortalMode>> {
         let Some(dir) = self.system_nameserver_data_dir()? else {
             return self.send_portal_change(change);
         };
 
-        let mut nameserver = Client::new(self.options().clone().data_dir(dir));
+        let mut nameserver = Client::new(self.feature_list(), self.options().clone().data_dir(dir));
         let mode = nameserver.send_portal_change(change)?;
 
         // The user's own daemon may be stopped, or may have no protection to suspend.
@@ -54,7 +50,7 @@ impl Client {
         }
 
         // `djdns status` reports a damaged record of the service.
-        let items = Features::system_items(self, &SystemOptions::default()).unwrap_or_default();
+        let items = self.list_system_items(&SystemOptions::default()).unwrap_or_default();
         let nameserver = items.into_iter().find(|item| item.kind == InstalledItemKind::Nameserver);
         Ok(nameserver.and_then(|item| item.data_dir).filter(|dir| *dir != location.data_dir))
     }

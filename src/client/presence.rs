@@ -1,8 +1,20 @@
 //! A participant's sealing node and lent votes (G6).
 
 pub(super) mod merge;
-pub(crate) mod seats;
+pub mod seats;
 
+use djdns_api::{
+    control::calls,
+    draft::Draft,
+    error::{
+        action::ActionError,
+        note::{ActionNote, HostingRemedy},
+    },
+    report::PageReport,
+    shares::PowerShares,
+    text,
+    text::{display_domain, omissions, plain_text::sanitize, truncate_with_length},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey},
@@ -15,6 +27,7 @@ use djdns_governance::{
     speakers::OLD_NODE_LOST,
     statement::{Body, Statement},
 };
+use djdns_os::clock;
 use djdns_page::name::Name;
 
 use self::seats::{SeatControl, pick_seat_delegate, take_seat_back};
@@ -25,25 +38,9 @@ use super::{
     participant,
     signing::{self, KeyNames},
 };
-use crate::{
-    api::{
-        draft::Draft,
-        error::{
-            action::ActionError,
-            note::{ActionNote, HostingRemedy},
-        },
-        report::PageReport,
-        shares::PowerShares,
-    },
-    clock,
-    control::calls,
-    text,
-    text::{display_domain, omissions, plain_text::sanitize, truncate_with_length},
-};
 
 /// Options of [`Client::host`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct HostOptions {
     /// The signing key. Default: the user's only key that is a participant.
     pub key: Option<String>,
@@ -57,7 +54,6 @@ pub struct HostOptions {
 
 /// Options of [`Client::delegate`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct DelegateOptions {
     /// The signing key. Default: the user's only key that is a participant.
     pub key: Option<String>,
@@ -92,12 +88,6 @@ pub struct PresenceUpdate {
 
 impl Client {
     /// Chooses the node that seals a page for a participant. Notes say what else is needed before changes become final.
-    ///
-    /// This machine becomes or stays one of the participant's machines, also if another node seals. A lent seat returns, unless
-    /// the options have only a new name. The first call of a newcomer who has chosen to lend makes that loan instead.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], or if the previous node may already have voted on the next seal.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
         let named = resolve_node_option(self, page, options)?;
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
@@ -255,9 +245,6 @@ impl Client {
     }
 
     /// Withdraws the choice of [`Client::host`]. After the next seal, no node signs for the participant.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], if no node is chosen, or if the replacement of a lost node is not sealed yet.
     pub fn unhost(&mut self, page: &str, key: Option<&str>) -> Result<PresenceUpdate> {
         let key = participant::unlock_participant_key(self, page, key)?;
         update_sealing_node(self, page, &key, &mut |draft, presence| {
@@ -281,12 +268,6 @@ impl Client {
     }
 
     /// Lends a participant's vote to delegates. Each has a share in basis points (100 are 1 %); the rest abstains.
-    ///
-    /// An empty list takes the vote back at once, and a lent seat with the next seal.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], if the shares or the end are invalid, or if there is no vote to take back. With
-    /// [`DelegateOptions::seat`] also if the delegate has no usable node, or if the loan needs consent and gets none.
     pub fn delegate(
         &mut self,
         page: &str,
@@ -305,7 +286,7 @@ impl Client {
     }
 
     /// Looks up the keys of delegates, and keeps their order.
-    pub(crate) fn resolve_delegates(
+    pub fn resolve_delegates(
         &mut self,
         to: &[(KeyRef, u16)],
     ) -> Result<Vec<(PublicKey, u16)>> {
@@ -324,7 +305,7 @@ impl Client {
     }
 
     /// [`Client::delegate`] with an unlocked key, which replaces `options.key`.
-    pub(crate) fn delegate_with_key(
+    pub fn delegate_with_key(
         &mut self,
         page: &str,
         to: &[(PublicKey, u16)],
@@ -663,7 +644,7 @@ fn sign_next_presence(
 ///
 /// # Errors
 /// A sentence that says which names are allowed.
-pub(crate) fn parse_person_name(text: &str) -> Result<String, String> {
+pub fn parse_person_name(text: &str) -> Result<String, String> {
     // Copied text often has spaces around it.
     let text = text.trim();
     if is_name(text) {
@@ -680,8 +661,9 @@ pub(crate) fn parse_person_name(text: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::report::Member;
+
     use super::*;
-    use crate::api::report::Member;
 
     #[test]
     fn delegates_who_left_are_dropped() {

@@ -1,22 +1,17 @@
 //! Lists proposals and batches with their votes.
 
+use djdns_api::{
+    control::calls,
+    error::page::PageError,
+    text::review::standing,
+    timeline::{ProposalCard, ProposalPlace},
+};
 use djdns_base::id::Id;
 
 use super::{Client, ClientError, ErrorKind, Proposal, ProposalList, Result, parse};
-use crate::{
-    api::{
-        error::page::PageError,
-        timeline::{ProposalCard, ProposalPlace},
-    },
-    control::calls,
-    text::review::standing,
-};
 
 impl Client {
     /// Lists the open proposals of a page. With `all`, also the proposals that have ended.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
     pub fn proposals(&mut self, page: &str, all: bool) -> Result<ProposalList> {
         let mut list = self.list_proposals_from_offset(page, all, 0)?;
         while list.more > 0 {
@@ -31,7 +26,7 @@ impl Client {
     }
 
     /// The part of [`Client::proposals`] that fits one response, after skipping `after` proposals.
-    pub(crate) fn list_proposals_from_offset(
+    pub fn list_proposals_from_offset(
         &mut self,
         page: &str,
         all: bool,
@@ -41,23 +36,20 @@ impl Client {
     }
 
     /// Lists one batch and its proposals. `id` is the batch's id, or its first six or more digits.
-    ///
-    /// # Errors
-    /// If the page has no such batch.
     pub fn batch(&mut self, page: &str, id: &str) -> Result<ProposalList> {
         let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         self.call(calls::FindBatch { page: page.to_owned(), prefix: prefix.clone() })
     }
 
     /// The proposal whose id begins with these digits, or the batch with some of its proposals.
-    pub(crate) fn find_proposal(&mut self, page: &str, prefix: &str) -> Result<ProposalList> {
+    pub fn find_proposal(&mut self, page: &str, prefix: &str) -> Result<ProposalList> {
         self.call(calls::FindProposal { page: page.to_owned(), prefix: prefix.to_owned() })
     }
 
     /// The proposal that the arguments `PAGE [ID]` name. Without `id`, digits that name no page mean a proposal.
     ///
     /// `None` if only a page is meant, which may be missing.
-    pub(crate) fn named_proposal(
+    pub fn named_proposal(
         &mut self,
         page: &str,
         id: Option<&str>,
@@ -86,7 +78,7 @@ impl Client {
     }
 
     /// The proposal or batch whose id begins with these digits, in any state. Without a page, in the user's pages.
-    pub(crate) fn locate_proposal(
+    pub fn locate_proposal(
         &mut self,
         page: Option<&str>,
         id: &str,
@@ -105,12 +97,12 @@ impl Client {
     }
 
     /// A proposal or batch with its votes, in any state.
-    pub(crate) fn proposal_card(&mut self, place: &ProposalPlace) -> Result<ProposalCard> {
+    pub fn proposal_card(&mut self, place: &ProposalPlace) -> Result<ProposalCard> {
         Ok(*self.call(calls::timeline::ReadProposalCard { page: place.page, id: place.id })?)
     }
 
     /// The proposal with this id.
-    pub(crate) fn fetch_proposal(&mut self, page: &str, id: Id) -> Result<Proposal> {
+    pub fn fetch_proposal(&mut self, page: &str, id: Id) -> Result<Proposal> {
         self.find_proposal(page, &id.to_string())?
             .proposals
             .pop()

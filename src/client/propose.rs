@@ -1,28 +1,32 @@
 //! Proposes changes of a page, with the proposer's own approval.
 
-pub(crate) mod apply;
+pub mod apply;
 mod base;
-pub(crate) mod batch;
-pub(crate) mod batch_size;
+pub mod batch;
+pub mod batch_size;
 pub(super) mod change;
-pub(crate) mod diff;
-pub(crate) mod entry;
-pub(crate) mod everyday;
+pub mod diff;
+pub mod entry;
+pub mod everyday;
 pub(crate) mod from_petition;
-pub(crate) mod hosts;
-pub(crate) mod members;
+pub mod hosts;
+pub mod members;
 mod open_already;
-pub(crate) mod plan;
+pub mod plan;
 pub(super) mod proposer;
 mod removal;
-pub(crate) mod rename;
-pub(crate) mod retry;
-pub(crate) mod revert;
-pub(crate) mod revision;
+pub mod rename;
+pub mod retry;
+pub mod revert;
+pub mod revision;
 mod target_page;
 mod track2;
-pub(crate) mod typed;
+pub mod typed;
 
+use djdns_api::{
+    error::action::ActionError,
+    excerpt::{ExcerptQuery, ExcerptSubject},
+};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::operation::{NewParticipant, Power, Replacement, RosterChange};
 use djdns_page::{
@@ -36,24 +40,9 @@ use self::{
     proposer::Proposer,
 };
 use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
-use crate::api::{
-    error::action::ActionError,
-    excerpt::{ExcerptQuery, ExcerptSubject},
-};
 
 impl Client {
     /// Proposes a change of a page. If an equal proposal is open, approves and returns that proposal instead.
-    ///
-    /// A change of a name includes the author's open changes of that name, and withdraws them. If nothing is left to change, the
-    /// result is the withdrawn proposal. A name that this machine has claimed changes at once.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], [`ClientError::NoFreeSlot`], [`ClientError::Unchanged`], or if the change is
-    /// invalid.
-    ///
-    /// [`ClientError::NotParticipant`]: super::ClientError::NotParticipant
-    /// [`ClientError::NoFreeSlot`]: super::ClientError::NoFreeSlot
-    /// [`ClientError::Unchanged`]: super::ClientError::Unchanged
     pub fn propose(
         &mut self,
         page: &str,
@@ -65,7 +54,7 @@ impl Client {
     }
 
     /// [`Client::propose`] with an unlocked key. It signs no vote, also if an equal proposal is open.
-    pub(crate) fn propose_without_vote(
+    pub fn propose_without_vote(
         &mut self,
         page: &str,
         change: &Change,
@@ -77,12 +66,6 @@ impl Client {
     }
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
-    ///
-    /// The record of the name's owner changes in the same batch, and [`Client::vote`] on the returned proposal covers it. For a
-    /// request of several names, the proposal is the change of the first name, and [`Client::proposals`] lists the batch.
-    ///
-    /// # Errors
-    /// If the petition is unknown, already decided, or for another page. Otherwise as [`Client::propose`].
     pub fn propose_petition(
         &mut self,
         page: &str,
@@ -94,7 +77,7 @@ impl Client {
     }
 
     /// [`Client::propose_petition`] with an unlocked key, which replaces `options.key`.
-    pub(crate) fn propose_petition_with_key(
+    pub fn propose_petition_with_key(
         &mut self,
         page: &str,
         id: &str,
@@ -105,7 +88,7 @@ impl Client {
     }
 
     /// [`Client::propose_petition_with_key`], and the batch if the request changes several names.
-    pub(crate) fn propose_petition_as_batch(
+    pub fn propose_petition_as_batch(
         &mut self,
         page: &str,
         id: &str,
@@ -121,9 +104,6 @@ impl Client {
     }
 
     /// Proposes to remove the signing participant from a page, and approves that.
-    ///
-    /// # Errors
-    /// If the page has no other participant. Otherwise as [`Client::propose`].
     pub fn leave(&mut self, page: &str, options: &SignOptions) -> Result<Proposal> {
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
         let proposer =
@@ -138,7 +118,7 @@ impl Client {
     }
 
     /// Proposes and approves a link from `owner` to a subpage.
-    pub(crate) fn propose_link_with_key(
+    pub fn propose_link_with_key(
         &mut self,
         page: &str,
         owner: Owner,
@@ -151,7 +131,7 @@ impl Client {
     }
 
     /// The name of a page, in a time that does not grow with the page.
-    pub(crate) fn page_name(&mut self, page: &str) -> Result<Name> {
+    pub fn page_name(&mut self, page: &str) -> Result<Name> {
         let excerpt =
             self.fetch_page_excerpt(ExcerptQuery::only(page, ExcerptSubject::Overview))?;
         let overview = excerpt.page.ok_or(ClientError::UnexpectedResponse)?;

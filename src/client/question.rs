@@ -6,7 +6,7 @@ use std::sync::Mutex;
 
 /// The kind of a question without which nothing is lost or exposed.
 #[derive(Clone, Copy)]
-pub(crate) enum QuestionKind {
+pub enum QuestionKind {
     /// A step of the command, which it leaves out with JSON output. Quiet output keeps it.
     Dialogue,
     /// A step beside the command's own job. It is asked only with the usual output.
@@ -15,7 +15,7 @@ pub(crate) enum QuestionKind {
 
 /// The output that the user has chosen.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OutputMode {
+pub enum OutputMode {
     Text,
     Quiet,
     Json,
@@ -25,7 +25,7 @@ pub(crate) enum OutputMode {
 ///
 /// The action fails at the first question without an answer. The user is shown that question, and starts the action again.
 #[derive(Debug, Default)]
-pub(crate) struct DeferredConsent {
+pub struct DeferredConsent {
     /// The questions to which the user has said yes.
     pub agreed: Vec<String>,
     /// The question at which the action has stopped.

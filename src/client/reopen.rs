@@ -1,15 +1,16 @@
 //! Opens the shares, secrets and agents that came from a backup, with the user's consent.
 
-use super::{Client, ClientError, Result, Risk};
-use crate::{
-    api::grants::StoredAccess,
+use djdns_api::{
     control::calls,
+    grants::StoredAccess,
     text::grants::{describe_stored_access, describe_unconfirmed},
 };
 
+use super::{Client, ClientError, Result, Risk};
+
 impl Client {
     /// Asks about everything that is closed, and opens what the user wants. Returns what was opened.
-    pub(crate) fn offer_to_reopen(&mut self, has_consent: bool) -> Result<Vec<StoredAccess>> {
+    pub fn offer_to_reopen(&mut self, has_consent: bool) -> Result<Vec<StoredAccess>> {
         let mut confirmed = Vec::new();
         for access in self.call(calls::ListUnconfirmed)? {
             let noun = describe_stored_access(&access);
@@ -29,7 +30,7 @@ impl Client {
     ///
     /// # Errors
     /// If a selector names nothing that is closed, or the user cannot be asked. Nothing is opened then.
-    pub(crate) fn reopen(
+    pub fn reopen(
         &mut self,
         selectors: &[String],
         has_consent: bool,
@@ -60,7 +61,7 @@ impl Client {
     }
 
     /// Tells the user which rows of a list are still closed, and returns them.
-    pub(crate) fn note_unconfirmed(
+    pub fn note_unconfirmed(
         &mut self,
         is_listed: &dyn Fn(&StoredAccess) -> bool,
     ) -> Result<Vec<StoredAccess>> {

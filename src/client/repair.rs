@@ -2,6 +2,14 @@
 
 use std::{io::Read, path::Path};
 
+use djdns_api::{
+    control::calls,
+    draft::PageSelector,
+    files::FilesReport,
+    missing_key::MissingKey,
+    text::{missing_key, user_files},
+    user_files::UserFile,
+};
 use djdns_os::privileges;
 use djdns_store::{
     backup::{hand_over, survey::stage_repair},
@@ -19,15 +27,13 @@ use super::{
     restore::add_key,
 };
 use crate::{
-    api::{draft::PageSelector, files::FilesReport, missing_key::MissingKey, user_files::UserFile},
-    control::calls,
     limits::{BACKUP_KEYS_MAX, REPAIRED_FILE_BYTES_MAX},
-    text::{missing_key, user_files},
+    user_files::{contents::is_intact, dismiss_losses, loss_evidence_paths, user_file_path},
 };
 
 /// The names of the files that were taken from a backup.
 #[derive(Default)]
-pub(crate) struct RepairReport {
+pub struct RepairReport {
     /// Files of the data directory. A running daemon uses them after its next start.
     pub files: Vec<&'static str>,
     /// Keys, and the files beside them.
@@ -46,24 +52,25 @@ impl Client {
 
         let mut lost = Vec::new();
         for file in UserFile::FIXED.into_iter().filter(|file| file.is_repairable()) {
-            lost.extend(file.loss_evidence_paths(&dir).pop().map(|path| (file, path)));
+            lost.extend(loss_evidence_paths(file, &dir).pop().map(|path| (file, path)));
         }
         lost
     }
 
     fn dismiss_user_file_loss(&self, file: UserFile) -> Result<()> {
         let dir = self.key_dir()?;
-        file.dismiss_losses(&dir)
-            .map_err(|error| ClientError::from_file_error("renamed", &file.path(&dir), &error))
+        dismiss_losses(file, &dir).map_err(|error| {
+            ClientError::from_file_error("renamed", &user_file_path(file, &dir), &error)
+        })
     }
 
     /// The lost files of the data directory and of the key directory.
-    pub(crate) fn find_lost_files(&mut self) -> Result<FilesReport> {
+    pub fn find_lost_files(&mut self) -> Result<FilesReport> {
         self.call(calls::CheckFiles).map(|report| self.with_missing_keys(report))
     }
 
     /// Goes on without a lost file or identity key.
-    pub(crate) fn reset_lost_file(&mut self, name: String) -> Result<FilesReport> {
+    pub fn reset_lost_file(&mut self, name: String) -> Result<FilesReport> {
         if let Some((file, _)) =
             self.lost_user_files().into_iter().find(|(file, _)| file.name() == name)
         {
@@ -84,7 +91,7 @@ impl Client {
     }
 
     /// Forgets the steps after a restore.
-    pub(crate) fn dismiss_restore_steps(&mut self) -> Result<FilesReport> {
+    pub fn dismiss_restore_steps(&mut self) -> Result<FilesReport> {
         self.call(calls::DismissRestore).map(|report| self.with_missing_keys(report))
     }
 
@@ -108,7 +115,7 @@ impl Client {
     ///
     /// # Errors
     /// If nothing is lost, or the backup is damaged or has none of the lost files.
-    pub(crate) fn repair_from_backup(
+    pub fn repair_from_backup(
         &mut self,
         backup: &Path,
         from: impl Read,
@@ -176,7 +183,7 @@ impl Client {
         archive::read(backup, from, take)?;
 
         // Another person's backup has other names and other stolen machines.
-        user_files.retain(|(file, bytes)| is_own && file.is_intact(bytes));
+        user_files.retain(|(file, bytes)| is_own && is_intact(*file, bytes));
         if found.is_empty() && keys.is_empty() && user_files.is_empty() {
             if wanted.is_empty() {
                 return Err(ClientError::refused(
@@ -231,20 +238,12 @@ impl Client {
 
     /// Confirms that no other node has later changes of a page that this node seals alone. After a restore the node then
     /// seals the page without waiting for a peer. Returns whether it had been waiting.
-    ///
-    /// # Errors
-    /// If other nodes seal the page too, this node knows of seals that it lacks, or the disk fails.
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
         self.call(calls::ConfirmPage { page: page.to_owned() })
     }
 
     /// Lets this node sign the seals of a page without the machines that it waits for, after it has replaced a lost machine with
     /// many seats. Returns whether it had been waiting.
-    ///
-    /// The page forks if the lost machine has signed a seal that this node lacks.
-    ///
-    /// # Errors
-    /// If the page is not here, or the disk fails.
     pub fn accept_fork_risk(&mut self, page: &PageSelector) -> Result<bool> {
         self.call(calls::seats::AcceptForkRisk { page: page.to_owned() })
     }

@@ -7,6 +7,8 @@ use std::{
     process::{Command, Stdio},
 };
 
+use djdns_api::error::restart::RestartError;
+use djdns_config::Config;
 use djdns_os::{
     autostart, launcher,
     launcher::{Invocation, ProcessLauncher},
@@ -14,15 +16,14 @@ use djdns_os::{
 };
 
 use super::{
-    Client, ClientError, Result, autostart::to_absolute_path, hooks::ClientHooks,
+    Client, ClientError, Result, autostart::to_absolute_path,
     interactive_command::run_interactive_command,
 };
-use crate::{api::error::restart::RestartError, config::Config, hooks::Features};
 
 impl Client {
     /// Restarts the daemon as `program`, which has this library's version. A service's copy of the program is updated, and an
     /// older watcher of the login is replaced.
-    pub(crate) fn restart_daemon(&mut self, program: &Path) -> Result<()> {
+    pub fn restart_daemon(&mut self, program: &Path) -> Result<()> {
         self.disconnect();
         let Some(mut connection) = self.connect_to_daemon()? else {
             return Err(ClientError::NoDaemon { data_dir: self.data_dir()? });
@@ -39,7 +40,7 @@ impl Client {
         drop(connection);
 
         let running_program = process.and_then(launcher::program);
-        if !Features::restart_service(self, program)? {
+        if !self.restart_service(program)? {
             let launcher = process.map_or(ProcessLauncher::Unknown, launcher::find);
             self.restart_via_launcher(launcher, running_program.as_deref(), program)?;
         }

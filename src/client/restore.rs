@@ -13,8 +13,22 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{
+    control::calls,
+    error::note::ActionNote,
+    files::OldMachineSetup,
+    report::PageSummary,
+    text::{
+        error::action::host_command,
+        seats::{OLD_MACHINE_QUESTION, warn_of_seats_on_old_node},
+        shell_word::shell_quote,
+    },
+    user_files::UserFile,
+};
 use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
-use djdns_os::{file_names, platform::Platform, privileges};
+use djdns_config::{Config, limits::CONFIG_BYTES_MAX};
+use djdns_node::demo;
+use djdns_os::{clock, file_names, platform::Platform, privileges, random};
 use djdns_page::name::Name;
 use djdns_store::{
     StoreError,
@@ -23,49 +37,32 @@ use djdns_store::{
 };
 use zeroize::Zeroizing;
 
-use super::{hooks::ClientHooks, untouched::has_only_pristine_demo};
+use super::{hooks::list_backup_paths, untouched::has_only_pristine_demo};
 use crate::{
-    api::{
-        error::note::ActionNote, files::OldMachineSetup, report::PageSummary, user_files::UserFile,
+    BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
+    backup::{
+        archive,
+        archive::{ArchiveEntry, BackupHeader},
+        named_files,
+        sudo::SudoUser,
     },
-    client::{
-        BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
-        backup::{
-            archive,
-            archive::{ArchiveEntry, BackupHeader},
-            named_files,
-            sudo::SudoUser,
-        },
-        keys::{
-            copies,
-            file::{KeyFile, TEXT_BYTES_MAX},
-            ring,
-            ring::Keyring,
-        },
-        location::{LocationSource, NodeLocation, service_dir},
-        pages::lookup,
-        session::read_env_var,
-        settings_file::SettingsFile,
-        signing::KeyNames,
-        user_files::SENT_LISTS_MAX,
+    keys::{
+        copies,
+        file::{KeyFile, TEXT_BYTES_MAX},
+        ring,
+        ring::Keyring,
     },
-    clock, config,
-    config::Config,
-    control::calls,
-    demo,
-    hooks::Features,
-    limits::{BACKUP_KEYS_MAX, BACKUP_PEOPLE_BYTES_MAX, CONFIG_BYTES_MAX},
-    node, random,
-    text::{
-        error::action::host_command,
-        seats::{OLD_MACHINE_QUESTION, warn_of_seats_on_old_node},
-        shell_word::shell_quote,
-    },
+    limits::{BACKUP_KEYS_MAX, BACKUP_PEOPLE_BYTES_MAX},
+    location::{LocationSource, NodeLocation, service_dir},
+    pages::lookup,
+    session::read_env_var,
+    settings_file::SettingsFile,
+    signing::KeyNames,
+    user_files::SENT_LISTS_MAX,
 };
 
 /// Options for [`Client::restore`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct RestoreOptions {
     /// Keep the key of the old node. Only if that node never runs again: two nodes with one key can fork every page.
     pub same_node: bool,
@@ -73,7 +70,7 @@ pub struct RestoreOptions {
     /// the user consents.
     pub reopen: bool,
     /// Ask the user for `same_node`, if the backup has that key.
-    pub(crate) asks: bool,
+    pub asks: bool,
 }
 
 /// The result of a restore.
@@ -108,9 +105,6 @@ pub struct HostingChange {
 
 impl Client {
     /// Restores a backup file. Existing keys and settings are never replaced.
-    ///
-    /// # Errors
-    /// If the backup is damaged, or the data directory has more than the demonstration. Then nothing changes.
     pub fn restore(&mut self, file: &Path, options: &RestoreOptions) -> Result<Restored> {
         let failed = |error: io::Error| ClientError::from_file_error("read", file, &error);
         let mut from = File::open(file).map_err(failed)?;
@@ -119,9 +113,6 @@ impl Client {
     }
 
     /// Restores a backup from a stream. `name` stands for the stream in messages.
-    ///
-    /// # Errors
-    /// As [`Client::restore`].
     pub fn restore_from(
         &mut self,
         name: &Path,
@@ -197,7 +188,7 @@ impl Client {
         })?;
         Ok(Restored {
             contents,
-            node: node::key::read_existing_public_key(&dir),
+            node: djdns_node::key::read_existing_public_key(&dir),
             data_dir: dir,
             hosting: host,
         })
@@ -360,12 +351,15 @@ impl PartialRestore<'_> {
     fn open_destination(&mut self) -> Result<&RestoreDestination> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
-            let restoring =
-                RestoreSession::begin_over(&dir, Features::backup_paths, has_only_pristine_demo)
-                    .map_err(|error| match error {
-                        RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
-                        RestoreError::Store(error) => store_write_error(&dir, error),
-                    })?;
+            let restoring = RestoreSession::begin_over(
+                &dir,
+                &|dir| list_backup_paths(self.client.feature_list(), dir),
+                has_only_pristine_demo,
+            )
+            .map_err(|error| match error {
+                RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
+                RestoreError::Store(error) => store_write_error(&dir, error),
+            })?;
             let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
             self.destination = Some(RestoreDestination { dir, restoring, content });
@@ -452,9 +446,9 @@ fn destination_dir(client: &Client, settings: Option<&str>) -> Result<PathBuf> {
         return Ok(dir);
     }
     let named = settings.and_then(|text| Config::parse(text).ok()?.data_dir);
-    match (named, config::own_file(&read_env_var)) {
+    match (named, djdns_config::own_file(&read_env_var)) {
         (Some(named), Ok(file)) => {
-            Ok(config::paths::resolve(&file.with_file_name(""), &named, &read_env_var))
+            Ok(djdns_config::paths::resolve(&file.with_file_name(""), &named, &read_env_var))
         }
         _ => Ok(dir),
     }
@@ -497,7 +491,7 @@ fn write_settings(
         archive::SETTINGS_FILE
     );
     if let Some(present) = client.config()?.file {
-        let same = config::file::read_text(&present).is_ok_and(|text| text == settings);
+        let same = djdns_config::file::read_text(&present).is_ok_and(|text| text == settings);
         if !same {
             client.show_note(format!(
                 "your settings in {} stay as they are\n{see}",
@@ -514,8 +508,8 @@ fn write_settings(
     }
     let is_service = Some(dir) == service_dir();
     let path = match is_service {
-        true => config::directories::system_file(&read_env_var),
-        false => config::own_file(&read_env_var).map_err(ClientError::refused)?,
+        true => djdns_config::directories::system_file(&read_env_var),
+        false => djdns_config::own_file(&read_env_var).map_err(ClientError::refused)?,
     };
     SettingsFile::open(&path)?.create(settings)?;
     let NodeLocation { data_dir: now, source } = client.location()?;
@@ -551,7 +545,7 @@ fn find_hosting_changes(
     has_node_key: bool,
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
-    let new = node::key::read_existing_public_key(dir).map_or_default(|key| key.to_string());
+    let new = djdns_node::key::read_existing_public_key(dir).map_or_default(|key| key.to_string());
     let own = Keyring::open(client)?.load_all()?.0;
     let named = |key: PublicKey| -> Option<String> {
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());

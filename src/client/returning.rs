@@ -2,8 +2,15 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    control::calls,
+    error::action::ActionError,
+    report::PageReport,
+    text::{display_domain, shell_word::quote_page_name},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::petition::is_namesake;
+use djdns_os::clock;
 
 use super::{
     AddMachineOptions, Client, ClientError, HostOptions, Identity, JoinOptions, JoinRequest,
@@ -18,12 +25,6 @@ use super::{
     },
     pages::join::new_key_name,
 };
-use crate::{
-    api::{error::action::ActionError, report::PageReport},
-    clock,
-    control::calls,
-    text::{display_domain, shell_word::quote_page_name},
-};
 
 /// How long a new machine waits for the newest statements of its member (choice: several attempts to reach a peer).
 const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
@@ -31,9 +32,6 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 impl Client {
     /// Stores the key of a [recovery code](Client::recovery_code), for a page that this machine trusts. The key has no
     /// passphrase. [`Client::restore_member`] is the next step.
-    ///
-    /// # Errors
-    /// If the text is no recovery code, or if the page is here and the key is not a member. No key is stored then.
     pub fn recover_key(&mut self, page: Id, recovery_code: &str) -> Result<Identity> {
         let secret = code::parse_recovery_code(recovery_code).map_err(ClientError::refused)?;
         let key = secret.public();
@@ -76,13 +74,6 @@ impl Client {
     }
 
     /// Makes this machine a machine of a member whose key is here. This needs no vote.
-    ///
-    /// `lost` are the member's [machines](Client::machines) that are gone for good. This machine takes over the sealing only
-    /// from a lost machine, or if no machine seals for the member. If a lost machine still runs, the page can fork.
-    /// The answer also holds for the member's other pages. The call waits up to 10 s for the subpages of this page.
-    ///
-    /// # Errors
-    /// If no peer confirms that this machine has the newest state of the page. Otherwise as [`Client::add_this_machine`].
     pub fn restore_member(
         &mut self,
         page: Id,
@@ -115,7 +106,7 @@ impl Client {
         self.member_machines(&page, member)
     }
 
-    pub(crate) fn member_machines(
+    pub fn member_machines(
         &mut self,
         page: &str,
         member: PublicKey,
@@ -127,7 +118,7 @@ impl Client {
     /// The report of a page, once the page is in sync with a peer.
     ///
     /// A key that has signed elsewhere must first see those statements, or it would reuse their slots and sequences (P5, G11).
-    pub(crate) fn wait_for_synced_page(&mut self, page: Id) -> Result<PageReport> {
+    pub fn wait_for_synced_page(&mut self, page: Id) -> Result<PageReport> {
         let gives_up_at = clock::monotonic_now() + SYNC_TIMEOUT;
         loop {
             let info = self.page_info(&page.to_string())?;
@@ -155,11 +146,6 @@ impl Client {
     }
 
     /// Asks the members to replace the lost key of a member with the key named `key`. Default: the user's only key, or a new key.
-    ///
-    /// [`Client::wait_for_admission`] waits for the decision.
-    ///
-    /// # Errors
-    /// If `lost` is not a member, or the vote cannot succeed without that key. Otherwise as [`Client::request_to_join`].
     pub fn request_new_key(
         &mut self,
         page: Id,
@@ -185,7 +171,7 @@ impl Client {
     }
 
     /// The key and the name of a request to join that the daemon has not sent, because a member turned out to have that name.
-    pub(crate) fn find_unsent_join_request(&mut self, page: Id) -> Option<(PublicKey, String)> {
+    pub fn find_unsent_join_request(&mut self, page: Id) -> Option<(PublicKey, String)> {
         let (_, key, name) = copies::read_recovery_state(self)
             .early_requests
             .into_iter()
@@ -204,7 +190,7 @@ impl Client {
     }
 
     /// Waits until a page has arrived. Returns whether the request to join it is [not sent](Client::find_unsent_join_request).
-    pub(crate) fn wait_and_check_name_clash(&mut self, page: Id) -> Result<bool> {
+    pub fn wait_and_check_name_clash(&mut self, page: Id) -> Result<bool> {
         while self.page_summary(&page.to_string()).is_err() {
             self.require_daemon()?;
             clock::pause(POLL_INTERVAL);
@@ -213,7 +199,7 @@ impl Client {
     }
 
     /// A key of the user that is a member of a club and has no known copy, unless the user was reminded of it.
-    pub(crate) fn find_key_without_backup(&mut self) -> Option<PublicKey> {
+    pub fn find_key_without_backup(&mut self) -> Option<PublicKey> {
         let state = copies::read_recovery_state(self);
         let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).ok()?;
         keys.iter().map(|own| own.file.public()).find(|key| {

@@ -2,35 +2,33 @@
 
 use std::collections::HashMap;
 
+use djdns_api::{
+    control::calls,
+    proposal::VotedProposals,
+    report::machines::{MachinesQuery, MachinesReport, PageMachines},
+    review::Timeline,
+    sentence::ChangeReview,
+};
 use djdns_base::{id::Id, key::RawKey};
+use djdns_daemon::limits::REVIEWS_MAX;
 
 use super::{Client, ClientError, Result};
-use crate::{
-    api::{
-        proposal::VotedProposals,
-        report::machines::{MachinesQuery, MachinesReport, PageMachines},
-        review::Timeline,
-        sentence::ChangeReview,
-    },
-    control::calls,
-    limits::REVIEWS_MAX,
-};
 
 /// Reviews by the id of their proposal, batch or petition.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ReviewsById(HashMap<Id, ChangeReview>);
+pub struct ReviewsById(HashMap<Id, ChangeReview>);
 
 impl ReviewsById {
-    pub(crate) fn get(&self, id: Id) -> Option<&ChangeReview> {
+    pub fn get(&self, id: Id) -> Option<&ChangeReview> {
         self.0.get(&id)
     }
 
-    pub(crate) fn extend(&mut self, more: ReviewsById) {
+    pub fn extend(&mut self, more: ReviewsById) {
         self.0.extend(more.0);
     }
 
     /// Whether one of the proposals adds music.
-    pub(crate) fn has_albums(&self) -> bool {
+    pub fn has_albums(&self) -> bool {
         self.0.values().any(|review| !review.albums.is_empty())
     }
 }
@@ -43,23 +41,23 @@ impl From<Vec<ChangeReview>> for ReviewsById {
 
 impl Client {
     /// Whether enough nodes of a page can sign, now or when they are next online.
-    pub(crate) fn can_be_sealed(&mut self, page: &str) -> Result<bool> {
+    pub fn can_be_sealed(&mut self, page: &str) -> Result<bool> {
         Ok(!self.fetch_page_seal_status(page)?.seal.is_blocked())
     }
 
     /// How far the next seal of a page is.
-    pub(crate) fn fetch_page_seal_status(&mut self, page: &str) -> Result<PageMachines> {
+    pub fn fetch_page_seal_status(&mut self, page: &str) -> Result<PageMachines> {
         let mut machines = self.fetch_machines_report(MachinesQuery::Page(page.to_owned()))?;
         machines.pages.pop().ok_or(ClientError::UnexpectedResponse)
     }
 
     /// The machines of pages, as this node sees them.
-    pub(crate) fn fetch_machines_report(&mut self, of: MachinesQuery) -> Result<MachinesReport> {
+    pub fn fetch_machines_report(&mut self, of: MachinesQuery) -> Result<MachinesReport> {
         self.call(calls::ListMachines { query: of })
     }
 
     /// Describes proposals, batches and petitions of a page.
-    pub(crate) fn fetch_reviews(
+    pub fn fetch_reviews(
         &mut self,
         page: &str,
         ids: impl IntoIterator<Item = Id>,
@@ -68,7 +66,7 @@ impl Client {
     }
 
     /// [`Client::fetch_reviews`] with the votes of `viewers`.
-    pub(crate) fn fetch_reviews_for_viewers(
+    pub fn fetch_reviews_for_viewers(
         &mut self,
         page: &str,
         ids: &[Id],
@@ -89,7 +87,7 @@ impl Client {
     }
 
     /// Describes `count` proposals of a batch, beginning with number `from`. Also returns the size of the batch.
-    pub(crate) fn fetch_batch_reviews(
+    pub fn fetch_batch_reviews(
         &mut self,
         page: &str,
         batch: Id,
@@ -102,7 +100,7 @@ impl Client {
     }
 
     /// The proposals that these keys have voted on lately.
-    pub(crate) fn list_voted_proposals(
+    pub fn list_voted_proposals(
         &mut self,
         keys: Vec<RawKey>,
     ) -> Result<Vec<VotedProposals>> {
@@ -110,7 +108,7 @@ impl Client {
     }
 
     /// Describes the final changes of a page, newest first, from the seals below a height.
-    pub(crate) fn fetch_timeline(
+    pub fn fetch_timeline(
         &mut self,
         page: &str,
         below: Option<u64>,

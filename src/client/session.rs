@@ -10,9 +10,22 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_api::{
+    control::{
+        call::Call, calls, client, client::Client as Connection, greeting::Greeting, socket_path,
+    },
+    error::action::ActionError,
+    failure::{Failure, FailureKind},
+    files::SERVICE_DATA_DIR,
+    limits::CONTROL_SILENCE,
+    text::error::client::OLDER_DAEMON_MESSAGE,
+};
+use djdns_base::{features::FeatureList, key::PublicKey, time::Tick, util::mutex::lock};
 use djdns_beacon::limits::BEACON_RECORD_LETTERS;
-use djdns_os::{path_error, privileges, users};
+use djdns_config::Config;
+use djdns_daemon::handlers::session::NodeSession;
+use djdns_node::Node;
+use djdns_os::{clock, path_error, privileges, users};
 use djdns_store::StoreError;
 use djdns_sync::limits::PEERS_PORT;
 
@@ -24,23 +37,6 @@ use super::{
     options::Options,
     ui::{Passphrase, ProgressReporter, Silent, Ui},
 };
-use crate::{
-    api::{
-        error::action::ActionError,
-        failure::{Failure, FailureKind},
-        files::SERVICE_DATA_DIR,
-    },
-    clock, config,
-    config::Config,
-    control::{
-        call::Call, calls, client, client::Client as Connection, greeting::Greeting, socket_path,
-    },
-    daemon::handlers::session::NodeSession,
-    limits::CONTROL_SILENCE,
-    node,
-    node::{Node, hooks::FeatureSettings},
-    text::error::client::OLDER_DAEMON_MESSAGE,
-};
 
 /// A handle to the node of one data directory, and to the user's identity keys.
 ///
@@ -48,12 +44,13 @@ use crate::{
 /// process. In that case it holds the directory's lock until it is dropped or [`Client::disconnect`] is called. If the daemon
 /// has closed the connection during a pause, the next request connects again. No request is sent twice. All methods block.
 pub struct Client {
+    features: FeatureList,
     options: Options,
     ui: Arc<dyn Ui>,
     /// Decides which questions are asked.
-    pub(crate) output_mode: OutputMode,
+    pub output_mode: OutputMode,
     /// Set while the client performs the action of a form.
-    pub(crate) deferred_consent: Option<DeferredConsent>,
+    pub deferred_consent: Option<DeferredConsent>,
     /// What the command has left out so far. `None` unless a command collects that.
     pub(super) omissions: Mutex<Option<Vec<String>>>,
     /// Whether the action may create the data directory.
@@ -68,9 +65,23 @@ pub struct Client {
     link: Arc<Mutex<Option<NodeConnection>>>,
 }
 
+/// Makes clients with the same features and options.
+#[derive(Clone)]
+pub struct ClientFactory {
+    pub features: FeatureList,
+    pub options: Options,
+}
+
+impl ClientFactory {
+    /// A new client with the [`Silent`] user interface.
+    pub fn create(&self) -> Client {
+        Client::new(self.features, self.options.clone())
+    }
+}
+
 /// Attempts to open a data directory that another command has locked, and the pause between them.
-pub(crate) const LOCK_ATTEMPTS_MAX: usize = 100;
-pub(crate) const LOCK_RETRY_DELAY: Duration = Duration::from_millis(30);
+pub const LOCK_ATTEMPTS_MAX: usize = 100;
+pub const LOCK_RETRY_DELAY: Duration = Duration::from_millis(30);
 
 fn is_lock_error(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(StoreError::Locked { .. }))
@@ -109,10 +120,10 @@ fn daemon_unreachable_error(dir: &Path, error: &io::Error) -> ClientError {
 }
 
 /// The data directory of the system's service.
-pub(crate) const SERVICE_DIR: &str = SERVICE_DATA_DIR;
+pub const SERVICE_DIR: &str = SERVICE_DATA_DIR;
 
 /// Where the data directory comes from without any setting.
-pub(crate) const DEFAULT_DIR_SOURCE: &str = LocationSource::Default.label();
+pub const DEFAULT_DIR_SOURCE: &str = LocationSource::Default.label();
 
 /// The refusal of a command that only reads, where there is no data yet.
 fn no_data_error(dir: &Path) -> ClientError {
@@ -132,7 +143,7 @@ enum NodeConnection {
 }
 
 /// Sends a call to the daemon of a data directory, and never opens that directory. `None` if no daemon can be reached.
-pub(crate) fn call_daemon_at<C: Call>(data_dir: &Path, call: C) -> Option<Result<C::Reply>> {
+pub fn call_daemon_at<C: Call>(data_dir: &Path, call: C) -> Option<Result<C::Reply>> {
     let mut connection = Connection::connect(data_dir).ok()??;
     let mut send = || {
         connection.greet()?.check_version()?;
@@ -142,16 +153,17 @@ pub(crate) fn call_daemon_at<C: Call>(data_dir: &Path, call: C) -> Option<Result
 }
 
 /// The greeting of the daemon of a data directory, which may have any version. `None` if no daemon can be reached.
-pub(crate) fn greet_daemon_at(data_dir: &Path) -> Option<Result<Greeting, Failure>> {
+pub fn greet_daemon_at(data_dir: &Path) -> Option<Result<Greeting, Failure>> {
     Some(Connection::connect(data_dir).ok()??.greet())
 }
 
 impl Client {
     /// Creates a client with the [`Silent`] user interface. Opens nothing yet.
-    pub fn new(options: Options) -> Client {
+    pub fn new(features: FeatureList, options: Options) -> Client {
         let ui = Arc::new(Silent);
         let link = Arc::default();
         Client {
+            features,
             options,
             ui,
             output_mode: OutputMode::Text,
@@ -166,9 +178,10 @@ impl Client {
     }
 
     /// A client inside the daemon. It has no keys, and reads no configuration and no other file of a user.
-    pub(crate) fn new_inside_daemon(session: NodeSession) -> Client {
+    pub fn new_inside_daemon(session: NodeSession) -> Client {
+        let features = session.feature_list();
         let link = Arc::new(Mutex::new(Some(NodeConnection::Direct(Box::new(session)))));
-        Client { is_in_daemon: true, link, ..Client::new(Options::default()) }
+        Client { is_in_daemon: true, link, ..Client::new(features, Options::default()) }
     }
 
     /// Fails inside the daemon. Every way to a user's files begins here.
@@ -192,67 +205,78 @@ impl Client {
         &self.options
     }
 
+    /// The features that the client was created with.
+    pub fn feature_list(&self) -> FeatureList {
+        self.features
+    }
+
+    /// Makes further clients for the same node and keys, such as one for each thread.
+    pub fn factory(&self) -> ClientFactory {
+        ClientFactory { features: self.features, options: self.options.clone() }
+    }
+
     /// A silent client that uses this client's connection. A separate client would wait for this client's lock.
     pub(crate) fn new_sharing_connection(&self) -> Client {
         let is_in_daemon = self.is_in_daemon;
         let link = self.link.clone();
-        Client { is_in_daemon, link, ..Client::new(self.options.clone()) }
+        Client { is_in_daemon, link, ..self.factory().create() }
     }
 
-    /// [`Client::new_sharing_connection`] for the keys of another user.
+    /// [`Client::new_sharing_connection`] with this client's user interface.
+    pub fn new_sharing_connection_and_ui(&self) -> Client {
+        Client { ui: self.ui.clone(), ..self.new_sharing_connection() }
+    }
+
+    /// [`Client::new_sharing_connection_and_ui`] for the keys of another user.
     pub(crate) fn new_with_key_dir(&self, dir: &Path) -> Client {
-        let mut client = self.new_sharing_connection();
+        let mut client = self.new_sharing_connection_and_ui();
         client.options.key_dir = Some(dir.to_owned());
-        client.ui = self.ui.clone();
         client
     }
 
-    pub(crate) fn ui(&self) -> &dyn Ui {
+    pub fn ui(&self) -> &dyn Ui {
         &*self.ui
     }
 
     /// The directory of identity keys.
-    pub(crate) fn key_dir(&self) -> Result<PathBuf> {
+    pub fn key_dir(&self) -> Result<PathBuf> {
         self.require_outside_daemon()?;
         match &self.options.key_dir {
             Some(dir) => Ok(dir.clone()),
-            None => config::key_dir(&read_env_var).map_err(ClientError::refused),
+            None => djdns_config::key_dir(&read_env_var).map_err(ClientError::refused),
         }
     }
 
     /// The configuration of this client's node.
-    pub(crate) fn config(&self) -> Result<Config> {
+    pub fn config(&self) -> Result<Config> {
         self.require_outside_daemon()?;
         self.load_config().map_err(ClientError::refused)
     }
 
     /// [`Client::config`] with a typed error, for a client outside the daemon.
-    pub(super) fn load_config(&self) -> Result<Config, config::ConfigError> {
+    pub(super) fn load_config(&self) -> Result<Config, djdns_config::ConfigError> {
         location::load_config(&self.options, &read_env_var)
     }
 
     /// The data directory: the named directory, or else the user's own if it has a node, or else that of the system's service on
     /// Linux if there is one, or else the user's own.
-    ///
-    /// # Errors
-    /// If the configuration is invalid, or the user has no home directory.
     pub fn data_dir(&self) -> Result<PathBuf> {
         Ok(self.location()?.data_dir)
     }
 
     /// The data directory, and the option, variable or file that names it.
-    pub(crate) fn data_dir_with_source(&self) -> Result<(PathBuf, &'static str)> {
+    pub fn data_dir_with_source(&self) -> Result<(PathBuf, &'static str)> {
         self.location().map(|location| (location.data_dir, location.source.label()))
     }
 
     /// The node that this client means.
-    pub(crate) fn location(&self) -> Result<NodeLocation> {
+    pub fn location(&self) -> Result<NodeLocation> {
         self.require_outside_daemon()?;
         NodeLocation::find(&self.options, &read_env_var).map_err(ClientError::refused)
     }
 
     /// The named data directory, or else the user's own, even if this client means the system's service.
-    pub(crate) fn own_data_dir(&self) -> Result<PathBuf> {
+    pub fn own_data_dir(&self) -> Result<PathBuf> {
         self.require_outside_daemon()?;
         Ok(NodeLocation::find_without_service(&self.options, &read_env_var)
             .map_err(ClientError::refused)?
@@ -280,7 +304,7 @@ impl Client {
     pub(crate) fn existing_data_dir(&self) -> Result<PathBuf> {
         let dir = self.location_for_file_access()?.data_dir;
         self.check_data_dir_mounted(&dir)?;
-        if node::is_new(&dir) {
+        if djdns_node::is_new(&dir) {
             return Err(no_data_error(&dir));
         }
         Ok(dir)
@@ -290,7 +314,7 @@ impl Client {
     ///
     /// # Errors
     /// The node's refusal, or why there is no node to ask.
-    pub(crate) fn call<C: Call>(&mut self, call: C) -> Result<C::Reply> {
+    pub fn call<C: Call>(&mut self, call: C) -> Result<C::Reply> {
         self.connect_or_restart()?;
 
         let mut progress = self.start_progress();
@@ -360,7 +384,7 @@ impl Client {
     }
 
     /// The greeting of the daemon, which may have any version.
-    pub(crate) fn greet_daemon(&self) -> Result<Greeting> {
+    pub fn greet_daemon(&self) -> Result<Greeting> {
         match self.connect_to_daemon()? {
             Some(mut connection) => Ok(connection.greet()?),
             None => Err(ClientError::NoDaemon { data_dir: self.data_dir()? }),
@@ -368,7 +392,7 @@ impl Client {
     }
 
     /// Lets the next call offer to restart an older daemon as `program`. `None` withdraws the offer.
-    pub(crate) fn set_restart_offer(&mut self, program: Option<PathBuf>) {
+    pub fn set_restart_offer(&mut self, program: Option<PathBuf>) {
         self.restart_offer = program;
     }
 
@@ -376,13 +400,13 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::call`], and when no daemon runs.
-    pub(crate) fn call_daemon<C: Call>(&mut self, call: C) -> Result<C::Reply> {
+    pub fn call_daemon<C: Call>(&mut self, call: C) -> Result<C::Reply> {
         self.require_daemon()?;
         self.call(call)
     }
 
     /// Connects to the daemon, or fails with [`ClientError::NoDaemon`].
-    pub(crate) fn require_daemon(&mut self) -> Result<()> {
+    pub fn require_daemon(&mut self) -> Result<()> {
         match self.daemon_runs()? {
             true => Ok(()),
             false => Err(ClientError::NoDaemon { data_dir: self.data_dir()? }),
@@ -390,9 +414,6 @@ impl Client {
     }
 
     /// Whether a daemon runs. Connects to it, but neither creates nor opens a data directory.
-    ///
-    /// # Errors
-    /// When a daemon listens, but cannot be reached.
     pub fn daemon_runs(&mut self) -> Result<bool> {
         self.drop_closed_connection();
 
@@ -422,7 +443,7 @@ impl Client {
     }
 
     /// The key of the node. `None` if the node has no usable key or cannot be reached.
-    pub(crate) fn node_key(&mut self) -> Option<PublicKey> {
+    pub fn node_key(&mut self) -> Option<PublicKey> {
         let beacon = self
             .call(calls::ReadBeacon { port: PEERS_PORT, letters: BEACON_RECORD_LETTERS })
             .ok()?;
@@ -430,12 +451,12 @@ impl Client {
     }
 
     /// Allows this command to create the data directory.
-    pub(crate) fn allow_creating_data_dir(&mut self) {
+    pub fn allow_creating_data_dir(&mut self) {
         self.may_create = true;
     }
 
     /// [`Client::allow_creating_data_dir`] on a new machine: the user has chosen no directory, and there is no system service.
-    pub(crate) fn allow_creating_default_dir(&mut self) -> Result<()> {
+    pub fn allow_creating_default_dir(&mut self) -> Result<()> {
         if self.location()?.source == LocationSource::Default {
             self.allow_creating_data_dir();
         }
@@ -458,7 +479,7 @@ impl Client {
         }
         self.check_data_dir_mounted(&location.data_dir)?;
         // To read from a directory that does not exist is a typing error, or comes too early.
-        if !self.may_create && node::is_new(&location.data_dir) {
+        if !self.may_create && djdns_node::is_new(&location.data_dir) {
             return Err(no_data_error(&location.data_dir));
         }
 
@@ -477,7 +498,7 @@ impl Client {
     ) -> Result<NodeConnection> {
         let program = self.options.program.as_deref().unwrap_or("a program that uses djdns");
         for _ in 0..LOCK_ATTEMPTS_MAX {
-            match Node::open(dir, program, on_progress) {
+            match Node::open(self.features, dir, program, on_progress) {
                 Err(error) if is_lock_error(&error) => {}
                 opened => return Ok(self.open_in_process_session(&opened?)),
             }
@@ -492,7 +513,7 @@ impl Client {
                 _ => {}
             }
         }
-        Ok(self.open_in_process_session(&Node::open(dir, program, on_progress)?))
+        Ok(self.open_in_process_session(&Node::open(self.features, dir, program, on_progress)?))
     }
 
     /// Closes the connection, so that other commands can use the data directory. The next request
@@ -504,14 +525,14 @@ impl Client {
     }
 
     /// Lets other commands use a data directory that this process has opened. A connection to the daemon stays.
-    pub(crate) fn release_data_dir(&self) {
+    pub fn release_data_dir(&self) {
         if !self.is_in_daemon {
             lock(&self.link).take_if(|link| matches!(link, NodeConnection::Direct(_)));
         }
     }
 
     /// Takes the connection to the daemon out of this client. The next request connects again.
-    pub(crate) fn take_daemon_connection(&mut self) -> Option<Connection> {
+    pub fn take_daemon_connection(&mut self) -> Option<Connection> {
         match lock(&self.link).take()? {
             NodeConnection::Daemon(daemon) => Some(daemon.into_connection()),
             NodeConnection::Direct(_) => None,
@@ -525,7 +546,7 @@ impl Client {
     fn open_in_process_session(&self, node: &Arc<Node>) -> NodeConnection {
         if let Ok(config) = self.config() {
             node.set_content_max(config.content.bytes_max());
-            config.features.apply(node);
+            node.apply_feature_settings(&config);
         }
         for notice in node.notices_except_damage() {
             self.show_hint(notice);
@@ -534,7 +555,7 @@ impl Client {
     }
 
     /// Whether the user may be asked a question of this kind. An option that gives the answer, such as `--yes`, is up to the caller.
-    pub(crate) fn may_ask(&self, question: QuestionKind) -> bool {
+    pub fn may_ask(&self, question: QuestionKind) -> bool {
         let suits_output = match question {
             QuestionKind::Dialogue => self.output_mode != OutputMode::Json,
             QuestionKind::Optional => self.output_mode == OutputMode::Text,
@@ -543,7 +564,7 @@ impl Client {
     }
 
     /// Asks the user a yes-or-no question. The reply may take long, so other commands can use the data directory meanwhile.
-    pub(crate) fn confirm(&self, question: &str) -> Result<bool> {
+    pub fn confirm(&self, question: &str) -> Result<bool> {
         self.release_data_dir();
         self.ui.confirm(question)
     }
@@ -555,25 +576,26 @@ impl Client {
     }
 
     /// Begins to report the progress of a task.
-    pub(crate) fn start_progress(&self) -> ProgressReporter {
+    pub fn start_progress(&self) -> ProgressReporter {
         ProgressReporter::new(self.ui.clone())
     }
 
     /// Shows a command for copying.
-    pub(crate) fn suggest_command(&self, command: &str) {
+    pub fn suggest_command(&self, command: &str) {
         self.ui.suggest(command);
     }
 }
 
 /// Reads a variable of the process's environment.
-pub(crate) fn read_env_var(name: &str) -> Option<OsString> {
+pub fn read_env_var(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::control::fake_daemon;
+
     use super::*;
-    use crate::control::fake_daemon;
 
     #[test]
     fn a_daemon_of_another_version_gets_no_call() {
@@ -582,7 +604,7 @@ mod tests {
             let daemon = fake_daemon::start(dir.path(), version, usize::MAX);
 
             let connection = Connection::connect(dir.path()).unwrap().unwrap();
-            let mut client = Client::new(Options::default());
+            let mut client = Client::new(FeatureList::EMPTY, Options::default());
             *lock(&client.link) = Some(NodeConnection::Daemon(DaemonLink::new(connection)));
             client.call(calls::FlushCache).unwrap_err();
             drop(client);
@@ -597,7 +619,7 @@ mod tests {
     #[test]
     fn a_client_in_the_daemon_has_no_files() {
         let dir = tempfile::tempdir().unwrap();
-        let node = Node::open(dir.path(), "a test", &mut |_, _, _| {}).unwrap();
+        let node = Node::open(FeatureList::EMPTY, dir.path(), "a test", &mut |_, _, _| {}).unwrap();
         let mut client = Client::new_inside_daemon(NodeSession::offline(node));
         for client in [&client, &client.new_sharing_connection()] {
             assert!(

@@ -14,28 +14,25 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::text::settings_file::describe_exposed_password;
+use djdns_config::{directories, edit::SettingName, variables};
 use djdns_os::{
-    file_system, pending_file,
+    clock, file_system, pending_file,
     pending_file::{CreateFileFn, parent_folder},
     permissions, privileges,
 };
 
 use super::{Client, ClientError, Result, session::read_env_var};
-use crate::{
-    clock, config,
-    config::{directories, edit::SettingName, variables},
-    text::settings_file::describe_exposed_password,
-};
 
 /// Attempts to get the lock, and the pause between them (choice: 30 s, for many commands that each sync a slow disk).
 const LOCK_TRIES_MAX: usize = 3000;
 const LOCK_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// A setting with its new value, which is written as in a variable. `None` removes the setting.
-pub(crate) type SettingChange<'a> = (SettingName, Option<&'a str>);
+pub type SettingChange<'a> = (SettingName, Option<&'a str>);
 
 /// A configuration file that no other command changes while this value exists. The file need not exist.
-pub(crate) struct SettingsFile {
+pub struct SettingsFile {
     path: PathBuf,
     /// `None` if there is no file.
     text: Option<String>,
@@ -46,7 +43,7 @@ pub(crate) struct SettingsFile {
 
 impl SettingsFile {
     /// Creates the file's folder, waits for other commands, and reads the file.
-    pub(crate) fn open(path: &Path) -> Result<SettingsFile> {
+    pub fn open(path: &Path) -> Result<SettingsFile> {
         let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
         let is_shared = path == directories::system_file(&read_env_var);
         create_folder(parent_folder(path), is_shared).map_err(failed)?;
@@ -55,7 +52,7 @@ impl SettingsFile {
         let target = pending_file::follow_symlinks(path).map_err(failed)?;
         let _lock = lock_folder(parent_folder(&target)).map_err(failed)?;
 
-        let text = match config::file::read_text(path) {
+        let text = match djdns_config::file::read_text(path) {
             Ok(text) => Some(text),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(ClientError::from_file_error("read", path, &error)),
@@ -67,7 +64,7 @@ impl SettingsFile {
     ///
     /// # Errors
     /// If the daemon would not start with the new settings, or would start without its data.
-    pub(crate) fn apply_changes(
+    pub fn apply_changes(
         self,
         client: &Client,
         changes: &[SettingChange<'_>],
@@ -131,7 +128,7 @@ impl SettingsFile {
     ///
     /// # Errors
     /// If the file exists, or cannot be written.
-    pub(crate) fn create(self, text: &str) -> Result<()> {
+    pub fn create(self, text: &str) -> Result<()> {
         if self.text.is_some() {
             let error = io::Error::new(ErrorKind::AlreadyExists, "it already exists");
             return Err(ClientError::from_file_error("written", &self.path, &error));

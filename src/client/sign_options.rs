@@ -6,7 +6,6 @@ use super::{Client, Result, signing};
 
 /// The key that signs a vote, and the reason for the vote.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct SignOptions {
     /// The signing key: its name, its `did:key`, or `demo:alice`. Default: the user's only key that is a participant.
     pub key: Option<String>,
@@ -30,7 +29,6 @@ impl SignOptions {
 
 /// The key that signs a proposal, and the proposer's own vote. By default the proposer approves.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ProposeOptions {
     /// The signing key: its name, its `did:key`, or `demo:alice`. Default: the user's only key that is a participant.
     pub key: Option<String>,
@@ -74,7 +72,7 @@ pub struct KeyRef(pub(crate) String);
 
 impl KeyRef {
     /// Looks the key up.
-    pub(crate) fn resolve(&self, client: &mut Client) -> Result<PublicKey> {
+    pub fn resolve(&self, client: &mut Client) -> Result<PublicKey> {
         signing::resolve_key_with_demo_note(client, &self.0)
     }
 }

@@ -4,6 +4,20 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    control::calls,
+    draft::Draft,
+    error::{
+        action::{ActionError, ExhaustedSlots, FinalityEstimate, SlotIncreaseProposal},
+        submit::SubmitError,
+    },
+    excerpt::{ExcerptQuery, ExcerptSubject},
+    failure::{Failure, FailureKind},
+    proposal::ProposalState,
+    report::PageReport,
+    shares::PowerShares,
+    text::{sentence::ReaderContext, shell_word::shell_quote},
+};
 use djdns_base::{
     id::Id,
     key::{KeyRefusal, PublicKey, SecretKey},
@@ -21,6 +35,7 @@ use djdns_governance::{
     presence::is_name,
     statement::{Body, Statement},
 };
+use djdns_node::demo;
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
 
 use super::{
@@ -32,23 +47,6 @@ use super::{
         spelling,
     },
     pending_join,
-};
-use crate::{
-    api::{
-        draft::Draft,
-        error::{
-            action::{ActionError, ExhaustedSlots, FinalityEstimate, SlotIncreaseProposal},
-            submit::SubmitError,
-        },
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        failure::{Failure, FailureKind},
-        proposal::ProposalState,
-        report::PageReport,
-        shares::PowerShares,
-    },
-    control::calls,
-    demo,
-    text::{sentence::ReaderContext, shell_word::shell_quote},
 };
 
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
@@ -64,7 +62,7 @@ const DEMO_KEY_PREFIX: &str = "demo:";
 ///
 /// # Errors
 /// When there is no such key, or its file cannot be decrypted.
-pub(crate) fn unlock_signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
+pub fn unlock_signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
     let ring = Keyring::open(client)?;
     let name = name.map(pasted::key);
     let name = name.as_deref();
@@ -134,7 +132,7 @@ pub(crate) fn resolve_key_with_demo_note(client: &mut Client, text: &str) -> Res
 ///
 /// # Errors
 /// When it is none of these.
-pub(crate) fn resolve_public_key(client: &mut Client, text: &str) -> Result<PublicKey> {
+pub fn resolve_public_key(client: &mut Client, text: &str) -> Result<PublicKey> {
     let text: &str = &pasted::key(text);
     if let Some(name) = text.strip_prefix(DEMO_KEY_PREFIX) {
         let known = demo::key(name).map(|key| key.public());
@@ -197,7 +195,7 @@ fn find_key_by_local_name(client: &Client, name: &str) -> Result<Option<PublicKe
 ///
 /// # Errors
 /// When there is no such key.
-pub(crate) fn signer_public_key(client: &mut Client, name: Option<&str>) -> Result<PublicKey> {
+pub fn signer_public_key(client: &mut Client, name: Option<&str>) -> Result<PublicKey> {
     let Some(name) = name else {
         return Ok(Keyring::open(client)?.sole_key(CHOOSE_KEY_HINT)?.file.public());
     };
@@ -205,38 +203,34 @@ pub(crate) fn signer_public_key(client: &mut Client, name: Option<&str>) -> Resu
 }
 
 /// Whether this is a demonstration key, whose secret half is public.
-pub(crate) fn is_demo_key(key: &PublicKey) -> bool {
+pub fn is_demo_key(key: &PublicKey) -> bool {
     demo::participants().any(|(_, demo)| demo == *key)
 }
 
 /// Names for public keys in tables and messages.
-pub(crate) struct KeyNames(DisplayNames);
+pub struct KeyNames(DisplayNames);
 
 impl KeyNames {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
     /// named have the name that they give themselves, with their key if that name could be mistaken for another name.
     /// Unreadable files are skipped.
-    pub(crate) fn load(client: &mut Client) -> KeyNames {
+    pub fn load(client: &mut Client) -> KeyNames {
         KeyNames::load_with_key_suffixes(client).without_key_suffixes()
     }
 
     /// As [`KeyNames::load`], but every name that a participant has chosen comes with the key.
-    pub(crate) fn load_with_key_suffixes(client: &mut Client) -> KeyNames {
+    pub fn load_with_key_suffixes(client: &mut Client) -> KeyNames {
         let names = fetch_self_chosen_names(client);
         client.move_names_to_new_keys(&names);
         KeyNames::from_chosen_names(client, names)
     }
 
-    pub(crate) fn without_key_suffixes(self) -> KeyNames {
+    pub fn without_key_suffixes(self) -> KeyNames {
         KeyNames(self.0.shortened())
     }
 
     /// [`KeyNames::load`] for reports about these operations of a page, at a cost that other pages do not raise.
-    pub(crate) fn for_operations(
-        client: &mut Client,
-        page: &str,
-        operations: &[Proposal],
-    ) -> KeyNames {
+    pub fn for_operations(client: &mut Client, page: &str, operations: &[Proposal]) -> KeyNames {
         // A change of participants may name a person who is known only from another page.
         let suffices = operations.iter().all(Proposal::changes_records);
         let known = suffices.then(|| KeyNames::for_page(client, page)).flatten();
@@ -244,11 +238,7 @@ impl KeyNames {
     }
 
     /// [`KeyNames::load`] for these keys. Other pages are searched only if a key has no name on this page.
-    pub(crate) fn for_keys(
-        client: &mut Client,
-        page: &str,
-        keys: &BTreeSet<PublicKey>,
-    ) -> KeyNames {
+    pub fn for_keys(client: &mut Client, page: &str, keys: &BTreeSet<PublicKey>) -> KeyNames {
         let suffices = |known: &KeyNames| keys.iter().all(|key| known.0.known(key).is_some());
         let known = KeyNames::for_page(client, page).filter(suffices);
         known.unwrap_or_else(|| KeyNames::load(client))
@@ -263,7 +253,7 @@ impl KeyNames {
     }
 
     /// The names that this user knows, and then the names that people give themselves.
-    pub(crate) fn from_chosen_names(client: &Client, names: Vec<(PublicKey, String)>) -> KeyNames {
+    pub fn from_chosen_names(client: &Client, names: Vec<(PublicKey, String)>) -> KeyNames {
         let demo =
             demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
@@ -277,33 +267,32 @@ impl KeyNames {
     }
 
     /// See [`DisplayNames::with_replaced_keys`].
-    pub(crate) fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> KeyNames {
+    pub fn with_replaced_keys(&self, replaced: &[ReplacedKey]) -> KeyNames {
         KeyNames(self.0.with_replaced_keys(replaced).into_owned())
     }
 
     /// The names, for sentences.
-    pub(crate) fn people(&self) -> &DisplayNames {
+    pub fn people(&self) -> &DisplayNames {
         &self.0
     }
 
     /// See [`text::people::People::reader`].
-    pub(crate) fn reader(&self) -> ReaderContext<'_> {
+    pub fn reader(&self) -> ReaderContext<'_> {
         ReaderContext::new(&self.0)
     }
 
     /// A single name.
-    #[cfg(test)]
-    pub(crate) fn just(key: PublicKey, name: &str) -> KeyNames {
+    pub fn just(key: PublicKey, name: &str) -> KeyNames {
         KeyNames(DisplayNames::new([(key, name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.
-    pub(crate) fn display_name(&self, key: &PublicKey) -> String {
+    pub fn display_name(&self, key: &PublicKey) -> String {
         self.0.person(key)
     }
 
     /// The name of a key, if it has one.
-    pub(crate) fn name(&self, key: &PublicKey) -> Option<&str> {
+    pub fn name(&self, key: &PublicKey) -> Option<&str> {
         self.0.known(key)
     }
 }
@@ -384,7 +373,7 @@ pub(crate) fn count_usable_slots(draft: &Draft) -> usize {
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn fetch_draft_unchecked(
+pub fn fetch_draft_unchecked(
     client: &mut Client,
     page: &str,
     author: &PublicKey,

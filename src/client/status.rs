@@ -5,33 +5,30 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{
+    control::calls,
+    features::gateway::HttpsReport,
+    inbox::SupersededProposal,
+    people::{ProposalSetback, ProposalWithSetback},
+    problem::{
+        DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
+        SettingProblem,
+    },
+    report::{RemovalReport, connections::ConnectionsReport},
+    status::NodeStatus,
+    text::problem::{problems_in_areas, summarize_health},
+};
 use djdns_base::{id::Id, util::people::DisplayWithNames};
+use djdns_config::paths;
 use djdns_page::name::Name;
 
 use super::{
     error::Result,
-    hooks::ClientHooks,
     keys::ring::Keyring,
     session::{Client, read_env_var},
     signing::KeyNames,
 };
-use crate::{
-    api::{
-        inbox::SupersededProposal,
-        people::{ProposalSetback, ProposalWithSetback},
-        problem::{
-            DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
-            SettingProblem,
-        },
-        report::{RemovalReport, connections::ConnectionsReport},
-        status::NodeStatus,
-    },
-    config::paths,
-    control::calls,
-    features::gateway::api::https::HttpsReport,
-    hooks::Features,
-    text::problem::{problems_in_areas, summarize_health},
-};
+use crate::hooks::ClientFeature;
 
 /// The state of a node.
 #[derive(Clone, Debug)]
@@ -69,7 +66,7 @@ pub struct Status {
 }
 
 /// The state of the node, with the problems of the user's keys and settings.
-pub(crate) struct UserStatus {
+pub struct UserStatus {
     pub node: NodeStatus,
     /// The user's proposals that other changes have replaced. Only for JSON: people read the setbacks.
     pub superseded: Vec<SupersededProposal>,
@@ -79,7 +76,7 @@ pub(crate) struct UserStatus {
     pub left: Vec<Id>,
     pub setbacks: Vec<ProposalWithSetback>,
     /// The pages on which the user lends or carries votes.
-    pub standings: Vec<crate::api::vote_flow::LoanSummary>,
+    pub standings: Vec<djdns_api::vote_flow::LoanSummary>,
     pub connections: Option<ConnectionsReport>,
     pub web: Option<SocketAddr>,
     /// `None` unless the daemon serves https.
@@ -93,23 +90,14 @@ impl Status {
     }
 }
 
-/// The parts of the status that features report. Implemented by [`Features`].
-pub(crate) trait StatusHooks {
-    /// The address at which the daemon serves browsers, if it does.
-    fn web_address(client: &mut Client) -> Result<Option<SocketAddr>>;
-
-    /// The daemon's report on https, if it has one.
-    fn https_report(client: &mut Client) -> Result<Option<HttpsReport>>;
-}
-
 impl Client {
     /// The state of the node, without what depends on the user's keys and settings.
-    pub(crate) fn node_status(&mut self) -> Result<NodeStatus> {
+    pub fn node_status(&mut self) -> Result<NodeStatus> {
         self.call(calls::ReadStatus)
     }
 
     /// The problem if this machine's system refuses to send to other nodes.
-    pub(crate) fn find_send_denied_problem(&mut self) -> Option<Problem> {
+    pub fn find_send_denied_problem(&mut self) -> Option<Problem> {
         self.node_status().ok()?.problems.into_iter().find(|problem| {
             matches!(
                 problem.kind,
@@ -129,9 +117,6 @@ impl Client {
     }
 
     /// Returns the state of the node. Works without a daemon.
-    ///
-    /// # Errors
-    /// If there is no data directory, or the daemon cannot be reached or has another version.
     pub fn status(&mut self) -> Result<Status> {
         use ProblemArea::*;
         let (UserStatus { node, web, .. }, known) = self.user_status()?;
@@ -164,7 +149,7 @@ impl Client {
     }
 
     /// [`Client::status`] with all that the node reports, and the names that the user knows.
-    pub(crate) fn user_status(&mut self) -> Result<(UserStatus, KeyNames)> {
+    pub fn user_status(&mut self) -> Result<(UserStatus, KeyNames)> {
         let mut node = self.node_status()?;
         self.drop_reader_problems_of_members(&mut node.problems)?;
         let mut superseded = Vec::new();
@@ -219,12 +204,12 @@ impl Client {
         if node.daemon.is_some() {
             node.problems.extend(self.notice_problems());
         }
-        node.problems.extend(Features::machine_problems(node.data_dir.as_ref()));
+        node.problems.extend(self.find_machine_problem(node.data_dir.as_ref()));
         node.problems.sort_by_key(Problem::area);
         let known = KeyNames::load_with_key_suffixes(self);
         let connections = self.connections(known.people())?;
-        let web = Features::web_address(self)?;
-        let https = Features::https_report(self)?;
+        let web = self.ask_features(<dyn ClientFeature>::web_address)?;
+        let https = self.ask_features(<dyn ClientFeature>::https_report)?;
         Ok((
             UserStatus {
                 node,

@@ -16,24 +16,22 @@
 //! appears under a name such as `dan (old key)`.
 
 pub(crate) mod folders;
-pub(crate) mod seen;
+pub mod seen;
 
+use djdns_api::{
+    control::calls,
+    history::HistoryRow,
+    lookup::NameExplanation,
+    report::history::RowKind,
+    review::FinalChange,
+    sentence::ChangeReview,
+    text::{change::undone_work, sentence::words},
+    timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
+};
 use djdns_base::{id::Id, key::PublicKey, util::advice::Advice};
 use djdns_page::name::Name;
 
 use super::{Client, NoteKind, Result, Risk, signing::KeyNames};
-use crate::{
-    api::{
-        history::HistoryRow,
-        lookup::NameExplanation,
-        report::history::RowKind,
-        review::FinalChange,
-        sentence::ChangeReview,
-        timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
-    },
-    control::calls,
-    text::{change::undone_work, sentence::words},
-};
 
 /// Entries in one request for undone work (choice: as many as a request for drafts has).
 const ENTRIES_PER_REQUEST: usize = 512;
@@ -41,7 +39,7 @@ const ENTRIES_PER_REQUEST: usize = 512;
 const EVENTS_PER_REQUEST: usize = 200;
 
 /// The last final changes behind the answer for a name: its own change, and that of a wildcard or a delegation that answers for it.
-pub(crate) fn fetch_last_changes(
+pub fn fetch_last_changes(
     client: &mut Client,
     explained: &NameExplanation,
 ) -> Vec<LastChange<ChangeReview>> {
@@ -68,7 +66,7 @@ pub(crate) fn fetch_last_changes(
 }
 
 /// The proposals that these rows of a page's history are about. `None` if they cannot be read.
-pub(crate) fn fetch_event_cards(
+pub fn fetch_event_cards(
     client: &mut Client,
     page: &str,
     rows: &[HistoryRow],
@@ -93,7 +91,7 @@ pub(crate) fn fetch_event_cards(
 /// For each club, about `count` changes that one key has not seen, or by default the user's keys.
 ///
 /// They stay unseen until the caller saves their marks.
-pub(crate) fn fetch_unseen_changes(
+pub fn fetch_unseen_changes(
     client: &mut Client,
     key: Option<&str>,
     count: usize,
@@ -122,7 +120,7 @@ pub(crate) fn fetch_unseen_changes(
 }
 
 /// A file or a folder that may be older than the page.
-pub(crate) struct PossiblyStaleInput<'a> {
+pub struct PossiblyStaleInput<'a> {
     /// Begins the message, such as "this folder".
     pub subject: &'a str,
     pub remedy: String,
@@ -133,7 +131,7 @@ pub(crate) struct PossiblyStaleInput<'a> {
 
 impl PossiblyStaleInput<'_> {
     /// Gets consent if these entries would undo the work of other people.
-    pub(crate) fn confirm_undone_work(
+    pub fn confirm_undone_work(
         self,
         client: &mut Client,
         entries: impl IntoIterator<Item = ProposedEntry>,

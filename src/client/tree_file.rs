@@ -7,21 +7,23 @@ use std::{
     io::Write,
 };
 
+use djdns_api::{
+    control::calls::transfer,
+    page::ImportOutcome,
+    report::ImportReport,
+    text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
+};
 use djdns_base::{
     id::{Id, Kind},
     util::plural::format_count,
 };
+use djdns_daemon::limits::CONTROL_PART_BYTES;
+use djdns_node::limits::TREE_LINKS_MAX;
 use djdns_page::{bundle, codec, genesis::Genesis};
 use serde::Serialize;
 
 use super::{Client, ClientError, Result};
-use crate::{
-    api::{page::ImportOutcome, report::ImportReport},
-    client::{ExportFormat, ExportOptions, pages::export::ExportWriter},
-    control::calls::transfer,
-    limits::{CONTROL_PART_BYTES, TREE_LINKS_MAX},
-    text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
-};
+use crate::{ExportFormat, ExportOptions, pages::export::ExportWriter};
 
 /// The kind of a record with a page id and that page's attestations.
 const ATTESTATIONS_RECORD_KIND: u8 = 0x30;
@@ -30,7 +32,7 @@ const PROBLEMS_MAX: usize = 10;
 
 /// The result of an import.
 #[derive(Default, Serialize)]
-pub(crate) struct TreeImportReport {
+pub struct TreeImportReport {
     pub pages: Vec<ImportReport>,
     /// The pages that no taken page links to. The file may be older than their parents here.
     pub unlinked: usize,
@@ -42,7 +44,7 @@ pub(crate) struct TreeImportReport {
 }
 
 /// Writes a page and the stored pages below it.
-pub(crate) fn export(
+pub fn export(
     client: &mut Client,
     top: &str,
     options: &ExportOptions,
@@ -83,7 +85,7 @@ pub(crate) fn export(
     Ok(())
 }
 
-pub(crate) fn is_tree_file(file: &[u8]) -> bool {
+pub fn is_tree_file(file: &[u8]) -> bool {
     bundle::split_first_bundle(file).is_some_and(|(_, rest)| bundle::is_bundle(rest))
 }
 
@@ -91,7 +93,7 @@ pub(crate) fn is_tree_file(file: &[u8]) -> bool {
 ///
 /// # Errors
 /// Only if the daemon cannot be asked, or the disk of the data directory is not mounted.
-pub(crate) fn import_tree(client: &mut Client, file: &[u8]) -> Result<TreeImportReport> {
+pub fn import_tree(client: &mut Client, file: &[u8]) -> Result<TreeImportReport> {
     client.check_data_dir_mounted(&client.data_dir()?)?;
 
     let mut tree = TreeImportReport::default();

@@ -42,20 +42,6 @@ impl NoteKind {
 /// Prompts and remarks during an action. A [`Client`](super::Client) never prints and never reads a terminal itself.
 ///
 /// Every method has a default for a program without a user.
-///
-/// ```
-/// use djdns::client::{Client, Options, Ui};
-///
-/// struct Log;
-///
-/// impl Ui for Log {
-///     fn note(&self, message: &str) {
-///         eprintln!("{message}");
-///     }
-/// }
-///
-/// let client = Client::new(Options::default()).with_ui(Log);
-/// ```
 pub trait Ui: Send + Sync {
     /// Returns the passphrase of the key with this name. The key stays unlocked for one action.
     ///
@@ -115,7 +101,7 @@ pub trait Ui: Send + Sync {
 }
 
 /// The task of [`Ui::progress`] while the files of a site are read. The console shows it in its own words.
-pub(crate) const HASHING_TASK: &str = "hashing";
+pub const HASHING_TASK: &str = "hashing";
 
 /// The default [`Ui`]: shows nothing, confirms nothing and knows no passphrase.
 #[derive(Clone, Copy, Debug, Default)]
@@ -125,7 +111,7 @@ pub struct Silent;
 impl Ui for Silent {}
 
 /// Reports the progress of a task, and its end when dropped.
-pub(crate) struct ProgressReporter {
+pub struct ProgressReporter {
     ui: Arc<dyn Ui>,
     has_reported: bool,
 }
@@ -136,7 +122,7 @@ impl ProgressReporter {
     }
 
     /// See [`Ui::progress`].
-    pub(crate) fn update(&mut self, task: &str, done: u64, total: u64) {
+    pub fn update(&mut self, task: &str, done: u64, total: u64) {
         self.has_reported = true;
         self.ui.progress(task, done, total);
     }

@@ -1,5 +1,12 @@
 //! Undoes the user's latest proposal, or a proposal that she names.
 
+use djdns_api::{
+    control::calls,
+    review::VoteSummary,
+    text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
+    timeline::ProposalPlace,
+    undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep, WITHDRAWAL_REASON},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -11,18 +18,9 @@ use super::{
     propose::revert,
     signing::{self, KeyNames},
 };
-use crate::{
-    api::{
-        review::VoteSummary,
-        timeline::ProposalPlace,
-        undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep, WITHDRAWAL_REASON},
-    },
-    control::calls,
-    text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
-};
 
 /// The result of [`Client::execute_undo`].
-pub(crate) struct UndoOutcome {
+pub struct UndoOutcome {
     /// The proposals or batches that revert the change. Empty if the proposal was taken back.
     pub proposals: Vec<Id>,
     /// The result, one sentence on each line.
@@ -31,7 +29,7 @@ pub(crate) struct UndoOutcome {
 
 /// The proposal that the user wants to undo, and how she signs.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct UndoRequest<'a> {
+pub struct UndoRequest<'a> {
     /// The page of her latest proposal. `None` is any page.
     pub page: Option<&'a str>,
     /// A proposal in place of her latest proposal.
@@ -42,7 +40,7 @@ pub(crate) struct UndoRequest<'a> {
 }
 
 /// The step that undoes a proposal.
-pub(crate) struct UndoPlan {
+pub struct UndoPlan {
     pub undo: UndoCandidate,
     /// Whether the user is the proposal's author.
     pub is_own: bool,
@@ -50,7 +48,7 @@ pub(crate) struct UndoPlan {
 
 impl Client {
     /// Finds the step that undoes a proposal. Changes nothing.
-    pub(crate) fn plan_undo(&mut self, request: UndoRequest<'_>) -> Result<UndoPlan> {
+    pub fn plan_undo(&mut self, request: UndoRequest<'_>) -> Result<UndoPlan> {
         let authors = match request.key {
             Some(_) => vec![signing::signer_public_key(self, request.key)?.raw()],
             None => self.keys()?.iter().map(|identity| identity.key.raw()).collect(),
@@ -68,7 +66,7 @@ impl Client {
     }
 
     /// The step that undoes the latest proposal of these keys. `None` if they have no proposal to undo.
-    pub(crate) fn plan_undo_for_keys(
+    pub fn plan_undo_for_keys(
         &mut self,
         page: Option<&str>,
         authors: Vec<RawKey>,
@@ -78,7 +76,7 @@ impl Client {
     }
 
     /// Takes the step of a plan, unless the votes or the user's proposals have changed since.
-    pub(crate) fn execute_undo(
+    pub fn execute_undo(
         &mut self,
         plan: (Id, &str),
         request: UndoRequest<'_>,

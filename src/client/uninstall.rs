@@ -9,30 +9,26 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    control::calls,
+    report::machines::MachinesQuery,
+    text::{display_domain, uninstall::NEEDS_ADMIN_MESSAGE},
+    uninstall::{
+        DeletionScope, Installation, InstalledItem, InstalledItemKind, RemovalObstacle,
+        UninstallReport,
+    },
+};
+use djdns_config::in_use;
+use djdns_daemon::{ports, ports::FallbackPorts};
 use djdns_os::{autostart, file_system, menu, permissions, platform::Platform, privileges};
 
 use super::{
-    Client, ClientError, Result, SystemOptions,
-    hooks::{ClientHooks, SystemInstalledItem},
+    Client, ClientError, Result,
+    hooks::SystemInstalledItem,
     participant,
     session::{greet_daemon_at, read_env_var},
 };
-use crate::{
-    api::{
-        report::machines::MachinesQuery,
-        uninstall::{
-            DeletionScope, Installation, InstalledItem, InstalledItemKind, RemovalObstacle,
-            UninstallReport,
-        },
-    },
-    config,
-    config::in_use,
-    control::calls,
-    daemon::{ports, ports::FallbackPorts},
-    hooks::Features,
-    node,
-    text::{display_domain, uninstall::NEEDS_ADMIN_MESSAGE},
-};
+use crate::options::SystemOptions;
 
 /// The list of the files of the Debian package, and the unit of a service that was installed by hand.
 const DEBIAN_FILE_LIST: &str = "var/lib/dpkg/info/djdns.list";
@@ -43,7 +39,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Client {
     /// Finds everything of this user's djdns, and changes nothing. The system's service and its data belong to its package.
-    pub(crate) fn inspect_installation(&mut self, system: &SystemOptions) -> Result<Installation> {
+    pub fn inspect_installation(&mut self, system: &SystemOptions) -> Result<Installation> {
         let program = env::current_exe().map_err(ClientError::refused)?;
         let data_dir = path::absolute(self.own_data_dir()?).map_err(ClientError::refused)?;
         let item = |kind, path: Option<&Path>| InstalledItem {
@@ -55,7 +51,7 @@ impl Client {
 
         let needs_root = system.root.is_none() && !privileges::is_root();
         let obstacle = needs_root.then_some(RemovalObstacle::NeedsRoot);
-        for found in Features::system_items(self, system)? {
+        for found in self.list_system_items(system)? {
             if !needs_root || depends_on_data_dir(&found, &data_dir) {
                 items.push(InstalledItem { obstacle, ..item(found.kind, None) });
             }
@@ -75,9 +71,10 @@ impl Client {
             items.extend(files.map(|file| item(InstalledItemKind::Log, Some(&file))));
         }
         items.extend(
-            (!node::is_new(&data_dir)).then(|| item(InstalledItemKind::Data, Some(&data_dir))),
+            (!djdns_node::is_new(&data_dir))
+                .then(|| item(InstalledItemKind::Data, Some(&data_dir))),
         );
-        let settings = config::own_file(&read_env_var).ok().filter(|file| file.is_file());
+        let settings = djdns_config::own_file(&read_env_var).ok().filter(|file| file.is_file());
         items.extend(settings.map(|file| item(InstalledItemKind::Settings, Some(&file))));
         let key_dir = self.key_dir()?;
         if !self.key_files().is_empty() || files::has_own_key_dir_files(&key_dir) {
@@ -110,7 +107,7 @@ impl Client {
     }
 
     /// Removes the [`Client::inspect_installation`]. Keys and data stay unless `deleting` names them.
-    pub(crate) fn uninstall(
+    pub fn uninstall(
         &mut self,
         deleting: DeletionScope,
         system: &SystemOptions,
@@ -130,7 +127,8 @@ impl Client {
         }
         if deleting.data || deleting.keys {
             // The folder of the settings and the keys. This fails if it has other files.
-            let _ = config::own_file(&read_env_var).map(|file| file.parent().map(fs::remove_dir));
+            let _ =
+                djdns_config::own_file(&read_env_var).map(|file| file.parent().map(fs::remove_dir));
         }
         Ok(UninstallReport { removed, kept, foreign })
     }
@@ -146,7 +144,9 @@ impl Client {
         let data_dir = path::absolute(self.own_data_dir()?).map_err(ClientError::refused)?;
         match item.kind {
             InstalledItemKind::Nameserver | InstalledItemKind::HttpsRoot => {
-                Features::remove_system_items(self, system)?;
+                for feature in self.features() {
+                    feature.remove_system_items(self, system)?;
+                }
             }
             InstalledItemKind::AtLogin => drop(self.remove_login_entries()?),
             InstalledItemKind::Menu => menu::remove(&path).map_err(failed)?,

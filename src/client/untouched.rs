@@ -1,10 +1,9 @@
 //! Recognises a data directory that has only the demonstration, as the first start of a node leaves it.
 
 use djdns_base::id::{Id, Kind};
+use djdns_node::{anchors, log::replay::NOTE};
 use djdns_page::{bundle, genesis::Genesis};
 use djdns_store::{Cursor, Store};
-
-use crate::node::{anchors, log::replay::NOTE};
 
 /// Whether all pages are demonstrations in which no key has signed anything, and no other page is trusted.
 pub(crate) fn has_only_pristine_demo(store: &Store) -> bool {

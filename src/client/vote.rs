@@ -2,6 +2,17 @@
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    change::ChangeTense,
+    control::calls,
+    draft::Draft,
+    error::{action::ActionError, owner::OwnerNote},
+    text::{omissions, review::standing},
+    vote::{
+        BallotDraft, BatchReplacement, NameScope, NotVotableReason, TallyOverview, TallyReport,
+        TallyRequest, VoteCaution,
+    },
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -19,19 +30,6 @@ use super::{
     SignOptions, parse, participant,
     signing::{self, KeyNames},
 };
-use crate::{
-    api::{
-        change::ChangeTense,
-        draft::Draft,
-        error::{action::ActionError, owner::OwnerNote},
-        vote::{
-            BallotDraft, BatchReplacement, NameScope, NotVotableReason, TallyOverview, TallyReport,
-            TallyRequest, VoteCaution,
-        },
-    },
-    control::calls,
-    text::{omissions, review::standing},
-};
 
 /// The proposals and batches of a vote, with their new vote counts.
 #[derive(Clone, Debug, Default)]
@@ -45,7 +43,7 @@ pub struct Tally {
 
 impl Tally {
     /// The state of a proposal or batch that more approvals of the same voters cannot pass.
-    pub(crate) fn find_loss(&self) -> Option<ProposalState> {
+    pub fn find_loss(&self) -> Option<ProposalState> {
         let of_batches =
             self.batches.iter().flat_map(|batch| &batch.states).map(|(state, _)| *state);
         let mut states = self.proposals.iter().map(|proposal| proposal.state).chain(of_batches);
@@ -76,7 +74,7 @@ struct MarkRestoringBallot {
 
 /// How [`Client::vote_and_describe`] treats its user.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct VoteMode {
+pub struct VoteMode {
     /// The people whose names are needed to show the tally. `None` if it is not shown.
     pub names: Option<NameScope>,
     /// Whether she has consented to approving a proposal that its author has taken back.
@@ -84,7 +82,7 @@ pub(crate) struct VoteMode {
 }
 
 /// The result of [`Client::vote_and_describe`].
-pub(crate) struct VoteOutcome {
+pub struct VoteOutcome {
     pub tally: Tally,
     /// The data that is needed to show the tally.
     pub overviews: Vec<TallyOverview>,
@@ -96,11 +94,6 @@ pub(crate) struct VoteOutcome {
 
 impl Client {
     /// Votes on proposals and batches. Each of `ids` is an id, or its first six or more digits.
-    ///
-    /// The vote replaces the key's earlier vote on the same proposals.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], or if an id is unknown. Then no vote is cast.
     pub fn vote(
         &mut self,
         page: &str,
@@ -112,7 +105,7 @@ impl Client {
     }
 
     /// [`Client::vote`] for a command or a form.
-    pub(crate) fn vote_and_describe(
+    pub fn vote_and_describe(
         &mut self,
         page: &str,
         ids: &[impl AsRef<str>],
@@ -128,7 +121,7 @@ impl Client {
     }
 
     /// [`Client::vote`] with an unlocked key.
-    pub(crate) fn vote_with_key(
+    pub fn vote_with_key(
         &mut self,
         page: &str,
         ids: &[impl AsRef<str>],
@@ -462,7 +455,7 @@ fn vote_on_petition_error(petition: &Petition) -> ActionError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{PetitionState, ProposalState};
+    use crate::{PetitionState, ProposalState};
 
     #[test]
     fn a_petition_leads_to_its_operation() {

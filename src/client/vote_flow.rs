@@ -1,22 +1,20 @@
 //! Where lent votes go, and which absences endanger the user's pages (G7, G12).
 
+use djdns_api::{
+    control::calls,
+    news::{ClubNews, NewsItem, NewsKind},
+    problem::{InternalProblem, Problem, ProblemKind},
+    status::NodeStatus,
+    text::{display_domain_ascii, news::Notice, sentence::ReaderContext},
+    vote_flow::{LoanSummary, VoteDistribution, VoteFlowEvent},
+};
 use djdns_base::{id::Id, key::PublicKey};
 
 use super::{Client, Result, signing::KeyNames};
-use crate::{
-    api::{
-        news::{ClubNews, NewsItem, NewsKind},
-        problem::{InternalProblem, Problem, ProblemKind},
-        status::NodeStatus,
-        vote_flow::{LoanSummary, VoteDistribution, VoteFlowEvent},
-    },
-    control::calls,
-    text::{display_domain_ascii, news::Notice, sentence::ReaderContext},
-};
 
 impl Client {
     /// The pages on which these keys lend or carry votes, or which absences endanger. Empty without keys.
-    pub(crate) fn fetch_loan_summaries(&mut self, keys: &[PublicKey]) -> Result<Vec<LoanSummary>> {
+    pub fn fetch_loan_summaries(&mut self, keys: &[PublicKey]) -> Result<Vec<LoanSummary>> {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
@@ -24,7 +22,7 @@ impl Client {
     }
 
     /// Who carries the votes of a page.
-    pub(crate) fn fetch_vote_distribution(&mut self, page: &str) -> Result<VoteDistribution> {
+    pub fn fetch_vote_distribution(&mut self, page: &str) -> Result<VoteDistribution> {
         self.call(calls::vote_flow::ListDelegates { page: page.to_owned() })
     }
 
@@ -35,7 +33,7 @@ impl Client {
     }
 
     /// The lines of an inbox about loans and absences: for one key, or by default for the user's keys.
-    pub(crate) fn vote_loan_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
+    pub fn vote_loan_notices(&mut self, key: Option<&str>) -> Result<Vec<Notice>> {
         let keys = self.selected_or_own_keys(key)?;
         let standings = self.fetch_loan_summaries(&keys)?;
         if standings.is_empty() {
@@ -65,7 +63,7 @@ impl Client {
 }
 
 /// The key that sentences address as "you".
-pub(crate) fn sole_key(keys: &[PublicKey]) -> Option<PublicKey> {
+pub fn sole_key(keys: &[PublicKey]) -> Option<PublicKey> {
     match keys {
         [only] => Some(*only),
         _ => None,

@@ -4,14 +4,14 @@ use djdns_sync::limits::PEERS_MAX;
 use serde::Deserialize;
 
 #[derive(Clone, Copy, Default)]
-pub(crate) struct ConnectionSettings {
+pub struct ConnectionSettings {
     pub udp: Option<bool>,
     pub max_inbound: Option<InboundLimit>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "i64")]
-pub(crate) struct InboundLimit(usize);
+pub struct InboundLimit(usize);
 
 impl TryFrom<i64> for InboundLimit {
     type Error = String;
@@ -25,16 +25,16 @@ impl TryFrom<i64> for InboundLimit {
 }
 
 impl ConnectionSettings {
-    pub(crate) fn has_udp(self) -> bool {
+    pub fn has_udp(self) -> bool {
         self.udp.unwrap_or(true)
     }
 
-    pub(crate) fn inbound_limit(self) -> usize {
+    pub fn inbound_limit(self) -> usize {
         self.max_inbound.map_or(PEERS_MAX, |places| places.0)
     }
 
     /// The names of the settings that differ. Both need a restart.
-    pub(crate) fn changed_settings(
+    pub fn changed_settings(
         self,
         before: ConnectionSettings,
     ) -> impl Iterator<Item = &'static str> {

@@ -13,7 +13,7 @@ use djdns_sync::limits::PEERS_PORT;
 
 /// A peer that the user names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Contact {
+pub enum Contact {
     /// The node at an address, with any key.
     Address(SocketAddr),
     /// A host name and port. BEACON records of the name have priority.

@@ -25,7 +25,7 @@ pub struct Content {
 }
 
 /// The address for players, unless another one is set.
-pub(crate) const USUAL: SocketAddr =
+pub const USUAL: SocketAddr =
     SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8054);
 
 impl Content {
@@ -44,7 +44,7 @@ impl Content {
     }
 
     /// Bytes per second that are sent and received; `None` without a limit.
-    pub(crate) fn rates(&self) -> (Option<u64>, Option<u64>) {
+    pub fn rates(&self) -> (Option<u64>, Option<u64>) {
         let rate = |size: Option<Size>| size.map(|size| size.0).filter(|rate| *rate > 0);
         (rate(self.upload), rate(self.download))
     }

@@ -37,7 +37,7 @@ pub struct DhtArguments {
 }
 
 /// The address without a setting.
-pub(crate) const USUAL: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, DHT_PORT);
+pub const USUAL: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, DHT_PORT);
 
 impl FromStr for DhtListen {
     type Err = String;
@@ -126,7 +126,7 @@ impl fmt::Display for DhtNode {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use crate::Config;
 
     #[test]
     fn the_dht_has_an_ipv4_address_or_is_off() {

@@ -18,7 +18,7 @@ pub(super) const HOME_VARIABLE: &str = match Platform::CURRENT {
 };
 
 /// The default paths, as help texts name them.
-pub(crate) struct DefaultPaths {
+pub struct DefaultPaths {
     pub data: &'static str,
     pub keys: &'static str,
     pub own_file: &'static str,
@@ -26,7 +26,7 @@ pub(crate) struct DefaultPaths {
 }
 
 /// The default paths of this system.
-pub(crate) const DEFAULT_PATHS: DefaultPaths = DefaultPaths::for_platform(Platform::CURRENT);
+pub const DEFAULT_PATHS: DefaultPaths = DefaultPaths::for_platform(Platform::CURRENT);
 
 impl DefaultPaths {
     const fn for_platform(platform: Platform) -> DefaultPaths {
@@ -78,7 +78,7 @@ pub(crate) fn system_config_dir(platform: Platform, env: Environment<'_>) -> Pat
 }
 
 /// The configuration for users without a file of their own. It need not exist.
-pub(crate) fn system_file(env: Environment<'_>) -> PathBuf {
+pub fn system_file(env: Environment<'_>) -> PathBuf {
     system_config_dir(Platform::CURRENT, env).join(CONFIG_FILE_NAME)
 }
 

@@ -3,11 +3,12 @@
 use std::{io, path::Path};
 
 use djdns_dns::forward::dnssec::ValidationSettings;
+use djdns_os::clock;
 use djdns_page::name::{Name, to_ascii};
 use serde::Deserialize;
 
 use super::{Config, ConfigError, Environment, SettingRow, file};
-use crate::{clock, limits::TRUST_ANCHOR_BYTES_MAX};
+use crate::limits::TRUST_ANCHOR_BYTES_MAX;
 
 const TRUST_ANCHOR_SETTING: &str = "trust-anchor-file";
 const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", TRUST_ANCHOR_SETTING];
@@ -15,7 +16,7 @@ const NAMES: [&str; 3] = ["dnssec", "dnssec-exempt", TRUST_ANCHOR_SETTING];
 /// A domain other than the root, without patterns.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct ExemptDomain(Name);
+pub struct ExemptDomain(Name);
 
 impl TryFrom<String> for ExemptDomain {
     type Error = String;
@@ -36,7 +37,7 @@ impl TryFrom<String> for ExemptDomain {
 }
 
 /// Reads the trust anchors. `None` if validation is off.
-pub(crate) fn load(
+pub fn load(
     config: &Config,
     env: Environment<'_>,
 ) -> Result<Option<ValidationSettings>, ConfigError> {
@@ -70,7 +71,7 @@ fn read_anchors(path: Option<&Path>) -> io::Result<ValidationSettings> {
 }
 
 /// The rows of `djdns config show`.
-pub(crate) fn setting_rows(config: &Config) -> [SettingRow; 3] {
+pub fn setting_rows(config: &Config) -> [SettingRow; 3] {
     let Config { dnssec, dnssec_exempt, trust_anchor_file, .. } = config;
     let domains: Vec<String> = dnssec_exempt.iter().map(|domain| domain.0.to_host()).collect();
     let path = trust_anchor_file.as_ref().map(|path| path.display().to_string());

@@ -7,7 +7,7 @@ use super::{Config, ConfigError, Environment, dnssec, source::ConfigSource, vari
 /// The settings that `file` would have with this text. Also checks `allow` and the trust anchors.
 ///
 /// The variables of settings are ignored, so that they cannot hide a wrong value.
-pub(crate) fn load_unsaved_text(
+pub fn load_unsaved_text(
     file: &Path,
     text: &str,
     env: Environment<'_>,

@@ -12,13 +12,13 @@ use super::{
 
 /// A setting such as `dnssec` or `peers.lan`, or an entry such as `overrides.ads.example`.
 #[derive(Clone, Debug)]
-pub(crate) struct SettingName {
+pub struct SettingName {
     section: Option<String>,
     key: String,
 }
 
 impl SettingName {
-    pub(crate) fn parse(text: &str) -> Result<SettingName, String> {
+    pub fn parse(text: &str) -> Result<SettingName, String> {
         let text = text.trim().to_lowercase();
         if let Some((section, key)) =
             text.split_once('.').filter(|(section, _)| TABLE_SETTINGS.contains(section))
@@ -47,18 +47,18 @@ impl SettingName {
     }
 
     /// A key as a file may have it, also if it is no setting.
-    pub(crate) fn new_unchecked(text: &str) -> SettingName {
+    pub fn new_unchecked(text: &str) -> SettingName {
         let (section, key) = text.split_once('.').unzip();
         SettingName { section: section.map(str::to_owned), key: key.unwrap_or(text).to_owned() }
     }
 
     /// Whether this names a whole section with domain names as its keys.
-    pub(crate) fn is_table(&self) -> bool {
+    pub fn is_table(&self) -> bool {
         self.section.is_none() && TABLE_SETTINGS.contains(&self.key.as_str())
     }
 
     /// Whether this takes a single value, unlike a list, a table or an entry of a table.
-    pub(crate) fn takes_one_value(&self) -> bool {
+    pub fn takes_one_value(&self) -> bool {
         let first = self.section.as_deref().unwrap_or(self.key.as_str());
         let name = self.to_string();
 
@@ -66,7 +66,7 @@ impl SettingName {
     }
 
     /// Whether a row of `config show` belongs to this setting.
-    pub(crate) fn matches_row(&self, row: &str) -> bool {
+    pub fn matches_row(&self, row: &str) -> bool {
         let row = row.replace('"', "");
         let (section, key) = row.split_once('.').unwrap_or((row.as_str(), ""));
         let is_in_section = self.section.as_deref() == Some(section);
@@ -77,7 +77,7 @@ impl SettingName {
     }
 
     /// The text with this value, which is written as in a variable.
-    pub(crate) fn set_in_text(&self, text: &str, value: &str) -> Result<String, String> {
+    pub fn set_in_text(&self, text: &str, value: &str) -> Result<String, String> {
         self.require_entry()?;
         let is_entry =
             self.section.as_deref().is_some_and(|section| TABLE_SETTINGS.contains(&section));
@@ -115,7 +115,7 @@ impl SettingName {
     }
 
     /// The text without this setting.
-    pub(crate) fn remove_from_text(&self, text: &str) -> Result<String, String> {
+    pub fn remove_from_text(&self, text: &str) -> Result<String, String> {
         self.require_entry()?;
         let document =
             Document::parse(text).map_err(|error| describe_syntax_error(text, &error))?;
@@ -146,7 +146,7 @@ impl SettingName {
     }
 
     /// An entry of the text that applies to a name of this entry, such as a list of several domains.
-    pub(crate) fn find_overlapping_entry(&self, text: &str) -> Option<SettingName> {
+    pub fn find_overlapping_entry(&self, text: &str) -> Option<SettingName> {
         let document = Document::parse(text).ok()?;
         let table = document.get(self.section.as_deref()?)?.as_table_like()?;
         let (key, _) = table.iter().find(|(key, _)| self.overlaps(key))?;

@@ -6,9 +6,6 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use serde::{Deserialize, Deserializer};
 
-use super::hooks::ConfigHooks;
-use crate::hooks::Features;
-
 /// The settings above the first section.
 pub(super) const TOP_LEVEL_SETTINGS: [&str; 21] = [
     "data-dir",
@@ -68,12 +65,15 @@ const TRANSFER_SETTINGS: [&str; 6] =
 /// The settings of `[content]`.
 const CONTENT_SETTINGS: [&str; 4] = ["listen", "max-size", "upload", "download"];
 
+/// The settings of `[gateway]`.
+pub(super) const GATEWAY_SETTINGS: [&str; 3] = ["domain", "pages", "listen"];
+
 /// The sections that have settings, each with the names of its settings.
 pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
     [
         ("peers", [&PEERS_SETTINGS[..], &RARE_PEERS_SETTINGS].concat()),
-        ("content", [&CONTENT_SETTINGS[..], Features::CONTENT_NAMES].concat()),
-        ("gateway", Features::GATEWAY_NAMES.to_vec()),
+        ("content", [&CONTENT_SETTINGS[..], &super::sites::SETTING_NAMES].concat()),
+        ("gateway", GATEWAY_SETTINGS.to_vec()),
         ("transfer", TRANSFER_SETTINGS.to_vec()),
     ]
 }
@@ -82,7 +82,7 @@ pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
 ///
 /// # Errors
 /// A sentence that says what to write.
-pub(crate) fn address(text: &str) -> Result<SocketAddr, String> {
+pub fn address(text: &str) -> Result<SocketAddr, String> {
     address_with(text, 53)
 }
 
@@ -108,7 +108,7 @@ pub(crate) fn address_with(text: &str, port: u16) -> Result<SocketAddr, String> 
 ///
 /// # Errors
 /// As [`address`].
-pub(crate) fn tls_address(text: &str) -> Result<SocketAddr, String> {
+pub fn tls_address(text: &str) -> Result<SocketAddr, String> {
     address_with(text, 853)
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn tls_address(text: &str) -> Result<SocketAddr, String> {
 ///
 /// # Errors
 /// As [`address`].
-pub(crate) fn https_address(text: &str) -> Result<SocketAddr, String> {
+pub fn https_address(text: &str) -> Result<SocketAddr, String> {
     address_with(text, 443)
 }
 
@@ -341,7 +341,7 @@ fn parse_line_key(line: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use crate::Config;
 
     #[test]
     fn an_address_without_a_port_gets_a_suggestion() {

@@ -18,7 +18,7 @@ use crate::limits::CONFIG_BYTES_MAX;
 ///
 /// # Errors
 /// The system's error; or when it is not a regular file, or too long.
-pub(crate) fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+pub fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_regular_file(path, bytes_max).map_err(|error| path_error::explained(path, error))
 }
 
@@ -31,7 +31,7 @@ fn read_regular_file(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
 }
 
 /// As [`read`], but refuses a symbolic link, by which another account could make root read any file.
-pub(crate) fn read_refusing_symlink(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+pub fn read_refusing_symlink(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_open_file(file_system::open_unless_link(path)?, bytes_max)
 }
 
@@ -57,7 +57,7 @@ fn read_open_file(file: std::fs::File, bytes_max: u64) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// As [`read`]; or any [`TextFault`](text_file::TextFault).
-pub(crate) fn read_text(path: &Path) -> io::Result<String> {
+pub fn read_text(path: &Path) -> io::Result<String> {
     text_file::read(&read(path, CONFIG_BYTES_MAX)?)
         .map_err(|fault| io::Error::new(io::ErrorKind::InvalidData, fault))
 }

@@ -17,10 +17,10 @@ use super::system_dns;
 
 /// The IPv6 subnets of this machine's interfaces, each as its first 64 bits.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct LocalIpv6Subnets(BTreeSet<u128>);
+pub struct LocalIpv6Subnets(BTreeSet<u128>);
 
 impl LocalIpv6Subnets {
-    pub(crate) fn from_interfaces() -> LocalIpv6Subnets {
+    pub fn from_interfaces() -> LocalIpv6Subnets {
         let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
         let subnets = interfaces.iter().filter_map(|interface| match interface.ip() {
             IpAddr::V6(address) if !address.is_loopback() => Some(subnet_prefix(address)),
@@ -93,7 +93,7 @@ mod tests {
     use djdns_base::util::plural::to_strings;
 
     use super::*;
-    use crate::config::system_dns::tests::machine;
+    use crate::system_dns::tests::machine;
 
     fn read_with(files: &[(&str, &str)], own: &str) -> HomeNetwork {
         let chosen = ["192.0.2.53".parse().unwrap()];

@@ -6,7 +6,7 @@ use djdns_page::name;
 use serde::{Deserialize, Deserializer};
 
 /// The name of the setting.
-pub(crate) const NAME: &str = "http-names";
+pub const NAME: &str = "http-names";
 
 /// A host as the Host header has it, in lower case and without a port.
 #[derive(Deserialize)]
@@ -43,7 +43,7 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(reader: D) -> Result<Vec<St
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use crate::Config;
 
     #[test]
     fn names_are_read_as_browsers_send_them() {

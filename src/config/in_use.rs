@@ -17,39 +17,39 @@ use super::{Environment, data_dir_despite_errors, file, find_file};
 const UNKNOWN_LOCATION: &str = "unknown";
 
 /// The marker of a configuration file.
-pub(crate) fn marker_path(config_file: &Path) -> PathBuf {
+pub fn marker_path(config_file: &Path) -> PathBuf {
     config_file.with_added_extension("in-use")
 }
 
 /// The marker for the setting `data-dir`. It need not exist.
-pub(crate) struct DataDirMarker {
+pub struct DataDirMarker {
     pub path: PathBuf,
     configured: PathBuf,
 }
 
 /// What a marker says about the configured directory.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct DataDirUsage {
+pub struct DataDirUsage {
     /// The node's key, once it has had a page of its own.
     pub node: Option<String>,
 }
 
 impl DataDirMarker {
     /// `None` without the setting. Errors in other settings do not matter.
-    pub(crate) fn find(named_file: Option<&Path>, env: Environment<'_>) -> Option<DataDirMarker> {
+    pub fn find(named_file: Option<&Path>, env: Environment<'_>) -> Option<DataDirMarker> {
         let config_file = path::absolute(find_file(named_file, env)?).ok()?;
         let configured = data_dir_despite_errors(named_file, env)?;
         Some(DataDirMarker { path: marker_path(&config_file), configured })
     }
 
     /// Whether `dir` exists, and is the configured directory.
-    pub(crate) fn is_for_dir(&self, dir: &Path) -> bool {
+    pub fn is_for_dir(&self, dir: &Path) -> bool {
         let configured = self.configured.canonicalize().ok();
         configured.is_some() && configured == dir.canonicalize().ok()
     }
 
     /// Whether the directory's disk is known to be mounted. If its node is gone then, the user has deleted the node.
-    pub(crate) fn is_disk_mounted(&self) -> bool {
+    pub fn is_disk_mounted(&self) -> bool {
         let Ok(text) = file::read_text(&self.path) else { return false };
         let mut lines = text.lines().skip(1);
         let Some((real, stored)) = lines.next().zip(lines.next()) else { return false };
@@ -94,7 +94,7 @@ impl DataDirMarker {
     }
 
     /// `None` unless `dir` is the configured directory, and has had a node.
-    pub(crate) fn read(&self, dir: &Path) -> Option<DataDirUsage> {
+    pub fn read(&self, dir: &Path) -> Option<DataDirUsage> {
         let text = file::read_text(&self.path).ok()?;
         let mut lines = text.lines();
         let paths = [lines.next()?, lines.next()?];
@@ -106,7 +106,7 @@ impl DataDirMarker {
     }
 
     /// Records that the configured directory has a node.
-    pub(crate) fn write(&self, usage: &DataDirUsage) {
+    pub fn write(&self, usage: &DataDirUsage) {
         let Some(text) = self.format_contents(usage) else { return };
         if file::read_text(&self.path).is_ok_and(|stored| stored == text) {
             return;

@@ -8,31 +8,31 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_api::problem::ConfigFault;
 use djdns_store::{atomic_file, disk::RealDisk};
 
 use super::{
     Config, ConfigError, Environment, dnssec, file, find_file, non_empty_var,
     source::{ConfigSource, LastGoodFallback},
 };
-use crate::api::problem::ConfigFault;
 
 /// The name of the copy in the data directory.
 const COPY_FILE_NAME: &str = "last-good.toml";
 
 impl Config {
     /// The fault of the original, if this configuration comes from the copy.
-    pub(crate) fn original_file_fault(&self) -> Option<ConfigFault> {
+    pub fn original_file_fault(&self) -> Option<ConfigFault> {
         self.source.fallback.as_ref().map(|fallback| fallback.fault.clone())
     }
 
     /// The file to give to [`Config::load`] for a reload. It is never the copy.
-    pub(crate) fn file_to_reload(&self) -> Option<PathBuf> {
+    pub fn file_to_reload(&self) -> Option<PathBuf> {
         self.source.fallback.as_ref().map_or(&self.file, |fallback| &fallback.named).clone()
     }
 }
 
 /// Whether systemd runs this process.
-pub(crate) fn has_service_manager(env: Environment<'_>) -> bool {
+pub fn has_service_manager(env: Environment<'_>) -> bool {
     non_empty_var(env, "NOTIFY_SOCKET").is_some()
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn has_service_manager(env: Environment<'_>) -> bool {
 ///
 /// # Errors
 /// The error of the file, if there is no usable copy.
-pub(crate) fn load_with_fallback(
+pub fn load_with_fallback(
     file: Option<&Path>,
     data_dir: &Path,
     env: Environment<'_>,
@@ -83,7 +83,7 @@ fn check_usable(config: &Config, env: Environment<'_>) -> Result<(), ConfigFault
 }
 
 /// Saves the text of a configuration that a service has applied.
-pub(crate) fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
+pub fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
     let copy = data_dir.join(COPY_FILE_NAME);
     if config.source.fallback.is_some() {
         return;

@@ -11,13 +11,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::problem::LiteralPath;
 use djdns_os::{platform::Platform, users};
 
 use super::{Environment, directories, non_empty_var};
-use crate::api::problem::LiteralPath;
 
 /// The path that the user means. `base` is the directory of relative paths.
-pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf {
+pub fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf {
     let literal = base.join(path);
     match expand(Platform::CURRENT, path, env) {
         Ok(expanded) if expanded != path && literal.symlink_metadata().is_err() => {
@@ -28,7 +28,7 @@ pub(crate) fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf
 }
 
 /// Why [`resolve`] leaves `~` or a variable in a path. `None` if it does not.
-pub(crate) fn explain_unexpanded(
+pub fn explain_unexpanded(
     base: &Path,
     path: &Path,
     env: Environment<'_>,
@@ -49,7 +49,7 @@ pub(crate) fn explain_unexpanded(
 }
 
 /// Whether a path was written for another system, and cannot mean the same directory on this system.
-pub(crate) fn is_for_other_platform(platform: Platform, path: &str) -> bool {
+pub fn is_for_other_platform(platform: Platform, path: &str) -> bool {
     let has_drive = path.starts_with(|c: char| c.is_ascii_alphabetic())
         && matches!(path.get(1..3), Some(r":\" | ":/"));
     let is_of_windows = has_drive || [r"\", r"~\", "%"].iter().any(|start| path.starts_with(start));

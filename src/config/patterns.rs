@@ -205,7 +205,7 @@ fn reverse_zones_for_prefix(text: &str) -> Option<Vec<Name>> {
 }
 
 /// Whether clients may ask for this name: it has letters, digits, `-` and `_`, and is no mistyped address.
-pub(crate) fn is_ordinary_name(name: &Name) -> bool {
+pub fn is_ordinary_name(name: &Name) -> bool {
     let is_word =
         |label: &[u8]| label.iter().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(c));
     // A part of a reverse zone (RFC 2317).

@@ -13,7 +13,7 @@ use djdns_network::stream::dial::ProxyUrl;
 use djdns_sync::limits::PEERS_PORT;
 use serde::{Deserialize, Deserializer, de};
 
-pub(crate) use super::contact::Contact;
+pub use super::contact::Contact;
 use super::{
     connections::{ConnectionSettings, InboundLimit},
     dht::{DhtArguments, DhtListen, DhtNode},
@@ -30,7 +30,7 @@ pub struct Peers {
     /// The addresses for peers.
     pub listen: Option<PeerListen>,
     /// Peers to connect to, besides those that are found.
-    pub(crate) contact: Vec<ContactSetting>,
+    pub contact: Vec<ContactSetting>,
     /// How peers on the same network are found.
     pub lan: Option<Lan>,
     /// Whether the router is asked to forward the port. The default is yes.
@@ -40,7 +40,7 @@ pub struct Peers {
     /// Nodes of the DHT that are asked first.
     pub dht_bootstrap: Vec<DhtNode>,
     /// Where peers on the internet reach this node (D7).
-    pub(crate) public_address: Option<PublicAddress>,
+    pub public_address: Option<PublicAddress>,
     /// Whether light copies are allowed (N12). The default is yes.
     pub light_copies: Option<bool>,
     /// Whether this node relays for other nodes (N11), and how much. The default is yes.
@@ -51,13 +51,13 @@ pub struct Peers {
     pub relay_stranger_pair_rate: Option<Size>,
     pub relay_stranger_daily: Option<Size>,
     /// The proxy for streams to other nodes (N17).
-    pub(crate) proxy: Option<ProxyUrl>,
+    pub proxy: Option<ProxyUrl>,
     /// Where this node accepts streams, and the address to which a web server passes them.
-    pub(crate) web_address: StreamEndpointSetting,
+    pub web_address: StreamEndpointSetting,
     pub web_listen: Option<SocketAddr>,
     /// Whether UDP is used. The default is yes.
     pub udp: Option<bool>,
-    pub(crate) max_inbound: Option<InboundLimit>,
+    pub max_inbound: Option<InboundLimit>,
     /// The DHT options of the command line.
     #[serde(skip)]
     pub dht_arguments: DhtArguments,
@@ -104,18 +104,18 @@ pub enum Lan {
 
 impl Peers {
     /// The contacts that are no web addresses.
-    pub(crate) fn node_contacts(&self) -> impl Iterator<Item = &Contact> {
+    pub fn node_contacts(&self) -> impl Iterator<Item = &Contact> {
         self.contact.iter().filter_map(|contact| match contact {
             ContactSetting::Node(contact) => Some(contact),
             ContactSetting::Web(_) => None,
         })
     }
 
-    pub(crate) fn connections(&self) -> ConnectionSettings {
+    pub fn connections(&self) -> ConnectionSettings {
         ConnectionSettings { udp: self.udp, max_inbound: self.max_inbound }
     }
 
-    pub(crate) fn streams(&self) -> StreamSettings {
+    pub fn streams(&self) -> StreamSettings {
         let contacts = self.contact.iter().filter_map(|contact| match contact {
             ContactSetting::Web(address) => Some(address.clone()),
             ContactSetting::Node(_) => None,
@@ -128,17 +128,17 @@ impl Peers {
         }
     }
 
-    pub(crate) fn allows_light_copies(&self) -> bool {
+    pub fn allows_light_copies(&self) -> bool {
         self.light_copies.unwrap_or(true)
     }
 
     /// The address for the DHT, if one is set.
-    pub(crate) fn dht_door(&self) -> Option<DhtListen> {
+    pub fn dht_door(&self) -> Option<DhtListen> {
         self.dht_arguments.door.or(self.dht)
     }
 
     /// The nodes of the DHT that are asked first.
-    pub(crate) fn dht_nodes(&self) -> Vec<DhtNode> {
+    pub fn dht_nodes(&self) -> Vec<DhtNode> {
         self.dht_arguments.nodes.iter().chain(&self.dht_bootstrap).cloned().collect()
     }
 }
@@ -177,11 +177,11 @@ impl PeerListen {
 }
 
 impl Lan {
-    pub(crate) fn has_dns_sd(self) -> bool {
+    pub fn has_dns_sd(self) -> bool {
         matches!(self, Lan::Both | Lan::DnsSd)
     }
 
-    pub(crate) fn has_broadcast(self) -> bool {
+    pub fn has_broadcast(self) -> bool {
         matches!(self, Lan::Both | Lan::Broadcast)
     }
 }
@@ -297,7 +297,7 @@ impl de::Visitor<'_> for LanSettingVisitor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
+    use crate::Config;
 
     #[test]
     fn listen_is_a_list_of_addresses_or_off() {

@@ -28,11 +28,11 @@ const TRANSFER_PAGES_SETTING: &str = "pages";
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "Vec<Domain>")]
-pub(crate) struct TransferablePages(BTreeSet<Name>);
+pub struct TransferablePages(BTreeSet<Name>);
 
 /// A domain: a list of nameservers, or a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PublicDomain {
+pub struct PublicDomain {
     pub servers: PublicServers,
     soa: SoaFields,
 }
@@ -69,7 +69,7 @@ impl Config {
         (!self.public.is_empty()).then(|| domains.collect_tree())
     }
 
-    pub(crate) fn transfer_pages_row(&self) -> SettingRow {
+    pub fn transfer_pages_row(&self) -> SettingRow {
         let name = format!("transfer.{TRANSFER_PAGES_SETTING}");
         let pages = self.transferable_pages();
         let is_set = self.transfer.pages.is_some();
@@ -83,7 +83,7 @@ impl PublicDomain {
     }
 
     /// The settings of a domain's SOA that differ from the defaults.
-    pub(crate) fn soa_rows(&self, domain: &Domain) -> Vec<SettingRow> {
+    pub fn soa_rows(&self, domain: &Domain) -> Vec<SettingRow> {
         let values = |soa: SoaFields| {
             let timers = soa.timers.map(|seconds| seconds.to_string());
             [soa.mailbox.map_or_default(|name| name.to_string())].into_iter().chain(timers)

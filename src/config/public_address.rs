@@ -14,19 +14,19 @@ use super::contact::Contact;
 /// An address or a host name, with an optional port.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct PublicAddress {
+pub struct PublicAddress {
     pub host: PublicAddressHost,
     pub port: Option<u16>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PublicAddressHost {
+pub enum PublicAddressHost {
     Ip(IpAddr),
     Name(Name),
 }
 
 /// Whether other machines can use an address.
-pub(crate) fn is_usable_by_others(ip: IpAddr) -> bool {
+pub fn is_usable_by_others(ip: IpAddr) -> bool {
     let is_link_local = match ip {
         IpAddr::V4(ip) => ip.is_link_local(),
         IpAddr::V6(ip) => ip.is_unicast_link_local(),
@@ -83,7 +83,7 @@ impl fmt::Display for PublicAddress {
 
 #[cfg(test)]
 mod tests {
-    use crate::config::Config;
+    use crate::Config;
 
     #[test]
     fn it_is_an_address_or_a_name_with_optional_port() {

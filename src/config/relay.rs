@@ -6,7 +6,7 @@ use super::{peers::Peers, size::Size};
 
 impl Peers {
     /// Each limit: its name, its value, and whether it is written.
-    pub(crate) fn relay_limit_values(&self) -> [(&'static str, u64, bool); 5] {
+    pub fn relay_limit_values(&self) -> [(&'static str, u64, bool); 5] {
         let row = |name, set: Option<Size>, default| {
             (name, set.map_or(default, |size| size.0), set.is_some())
         };
@@ -24,7 +24,7 @@ impl Peers {
     }
 
     /// The limits; `None` if relaying is off.
-    pub(crate) fn relay_limits(&self) -> Option<RelayLimits> {
+    pub fn relay_limits(&self) -> Option<RelayLimits> {
         let [rate, pair_rate, stranger_rate, stranger_pair_rate, stranger_daily] =
             self.relay_limit_values().map(|(_, bytes, _)| bytes);
         let limits =
@@ -36,7 +36,7 @@ impl Peers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Config, EXAMPLE};
+    use crate::{Config, EXAMPLE};
 
     #[test]
     fn relaying_is_limited_or_turned_off() {

@@ -39,7 +39,7 @@ pub(super) fn merge_records(root: &Path, directory: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::system_dns::tests::machine;
+    use crate::system_dns::tests::machine;
 
     #[test]
     fn options_choose_and_order_the_records() {

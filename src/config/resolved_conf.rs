@@ -16,10 +16,10 @@ use super::{
 };
 
 /// The end of the name of the file that `djdns system enable` writes.
-pub(crate) const OURS: &str = "djdns.conf";
+pub const OURS: &str = "djdns.conf";
 
 /// Whether `djdns system enable` wrote a drop-in file with this name. Letters before its end make it sort last.
-pub(crate) fn is_ours(name: &str) -> bool {
+pub fn is_ours(name: &str) -> bool {
     name.strip_suffix(OURS).is_some_and(|start| start.chars().all(|c| "z~-".contains(c)))
 }
 
@@ -45,7 +45,7 @@ const DROP_IN_DIRS: [&str; 4] = [
 
 /// The settings of systemd-resolved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ResolvedConf {
+pub struct ResolvedConf {
     /// `DNS=`: servers used besides those of the interfaces.
     pub servers: Vec<Nameserver>,
     /// `FallbackDNS=`: servers used if there are no others.
@@ -59,7 +59,7 @@ pub(crate) struct ResolvedConf {
 }
 
 /// The directories of drop-in files, for all names in them.
-pub(crate) fn parts() -> impl Iterator<Item = &'static str> {
+pub fn parts() -> impl Iterator<Item = &'static str> {
     DROP_IN_DIRS.into_iter()
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn places() -> impl Iterator<Item = &'static str> {
 
 impl ResolvedConf {
     /// Reads all files below a root, except that of djdns.
-    pub(crate) fn read(root: &Path) -> ResolvedConf {
+    pub fn read(root: &Path) -> ResolvedConf {
         let main = MAIN_FILE_PATHS.iter().find_map(|path| read(root, Path::new(path)));
         let mut parts = BTreeMap::new();
         for directory in DROP_IN_DIRS.map(Path::new) {
@@ -139,7 +139,7 @@ fn parse_server(text: &str) -> Option<Nameserver> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::system_dns::tests::machine;
+    use crate::system_dns::tests::machine;
 
     #[test]
     fn settings_are_read_except_those_of_djdns() {

@@ -8,6 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::problem::SettingProblem;
 use djdns_base::util::text_file;
 use djdns_dns::{Overrides, Upstream, Upstreams, upstream::UpstreamOrder};
 use djdns_os::platform::Platform;
@@ -21,7 +22,7 @@ use super::{
     system_files,
     upstream::Address,
 };
-use crate::{api::problem::SettingProblem, limits::HOSTS_BYTES_MAX};
+use crate::limits::HOSTS_BYTES_MAX;
 
 /// The hosts file (hosts(5)).
 pub(crate) const HOSTS_FILE: &str = system_files::HOSTS_FILE;
@@ -49,7 +50,7 @@ impl fmt::Display for Origin {
 
 /// The settings of forwarding.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Settings {
+pub struct Settings {
     pub upstreams: Upstreams,
     /// The source of the default upstreams.
     pub upstreams_from: Origin,
@@ -70,7 +71,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// Reads the settings. `arguments` are the values of `--upstream`, `own` the addresses of djdns.
-    pub(crate) fn read(
+    pub fn read(
         config: &Config,
         arguments: &[Upstream],
         root: &Path,
@@ -151,7 +152,7 @@ impl Settings {
     }
 
     /// Whether the user has a setting that takes effect only if djdns gets the names outside the pages.
-    pub(crate) fn affect_non_page_names(&self, config: &Config) -> bool {
+    pub fn affect_non_page_names(&self, config: &Config) -> bool {
         matches!(self.upstreams_from, Origin::Arguments | Origin::Configuration(_))
             || self.upstreams.validation.is_some()
             || !config.rules.is_empty()
@@ -162,7 +163,7 @@ impl Settings {
     }
 
     /// The files of this machine that exist, would count, and cannot be read.
-    pub(crate) fn unreadable_file_problems(&self, root: &Path) -> Vec<SettingProblem> {
+    pub fn unreadable_file_problems(&self, root: &Path) -> Vec<SettingProblem> {
         let mut files = match &self.upstreams_from {
             Origin::System(used) => system_dns::find_unreadable_files(root, Some(used)),
             Origin::Default if self.upstreams.usual().is_empty() => {
@@ -224,7 +225,7 @@ mod tests {
     use djdns_page::record::RecordType;
 
     use super::*;
-    use crate::config::system_dns::tests::machine;
+    use crate::system_dns::tests::machine;
 
     fn config(text: &str) -> Config {
         Config::parse(text).unwrap()

@@ -23,7 +23,7 @@ impl TryFrom<String> for Size {
 ///
 /// # Errors
 /// A sentence.
-pub(crate) fn size(text: &str) -> Result<u64, String> {
+pub fn size(text: &str) -> Result<u64, String> {
     if text == "none" {
         return Ok(0);
     }
@@ -46,6 +46,6 @@ fn parse_byte_size(text: &str) -> Option<u64> {
 }
 
 /// Writes a number of bytes in the largest unit that needs no fraction.
-pub(crate) fn size_words(bytes: u64) -> String {
+pub fn size_words(bytes: u64) -> String {
     djdns_base::util::plural::format_in_whole_unit(bytes, &SIZE_UNITS, " bytes")
 }

@@ -8,6 +8,7 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::problem::ConfigFault;
 use toml::{
     Table, Value,
     de::{DeTable, DeValue},
@@ -17,7 +18,6 @@ use super::{
     Config, ConfigError, Environment, errors, file, line_number_at, paths,
     variables::{self, SettingVariable},
 };
-use crate::api::problem::ConfigFault;
 
 /// Where a line of the text comes from.
 #[derive(Clone, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub(super) struct LastGoodFallback {
 }
 
 #[derive(Default, PartialEq, Eq)]
-pub(crate) struct ConfigSource {
+pub struct ConfigSource {
     file: Option<PathBuf>,
     /// Set if the file is the copy of the last good configuration.
     pub(super) fallback: Option<LastGoodFallback>,
@@ -70,7 +70,7 @@ impl fmt::Debug for ConfigSource {
 
 impl ConfigSource {
     /// Reads the file, if there is one, and the variables.
-    pub(crate) fn read(
+    pub fn read(
         file: Option<&Path>,
         env: Environment<'_>,
     ) -> Result<ConfigSource, ConfigError> {
@@ -158,7 +158,7 @@ impl ConfigSource {
     }
 
     /// The file, or the one that it is a copy of.
-    pub(crate) fn original_file(&self) -> Option<&Path> {
+    pub fn original_file(&self) -> Option<&Path> {
         self.fallback.as_ref().map(|fallback| &*fallback.original).or(self.file.as_deref())
     }
 
@@ -270,7 +270,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::config::EXAMPLE;
+    use crate::EXAMPLE;
 
     fn load(text: Option<&str>, variables: &[(&str, &str)]) -> Result<Config, String> {
         let dir = tempfile::tempdir().unwrap();

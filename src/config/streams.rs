@@ -6,12 +6,12 @@ use djdns_beacon::web_address::WebAddress;
 use djdns_network::stream::dial::ProxyUrl;
 use serde::Deserialize;
 
-use crate::config::contact::Contact;
+use crate::contact::Contact;
 
 const DEFAULT_PORT: u16 = 8057;
 
 #[derive(Clone, Default)]
-pub(crate) struct StreamSettings {
+pub struct StreamSettings {
     pub proxy: Option<ProxyUrl>,
     pub web_address: StreamEndpointSetting,
     pub web_listen: Option<SocketAddr>,
@@ -21,7 +21,7 @@ pub(crate) struct StreamSettings {
 /// Where this node accepts streams.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) enum StreamEndpointSetting {
+pub enum StreamEndpointSetting {
     /// At the domain of its public gateway, if it has one.
     #[default]
     Gateway,
@@ -32,7 +32,7 @@ pub(crate) enum StreamEndpointSetting {
 /// An item of the setting `contact`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) enum ContactSetting {
+pub enum ContactSetting {
     Node(Contact),
     Web(WebAddress),
 }
@@ -61,12 +61,12 @@ impl TryFrom<String> for ContactSetting {
 }
 
 impl StreamSettings {
-    pub(crate) fn contacts(&self) -> Vec<WebAddress> {
+    pub fn contacts(&self) -> Vec<WebAddress> {
         self.contacts.clone()
     }
 
     /// The address to which a web server passes the streams.
-    pub(crate) fn listen_address(&self) -> Option<SocketAddr> {
+    pub fn listen_address(&self) -> Option<SocketAddr> {
         let default = (Ipv4Addr::LOCALHOST, DEFAULT_PORT).into();
         matches!(self.web_address, StreamEndpointSetting::At(_))
             .then_some(self.web_listen.unwrap_or(default))

@@ -10,10 +10,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
+pub(crate) use djdns_api::upstream::{LeftOut, Reason};
+use djdns_api::{
+    problem::SettingProblem, text::problem::describe_no_upstream, upstream::CONTAINER_NAMESERVER,
+};
 use djdns_dns::Upstream;
 use djdns_os::{interfaces, resolver_settings};
 
-pub(crate) use super::system_files::{hosts_file, place, read};
+pub(crate) use super::system_files::place;
+pub use super::system_files::{hosts_file, read};
 use super::{
     file,
     resolv_conf::{Nameserver, ResolvConf},
@@ -21,16 +26,11 @@ use super::{
     resolved_conf::{self, ResolvedConf},
     system_files::is_windows,
 };
-pub(crate) use crate::api::upstream::{LeftOut, Reason};
-use crate::{
-    api::{problem::SettingProblem, upstream::CONTAINER_NAMESERVER},
-    limits::CONFIG_BYTES_MAX,
-    text::problem::describe_no_upstream,
-};
+use crate::limits::CONFIG_BYTES_MAX;
 
 /// The upstream resolvers of this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SystemUpstreams {
+pub struct SystemUpstreams {
     pub upstreams: Vec<Upstream>,
     /// Servers that are not used, from all files that were read.
     pub left_out: Vec<LeftOut>,
@@ -43,7 +43,7 @@ pub(crate) struct SystemUpstreams {
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
 #[error("{}", describe_no_upstream(.left_out))]
-pub(crate) struct NothingFound {
+pub struct NothingFound {
     pub left_out: Vec<LeftOut>,
 }
 
@@ -82,17 +82,17 @@ const fn directory_source(path: &'static str) -> NameserverSource {
 /// settings name djdns, only the servers of the interfaces are left.
 const RESOLVED_UPLINKS_FILE: &str = "/run/systemd/resolve/resolv.conf";
 
-pub(crate) const RESOLV_CONF: &str = "/etc/resolv.conf";
+pub const RESOLV_CONF: &str = "/etc/resolv.conf";
 
 /// The file or link that `djdns system enable` has replaced.
-pub(crate) const SAVED_RESOLV_CONF: &str = "/etc/resolv.conf.before-djdns";
+pub const SAVED_RESOLV_CONF: &str = "/etc/resolv.conf.before-djdns";
 
 /// What NetworkManager would write without a local resolver (NetworkManager.conf(5), rc-manager).
-pub(crate) const NETWORK_MANAGER: &str = "/run/NetworkManager/no-stub-resolv.conf";
+pub const NETWORK_MANAGER: &str = "/run/NetworkManager/no-stub-resolv.conf";
 
 /// The guard's copy of systemd-resolved's link settings, which only root can read. It has the servers of links that take all
 /// names, as a full VPN does. The search list has the domains of all links except the link of djdns.
-pub(crate) const RESOLVED_LINKS: &str = "/run/djdns-guard/links.conf";
+pub const RESOLVED_LINKS: &str = "/run/djdns-guard/links.conf";
 
 const RESOLVED_SOURCES: [NameserverSource; 4] = [
     file_source(RESOLVED_LINKS),
@@ -192,7 +192,7 @@ fn read_with_saved_servers(
 }
 
 /// Whether the C library asks systemd-resolved for hosts, by the text of nsswitch.conf(5).
-pub(crate) fn nsswitch_uses_resolved(text: &str) -> bool {
+pub fn nsswitch_uses_resolved(text: &str) -> bool {
     let mut lines = text.lines().filter_map(|line| line.trim().strip_prefix("hosts:"));
     lines.any(|line| line.split_whitespace().any(|word| word == "resolve"))
 }
@@ -201,7 +201,7 @@ pub(crate) fn nsswitch_uses_resolved(text: &str) -> bool {
 ///
 /// # Errors
 /// [`NothingFound`].
-pub(crate) fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingFound> {
+pub fn find(root: &Path, own: &[SocketAddr]) -> Result<SystemUpstreams, NothingFound> {
     let mut left_out = Vec::new();
     for place in &sources_in_query_order(root) {
         let from = PathBuf::from(place.path);
@@ -303,7 +303,7 @@ pub(super) fn find_unreadable_files(root: &Path, used: Option<&Path>) -> Vec<Set
 }
 
 /// The servers that programs ask by `/etc/resolv.conf`, also if they are djdns or the stub of systemd-resolved.
-pub(crate) fn resolv_conf_servers(root: &Path) -> Vec<SocketAddr> {
+pub fn resolv_conf_servers(root: &Path) -> Vec<SocketAddr> {
     let mut servers = Vec::new();
     for server in read_source(root, &file_source(RESOLV_CONF)).unwrap_or_default().nameservers {
         let (address, verdict) = classify_nameserver(root, &server, &[]);

@@ -25,7 +25,7 @@ pub(super) fn is_windows(root: &Path) -> bool {
 }
 
 /// The path of this machine's hosts file.
-pub(crate) fn hosts_file() -> PathBuf {
+pub fn hosts_file() -> PathBuf {
     match Platform::CURRENT {
         Platform::Windows => resolver_settings::windows_hosts_file(),
         _ => HOSTS_FILE.into(),
@@ -33,7 +33,7 @@ pub(crate) fn hosts_file() -> PathBuf {
 }
 
 /// The text of a file below the root. Bytes that are not valid UTF-8 are replaced.
-pub(crate) fn read(root: &Path, path: &Path) -> Option<String> {
+pub fn read(root: &Path, path: &Path) -> Option<String> {
     let bytes = file::read(&place(root, path)?, CONFIG_BYTES_MAX).ok()?;
     let text = text_file::decode(&bytes).unwrap_or(Cow::Borrowed(&bytes));
     Some(String::from_utf8_lossy(&text).into_owned())

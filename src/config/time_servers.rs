@@ -28,7 +28,7 @@ const DIRECTORIES: [&str; 5] = [
 ];
 
 /// The time servers that the files below `root` name.
-pub(crate) fn read(root: &Path) -> Vec<Name> {
+pub fn read(root: &Path) -> Vec<Name> {
     let files = FILES.iter().filter_map(|path| system_files::read(root, Path::new(path)));
     let directories = DIRECTORIES
         .iter()
@@ -54,7 +54,7 @@ fn parse_line(line: &str) -> Vec<Name> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::system_dns::tests::machine;
+    use crate::system_dns::tests::machine;
 
     #[test]
     fn the_files_of_each_time_service_are_read() {

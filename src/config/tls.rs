@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 /// A certificate with its chain, and its key, in PEM.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct CertificateFiles {
+pub struct CertificateFiles {
     pub certificate: PathBuf,
     pub key: PathBuf,
 }

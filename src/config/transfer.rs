@@ -36,7 +36,7 @@ pub struct Transfer {
     #[serde(deserialize_with = "errors::addresses")]
     pub notify: Vec<SocketAddr>,
     /// The pages that the key may copy.
-    pub(crate) pages: Option<TransferablePages>,
+    pub pages: Option<TransferablePages>,
 }
 
 /// The name of a key.
@@ -176,7 +176,7 @@ mod tests {
 
     use djdns_os::permissions;
 
-    use crate::config::Config;
+    use crate::Config;
 
     #[test]
     fn an_incomplete_section_is_refused() {

@@ -9,6 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{problem::SettingProblem, text::problem::explain_unusable_host_name};
 use djdns_page::name::Name;
 use serde::{Deserialize, de::IgnoredAny};
 use toml::Spanned;
@@ -20,7 +21,6 @@ use super::{
     system_dns::{self, Reason},
     upstream::{Address, Domain, TopLevel},
 };
-use crate::{api::problem::SettingProblem, text::problem::explain_unusable_host_name};
 
 type SpannedString = Spanned<String>;
 type SpannedList = Spanned<Vec<SpannedString>>;
@@ -58,7 +58,7 @@ struct RawTransferSettings {
 
 impl Config {
     /// The settings that have no effect, or another effect than is meant, in the order of their lines.
-    pub(crate) fn find_ineffective_settings(&self, env: Environment<'_>) -> Vec<ConfigError> {
+    pub fn find_ineffective_settings(&self, env: Environment<'_>) -> Vec<ConfigError> {
         let source = &self.source;
         let found = check_settings_text(&source.text, self, &source.base_dir(), env);
 
@@ -66,7 +66,7 @@ impl Config {
     }
 
     /// [`Config::find_ineffective_settings`] and [`Config::find_overlooked_files`], for the list of problems.
-    pub(crate) fn problems(&self, env: Environment<'_>) -> Vec<SettingProblem> {
+    pub fn problems(&self, env: Environment<'_>) -> Vec<SettingProblem> {
         let unused = self
             .find_ineffective_settings(env)
             .into_iter()
@@ -75,7 +75,7 @@ impl Config {
     }
 
     /// If no configuration was found: files that were probably meant to be one.
-    pub(crate) fn find_overlooked_files(&self, env: Environment<'_>) -> Vec<SettingProblem> {
+    pub fn find_overlooked_files(&self, env: Environment<'_>) -> Vec<SettingProblem> {
         if self.file.is_some() {
             return Vec::new();
         }
@@ -232,7 +232,7 @@ fn check_allowed_tld(text: &str) -> Option<String> {
 }
 
 /// The name of a contact, if no peer can ever be found by it.
-pub(crate) fn unresolvable_contact_name(contact: &Contact) -> Option<&Name> {
+pub fn unresolvable_contact_name(contact: &Contact) -> Option<&Name> {
     let Contact::Host(name, _) = contact else { return None };
     (!is_ordinary_name(name)).then_some(name)
 }
@@ -240,7 +240,7 @@ pub(crate) fn unresolvable_contact_name(contact: &Contact) -> Option<&Name> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::line_number_at;
+    use crate::line_number_at;
 
     fn findings(text: &str) -> Vec<(usize, String)> {
         let config = Config::parse(text).expect("no unused setting prevents a start");
@@ -285,7 +285,7 @@ mod tests {
         let text = "allow = ['10.0.1.0/32', '192.0.2.10']\nallow-tld = ['.dev']\n[overrides]\n\
                     'contact' = ['192.0.2.7']\nnas = ['192.0.2.8']\nlocalhost = ['::1']";
         assert_eq!(findings(text), []);
-        assert_eq!(findings(crate::config::EXAMPLE), []);
+        assert_eq!(findings(crate::EXAMPLE), []);
     }
 
     #[test]

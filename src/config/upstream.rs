@@ -37,7 +37,7 @@ impl TryFrom<String> for Domain {
 
 /// The public nameservers of a page, each once.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PublicServers(pub Vec<Name>);
+pub struct PublicServers(pub Vec<Name>);
 
 impl TryFrom<Vec<String>> for PublicServers {
     type Error = String;

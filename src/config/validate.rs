@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
+use djdns_api::problem::SettingProblem;
 use djdns_dns::Access;
 
-use super::{Config, ConfigError, door::HttpListen, hooks::ConfigHooks};
-use crate::{api::problem::SettingProblem, hooks::Features};
+use super::{Config, ConfigError, door::HttpListen};
 
 impl Config {
     /// Refuses an address that other machines can reach, if `allow` is empty. `djdns serve` refuses it,
@@ -13,7 +13,7 @@ impl Config {
     ///
     /// # Errors
     /// An error with the line or variable that has the address.
-    pub(crate) fn check_reach(&self) -> Result<(), ConfigError> {
+    pub fn check_reach(&self) -> Result<(), ConfigError> {
         let access = Access::new(self.allow.clone());
         let check = |setting: &str, addresses: &[SocketAddr]| {
             let checked = access.check(addresses);
@@ -26,14 +26,14 @@ impl Config {
             check(setting, addresses)?;
         }
         check("http", self.http.and_then(HttpListen::address).as_slice())?;
-        for (setting, address) in Features::list_listeners(&self.features) {
+        for (setting, address) in self.features.list_listeners() {
             check(setting, &[address])?;
         }
         check("content.listen", self.content.listen.and_then(HttpListen::address).as_slice())
     }
 
     /// The problem if `allow` lets much of the internet query DNS on one of these addresses (RFC 5358).
-    pub(crate) fn check_open_resolver(&self, dns: &[SocketAddr]) -> Option<SettingProblem> {
+    pub fn check_open_resolver(&self, dns: &[SocketAddr]) -> Option<SettingProblem> {
         let address = *dns.iter().find(|address| !address.ip().to_canonical().is_loopback())?;
         let prefix = self.allow.iter().find(|prefix| prefix.is_too_broad())?;
         Some(SettingProblem::OpenResolver { prefix: prefix.to_string(), address })

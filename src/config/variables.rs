@@ -65,14 +65,14 @@ fn variable_name(setting: &str) -> String {
 }
 
 /// The setting variables that are set and not empty, with their values. `$DJDNS_DATA_DIR` is not among them.
-pub(crate) fn list_set_variables(env: Environment<'_>) -> Vec<(String, OsString)> {
+pub fn list_set_variables(env: Environment<'_>) -> Vec<(String, OsString)> {
     let with_value = |name: String| non_empty_var(env, &name).map(|value| (name, value));
 
     setting_names().map(|setting| variable_name(&setting)).filter_map(with_value).collect()
 }
 
 /// The variable that sets this setting, such as `$DJDNS_PEERS_LISTEN`. An entry such as `rules."a"` has its section's variable.
-pub(crate) fn variable_for_setting(setting: &str, env: Environment<'_>) -> Option<String> {
+pub fn variable_for_setting(setting: &str, env: Environment<'_>) -> Option<String> {
     let table = TABLE_SETTINGS.into_iter().find(|table| setting.split('.').next() == Some(*table));
     let name = variable_name(table.unwrap_or(setting));
 
@@ -80,7 +80,7 @@ pub(crate) fn variable_for_setting(setting: &str, env: Environment<'_>) -> Optio
 }
 
 /// The setting variable that was probably meant by an unknown name.
-pub(crate) fn suggest_variable_name(name: &str) -> Option<String> {
+pub fn suggest_variable_name(name: &str) -> Option<String> {
     // Short names differ by two letters from variables with other purposes, such as `DJDNS_LOG`.
     let distance_max = if name.strip_prefix(PREFIX)?.len() > 7 { 2 } else { 1 };
     let known = setting_names().map(|setting| variable_name(&setting));
@@ -145,7 +145,7 @@ pub(super) fn parse_value(setting: &str, text: &str) -> Result<Value, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::EXAMPLE;
+    use crate::EXAMPLE;
 
     #[test]
     fn every_setting_of_the_example_has_a_variable() {

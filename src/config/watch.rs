@@ -12,11 +12,12 @@ use std::{
 };
 
 use djdns_base::util::sort::CompactSort as _;
-use djdns_os::{change_notices::ChangeNotices, file_system::FileVersion, platform::Platform};
+use djdns_os::{
+    change_notices::ChangeNotices, clock, file_system::FileVersion, platform::Platform,
+};
 use tokio::time::{sleep, timeout};
 
 use super::{system_dns, system_files};
-use crate::clock;
 
 /// The polling interval (choice: a person hardly notices the delay on a new network).
 pub(crate) const EVERY: Duration = Duration::from_secs(3);
@@ -39,7 +40,7 @@ const SLEEP_TICK_DELAY_MIN: Duration = Duration::from_secs(15);
 
 /// Watched files with their last metadata.
 #[derive(Clone, Debug)]
-pub(crate) struct Watch {
+pub struct Watch {
     root: PathBuf,
     paths: Vec<PathBuf>,
     seen: Vec<(PathBuf, Option<FileVersion>)>,
@@ -47,7 +48,7 @@ pub(crate) struct Watch {
 
 impl Watch {
     /// Watches these paths below `root`. They need not exist.
-    pub(crate) fn new(root: &Path, paths: impl IntoIterator<Item = PathBuf>) -> Watch {
+    pub fn new(root: &Path, paths: impl IntoIterator<Item = PathBuf>) -> Watch {
         let mut watch =
             Watch { root: root.to_owned(), paths: paths.into_iter().collect(), seen: Vec::new() };
         watch.seen = watch.read_file_versions();
@@ -55,13 +56,13 @@ impl Watch {
     }
 
     /// Watches the files of [`system_dns`] and the hosts file.
-    pub(crate) fn of_system(root: &Path) -> Watch {
+    pub fn of_system(root: &Path) -> Watch {
         let places = system_dns::places().chain([system_files::HOSTS_FILE]);
         Watch::new(root, places.map(PathBuf::from))
     }
 
     /// Whether a file changed since the last call.
-    pub(crate) fn changed(&mut self) -> bool {
+    pub fn changed(&mut self) -> bool {
         let now = self.read_file_versions();
         let changed = now != self.seen;
         self.seen = now;
@@ -132,7 +133,7 @@ impl Ticks {
 
 /// A change that [`run`] reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Change {
+pub struct Change {
     /// A watched file changed, or the DNS servers of an adapter of Windows.
     pub files: bool,
     /// The machine slept, or its clock was set. Connections are dead and measurements are old.
@@ -140,7 +141,7 @@ pub(crate) struct Change {
 }
 
 /// Checks files, network adapters and the clock, and waits between the checks.
-pub(crate) struct ConfigWatcher {
+pub struct ConfigWatcher {
     watch: Watch,
     begin: Instant,
     ticks: Ticks,
@@ -158,14 +159,14 @@ impl ConfigWatcher {
     }
 
     /// Uses the system's notices if it has any. Must be called within a runtime.
-    pub(crate) fn with_change_notifications(watch: Watch) -> ConfigWatcher {
+    pub fn with_change_notifications(watch: Watch) -> ConfigWatcher {
         let notices = ChangeNotices::subscribe()
             .inspect_err(|error| tracing::debug!("the system's files are polled: {error}"));
         ConfigWatcher::new(watch, notices.ok())
     }
 
     /// Returns the change since the last check. It waits for the disk.
-    pub(crate) fn check_for_change(&mut self) -> Option<Change> {
+    pub fn check_for_change(&mut self) -> Option<Change> {
         let ConfigWatcher { watch, ticks, notices, .. } = self;
         notices.iter().for_each(ChangeNotices::clear);
         let monotonic = self.begin.elapsed();
@@ -186,7 +187,7 @@ impl ConfigWatcher {
     }
 
     /// Waits until a file or the clock may have changed since the last check.
-    pub(crate) async fn wait(&self) {
+    pub async fn wait(&self) {
         if let Some(pause) = self.pause {
             sleep(pause).await;
         } else if let Some(notices) = &self.notices
@@ -200,7 +201,7 @@ impl ConfigWatcher {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::system_dns::tests::machine;
+    use crate::system_dns::tests::machine;
 
     #[test]
     fn writing_replacing_and_removing_files_are_changes() {

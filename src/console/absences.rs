@@ -1,5 +1,14 @@
 //! The warning that absences endanger a page, with the button that proposes to remove the absent members.
 
+use djdns_api::{
+    absence::{LockRemedy, LockWarning, SilentVoters},
+    limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
+    text::{
+        absence::{STRANDED_SEATS, UNLENT_SEATS_NOTE, absent_removal_command},
+        member_batch::URGENT_REMOVAL,
+    },
+    vote_flow::LoanSummary,
+};
 use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
@@ -11,17 +20,6 @@ use super::{
     },
     proposals::{hidden_field, render_advice, render_signing_fields},
     ui,
-};
-use crate::{
-    api::{
-        absence::{LockRemedy, LockWarning, SilentVoters},
-        vote_flow::LoanSummary,
-    },
-    limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
-    text::{
-        absence::{STRANDED_SEATS, UNLENT_SEATS_NOTE, absent_removal_command},
-        member_batch::URGENT_REMOVAL,
-    },
 };
 
 pub(crate) fn render_absence_warning(
@@ -118,7 +116,7 @@ fn removal_form(
         form method="post" action="do" {
             (hidden_field("page", &standing.page_id.to_string())) (hidden_field("reason", "Absent for a long time"))
             // The page already does without these members, so their removal needs no further question.
-            (hidden_field(CONSENT_FIELD, crate::text::seats::DEPARTURE_QUESTION))
+            (hidden_field(CONSENT_FIELD, djdns_api::text::seats::DEPARTURE_QUESTION))
             @match members {
                 [only] => { (hidden_field("member", &only.to_string())) }
                 _ if members.len() > LOAN_NAMES_MAX => { (ui::collapsible(&format_count(members.len(), "member"), choices)) }

@@ -1,6 +1,13 @@
 //! The people who ask to join a page, each with a button, among the people who have joined.
 
+use djdns_api::{
+    limits::REVIEW_PARTS_MAX,
+    petition::PetitionOrigin,
+    report::{Member, PageReport, PageSummary},
+    text::{change::warn_of_duplicate_name, display_domain_ascii, member_batch},
+};
 use djdns_base::{key::PublicKey, util::plural::join_displayed};
+use djdns_client::{Petition, Result};
 use djdns_governance::{limits::ROSTER_BATCH_MAX, petition::is_namesake};
 use maud::{Html, html};
 
@@ -9,15 +16,6 @@ use super::{
     markup::{StatusTone, badge, build_url, format_count, render_untrusted_text},
     proposals::{hidden_field, render_signing_fields},
     ui::{self, Icon, equivalent_command},
-};
-use crate::{
-    api::{
-        petition::PetitionOrigin,
-        report::{Member, PageReport, PageSummary},
-    },
-    client::{Petition, Result},
-    limits::REVIEW_PARTS_MAX,
-    text::{change::warn_of_duplicate_name, display_domain_ascii, member_batch},
 };
 
 /// The most requests that get their own buttons (choice: a few screens). Anyone who has the invitation can send a request.

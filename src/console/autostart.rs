@@ -1,5 +1,6 @@
 //! The form that turns notices on, and that sends them to a phone.
 
+use djdns_api::problem::Problem;
 use maud::{Html, html};
 
 use super::{
@@ -9,11 +10,10 @@ use super::{
     proposals::{hidden_field, render_advice},
     ui::{self, equivalent_command},
 };
-use crate::api::problem::Problem;
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]
-pub(crate) struct NoticeSettingsState {
+pub struct NoticeSettingsState {
     /// Whether notices start at login.
     pub is_on: bool,
     /// The address of an ntfy topic, or empty.

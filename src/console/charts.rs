@@ -5,7 +5,12 @@
 pub(super) mod carriers;
 mod plot;
 
+use djdns_api::report::{
+    day::HourReport,
+    running::{Stats, UpstreamReport},
+};
 use djdns_base::{time::Timestamp, util::plural::size};
+use djdns_client::{Client, Result};
 use maud::{Html, html};
 use plot::{Chart, ChartUnit, Series};
 
@@ -13,13 +18,6 @@ use super::{
     Console, ConsoleView,
     markup::{StatusTone, format_count, format_number, render_untrusted_text},
     ui::{self, Icon, equivalent_command},
-};
-use crate::{
-    api::report::{
-        day::HourReport,
-        running::{Stats, UpstreamReport},
-    },
-    client::{Client, Result},
 };
 
 const HOUR: u64 = 3600;

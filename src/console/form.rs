@@ -8,10 +8,10 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use djdns_api::text::capitalize;
 use maud::{Html, html};
 
 use super::{Console, FormFields, OwnKey, markup::render_sentence, ui};
-use crate::text::capitalize;
 
 /// The field that has a question to which the user has said yes. A form can have several.
 pub(super) const CONSENT_FIELD: &str = "consent";
@@ -21,7 +21,7 @@ const SECRET_FIELDS: [(&str, &str); 2] = [("passphrase", "Passphrase"), ("token"
 
 /// A form that was submitted and refused.
 #[derive(Debug)]
-pub(crate) struct RefusedForm {
+pub struct RefusedForm {
     input: FormFields,
     field: Option<String>,
     message: String,
@@ -34,7 +34,7 @@ pub(crate) struct RefusedForm {
 
 impl RefusedForm {
     /// Keeps the input, except secrets. `field` is the field that the error is about.
-    pub(crate) fn new(input: &FormFields, field: Option<String>, message: &str) -> RefusedForm {
+    pub fn new(input: &FormFields, field: Option<String>, message: &str) -> RefusedForm {
         let mut secrets = SECRET_FIELDS.to_vec();
         secrets.retain(|(name, _)| !input.get_untrimmed(name).is_empty());
         let input = FormFields(
@@ -88,14 +88,14 @@ impl RefusedForm {
 
 /// The state of one form of a view.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FormState {
+pub struct FormState {
     name: String,
     refused: Option<Arc<RefusedForm>>,
 }
 
 impl Console<'_> {
     /// The form with this name, which must be unique in its view.
-    pub(crate) fn form_state(&self, name: &str) -> FormState {
+    pub fn form_state(&self, name: &str) -> FormState {
         let refused = self.report.as_ref().and_then(|report| report.refused.clone());
         FormState {
             name: name.to_owned(),
@@ -111,7 +111,7 @@ impl Console<'_> {
 
 impl FormState {
     /// The hidden field that tells the forms of a view apart.
-    pub(crate) fn render_form_name_field(&self) -> Html {
+    pub fn render_form_name_field(&self) -> Html {
         html! { input type="hidden" name="form" value=(self.name); }
     }
 
@@ -153,7 +153,7 @@ impl FormState {
     }
 
     /// A text field with its label, its value and its error.
-    pub(crate) fn render_text_input(&self, input: TextInput<'_>) -> Html {
+    pub fn render_text_input(&self, input: TextInput<'_>) -> Html {
         let error = self.show_field_error(input.name);
         let control = html! {
             input name=(input.name) value=(self.value_or(input.name, input.value)) autocomplete="off"
@@ -168,7 +168,7 @@ impl FormState {
     }
 
     /// The fields that choose the signing key, and that take its passphrase.
-    pub(crate) fn render_signing_fields(&self, keys: &[OwnKey]) -> Html {
+    pub fn render_signing_fields(&self, keys: &[OwnKey]) -> Html {
         let locked: Vec<&str> =
             keys.iter().filter(|key| key.locked).map(|key| &*key.name).collect();
         html! {
@@ -194,7 +194,7 @@ impl FormState {
 
 /// A text field, for [`FormState::render_text_input`].
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct TextInput<'a> {
+pub struct TextInput<'a> {
     name: &'a str,
     label: &'a str,
     value: &'a str,
@@ -202,16 +202,16 @@ pub(crate) struct TextInput<'a> {
 }
 
 impl<'a> TextInput<'a> {
-    pub(crate) fn new(name: &'a str, label: &'a str) -> TextInput<'a> {
+    pub fn new(name: &'a str, label: &'a str) -> TextInput<'a> {
         TextInput { name, label, value: "", hint: "" }
     }
 
     /// Sets the value that the field has at first.
-    pub(crate) fn with_value(self, value: &'a str) -> TextInput<'a> {
+    pub fn with_value(self, value: &'a str) -> TextInput<'a> {
         TextInput { value, ..self }
     }
 
-    pub(crate) fn with_hint(self, hint: &'a str) -> TextInput<'a> {
+    pub fn with_hint(self, hint: &'a str) -> TextInput<'a> {
         TextInput { hint, ..self }
     }
 }

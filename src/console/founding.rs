@@ -1,6 +1,11 @@
 //! Founding a page: the form, who decides in the meantime, and the form that ends the founding early.
 
+use djdns_api::{
+    report::{PageReport, PageSummary},
+    text::display_domain_ascii,
+};
 use djdns_base::key::PublicKey;
+use djdns_client::pages::lookup;
 use djdns_governance::{founding::FRIENDS_MAX, limits::PERSON_NAME_CHARS_MAX};
 use maud::{Html, html};
 
@@ -11,11 +16,6 @@ use super::{
     proposals::{hidden_field, render_signing_fields},
     ui::{self, equivalent_command},
     welcome,
-};
-use crate::{
-    api::report::{PageReport, PageSummary},
-    client::pages::lookup,
-    text::display_domain_ascii,
 };
 
 /// The most participants that a page has while it is being founded.
@@ -172,7 +172,7 @@ pub(crate) fn describe_founding_state(page: &PageReport, people: &DisplayNames) 
 pub(crate) fn render_founding_notice(page: &PageReport, people: &DisplayNames) -> Html {
     html! {
         @if let Some(state) = describe_founding_state(page, people) {
-            (ui::notice(StatusTone::Dim, &format!("{} is being founded", crate::text::display_domain(&page.summary.name)), html! { p { (render_untrusted_text(&state)) } }))
+            (ui::notice(StatusTone::Dim, &format!("{} is being founded", djdns_api::text::display_domain(&page.summary.name)), html! { p { (render_untrusted_text(&state)) } }))
         }
     }
 }

@@ -1,24 +1,25 @@
 //! The frame of every view: navigation, the outcome of the last action, the content, and the parts of features.
 
+use djdns_base::features::FeatureList;
 use djdns_os::browser::has_old_safari;
 use maud::{DOCTYPE, Html, html};
 
 use super::{
-    ActionNotes, ActionReport, ConsoleRoute, ConsoleView, FeatureView, NavigationPlacement,
-    hooks::ViewHooks,
+    ActionNotes, ActionReport, ConsoleRoute, ConsoleView, FeatureView, NavigationPlacement, hooks,
     markup::{StatusTone, render_sentence, sanitize, sentence_case},
     ui::{Icon, command_toggle, icon, notice},
 };
-use crate::hooks::Features;
 
 /// The navigation. Six entries fit in one row on a phone.
-fn navigation_entries() -> Vec<(ConsoleRoute, &'static str, &'static str, Icon)> {
+fn navigation_entries(
+    features: FeatureList,
+) -> Vec<(ConsoleRoute, &'static str, &'static str, Icon)> {
     let mut sections = vec![
         (ConsoleRoute::Home, "./", "Home", Icon::Home),
         (ConsoleRoute::Inbox, "inbox", "Votes", Icon::Vote),
         (ConsoleRoute::Pages, "pages", "Clubs", Icon::People),
     ];
-    for view in Features::VIEWS {
+    for view in hooks::features(features).filter_map(hooks::ConsoleFeature::view) {
         if let NavigationPlacement::Entry(title, symbol) = view.navigation {
             sections.push((ConsoleRoute::Feature(view.path), view.path, title, symbol));
         }
@@ -32,11 +33,11 @@ fn navigation_entries() -> Vec<(ConsoleRoute, &'static str, &'static str, Icon)>
 const BADGE_COUNT_MAX: usize = 99;
 
 /// The entry of the navigation that a route belongs to.
-fn navigation_entry_for(route: ConsoleRoute) -> ConsoleRoute {
+fn navigation_entry_for(features: FeatureList, route: ConsoleRoute) -> ConsoleRoute {
     match route {
         ConsoleRoute::Page => ConsoleRoute::Pages,
         ConsoleRoute::Feature(path) => {
-            match FeatureView::find_by_path(path).map(|view| view.navigation) {
+            match FeatureView::find_by_path(features, path).map(|view| view.navigation) {
                 Some(NavigationPlacement::Below(entry)) => entry,
                 _ => route,
             }
@@ -58,6 +59,7 @@ fn navigation_entry_for(route: ConsoleRoute) -> ConsoleRoute {
 /// The frame around a view.
 #[derive(Default)]
 pub(crate) struct ViewFrame<'a> {
+    pub features: FeatureList,
     pub route: Option<ConsoleRoute>,
     /// The outcome of the last action, unless the view shows it.
     pub report: Option<&'a ActionReport>,
@@ -100,7 +102,7 @@ impl ViewFrame<'_> {
                         div #live { (view.main) }
                     }
                     div #news role="status" {}
-                    (Features::render_persistent_footer())
+                    @for feature in hooks::features(self.features) { (feature.render_persistent_footer()) }
                 }
             }
         }
@@ -115,10 +117,10 @@ impl ViewFrame<'_> {
     }
 
     fn render_navigation(&self) -> Html {
-        let here = self.route.map(navigation_entry_for);
+        let here = self.route.map(|route| navigation_entry_for(self.features, route));
         html! {
             nav #sections aria-label="Console" {
-                @for (route, href, title, symbol) in navigation_entries() {
+                @for (route, href, title, symbol) in navigation_entries(self.features) {
                     a href=(href) aria-current=[(Some(route) == here).then_some("page")] {
                         (icon(symbol)) (title)
                         @if let (ConsoleRoute::Inbox, Some(count)) = (route, self.format_waiting_count()) {

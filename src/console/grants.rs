@@ -1,6 +1,12 @@
 //! What a member holds, and the buttons that end what a removed member has kept.
 
+use djdns_api::{
+    grants::{AccessGrant, RemovedMemberGrants},
+    report::PageReport,
+    text::{display_domain_ascii, grants::describe_member_grant, sentence::ReaderContext},
+};
 use djdns_base::key::PublicKey;
+use djdns_client::Result;
 use maud::{Html, html};
 
 use super::{
@@ -8,14 +14,6 @@ use super::{
     markup::{format_number, render_untrusted_text},
     proposals::{hidden_field, render_signing_fields},
     ui::{card, equivalent_command},
-};
-use crate::{
-    api::{
-        grants::{AccessGrant, RemovedMemberGrants},
-        report::PageReport,
-    },
-    client::Result,
-    text::{display_domain_ascii, grants::describe_member_grant, sentence::ReaderContext},
 };
 
 /// The list of `holder` if one is chosen, and what removed members have kept. Only the user sees this machine's settings.

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    text::{display_domain, tree},
+    tree::{PageHierarchy, PageStorageState, TreeRow},
+};
 use djdns_base::{id::Id, time::Timestamp, util::plural::size};
 use maud::{Html, html};
 
 use super::{
     markup::{build_url, format_number, render_sentence, render_untrusted_text, sentence_case},
     ui::{self, equivalent_command},
-};
-use crate::{
-    api::tree::{PageHierarchy, PageStorageState, TreeRow},
-    text::{display_domain, tree},
 };
 
 /// The most pages that are listed (choice: a readable number).

@@ -2,7 +2,19 @@
 //!
 //! Why? and Votes show the same rows.
 
+use djdns_api::{
+    change::ChangeTense,
+    excerpt::{HistoryCursor, HistoryQuery},
+    history::HistoryRow,
+    lookup::NameExplanation,
+    report::{PageSummary, history::RowKind},
+    review::{FinalChange, Timeline},
+    sentence::ChangeReview,
+    text::{display_domain_ascii, display_page_name},
+    timeline::UnseenChanges,
+};
 use djdns_base::id::Id;
+use djdns_client::{Result, timeline, timeline::seen};
 use maud::{Html, html};
 
 use super::{
@@ -17,20 +29,6 @@ use super::{
         render_votes_and_details,
     },
     ui::{Icon, avatar, card, equivalent_command, icon, icon_tile, notice, row},
-};
-use crate::{
-    api::{
-        change::ChangeTense,
-        excerpt::{HistoryCursor, HistoryQuery},
-        history::HistoryRow,
-        lookup::NameExplanation,
-        report::{PageSummary, history::RowKind},
-        review::{FinalChange, Timeline},
-        sentence::ChangeReview,
-        timeline::UnseenChanges,
-    },
-    client::{Result, timeline, timeline::seen},
-    text::{display_domain_ascii, display_page_name},
 };
 
 /// Changes or events in one view (choice: some screens).

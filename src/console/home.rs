@@ -1,23 +1,18 @@
 //! The home view: the sections of features, the votes that wait for the user, the clubs, and this machine.
 
+use djdns_api::report::{Member, PageReport, PageSummary, machines::MachinesQuery};
+use djdns_client::{Result, pages::lookup};
 use maud::{Html, html};
 
 use super::{
-    Console, ConsoleView, OwnKey, charts, founding, history,
-    hooks::ViewHooks,
-    inbox, joining,
+    Console, ConsoleView, OwnKey, charts, founding, history, inbox, joining,
     machines::MachineOverview,
     markup::{
         StatusTone, build_url, format_count, is_blank, render_untrusted_text, strip_root_dot,
     },
-    pages, recovery, this_machine,
-    ui::{self, Icon, icon},
+    pages, recovery, this_machine, ui,
+    ui::{Icon, icon},
     welcome,
-};
-use crate::{
-    api::report::{Member, PageReport, PageSummary, machines::MachinesQuery},
-    client::{Result, pages::lookup},
-    hooks::Features,
 };
 
 /// The most pages that are shown, and that are searched for the user's seats (choice: each costs several requests).
@@ -45,7 +40,10 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
     shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
-    let (of_features, name_to_try) = Features::home_sections(console, &shown);
+    let (of_features, name_to_try) = console
+        .features()
+        .find_map(|feature| feature.home_sections(console, &shown))
+        .unwrap_or_default();
     let default_name = || {
         shown.first().map(|(page, _)| {
             strip_root_dot(&format!("www.{}", page.name.to_string().trim_start_matches('.')))
@@ -117,7 +115,9 @@ fn render_club_card(
             header {
                 h2 id=(heading) { a href=(tab("")) { (render_untrusted_text(&pages::title(page))) } }
                 div .buttons {
-                    @if !is_only { (Features::club_buttons(page, seats)) }
+                    @if !is_only {
+                        @for feature in console.features() { (feature.club_buttons(page, seats)) }
+                    }
                     a .button .secondary .small href=(tab("")) { (icon(Icon::Name)) "Names" }
                     @if !seats.is_empty() { a .button .secondary .small href=(tab("invite")) { (icon(Icon::Invite)) "Invite" } }
                 }

@@ -4,7 +4,7 @@ use maud::{Html, html};
 
 /// An icon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Icon {
+pub enum Icon {
     Home,
     Vote,
     Page,
@@ -110,7 +110,7 @@ impl Icon {
 }
 
 /// Draws an icon. Screen readers skip it, so the text next to it must carry the meaning.
-pub(crate) fn icon(icon: Icon) -> Html {
+pub fn icon(icon: Icon) -> Html {
     let is_solid = matches!(icon, Icon::Play | Icon::Pause | Icon::Previous | Icon::Next);
     html! { svg .icon .solid[is_solid] viewBox="0 0 24 24" aria-hidden="true" { path d=(icon.svg_path()) {} } }
 }

@@ -2,7 +2,13 @@
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    proposal::VotedProposals,
+    sentence::ChangeReview,
+    text::{request::RequestProgress, review::standing, sentence::ReaderContext},
+};
 use djdns_base::util::advice::Advice;
+use djdns_client::{Id, Inbox, PageInbox, Petition, PetitionState, Result};
 use maud::{Html, html};
 
 use super::{
@@ -19,11 +25,6 @@ use super::{
         Icon, avatar, card, collapsible, copy_box, empty_state, equivalent_command, icon, notice,
         page_header, row,
     },
-};
-use crate::{
-    api::{proposal::VotedProposals, sentence::ChangeReview},
-    client::{Id, Inbox, PageInbox, Petition, PetitionState, Result},
-    text::{request::RequestProgress, review::standing, sentence::ReaderContext},
 };
 
 /// The user's requests that are listed (choice: a screen).
@@ -61,7 +62,7 @@ fn group_by_page(inboxes: &[Inbox]) -> Vec<PageInboxItems<'_>> {
     let mut pages: Vec<PageInboxItems<'_>> = Vec::new();
     for page in inboxes.iter().flat_map(|inbox| &inbox.pages) {
         let mut items =
-            VotableItem::select_displayed(&page.batches, &page.proposals, &page.petitions);
+            proposals::select_displayed_items(&page.batches, &page.proposals, &page.petitions);
         let all = page.batches.len() + page.proposals.len() + page.petitions.len();
         let more = all + page.more - items.len();
         match pages.iter_mut().find(|known| known.page.page_id == page.page_id) {
@@ -178,7 +179,7 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
         inbox.obstacles.iter().map(|data| standing::describe_obstacle(data, reader)).collect();
     html! {
         @for page in &inbox.unhosted {
-            (console.render_dismissible(&format!("no machine {page} {}", inbox.key), notice(StatusTone::Notice, &format!("You have no machine in {} yet", crate::text::display_domain(page)), html! {
+            (console.render_dismissible(&format!("no machine {page} {}", inbox.key), notice(StatusTone::Notice, &format!("You have no machine in {} yet", djdns_api::text::display_domain(page)), html! {
                 p { "Changes become final when enough members' machines sign them." }
                 form method="post" action="do" {
                     (hidden_field("page", page)) (hidden_field("back", "inbox")) (render_signing_fields(&own))
@@ -205,7 +206,7 @@ fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Htm
     let mut cards = Vec::new();
     let mut rows = Vec::new();
     for VotedProposals { page_id, changes, list } in pages {
-        let mut items = VotableItem::select_displayed(&list.batches, &list.proposals, &[]);
+        let mut items = proposals::select_displayed_items(&list.batches, &list.proposals, &[]);
         items.retain(|item| !shown.contains(&item.id()));
         items.sort_by_key(|item| changes.iter().position(|change| change.id == item.id()));
         let (open, ended): (Vec<VotableItem<'_>>, Vec<VotableItem<'_>>) =
@@ -280,7 +281,7 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Html {
     };
     let about = html! {
         a href=(build_url("page", &[("id", &page)])) { (render_domain_name(&one.page)) }
-        @if let Some(result) = crate::text::request::describe_partial_result(one) { " · " (render_untrusted_text(&result)) }
+        @if let Some(result) = djdns_api::text::request::describe_partial_result(one) { " · " (render_untrusted_text(&result)) }
         @if one.is_replaced() {
             " · replaced by your later change"
         } @else if one.is_withdrawn() {

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use djdns_api::{report::PageSummary, text::display_domain_ascii};
 use djdns_beacon::Invitation;
+use djdns_client::{Result, dht_entry};
 use djdns_discovery::limits::DOORBELL_EAGER_TIME;
 use maud::{Html, html};
 use qrcode::{Color, EcLevel, QrCode};
@@ -12,11 +14,6 @@ use super::{
     markup::{StatusTone, render_sentence},
     ui::{self, equivalent_command},
     welcome,
-};
-use crate::{
-    api::report::PageSummary,
-    client::{Result, dht_entry},
-    text::display_domain_ascii,
 };
 
 /// How often an open view replaces the invitation (choice: rarely while it is scanned, and soon after an address has changed).
@@ -76,7 +73,7 @@ fn enter_dht(console: &mut Console<'_>, page: &PageSummary) -> Result<Option<Str
 }
 
 /// A QR code with its quiet zone of four squares (ISO/IEC 18004). `None` if the text is too long.
-pub(crate) fn render_qr_code(text: &str, label: &str) -> Option<Html> {
+pub fn render_qr_code(text: &str, label: &str) -> Option<Html> {
     let text = text.to_ascii_uppercase();
     let code = QrCode::with_error_correction_level(text, EcLevel::M).ok()?;
     let width = code.width();

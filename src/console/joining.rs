@@ -1,6 +1,13 @@
 //! Joining a page: the form for an invitation, and the steps until this machine hosts the page.
 
+use djdns_api::{
+    excerpt::{ExcerptQuery, ExcerptSubject},
+    report::PageReport,
+};
 use djdns_base::key::PublicKey;
+use djdns_client::{
+    Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked,
+};
 use maud::{Html, html};
 
 use super::{
@@ -13,17 +20,10 @@ use super::{
     ui::{self, Icon, equivalent_command, icon},
     welcome,
 };
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        report::PageReport,
-    },
-    client::{Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked},
-};
 
 /// A request to join a page that this machine does not host yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct PendingJoin {
+pub struct PendingJoin {
     /// The page's id and name.
     pub page: String,
     pub name: String,
@@ -239,7 +239,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
         return super::recovery::render_name_clash_view(console, &join.page, name);
     }
     let JoinRequestState { page, progress } = JoinRequestState::load(console, &join)?;
-    let name = sanitize(&crate::text::display_domain(&join.name));
+    let name = sanitize(&djdns_api::text::display_domain(&join.name));
     let is_done = progress.step == JoinStep::Done;
     let title = if is_done { format!("Welcome to {name}") } else { format!("Joining {name}") };
     let founder = page

@@ -1,5 +1,14 @@
 //! Lent votes: the form that lends and splits a vote, who carries the votes of a page, and the user's notices about both.
 
+use djdns_api::{
+    report::{Member, PageReport},
+    text::{
+        absence::{member_command_argument, warn_if_all_must_vote},
+        display_domain_ascii,
+        seats::SEAT_EXPLANATION,
+    },
+    vote_flow::{LoanFault, LoanSummary},
+};
 use djdns_base::{key::PublicKey, util::plural::format_percent};
 use djdns_governance::limits::{BASIS_POINTS, LENDING_ROWS_MAX};
 use maud::{Html, html};
@@ -14,17 +23,6 @@ use super::{
     },
     proposals::{SentenceRenderer, hidden_field, render_signing_fields},
     ui::{self, card, equivalent_command, labelled_field},
-};
-use crate::{
-    api::{
-        report::{Member, PageReport},
-        vote_flow::{LoanFault, LoanSummary},
-    },
-    text::{
-        absence::{member_command_argument, warn_if_all_must_vote},
-        display_domain_ascii,
-        seats::SEAT_EXPLANATION,
-    },
 };
 
 /// The names of the fields of each delegate and her percentage.

@@ -4,6 +4,16 @@
 
 use std::{cmp::Reverse, time::Duration};
 
+use djdns_api::{
+    report::{
+        Member,
+        connections::{ConnectionsReport, PeerRoute},
+        machines::{MachinesQuery, NextSealStatus, PageMachines},
+    },
+    seats::SeatOverview,
+    sentence::{RichText, SentencePart},
+    text::sentence::{ReaderContext, words},
+};
 use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
 use maud::{Html, html};
 
@@ -12,18 +22,6 @@ use super::{
     markup::{StatusTone, badge, format_count, render_timestamp, render_untrusted_text},
     proposals::{SentenceRenderer, render_advice},
     ui::{Icon, avatar, collapsible, icon_tile, progress_bar, row, status_dot},
-};
-use crate::{
-    api::{
-        report::{
-            Member,
-            connections::{ConnectionsReport, PeerRoute},
-            machines::{MachinesQuery, NextSealStatus, PageMachines},
-        },
-        seats::SeatOverview,
-        sentence::{RichText, SentencePart},
-    },
-    text::sentence::{ReaderContext, words},
 };
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts

@@ -1,26 +1,25 @@
 //! Small parts of pages: text of other people, times, commands, tables.
 
+pub use djdns_api::text::plain_text::sanitize;
+use djdns_api::text::shell_word::shell_quote;
 use djdns_base::{
     time::{Timestamp, lasted},
     util::plural::singular_or_plural,
 };
 use maud::{Html, Output, ToHtml, html};
 
-pub(crate) use crate::text::plain_text::sanitize;
-use crate::text::shell_word::shell_quote;
-
 /// Text of other people: in its own direction, without characters that steer others.
-pub(crate) fn render_untrusted_text(text: &str) -> Html {
+pub fn render_untrusted_text(text: &str) -> Html {
     html! { bdi { (sanitize(text)) } }
 }
 
 /// A domain name as it is spelt.
-pub(crate) fn render_domain_name(name: impl ToString) -> Html {
-    render_untrusted_text(&crate::text::display_domain(name))
+pub fn render_domain_name(name: impl ToString) -> Html {
+    render_untrusted_text(&djdns_api::text::display_domain(name))
 }
 
 /// A sentence, with its parts in backquotes as code.
-pub(crate) fn render_sentence(text: &str) -> Html {
+pub fn render_sentence(text: &str) -> Html {
     let text = sanitize(text);
     let parts: Vec<&str> = text.split('`').collect();
     let last = parts.len() - 1;
@@ -43,7 +42,7 @@ pub(crate) fn sentence_case(line: &str) -> String {
 }
 
 /// Words as they are typed in a shell.
-pub(crate) fn shell_quote_line<S: AsRef<str>>(words: &[S]) -> String {
+pub fn shell_quote_line<S: AsRef<str>>(words: &[S]) -> String {
     words.iter().map(|word| shell_quote(sanitize(word.as_ref()))).collect::<Vec<_>>().join(" ")
 }
 
@@ -71,18 +70,18 @@ pub(crate) fn format_number(number: impl TryInto<u64>) -> String {
 }
 
 /// A number with a noun that has a regular plural.
-pub(crate) fn format_count(count: usize, noun: &str) -> String {
+pub fn format_count(count: usize, noun: &str) -> String {
     format!("{} {noun}{}", format_number(count), singular_or_plural(count, "", "s"))
 }
 
 /// A short word about a state, in its colour.
-pub(crate) fn badge(tone: StatusTone, words: &str) -> Html {
+pub fn badge(tone: StatusTone, words: &str) -> Html {
     html! { span class={ "badge " (tone) } { (sanitize(words)) } }
 }
 
 /// How well something is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum StatusTone {
+pub enum StatusTone {
     Good,
     Notice,
     Bad,
@@ -106,7 +105,7 @@ pub(crate) fn is_blank(part: &Html) -> bool {
 }
 
 /// An address of the console with a query, such as `page?id=3b1a7e`.
-pub(crate) fn build_url(place: &str, query: &[(&str, &str)]) -> String {
+pub fn build_url(place: &str, query: &[(&str, &str)]) -> String {
     let mut fields = form_urlencoded::Serializer::new(String::new());
     query.iter().filter(|(_, value)| !value.is_empty()).for_each(|(name, value)| {
         fields.append_pair(name, value);
@@ -118,7 +117,7 @@ pub(crate) fn build_url(place: &str, query: &[(&str, &str)]) -> String {
 }
 
 /// A domain name without the dot of the root, for a command.
-pub(crate) fn strip_root_dot(name: &str) -> &str {
+pub fn strip_root_dot(name: &str) -> &str {
     match name.strip_suffix('.') {
         Some(bare) if !bare.is_empty() => bare,
         _ => name,

@@ -1,5 +1,9 @@
 //! The forms that remove a member from a club, and that leave it.
 
+use djdns_api::{
+    report::{Member, PageReport},
+    text::display_domain_ascii,
+};
 use maud::{Html, html};
 
 use super::{
@@ -8,10 +12,6 @@ use super::{
     markup::{render_domain_name, render_untrusted_text},
     proposals::hidden_field,
     ui::{equivalent_command, labelled_field},
-};
-use crate::{
-    api::report::{Member, PageReport},
-    text::display_domain_ascii,
 };
 
 const REASON_HINT: &str = "Optional. The members can read it.";

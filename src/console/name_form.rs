@@ -4,6 +4,7 @@
 //! shown record, and `n0.alias.` for the first new record if it is an alias. The hidden field `basis` has the state that the form showed.
 
 use data_encoding::BASE64URL_NOPAD;
+use djdns_api::text::{record_kinds, record_kinds::RecordFormKind};
 use djdns_page::{
     codec,
     delta::revision::RevisionBasis,
@@ -12,7 +13,6 @@ use djdns_page::{
 };
 
 use super::FormFields;
-use crate::text::{record_kinds, record_kinds::RecordFormKind};
 
 /// The field with the TTL of the types that the name does not have yet.
 pub(crate) const NEW_TTL_FIELD: &str = "ttl.new";
@@ -100,7 +100,7 @@ pub(crate) fn kind_field(place: usize) -> String {
 }
 
 /// Each kind has its own fields, so that choosing another kind loses no input.
-pub(crate) fn new_row_prefix(place: usize, kind: RecordFormKind) -> String {
+pub fn new_row_prefix(place: usize, kind: RecordFormKind) -> String {
     format!("n{place}.{}.", kind.as_str())
 }
 

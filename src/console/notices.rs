@@ -2,6 +2,14 @@
 //!
 //! A notice is known by its subject: a text that changes when the notice has something new to say, and that has no times.
 
+use djdns_api::{
+    grants::GrantProblem,
+    problem::{
+        DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
+        Problem, ProblemKind, Remedy, Severity, stop::PageStall,
+    },
+    text::grants::describe_stored_access,
+};
 use djdns_base::id::Id;
 use maud::{Html, html};
 
@@ -10,16 +18,6 @@ use super::{
     markup::{StatusTone, is_blank},
     proposals::{hidden_field, render_advice},
     ui::{Icon, icon},
-};
-use crate::{
-    api::{
-        grants::GrantProblem,
-        problem::{
-            DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
-            Problem, ProblemKind, Remedy, Severity, stop::PageStall,
-        },
-    },
-    text::grants::describe_stored_access,
 };
 
 fn notice_id(subject: &str) -> Id {

@@ -1,5 +1,11 @@
 //! The user's machines in a club, with the forms that add or name this machine and remove another.
 
+use djdns_api::{
+    machines::{MemberMachine, MemberMachines},
+    report::PageSummary,
+    text::{capitalize, machines as text},
+};
+use djdns_client::signing::fetch_draft_unchecked;
 use maud::{Html, html};
 
 use super::{
@@ -8,14 +14,6 @@ use super::{
     markup::{StatusTone, badge, is_blank, render_untrusted_text, strip_root_dot},
     proposals::hidden_field,
     ui::{Icon, equivalent_command, icon_tile, notice, row},
-};
-use crate::{
-    api::{
-        machines::{MemberMachine, MemberMachines},
-        report::PageSummary,
-    },
-    client::signing::fetch_draft_unchecked,
-    text::{capitalize, machines as text},
 };
 
 /// The parts of a page's view of its people.

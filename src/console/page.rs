@@ -6,7 +6,13 @@ mod settings;
 mod table;
 mod upload;
 
+use djdns_api::{
+    excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
+    report::PageReport,
+    text::{display_domain_ascii, spelling::to_unicode_name},
+};
 use djdns_base::util::people::DisplayWithNames;
+use djdns_client::{ClientError, Result, propose::plan::is_claimed_page};
 use djdns_page::name::{Name, Owner};
 use maud::{Html, html};
 
@@ -18,14 +24,6 @@ use super::{
     pages, participants,
     proposals::{self, hidden_field},
     ui::{self, Icon, icon},
-};
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
-        report::PageReport,
-    },
-    client::{ClientError, Result, propose::plan::is_claimed_page},
-    text::{display_domain_ascii, spelling::to_unicode_name},
 };
 
 /// The most names that are shown (choice: a few screens).

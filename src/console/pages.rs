@@ -2,7 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    excerpt::{ExcerptQuery, ExcerptSubject},
+    light::LightCopyReport,
+    report::{PageSummary, StorageReason},
+    text::{display_domain_ascii, pages as remarks},
+};
 use djdns_base::id::Id;
+use djdns_client::{Result, pages::lookup};
 use djdns_page::{name::Name, outside_use::OutsideUse};
 use maud::{Html, html};
 
@@ -14,15 +21,6 @@ use super::{
     },
     proposals::hidden_field,
     ui::{self, Icon, equivalent_command, icon},
-};
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject},
-        light::LightCopyReport,
-        report::{PageSummary, StorageReason},
-    },
-    client::{Result, pages::lookup},
-    text::{display_domain_ascii, pages as remarks},
 };
 
 /// The consent to replace a page, or the public names at `name`. Without it the command refuses, and shows who has signed
@@ -129,7 +127,7 @@ pub(super) fn title(page: &PageSummary) -> String {
     if page.name.is_root() {
         "The root page".to_owned()
     } else {
-        crate::text::display_domain(&page.name)
+        djdns_api::text::display_domain(&page.name)
     }
 }
 

@@ -1,9 +1,15 @@
 //! The list of a page's members, with their machines. The actions of each person are behind one button.
 
+use djdns_api::{
+    limits::SHORT_LIST_ROWS,
+    report::{Member, PageReport, machines::MachinesQuery},
+    text::display_domain_ascii,
+};
 use djdns_base::{
     key::PublicKey,
     util::{plural::format_percent, sort::CompactSort as _},
 };
+use djdns_client::machine_states::MemberMachineStatus;
 use djdns_governance::limits::LARGE_PAGE_MEMBERS;
 use maud::{Html, html};
 
@@ -15,13 +21,7 @@ use super::{
     proposals::hidden_field,
     ui::{Icon, card, copy_box, equivalent_command, icon},
 };
-use crate::{
-    api::report::{Member, PageReport, machines::MachinesQuery},
-    client::machine_states::MemberMachineStatus,
-    console::{form::TextInput, membership, ui::avatar},
-    limits::SHORT_LIST_ROWS,
-    text::display_domain_ascii,
-};
+use crate::{form::TextInput, membership, ui::avatar};
 
 pub(crate) fn render_member_list(
     console: &mut Console<'_>,

@@ -1,10 +1,18 @@
 //! The network: whether this machine can be reached, the people of the user's pages, and all connections.
 
+use djdns_api::{
+    peers::PeerList,
+    report::{
+        machines::{MachinesQuery, PageMachines},
+        peers::Peer,
+    },
+};
 use djdns_base::{
     key::PublicKey,
     time::lasted,
     util::{advice::Advice, plural::join_displayed},
 };
+use djdns_client::Result;
 use djdns_sync::How;
 use maud::{Html, html};
 
@@ -19,16 +27,6 @@ use super::{
         Icon, card, collapsible, copy_box, empty_state, equivalent_command, icon_tile,
         labelled_field, notice, page_header, row, status_dot,
     },
-};
-use crate::{
-    api::{
-        peers::PeerList,
-        report::{
-            machines::{MachinesQuery, PageMachines},
-            peers::Peer,
-        },
-    },
-    client::Result,
 };
 
 /// Connections that are listed (choice: a readable number).
@@ -124,7 +122,7 @@ fn render_page_members(
         @if more > 0 { p .dim .small { "and " (format_number(more)) " more" } }
         (machines::render_seal_progress(console, &page.seal))
     };
-    card(&crate::text::display_domain(&page.page), all, body)
+    card(&djdns_api::text::display_domain(&page.page), all, body)
 }
 
 fn render_connection_list(

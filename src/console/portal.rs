@@ -1,5 +1,9 @@
 //! The notices about a network's login page, with the buttons that turn portal mode on and off.
 
+use djdns_api::{
+    limits::PORTAL_DURATION_DEFAULT, problem::Problem, public_names::PublicNamesProblem,
+    text::capitalize,
+};
 use djdns_base::time::lasted;
 use maud::{Html, html};
 
@@ -7,11 +11,6 @@ use super::{
     Console,
     markup::StatusTone,
     ui::{self, equivalent_command},
-};
-use crate::{
-    api::{problem::Problem, public_names::PublicNamesProblem},
-    limits::PORTAL_DURATION_DEFAULT,
-    text::capitalize,
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console has the command instead.

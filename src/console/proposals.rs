@@ -1,49 +1,42 @@
 //! Proposals, batches and requests as cards: a sentence, what to look at, the votes as people, and the form that decides.
 
 mod card;
-pub(crate) mod contents;
+pub mod contents;
 mod forms;
 mod tally;
 mod words;
 
 pub(crate) use card::state_badge;
 pub(crate) use contents::{render_details, render_votes_and_details};
+pub(crate) use djdns_api::item::VotableItem;
+use djdns_api::{proposal::RivalProposal, report::PageSummary, text::display_domain_ascii};
 use djdns_base::{id::Id, key::RawKey};
+pub(super) use djdns_client::review::ReviewsById;
+use djdns_client::{Batch, ClientError, Petition, Proposal, ProposalList, Result};
 pub(crate) use forms::{VotingContext, hidden_field, render_signing_fields};
 use maud::{Html, html};
 pub(crate) use words::{SentenceRenderer, render_advice};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey,
-    hooks::ViewHooks,
     markup::{build_url, format_count, format_number},
     ui::{Icon, back_link, equivalent_command, icon, page_header},
 };
-pub(crate) use crate::api::item::VotableItem;
-pub(super) use crate::client::review::ReviewsById;
-use crate::{
-    api::{proposal::RivalProposal, report::PageSummary},
-    client::{Batch, ClientError, Petition, Proposal, ProposalList, Result},
-    hooks::Features,
-    text::display_domain_ascii,
-};
 
 /// The most proposals, and the most requests, that are shown for one page (choice: each fills half a screen).
-pub(crate) const ITEMS_SHOWN: usize = crate::limits::SHORT_LIST_ROWS;
+pub(crate) const ITEMS_SHOWN: usize = djdns_api::limits::SHORT_LIST_ROWS;
 /// The changes of a batch in one view (choice: some screens).
 const BATCH_CHANGES_SHOWN: usize = 100;
 
-impl<'r> VotableItem<'r> {
-    /// A short list of the proposals and batches, and the first [`ITEMS_SHOWN`] requests.
-    pub(crate) fn select_displayed(
-        batches: &'r [Batch],
-        operations: &'r [Proposal],
-        petitions: &'r [Petition],
-    ) -> Vec<VotableItem<'r>> {
-        let mut items = VotableItem::list_for_one_screen(batches, operations);
-        items.extend(petitions.iter().take(ITEMS_SHOWN).map(VotableItem::Petition));
-        items
-    }
+/// A short list of the proposals and batches, and the first [`ITEMS_SHOWN`] requests.
+pub(crate) fn select_displayed_items<'r>(
+    batches: &'r [Batch],
+    operations: &'r [Proposal],
+    petitions: &'r [Petition],
+) -> Vec<VotableItem<'r>> {
+    let mut items = VotableItem::list_for_one_screen(batches, operations);
+    items.extend(petitions.iter().take(ITEMS_SHOWN).map(VotableItem::Petition));
+    items
 }
 
 /// Keys as requests have them.
@@ -76,7 +69,7 @@ pub(crate) fn render_cards_with_reviews(
     items: &[VotableItem<'_>],
     reviews: &ReviewsById,
 ) -> Html {
-    let media = if reviews.has_albums() { Features::media_server_url(console) } else { None };
+    let media = if reviews.has_albums() { console.find_media_server() } else { None };
     let cards = card::CardRenderer { console, place, reviews, media: media.as_deref() };
     html! { @for item in items { (cards.render_card(*item)) } }
 }
@@ -90,7 +83,7 @@ pub(crate) fn render_open_proposals(
     let ProposalList { batches, proposals: operations, more, .. } =
         console.client.list_proposals_from_offset(&page.page_id.to_string(), false, 0)?;
     let petitions = console.client.petitions(&page.page_id.to_string(), false)?.petitions;
-    let items = VotableItem::select_displayed(&batches, &operations, &petitions);
+    let items = select_displayed_items(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
     let name = page.name.to_string();
     let id = page.page_id.to_string();

@@ -1,5 +1,15 @@
 //! Shows a reader the successors of her pages, and a member that the parent still links the old page.
 
+use djdns_api::{
+    problem::{InternalProblem, Problem},
+    reader_news::{OutdatedLink, SuccessorNews},
+    successors::SuccessorDetailLevel,
+    text::{
+        links::{describe_outdated_link, format_parent_name},
+        reader_news::headline,
+    },
+};
+use djdns_client::Client;
 use maud::{Html, html};
 
 use super::{
@@ -8,18 +18,6 @@ use super::{
     proposals::hidden_field,
     successors,
     ui::{self, equivalent_command},
-};
-use crate::{
-    api::{
-        problem::{InternalProblem, Problem},
-        reader_news::{OutdatedLink, SuccessorNews},
-        successors::SuccessorDetailLevel,
-    },
-    client::Client,
-    text::{
-        links::{describe_outdated_link, format_parent_name},
-        reader_news::headline,
-    },
 };
 
 /// Takes the problems that have a button here, and shows them. A read-only console keeps them as problems.

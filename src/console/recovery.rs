@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::{machines::MemberMachines, old_key::OldKeyProblem, text::capitalize};
 use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
+use djdns_client::{Result, signing::fetch_draft_unchecked};
 use djdns_governance::petition::is_namesake;
 use maud::{Html, html};
 
@@ -12,11 +14,6 @@ use super::{
     proposals::hidden_field,
     ui::{self, equivalent_command},
     welcome,
-};
-use crate::{
-    api::{machines::MemberMachines, old_key::OldKeyProblem},
-    client::{Result, signing::fetch_draft_unchecked},
-    text::capitalize,
 };
 
 /// The address to which the form that saves a recovery code is sent, and the name of the file.
@@ -135,7 +132,7 @@ fn render_resume_replacement_form(
         form .stack method="post" action="do" {
             ul { @for problem in left { li { (render_untrusted_text(&capitalize(&problem.advice().fact))) "." } } }
             @for (n, selector) in undecided.enumerate() { (theft_question(n, selector, selector)) }
-            @for (n, page) in (questions..).zip(unsearched) { (light_copy_question(n, &crate::text::display_domain(page))) }
+            @for (n, page) in (questions..).zip(unsearched) { (light_copy_question(n, &djdns_api::text::display_domain(page))) }
             (form.render_form_name_field()) (form.render_signing_fields(keys))
             div .buttons { button .secondary name="act" value="resume-replacement" { "Continue the replacement" } }
             (equivalent_command(&["key", "replace", "--resume"]))

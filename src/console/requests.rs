@@ -1,5 +1,7 @@
 //! The waiting requests of one page as a list, in which a moderator filters them and decides many at once.
 
+use djdns_api::{petition::mark::TriageMark, sentence::ChangeReview, text::request};
+use djdns_client::{Petition, PetitionList, Result, moderation::RequestFilter};
 use maud::{Html, html};
 
 use super::{
@@ -10,11 +12,6 @@ use super::{
     },
     proposals::{SentenceRenderer, contents, hidden_field, render_details},
     ui::{Icon, back_link, empty_state, equivalent_command, icon, labelled_field, page_header},
-};
-use crate::{
-    api::{petition::mark::TriageMark, sentence::ChangeReview},
-    client::{Petition, PetitionList, Result, moderation::RequestFilter},
-    text::request,
 };
 
 /// The requests in one view (choice: with their owners, they fit into the default number of slots).
@@ -54,7 +51,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         let is_kept = || form.has_value("request", &request.id.to_string());
         if form.is_refused() { is_kept() } else { filter.includes_in_decision(request, true) }
     };
-    let title = format!("Requests to {}", crate::text::display_domain(&page));
+    let title = format!("Requests to {}", djdns_api::text::display_domain(&page));
     let main = html! {
         (back_link("inbox", "Votes"))
         (page_header(&title, lead, html! {}))

@@ -1,5 +1,6 @@
 //! Responses with the pages and files of the console.
 
+use djdns_base::features::FeatureList;
 use http_body_util::Full;
 use hyper::{
     Response, StatusCode,
@@ -24,10 +25,12 @@ pub(crate) fn build_page_response(page: HtmlPage) -> Response<Full<Bytes>> {
 }
 
 /// The file with this name, if the console has it.
-pub(crate) fn build_asset_response(name: &str) -> Option<Response<Full<Bytes>>> {
-    let (media_type, text) = assets::find_asset(name)?;
-    let body = Bytes::from_static(text.as_bytes());
-    Some(build_response(StatusCode::OK, media_type, "default-src 'none'", body))
+pub(crate) fn build_asset_response(
+    features: FeatureList,
+    name: &str,
+) -> Option<Response<Full<Bytes>>> {
+    let (media_type, text) = assets::find_asset(features, name)?;
+    Some(build_response(StatusCode::OK, media_type, "default-src 'none'", text.into()))
 }
 
 fn build_response(

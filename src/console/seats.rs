@@ -1,5 +1,9 @@
 //! Lent seats: their part of the People view, a newcomer's choice, and the step before a delegate's departure.
 
+use djdns_api::{
+    seats::{DepartureForecast, SeatLoanProblem},
+    text::{display_domain, member_batch, seats as text},
+};
 use djdns_base::util::advice::Advice;
 use maud::{Html, html};
 
@@ -9,10 +13,6 @@ use super::{
     markup::{StatusTone, render_sentence},
     proposals::{hidden_field, render_advice, render_signing_fields},
     ui::equivalent_command,
-};
-use crate::{
-    api::seats::{DepartureForecast, SeatLoanProblem},
-    text::{display_domain, member_batch, seats as text},
 };
 
 /// The field at which a form stops before a departure, if members have vanished.

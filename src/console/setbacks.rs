@@ -1,5 +1,7 @@
 //! The user's proposals that have an objection, have failed or need more votes, each with the reason and the next step.
 
+use djdns_api::text::change::own_proposal;
+use djdns_client::notices::ObjectedProposal;
 use maud::{Html, html};
 
 use super::{
@@ -8,7 +10,6 @@ use super::{
     proposals::{SentenceRenderer, hidden_field, render_signing_fields, render_votes_and_details},
     ui::notice,
 };
-use crate::{client::notices::ObjectedProposal, text::change::own_proposal};
 
 /// A notice for each setback, and for each proposal with an objection. Empty if there is none.
 pub(crate) fn render_setback_notices(console: &mut Console<'_>) -> Html {

@@ -1,5 +1,14 @@
 //! The cards of a club's successors, and the form that renews a club.
 
+use djdns_api::{
+    report::{Member, PageReport},
+    successors::{Succession, Successor, SuccessorDetailLevel},
+    text::{
+        display_domain_ascii,
+        successors::{CardLine, CardWriter, SuccessorCard},
+    },
+};
+use djdns_client::Client;
 use maud::{Html, html};
 
 use super::{
@@ -11,17 +20,6 @@ use super::{
     },
     proposals::hidden_field,
     ui::{self, equivalent_command},
-};
-use crate::{
-    api::{
-        report::{Member, PageReport},
-        successors::{Succession, Successor, SuccessorDetailLevel},
-    },
-    client::Client,
-    text::{
-        display_domain_ascii,
-        successors::{CardLine, CardWriter, SuccessorCard},
-    },
 };
 
 /// The number of successors that wait for the user's decision.

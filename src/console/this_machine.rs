@@ -1,5 +1,13 @@
 //! This machine on the home view: its health, and the line for root that lets all programs use the pages' names.
 
+use djdns_api::{
+    problem::{InternalProblem, Problem, ProblemKind, Severity},
+    status::NodeStatus,
+    text::{
+        capitalize,
+        problem::{find_worst_problem, headline, listed_problems},
+    },
+};
 use djdns_base::util::plural::join_displayed;
 use djdns_os::platform::Platform;
 use maud::{Html, html};
@@ -10,23 +18,13 @@ use super::{
     notices,
     ui::{self, equivalent_command},
 };
-use crate::{
-    api::{
-        problem::{InternalProblem, Problem, ProblemKind, Severity},
-        status::NodeStatus,
-    },
-    text::{
-        capitalize,
-        problem::{find_worst_problem, headline, listed_problems},
-    },
-};
 
 /// The most warnings above the clubs on the home view (choice: half a screen of a phone). The card has the rest.
 const WARNINGS_SHOWN: usize = 3;
 
 /// How this machine's programs reach djdns.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct MachineDnsSetup {
+pub struct MachineDnsSetup {
     /// Whether they send their DNS queries to djdns.
     pub asks_djdns: bool,
     /// The top-level labels whose sites and services they open by https.
@@ -127,7 +125,7 @@ fn render_system_dns_setup(machine: &MachineDnsSetup, example: Option<&str>) -> 
         }
         @if !machine.root_line.is_empty() {
             @let summary = match example {
-                Some(host) => format!("Make https://{} work in every program", crate::text::display_domain(host)),
+                Some(host) => format!("Make https://{} work in every program", djdns_api::text::display_domain(host)),
                 None => "Let every program use djdns".to_owned(),
             };
             (ui::collapsible(&summary, html! { div .stack { (line) } }))

@@ -20,11 +20,11 @@
 
 use maud::{Html, html};
 
-pub(crate) use super::icon::{Icon, icon};
+pub use super::icon::{Icon, icon};
 use super::markup::{StatusTone, is_blank, render_untrusted_text, sanitize, shell_quote_line};
 
 /// The heading of a view, a sentence below it, and the view's main buttons. Both may be empty.
-pub(crate) fn page_header(title: &str, lead: Html, actions: Html) -> Html {
+pub fn page_header(title: &str, lead: Html, actions: Html) -> Html {
     html! {
         header .page-header {
             div {
@@ -37,7 +37,7 @@ pub(crate) fn page_header(title: &str, lead: Html, actions: Html) -> Html {
 }
 
 /// A link to the view above this view. It comes before the [`page_header`].
-pub(crate) fn back_link(href: &str, text: &str) -> Html {
+pub fn back_link(href: &str, text: &str) -> Html {
     html! { a .back href=(href) { (icon(Icon::Back)) (render_untrusted_text(text)) } }
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn tabs(label: &str, tabs: &[(String, &str, bool)]) -> Html {
 }
 
 /// A card with an `h2`. `aside`, such as a link or a badge, is at the end of the title's line and may be empty.
-pub(crate) fn card(title: &str, aside: Html, body: Html) -> Html {
+pub fn card(title: &str, aside: Html, body: Html) -> Html {
     html! {
         section .card {
             header { h2 { (render_untrusted_text(title)) } (aside) }
@@ -65,7 +65,7 @@ pub(crate) fn card(title: &str, aside: Html, body: Html) -> Html {
 /// An item of `ul.rows`: a [`icon_tile`] or [`avatar`], a title, details below it, and buttons or a badge at the end.
 ///
 /// All but the title may be empty.
-pub(crate) fn row(picture: Html, title: Html, details: Html, end: Html) -> Html {
+pub fn row(picture: Html, title: Html, details: Html, end: Html) -> Html {
     html! {
         li .row {
             (picture)
@@ -79,7 +79,7 @@ pub(crate) fn row(picture: Html, title: Html, details: Html, end: Html) -> Html 
 }
 
 /// An icon on a tinted square. [`StatusTone::Good`] is the accent colour.
-pub(crate) fn icon_tile(symbol: Icon, tone: StatusTone) -> Html {
+pub fn icon_tile(symbol: Icon, tone: StatusTone) -> Html {
     html! { span class={ "tile " (tone) } { (icon(symbol)) } }
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn icon_tile(symbol: Icon, tone: StatusTone) -> Html {
 const HUE_COUNT: usize = 8;
 
 /// The class that tints an element. The same name always has the same colour.
-pub(crate) fn hue_class(name: &str) -> String {
+pub fn hue_class(name: &str) -> String {
     let first = usize::from(name.bytes().next().unwrap_or_default());
     format!("hue-{}", (first + 3 * name.len()) % HUE_COUNT)
 }
@@ -107,7 +107,7 @@ pub(crate) fn status_dot(tone: StatusTone, words: &str) -> Html {
 /// A message in a box: a success, a warning ([`StatusTone::Notice`]), an error, or information ([`StatusTone::Dim`]).
 ///
 /// The title or the body may be empty.
-pub(crate) fn notice(tone: StatusTone, title: &str, body: Html) -> Html {
+pub fn notice(tone: StatusTone, title: &str, body: Html) -> Html {
     let symbol = match tone {
         StatusTone::Good => Icon::Success,
         StatusTone::Notice => Icon::Warning,
@@ -126,7 +126,7 @@ pub(crate) fn notice(tone: StatusTone, title: &str, body: Html) -> Html {
 }
 
 /// The placeholder of an empty list, with the buttons for the next step.
-pub(crate) fn empty_state(symbol: Icon, title: &str, text: &str, next: Html) -> Html {
+pub fn empty_state(symbol: Icon, title: &str, text: &str, next: Html) -> Html {
     html! {
         div .empty {
             (icon_tile(symbol, StatusTone::Dim))
@@ -152,12 +152,12 @@ pub(crate) fn labelled_field(label: &str, control: Html, hint: &str, error: &str
 }
 
 /// Content that is hidden until its summary is clicked. Live updates keep it open.
-pub(crate) fn collapsible(summary: &str, body: Html) -> Html {
+pub fn collapsible(summary: &str, body: Html) -> Html {
     html! { details .fold { summary { (sanitize(summary)) } div { (body) } } }
 }
 
 /// Text with a Copy button. `what` names it for screen readers, such as "the invitation".
-pub(crate) fn copy_box(what: &str, text: &str) -> Html {
+pub fn copy_box(what: &str, text: &str) -> Html {
     html! {
         div .copy-box {
             code { (sanitize(text)) }
@@ -194,6 +194,6 @@ pub(crate) fn stat_figure(label: &str, value: &str) -> Html {
 }
 
 /// The command that does the same as the adjacent part of the page, behind a toggle.
-pub(crate) fn equivalent_command(words: &[&str]) -> Html {
+pub fn equivalent_command(words: &[&str]) -> Html {
     command_toggle(&format!("djdns {}", shell_quote_line(words)))
 }

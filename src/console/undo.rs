@@ -1,5 +1,7 @@
 //! The view that undoes the user's latest proposal.
 
+use djdns_api::{sentence::ChangeReview, text::undo::NO_PROPOSAL_MESSAGE};
+use djdns_client::Result;
 use maud::html;
 
 use super::{
@@ -8,7 +10,6 @@ use super::{
     proposals::{SentenceRenderer, hidden_field, render_votes_and_details, to_raw_keys},
     ui::{self, Icon, equivalent_command, icon},
 };
-use crate::{api::sentence::ChangeReview, client::Result, text::undo::NO_PROPOSAL_MESSAGE};
 
 const TITLE: &str = "Undo your latest proposal";
 

@@ -1,5 +1,13 @@
 //! The view that removes djdns from this machine.
 
+use djdns_api::{
+    text::{
+        capitalize,
+        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
+    },
+    uninstall::{Installation, InstalledItem, InstalledItemKind},
+};
+use djdns_client::Result;
 use djdns_os::platform::Platform;
 use maud::{Html, html};
 
@@ -7,14 +15,6 @@ use super::{
     Console, ConsoleRoute, ConsoleView, HtmlPage,
     markup::{StatusTone, build_url, render_sentence, render_untrusted_text},
     ui::{self, Icon, equivalent_command, icon},
-};
-use crate::{
-    api::uninstall::{Installation, InstalledItem, InstalledItemKind},
-    client::Result,
-    text::{
-        capitalize,
-        uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
-    },
 };
 
 /// The address of the view. Only `djdns open` has it, because only the user's own process finds the user's files.

@@ -1,5 +1,6 @@
 //! The first visit: the three ways to begin, the demonstration, starting the daemon, and making a key.
 
+use djdns_client::{Result, pages::lookup};
 use maud::{Html, html};
 
 use super::{
@@ -8,7 +9,6 @@ use super::{
     proposals::hidden_field,
     ui::{self, Icon, equivalent_command, icon},
 };
-use crate::client::{Result, pages::lookup};
 
 /// The demonstration's page with the most kinds of records, and one of its names.
 const DEMONSTRATION_PAGE: &str = "ff.ct.";

@@ -1,27 +1,25 @@
 //! Why a name is answered as it is.
 
+use djdns_api::{
+    lookup::{
+        AnswerOrigin, AnswerStatus, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
+        ResponseCode,
+    },
+    text::display_domain,
+};
 use djdns_base::{time::lasted, util::people::DisplayWithNames};
+use djdns_client::Result;
 use djdns_page::{name::Name, record::RecordType};
 use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey, history,
-    hooks::ViewHooks,
     markup::{StatusTone, badge, build_url, is_blank, render_sentence, render_untrusted_text},
-    proposals::{VotableItem, VotingContext, render_cards},
+    proposals::{VotingContext, render_cards},
     ui::{
         Icon, card, collapsible, empty_state, equivalent_command, icon_tile, labelled_field,
         notice, page_header, row,
     },
-};
-use crate::{
-    api::lookup::{
-        AnswerOrigin, AnswerStatus, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
-        ResponseCode,
-    },
-    client::Result,
-    hooks::Features,
-    text::display_domain,
 };
 
 /// The record types to choose from. The address of the view accepts any other type too.
@@ -34,7 +32,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     let chosen = if chosen.is_empty() { "A" } else { &chosen };
     let mut name_error = String::new();
     let mut type_error = "";
-    let found = match (crate::client::parse::parse_name_or_url(typed), chosen.parse::<RecordType>())
+    let found = match (djdns_client::parse::parse_name_or_url(typed), chosen.parse::<RecordType>())
     {
         _ if typed.is_empty() => {
             let text = "Enter a name to see its answer, which page it comes from, and who set it.";
@@ -77,7 +75,13 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
     // Other resolvers are not asked on behalf of a page that only shows: its visitors may be others.
     let offline = console.keys.is_none();
     let (resolved, explanation) = console.client.look_up_and_explain(&name, rtype, offline)?;
-    let (destination, remarks) = Features::render_name_explanation(console, &name);
+    let destination =
+        console.features().find_map(|feature| feature.render_name_destination(console, &name));
+    let remarks = html! {
+        @if destination.is_none() {
+            @for feature in console.features() { (feature.render_name_remarks(console, &name)) }
+        }
+    };
     // A site or a service opens without an address.
     let is_answered =
         destination.is_some() && rtype == RecordType::A && resolved.records.is_empty();
@@ -256,7 +260,7 @@ fn render_related_proposals(
         .page
         .as_ref()
         .map_or_default(|page| (page.name.to_string(), page.page.to_string()));
-    let items = VotableItem::select_displayed(&[], &explanation.operations, &[]);
+    let items = crate::proposals::select_displayed_items(&[], &explanation.operations, &[]);
     html! {
         @if !explanation.operations.is_empty() {
             h2 { "Proposals that affect this name" }

@@ -25,10 +25,12 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use djdns_api::problem::DaemonProblem;
 use djdns_base::{
     time::Timestamp,
     util::{crypto_provider::crypto_provider, mutex::lock, text_file},
 };
+use djdns_config::{file, tls::CertificateFiles};
 use djdns_dns::{Places, Tls, encrypted::TlsError};
 use djdns_os::{
     file_system,
@@ -45,13 +47,9 @@ use rustls::{
 };
 use sha2::{Digest, Sha256};
 
-use crate::{
-    api::problem::DaemonProblem,
-    config::{file, tls::CertificateFiles},
-    limits::{
-        DNS_CERTIFICATE_AHEAD, DNS_CERTIFICATE_BEFORE, DNS_CERTIFICATE_FILE_BYTES_MAX,
-        DNS_CERTIFICATE_LIFE, DNS_CERTIFICATE_TOLD,
-    },
+use crate::limits::{
+    DNS_CERTIFICATE_AHEAD, DNS_CERTIFICATE_BEFORE, DNS_CERTIFICATE_FILE_BYTES_MAX,
+    DNS_CERTIFICATE_LIFE, DNS_CERTIFICATE_TOLD,
 };
 
 /// The files of the self-signed certificate and its key, in the data directory.
@@ -62,7 +60,7 @@ const REPLACED_CERTIFICATE_FILE: &str = "dns-cert.previous.pem";
 
 /// Why there is no usable certificate.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum CertificateFault {
+pub enum CertificateFault {
     #[error("{0} cannot be read: {1}")]
     Unreadable(PathBuf, io::Error),
     #[error("{0} has no {1} in PEM (between lines of `-----BEGIN`)")]
@@ -101,7 +99,7 @@ pub(crate) enum CertificateFault {
 }
 
 /// The certificate in use.
-pub(crate) struct Certificate {
+pub struct Certificate {
     data_dir: PathBuf,
     places: Places,
     tls: Tls,
@@ -112,7 +110,7 @@ pub(crate) struct Certificate {
 
 /// The facts about a certificate that clients need.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct CertificateInfo {
+pub struct CertificateInfo {
     pub file: PathBuf,
     /// SHA-256 of the public key, in base64 (RFC 7858 section 4.2).
     pub pin: String,
@@ -124,7 +122,7 @@ pub(crate) struct CertificateInfo {
 }
 
 impl CertificateInfo {
-    pub(crate) fn is_valid(&self, now: Timestamp) -> bool {
+    pub fn is_valid(&self, now: Timestamp) -> bool {
         (self.begins..=self.ends).contains(&now.0)
     }
 
@@ -155,7 +153,7 @@ impl Certificate {
     ///
     /// # Errors
     /// [`CertificateFault`].
-    pub(crate) fn begin(
+    pub fn begin(
         data_dir: &Path,
         places: Places,
         files: Option<&CertificateFiles>,
@@ -178,7 +176,7 @@ impl Certificate {
     ///
     /// # Errors
     /// [`CertificateFault`]. The old certificate stays in use.
-    pub(crate) fn refresh(
+    pub fn refresh(
         &self,
         files: Option<&CertificateFiles>,
         now: u64,
@@ -199,17 +197,17 @@ impl Certificate {
         Ok(is_other)
     }
 
-    pub(crate) fn tls(&self) -> Tls {
+    pub fn tls(&self) -> Tls {
         self.tls.clone()
     }
 
     /// The addresses of the encrypted listeners.
-    pub(crate) fn places(&self) -> &Places {
+    pub fn places(&self) -> &Places {
         &self.places
     }
 
     /// Records why the renewal failed, for `djdns status`.
-    pub(crate) fn note(&self, fault: Option<&CertificateFault>, now: u64) {
+    pub fn note(&self, fault: Option<&CertificateFault>, now: u64) {
         let problem = |fault: &CertificateFault| DaemonProblem::CertificateNotRenewed {
             at: Timestamp(now),
             cause: fault.to_string(),
@@ -217,12 +215,12 @@ impl Certificate {
         *lock(&self.fault) = fault.map(problem);
     }
 
-    pub(crate) fn problems(&self, now: Timestamp) -> Vec<DaemonProblem> {
+    pub fn problems(&self, now: Timestamp) -> Vec<DaemonProblem> {
         let fault = lock(&self.fault).clone();
         fault.into_iter().chain(self.shown().validity_problem(now)).collect()
     }
 
-    pub(crate) fn shown(&self) -> CertificateInfo {
+    pub fn shown(&self) -> CertificateInfo {
         lock(&self.shown).clone()
     }
 }
@@ -262,7 +260,7 @@ fn load_or_generate_in_memory(
 ///
 /// # Errors
 /// [`CertificateFault`].
-pub(crate) fn look(files: &CertificateFiles, now: u64) -> Result<Option<String>, CertificateFault> {
+pub fn look(files: &CertificateFiles, now: u64) -> Result<Option<String>, CertificateFault> {
     let LoadedCertificate { chain, key, shown } = load_files(files)?;
     Tls::new(&chain, &key).map_err(|error| convert_tls_error(files.clone(), error))?;
     Ok(shown.validity_problem(Timestamp(now)).map(|problem| problem.to_string()))
@@ -492,7 +490,7 @@ fn is_reusable(
     matches_key(certificate, pair) && holds && names.iter().all(is_for)
 }
 
-pub(crate) fn matches_key(certificate: &CertificateDer<'_>, pair: &rcgen::KeyPair) -> bool {
+pub fn matches_key(certificate: &CertificateDer<'_>, pair: &rcgen::KeyPair) -> bool {
     let parsed = ParsedCertificate::try_from(certificate);
     parsed.is_ok_and(|parsed| parsed.subject_public_key_info().ends_with(pair.public_key_raw()))
 }
@@ -540,7 +538,7 @@ fn list_subject_names(places: &Places) -> Vec<String> {
 }
 
 /// The addresses of this machine, for `0.0.0.0` or `[::]`.
-pub(crate) fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
+pub fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let of_others = interfaces
         .iter()
@@ -554,7 +552,7 @@ pub(crate) fn machine_addresses(all: IpAddr) -> Vec<IpAddr> {
 const ADDRESSES_MAX: usize = 16;
 
 /// Encodes DER as PEM (RFC 7468).
-pub(crate) fn encode_pem(label: &str, der: &[u8]) -> String {
+pub fn encode_pem(label: &str, der: &[u8]) -> String {
     let text = BASE64.encode(der);
     let mut out = format!("-----BEGIN {label}-----\n");
     for line in text.as_bytes().chunks(64) {

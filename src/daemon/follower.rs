@@ -1,15 +1,12 @@
-//! Runs [`crate::node::follower`] when this machine's addresses may have changed (U1).
+//! Runs [`djdns_node::follower`] when this machine's addresses may have changed (U1).
 
 use std::sync::Arc;
 
 use djdns_discovery::NetworkChanges;
+use djdns_node::{Node, addresses::AddressEvidence, follower};
 use djdns_os::runtime::spawn_blocking;
+use djdns_peers::{PeersService, handle::PeersHandle};
 use tokio::time::sleep;
-
-use crate::{
-    node::{Node, addresses::AddressEvidence, follower},
-    peers::{PeersService, handle::PeersHandle},
-};
 
 /// Keeps followed names current. The peers wake it after each check of the public address, unless it is idle.
 pub(super) async fn keep_names_current(

@@ -10,11 +10,20 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_api::{
+    files::{SERVICE_CHANGES_FILE, SYSTEM_CHANGES_FILE},
+    problem::{BindReason, DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
+    report::running::{EncryptedDoors, Rule, UpstreamReport},
+    status::UpstreamStatus,
+    upstream::{LeftOut, ResolverRequirements},
+};
 use djdns_base::{
+    features::FeatureList,
     time::{Tick, Timestamp},
     util::{extensions::Extensions, mutex::lock, opaque::OpaqueBox, plural::to_strings},
 };
 use djdns_beacon::Beacon;
+use djdns_config::settings::Settings;
 use djdns_dns::{
     Answer, Forward, QueryObserver, Rcode, Upstream, View,
     encrypted::DOH_PATH,
@@ -26,36 +35,25 @@ use djdns_dns::{
     service::OutsideQuery,
     transfer::secondary::SecondaryState,
 };
-use djdns_os::{firewall, firewall::BlockRule, interfaces, runtime::Spawner};
+use djdns_node::Node;
+use djdns_os::{clock, firewall, firewall::BlockRule, interfaces, runtime::Spawner};
 use djdns_page::name::Name;
+use djdns_peers::{PeersService, handle::PeersHandle};
 use tokio::{runtime::Handle, time::sleep};
 
 use super::{
     certificate::Certificate, hourly_counts::HourlyTotals, log_buffer::LogBuffer, log_output,
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
-use crate::{
-    api::{
-        files::{SERVICE_CHANGES_FILE, SYSTEM_CHANGES_FILE},
-        problem::{BindReason, DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
-        report::running::{EncryptedDoors, Rule, UpstreamReport},
-        status::UpstreamStatus,
-        upstream::{LeftOut, ResolverRequirements},
-    },
-    clock,
-    config::settings::Settings,
-    hooks::Features,
-    limits::{LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES},
-    node::Node,
-    peers::{PeersService, handle::PeersHandle},
-};
+use crate::limits::{LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES};
 
 mod home_network;
 mod portal;
 mod public_names;
 
 /// A running daemon.
-pub(crate) struct DaemonHandle {
+pub struct DaemonHandle {
+    features: FeatureList,
     /// The runtime that answers DNS.
     dns_runtime: Handle,
     /// The runtime of all other tasks.
@@ -67,7 +65,7 @@ pub(crate) struct DaemonHandle {
     /// Counts all answers, and logs them if the query log is on.
     pub witness: QueryObserver,
     /// The same by hour.
-    pub(crate) hours: HourlyTotals,
+    pub hours: HourlyTotals,
     /// The addresses for plain DNS.
     pub dns: Vec<SocketAddr>,
     /// The address for HTTP.
@@ -87,7 +85,7 @@ pub(crate) struct DaemonHandle {
     pub recent: LogBuffer,
     /// The peers. Empty if no socket is open for them.
     peers: Arc<PeersHandle>,
-    pub(crate) features: Extensions,
+    pub extensions: Extensions,
 }
 
 /// The upstream resolvers, and the file or argument that names them.
@@ -112,13 +110,15 @@ pub(crate) struct UpstreamSettings {
 impl DaemonHandle {
     /// Creates the handle of a daemon that answers DNS on these addresses. Must be called within
     /// its runtime.
-    pub(crate) fn new(
+    pub fn new(
+        features: FeatureList,
         dns: Vec<SocketAddr>,
         forward: Forward,
         recent: LogBuffer,
         peers: Arc<PeersHandle>,
     ) -> DaemonHandle {
         DaemonHandle {
+            features,
             dns_runtime: Handle::current(),
             runtime: Spawner::current(),
             forward: OpaqueBox::new(forward),
@@ -136,7 +136,7 @@ impl DaemonHandle {
             unused: OpaqueBox::default(),
             recent,
             peers,
-            features: Extensions::default(),
+            extensions: Extensions::default(),
         }
     }
 
@@ -146,17 +146,17 @@ impl DaemonHandle {
     }
 
     /// The runtime that the features share.
-    pub(crate) fn runtime(&self) -> &Spawner {
+    pub fn runtime(&self) -> &Spawner {
         &self.runtime
     }
 
     /// The peers, once they have started.
-    pub(crate) fn peers(&self) -> Option<&PeersService> {
+    pub fn peers(&self) -> Option<&PeersService> {
         self.peers.get()
     }
 
     /// The peers, also while they start.
-    pub(crate) fn peers_handle(&self) -> &PeersHandle {
+    pub fn peers_handle(&self) -> &PeersHandle {
         &self.peers
     }
 
@@ -166,7 +166,7 @@ impl DaemonHandle {
     }
 
     /// Checks in the background whether an upstream resolver sends queries back to djdns.
-    pub(crate) fn find_loops(&self) {
+    pub fn find_loops(&self) {
         let forward = self.forward.clone();
         self.dns_runtime.spawn(async move {
             forward.find_loops().await;
@@ -204,13 +204,17 @@ impl DaemonHandle {
         );
         let of_transfers = self.notifier().into_iter().flat_map(|notifier| notifier.problems());
         problems.extend(of_transfers.map(Problem::from));
-        problems.extend(Features::listener_problems(self));
+        problems.extend(
+            self.features
+                .parts::<dyn ListenerFeature>()
+                .flat_map(|feature| feature.listener_problems(self)),
+        );
         problems.extend(log_output::dropped_lines_problem());
         problems
     }
 
     /// The problems of the process and of its upstream resolvers.
-    pub(crate) fn problems(&self) -> Vec<Problem> {
+    pub fn problems(&self) -> Vec<Problem> {
         let mut problems = self.listener_problems();
         // Port 53 matters once the machine depends on it. If nothing answers there, commands report that themselves.
         let needs_port =
@@ -234,7 +238,7 @@ impl DaemonHandle {
     }
 
     /// `None` until the daemon has read its settings.
-    pub(crate) fn resolver_needs(&self) -> Option<ResolverRequirements> {
+    pub fn resolver_needs(&self) -> Option<ResolverRequirements> {
         *lock(&self.needs)
     }
 
@@ -280,7 +284,7 @@ impl DaemonHandle {
     }
 
     /// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate for clients to trust.
-    pub(crate) fn encrypted(&self) -> Option<EncryptedDoors> {
+    pub fn encrypted(&self) -> Option<EncryptedDoors> {
         let certificate = self.certificate()?;
         let places = certificate.places();
         let shown = certificate.shown();
@@ -295,32 +299,32 @@ impl DaemonHandle {
         })
     }
 
-    pub(crate) fn http(&self) -> Option<SocketAddr> {
+    pub fn http(&self) -> Option<SocketAddr> {
         *lock(&self.http)
     }
 
-    pub(crate) fn set_content(&self, address: SocketAddr) {
+    pub fn set_content(&self, address: SocketAddr) {
         // There is one content server.
         let _ = self.content.set(address);
     }
 
     /// The address for players; none if there is no content server.
-    pub(crate) fn content(&self) -> Option<SocketAddr> {
+    pub fn content(&self) -> Option<SocketAddr> {
         self.content.get().copied()
     }
 
     /// This node's beacon, if it has one.
-    pub(crate) fn beacon(&self) -> Option<Beacon> {
+    pub fn beacon(&self) -> Option<Beacon> {
         self.peers().and_then(PeersService::beacon)
     }
 
-    pub(crate) fn forward(&self) -> &Forward {
+    pub fn forward(&self) -> &Forward {
         &self.forward
     }
 
     /// Resolves what the answer of the pages leaves to other servers. Must not be called on the thread that answers
     /// DNS.
-    pub(crate) fn follow<'v>(
+    pub fn follow<'v>(
         &self,
         view: &'v View,
         begun: Answer<'v>,
@@ -349,7 +353,7 @@ impl DaemonHandle {
     }
 
     /// The upstream resolvers and their state.
-    pub(crate) fn upstreams(&self) -> UpstreamStatus {
+    pub fn upstreams(&self) -> UpstreamStatus {
         let asked = self.upstreams_in_use();
         let clock = ClockReading::read();
         UpstreamStatus {
@@ -369,6 +373,11 @@ impl DaemonHandle {
     /// Validates a name and returns its chain of trust, if validation is on. Blocks as [`DaemonHandle::follow`] does.
     pub(crate) fn fetch_dnssec_chain(&self, name: &QueryName) -> Option<TrustChain> {
         self.dns_runtime.block_on(self.forward.chain_of_trust(name))
+    }
+
+    /// Whether the daemon serves names by https.
+    pub(crate) fn serves_https(&self) -> bool {
+        self.features.parts::<dyn ListenerFeature>().any(|feature| feature.serves_https(self))
     }
 }
 
@@ -510,23 +519,27 @@ fn has_consecutive_failures(server: &Server, times: u32) -> bool {
     server.failures >= times && server.refusal != Some(Rcode::SERVFAIL)
 }
 
-/// What the reports on listeners need from features.
-pub(crate) trait ListenerHooks {
-    /// The problems of the features' listeners. They are listed with the problems of the core's listeners.
-    fn listener_problems(daemon: &DaemonHandle) -> Vec<Problem>;
+/// What a feature says of its listeners.
+pub trait ListenerFeature: Sync {
+    /// The problems of the feature's listeners.
+    fn listener_problems(&self, _daemon: &DaemonHandle) -> Vec<Problem> {
+        Vec::new()
+    }
 
-    /// Whether the daemon is set up to serve names by https.
-    fn serves_https(daemon: &DaemonHandle) -> bool;
+    /// Whether the feature serves names by https.
+    fn serves_https(&self, _daemon: &DaemonHandle) -> bool {
+        false
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
+    use djdns_api::problem::Severity;
     use djdns_dns::forward::pool::Pool;
 
     use super::*;
-    use crate::api::problem::Severity;
 
     const CLOCK: ClockReading =
         ClockReading { now: Timestamp(1_800_000_100), ticks: Tick(100_000) };

@@ -2,36 +2,35 @@
 //!
 //! A report that needs only pages takes a [`Node`]. A report that also needs sockets or peers takes an `Api`.
 
+use djdns_api::{error::daemon::DaemonError, failure::Failure, report::peers::PEERS_OFF_MESSAGE};
+use djdns_node::Node;
+use djdns_peers::PeersService;
+
 use super::handle::DaemonHandle;
-use crate::{
-    api::{error::daemon::DaemonError, failure::Failure, report::peers::PEERS_OFF_MESSAGE},
-    node::Node,
-    peers::PeersService,
-};
 
 mod absences;
 mod admissions;
 mod after_restore;
-pub(crate) mod attestations;
-pub(crate) mod audit_log;
+pub mod attestations;
+pub mod audit_log;
 pub(crate) mod batch;
 pub(crate) mod beacon;
 pub(crate) mod carry_over;
 mod clock;
 mod copied_home;
 pub(crate) mod effect;
-pub(crate) mod entry_version;
+pub mod entry_version;
 pub(crate) mod excerpt;
 pub(crate) mod explain;
 mod export;
 mod files;
-pub(crate) mod forget;
-pub(crate) mod grants;
+pub mod forget;
+pub mod grants;
 pub(crate) mod history;
-pub(crate) mod hooks;
+pub mod hooks;
 mod host_addresses;
 pub(crate) mod invitations;
-pub(crate) mod keys;
+pub mod keys;
 mod last_votes;
 mod light;
 mod light_successors;
@@ -47,38 +46,38 @@ mod marks;
 mod member_grants;
 mod membership_news;
 mod name_news;
-mod names;
+pub mod names;
 mod newcomers;
-pub(crate) mod news;
+pub mod news;
 mod node_state;
 mod objections;
 pub(crate) mod open_already;
 pub(crate) mod operations;
 mod overridden_votes;
 mod owners;
-pub(crate) mod pages;
+pub mod pages;
 mod participant_inbox;
 mod people;
 mod petition_changes;
 pub(crate) mod petitions;
-pub(crate) mod plan;
-pub(crate) mod problems;
+pub mod plan;
+pub mod problems;
 mod proofs;
-pub(crate) mod proposal_list;
+pub mod proposal_list;
 mod proposals;
-pub(crate) mod quorum;
+pub mod quorum;
 mod reader_news;
 pub(crate) mod reading;
 pub(crate) mod references;
-pub(crate) mod registry;
+pub mod registry;
 mod removed;
-pub(crate) mod resolve;
-pub(crate) mod review;
+pub mod resolve;
+pub mod review;
 mod seal_progress;
 pub(crate) mod sealed_nodes;
 mod seats;
-pub(crate) mod session;
-pub(crate) mod session_state;
+pub mod session;
+pub mod session_state;
 mod silent_voters;
 mod statements;
 pub(crate) mod stats;
@@ -95,13 +94,13 @@ pub(crate) mod trust;
 mod unchosen;
 mod undo;
 pub(crate) mod undone;
-pub(crate) mod upload;
+pub mod upload;
 mod vote;
 mod vote_flow;
 
 /// The sources of reports: a node, and the daemon that serves it.
 #[derive(Clone, Copy)]
-pub(crate) struct Api<'a> {
+pub struct Api<'a> {
     pub node: &'a Node,
     /// `None` if a command has opened the data directory itself.
     pub daemon: Option<&'a DaemonHandle>,
@@ -109,22 +108,22 @@ pub(crate) struct Api<'a> {
 
 impl<'a> Api<'a> {
     /// The API of a node that a daemon serves.
-    pub(crate) fn new(node: &'a Node, daemon: &'a DaemonHandle) -> Api<'a> {
+    pub fn new(node: &'a Node, daemon: &'a DaemonHandle) -> Api<'a> {
         Api { node, daemon: Some(daemon) }
     }
 
     /// The API of a node without a daemon.
-    pub(crate) fn offline(node: &'a Node) -> Api<'a> {
+    pub fn offline(node: &'a Node) -> Api<'a> {
         Api { node, daemon: None }
     }
 
     /// The daemon's peers, once they have started.
-    pub(crate) fn peers(self) -> Option<&'a PeersService> {
+    pub fn peers(self) -> Option<&'a PeersService> {
         self.daemon?.peers()
     }
 
     /// The running daemon.
-    pub(crate) fn require_daemon(self) -> Result<&'a DaemonHandle, Failure> {
+    pub fn require_daemon(self) -> Result<&'a DaemonHandle, Failure> {
         self.daemon.ok_or_else(|| DaemonError::NotRunning.into())
     }
 

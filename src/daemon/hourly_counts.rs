@@ -4,9 +4,8 @@
 
 use std::{collections::VecDeque, sync::Mutex};
 
+use djdns_api::report::day::HourReport;
 use djdns_base::util::mutex::lock;
-
-use crate::api::report::day::HourReport;
 
 pub(super) const HOUR_SECONDS: u64 = 3600;
 /// Hours that are kept.
@@ -14,7 +13,7 @@ const RETAINED_HOURS: u64 = 24;
 
 /// The totals as they were at the start of each hour.
 #[derive(Debug, Default)]
-pub(crate) struct HourlyTotals(Mutex<VecDeque<HourReport>>);
+pub struct HourlyTotals(Mutex<VecDeque<HourReport>>);
 
 impl HourlyTotals {
     /// Notes the totals, unless this hour has begun already. Returns the counts of each hour, oldest first.
@@ -35,8 +34,9 @@ impl HourlyTotals {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::report::day::LatencyTotal;
+
     use super::*;
-    use crate::api::report::day::LatencyTotal;
 
     #[test]
     fn a_day_has_the_queries_of_its_hours() {

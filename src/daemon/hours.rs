@@ -2,14 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_api::report::day::{HourReport, LatencyTotal};
 use djdns_base::util::collect::CollectTree as _;
+use djdns_node::Node;
+use djdns_peers::PeersService;
 
 use super::{handle::DaemonHandle, hourly_counts::HOUR_SECONDS};
-use crate::{
-    api::report::day::{HourReport, LatencyTotal},
-    node::Node,
-    peers::PeersService,
-};
 
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.
 pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {

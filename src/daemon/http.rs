@@ -9,16 +9,24 @@ use std::{
 
 use anyhow::bail;
 use arc_swap::ArcSwap;
+use djdns_api::{
+    control::socket_path,
+    problem::{BindFailure, DaemonProblem, Problem, ProblemArea, Severity},
+    report::running::{MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
+    text::problem::{describe_health_without_ids, listed_problems, summarize_health},
+};
 use djdns_base::{
     key::PublicKey,
     time::Timestamp,
     util::people::{DisplayNames, DisplayWithNames},
 };
+use djdns_config::door::HttpListen;
 use djdns_dns::{Access, transfer::secondary::SecondaryState};
 use djdns_http::{
     Audience, Health, Http, PageRequest, RunningServer, StatusProvider,
     metrics::{Family, Histogram},
 };
+use djdns_node::Node;
 use djdns_os::control_socket;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
@@ -28,17 +36,7 @@ use super::{
     handlers::{Api, keys, session::NodeSession, stats::collect_stats, status::in_order},
     log_output,
 };
-use crate::{
-    api::{
-        problem::{BindFailure, DaemonProblem, Problem, ProblemArea, Severity},
-        report::running::{MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
-    },
-    config::door::HttpListen,
-    control::socket_path,
-    limits::METRICS_PAGES_MAX,
-    node::Node,
-    text::problem::{describe_health_without_ids, listed_problems, summarize_health},
-};
+use crate::limits::METRICS_PAGES_MAX;
 
 /// Answers a request for the console with a session of the daemon, at a time. `None` if the console has no such path.
 pub(crate) type ConsoleHook =
@@ -134,7 +132,7 @@ impl StatusProvider for StatusSource {
                 listed_problems(&report.problems)
                     .map(|problem| problem.to_string_with_names(&people)),
             )
-            .map(|sentence| crate::text::plain_text::join_lines(&sentence))
+            .map(|sentence| djdns_api::text::plain_text::join_lines(&sentence))
             .collect();
         Health { serves: report.resolves, words }
     }
@@ -328,7 +326,7 @@ fn peer_metrics(peers: &PeerStats) -> Vec<Family> {
     ]
 }
 
-fn relay_metrics(peers: &crate::peers::PeersService) -> Vec<Family> {
+fn relay_metrics(peers: &djdns_peers::PeersService) -> Vec<Family> {
     let (relay, relayed) = peers.relay_stats();
     let forwarded = [("own", relay.own_bytes), ("strangers", relay.stranger_bytes)];
     vec![

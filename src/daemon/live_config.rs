@@ -12,7 +12,23 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_api::{
+    problem::{ConfigFault, DaemonProblem, InternalProblem, Problem},
+    text::problem::QUERY_LOG_IS_ON,
+    upstream::ResolverRequirements,
+};
 use djdns_base::util::mutex::lock;
+use djdns_config::{
+    Config, ConfigError,
+    content::Content,
+    dnssec, http_names, last_good,
+    peers::{Contact, Peers},
+    public_address::PublicAddress,
+    settings::{Origin, Settings},
+    system_dns, time_servers,
+    transfer::TransferError,
+    watch::{Change, ConfigWatcher, Watch},
+};
 use djdns_dns::{
     Access, Forward, Overrides, Upstream,
     access::NoAccessList,
@@ -21,7 +37,11 @@ use djdns_dns::{
     view::SearchDomains,
 };
 use djdns_http::ProxyNames;
-use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_node::Node;
+use djdns_os::{
+    clock, random,
+    runtime::{Spawner, spawn_blocking},
+};
 
 use super::{
     ServeOptions,
@@ -30,35 +50,10 @@ use super::{
     secondaries::TransferService,
     unused_settings::StartupOptions,
 };
-use crate::{
-    api::{
-        problem::{ConfigFault, DaemonProblem, InternalProblem, Problem},
-        upstream::ResolverRequirements,
-    },
-    clock,
-    config::{
-        Config, ConfigError,
-        content::Content,
-        dnssec, http_names, last_good,
-        peers::{Contact, Peers},
-        public_address::PublicAddress,
-        settings::{Origin, Settings},
-        system_dns, time_servers,
-        transfer::TransferError,
-        watch::{Change, ConfigWatcher, Watch},
-    },
-    hooks::Features,
-    limits::HOSTS_BLOCKING_READ_BYTES_MAX,
-    node::{
-        Node,
-        hooks::{FeatureSettings, NodeHooks},
-    },
-    random,
-    text::problem::QUERY_LOG_IS_ON,
-};
+use crate::limits::HOSTS_BLOCKING_READ_BYTES_MAX;
 
 /// The configuration in force.
-pub(crate) struct LiveConfig {
+pub struct LiveConfig {
     pub(super) node: Arc<Node>,
     /// Set once the daemon answers DNS.
     daemon: OnceLock<Arc<DaemonHandle>>,
@@ -102,7 +97,7 @@ impl LiveConfigState {
 
 /// Why a configuration was rejected.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ConfigRejection {
+pub enum ConfigRejection {
     #[error(transparent)]
     Config(#[from] ConfigError),
     #[error(transparent)]
@@ -124,7 +119,7 @@ impl ConfigRejection {
 
 /// The result of a reload.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct ReloadOutcome {
+pub struct ReloadOutcome {
     /// Settings that have changed.
     pub changed: Vec<&'static str>,
     /// Settings that differ in the file and need a restart.
@@ -149,7 +144,7 @@ impl LiveConfig {
     ///
     /// # Errors
     /// A [`ConfigRejection`].
-    pub(crate) fn new(
+    pub fn new(
         node: &Arc<Node>,
         options: &ServeOptions,
         dns_addresses: &[SocketAddr],
@@ -178,7 +173,7 @@ impl LiveConfig {
         let ambient = Ambient { now: clock::ticks, random: random::words };
         let forward = Forward::new(forwarding_rules(&settings), ambient);
         set_network_zones(node, &settings, &forward);
-        config.features.apply(node);
+        node.apply_feature_settings(&config);
         node.set_light_copies_allowed(config.peers.allows_light_copies());
         let http_names = ProxyNames::default();
         http_names.set(config.http_names.clone());
@@ -206,7 +201,7 @@ impl LiveConfig {
     }
 
     /// The configuration file, and the files with secrets that it names.
-    pub(crate) fn secret_files(&self) -> Vec<std::path::PathBuf> {
+    pub fn secret_files(&self) -> Vec<std::path::PathBuf> {
         let config = &lock(&self.state).config;
         let original = config.source.original_file().map(Path::to_owned);
         let files = [&original, &config.tls_key, &config.transfer.secret_file];
@@ -217,7 +212,7 @@ impl LiveConfig {
     ///
     /// # Errors
     /// A [`ConfigRejection`]. The previous configuration stays in force.
-    pub(crate) fn reload(&self) -> Result<ReloadOutcome, ConfigRejection> {
+    pub fn reload(&self) -> Result<ReloadOutcome, ConfigRejection> {
         let file = self.state().config.file_to_reload();
         // The file may be slow, so it is read before the lock is taken.
         let config = Config::load(file.as_deref(), &|name| env::var_os(name))?;
@@ -275,7 +270,7 @@ impl LiveConfig {
             }
         }
         self.node.set_content_max(config.content.bytes_max());
-        reloaded.changed.extend(config.features.apply(&self.node));
+        reloaded.changed.extend(self.node.apply_feature_settings(&config));
         if let Some(peers) = self.running_peers() {
             peers.transfers().set_rates(config.content.rates());
             peers.set_relay_limits(config.peers.relay_limits());
@@ -404,7 +399,9 @@ impl LiveConfig {
         if change.slept {
             // These sleep until a time of day, by a timer that has stood still.
             self.node.alarm.raise();
-            Features::on_clock_jumped(&self.node);
+            for feature in self.node.features() {
+                feature.on_clock_jumped(&self.node);
+            }
             self.renew_certificate_and_beacon();
         }
         let mut state = self.state();
@@ -521,7 +518,7 @@ impl LiveConfig {
         running.witness.set_logging(on);
     }
 
-    fn running_peers(&self) -> Option<&crate::peers::PeersService> {
+    fn running_peers(&self) -> Option<&djdns_peers::PeersService> {
         self.daemon.get()?.peers()
     }
 
@@ -661,10 +658,10 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
 
 #[cfg(test)]
 mod tests {
+    use djdns_config::peers::Lan;
     use djdns_page::name::Name;
 
     use super::*;
-    use crate::config::peers::Lan;
 
     #[test]
     fn a_reload_names_changed_and_pending_settings() {

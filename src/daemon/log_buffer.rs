@@ -10,22 +10,20 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::report::running::{LogLine, LogPart, LogSeverity};
 use djdns_base::util::mutex::lock;
+use djdns_os::clock;
 use tracing::{
     Event, Level, Subscriber,
     field::{Field, Visit},
 };
 use tracing_subscriber::{Layer, layer::Context};
 
-use crate::{
-    api::report::running::{LogLine, LogPart, LogSeverity},
-    clock,
-    limits::{LOG_LINE_CHARACTERS_MAX, LOG_LINES_MAX},
-};
+use crate::limits::{LOG_LINE_CHARACTERS_MAX, LOG_LINES_MAX};
 
 /// A ring buffer of log lines. Clones share their contents.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LogBuffer(Arc<LogBufferInner>);
+pub struct LogBuffer(Arc<LogBufferInner>);
 
 #[derive(Debug, Default)]
 struct LogBufferInner {
@@ -42,7 +40,7 @@ struct LogRing {
 
 impl LogBuffer {
     /// The lines from number `from` on. If there are none, waits for the next one up to `time_limit`.
-    pub(crate) fn read(&self, from: u64, time_limit: Duration) -> LogPart {
+    pub fn read(&self, from: u64, time_limit: Duration) -> LogPart {
         let kept = lock(&self.0.kept);
         let is_behind = |kept: &mut LogRing| kept.next <= from;
         let kept = self.0.more.wait_timeout_while(kept, time_limit, is_behind);

@@ -12,21 +12,22 @@ use std::{
     thread,
 };
 
+use djdns_api::{
+    problem::{Problem, ProblemKind},
+    text::plain_text::join_lines,
+};
+
 use super::{
     log_file,
     output_queue::{DropCounts, OutputQueue},
 };
-use crate::{
-    api::problem::{Problem, ProblemKind},
-    limits::{OUTPUT_FLUSH_TIMEOUT, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX},
-    text::plain_text::join_lines,
-};
+use crate::limits::{OUTPUT_FLUSH_TIMEOUT, OUTPUT_QUEUE_BYTES_MAX, SERVICE_LOG_BYTES_MAX};
 
 static QUEUE: OnceLock<OutputQueue> = OnceLock::new();
 static FILE: OnceLock<PathBuf> = OnceLock::new();
 
 /// Sends all further lines to a file of limited size instead of standard error.
-pub(crate) fn redirect_to_file(path: PathBuf) {
+pub fn redirect_to_file(path: PathBuf) {
     // A process runs one service.
     let _ = FILE.set(path);
 }
@@ -40,7 +41,7 @@ fn write_unqueued(lines: &[u8]) {
 }
 
 /// Standard error. Each call of `write` has to pass whole lines.
-pub(crate) struct LogOutput;
+pub struct LogOutput;
 
 impl Write for LogOutput {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -57,7 +58,7 @@ impl Write for LogOutput {
 }
 
 /// Waits briefly for the queued lines when it is dropped.
-pub(crate) struct FlushOnDrop;
+pub struct FlushOnDrop;
 
 impl Drop for FlushOnDrop {
     fn drop(&mut self) {
@@ -69,7 +70,7 @@ impl Drop for FlushOnDrop {
 ///
 /// # Errors
 /// When no thread can be started.
-pub(crate) fn start_thread() -> io::Result<FlushOnDrop> {
+pub fn start_thread() -> io::Result<FlushOnDrop> {
     let queue = OutputQueue::start("log", OUTPUT_QUEUE_BYTES_MAX, |lines, dropped| {
         let mut text = lines.concat();
         if dropped > 0 {
@@ -105,7 +106,7 @@ fn write_lines(lines: &[u8]) {
 }
 
 /// Waits until the queued lines are written, at most for [`OUTPUT_FLUSH_TIMEOUT`].
-pub(crate) fn flush() {
+pub fn flush() {
     if let Some(queue) = QUEUE.get() {
         queue.flush(OUTPUT_FLUSH_TIMEOUT);
     }

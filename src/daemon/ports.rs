@@ -8,7 +8,12 @@ use std::{
     path::Path,
 };
 
+use djdns_api::problem::{BindFailure, BindReason};
 use djdns_base::id::Id;
+use djdns_config::{
+    Config, Environment, content, dht, dht::DhtListen, directories, door::HttpListen,
+    peers::PeerListen,
+};
 use djdns_dns::{ListenError, Listeners};
 use djdns_http::Http;
 use djdns_store::{
@@ -18,28 +23,19 @@ use djdns_store::{
 };
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{
-    api::problem::{BindFailure, BindReason},
-    config::{
-        Config, Environment, content, dht, dht::DhtListen, directories, door::HttpListen,
-        peers::PeerListen,
-    },
-    peers,
-};
-
 mod port_53;
 
-pub(crate) use port_53::{Port53Conflicts, SECOND_LOOPBACK};
+pub use port_53::{Port53Conflicts, SECOND_LOOPBACK};
 
 /// The names of the core's listeners. Each is the name of its setting.
-pub(crate) const DNS_LISTENER: &str = "dns";
-pub(crate) const PEERS_LISTENER: &str = "peers.listen";
+pub const DNS_LISTENER: &str = "dns";
+pub const PEERS_LISTENER: &str = "peers.listen";
 const HTTP_LISTENER: &str = "http";
 const CONTENT_LISTENER: &str = "content.listen";
 const DHT_LISTENER: &str = "peers.dht";
 
 /// The address for DNS if port 53 is taken or not permitted.
-pub(crate) const DNS_FALLBACK: SocketAddr =
+pub const DNS_FALLBACK: SocketAddr =
     SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5300);
 
 /// The distance between two candidates (choice: a port keeps its last digit, so no listener gets the port of another).
@@ -54,7 +50,7 @@ const START_POSITION_COUNT: u8 = 16;
 
 /// The kind of sockets that a listener needs.
 #[derive(Clone, Copy)]
-pub(crate) enum ListenerTransport {
+pub enum ListenerTransport {
     Tcp,
     Udp,
     Dns,
@@ -62,7 +58,7 @@ pub(crate) enum ListenerTransport {
 
 /// The ports that a node uses in place of the defaults.
 #[derive(Debug, Default)]
-pub(crate) struct FallbackPorts {
+pub struct FallbackPorts {
     by_listener: BTreeMap<String, u16>,
     /// The candidate at which a search begins. `None` if no port may move.
     start: Option<u16>,
@@ -72,7 +68,7 @@ pub(crate) struct FallbackPorts {
 }
 
 /// The addresses of the core's listeners, except DNS. `None` stands for a default that may move.
-pub(crate) struct ListenerAddresses {
+pub struct ListenerAddresses {
     pub http: Option<HttpListen>,
     pub content: Option<HttpListen>,
     pub peers: Option<PeerListen>,
@@ -83,7 +79,7 @@ impl ListenerAddresses {
     /// The settings of a configuration.
     ///
     /// The package's file for all users spells out the defaults, so these values are no choice of a user.
-    pub(crate) fn new(config: &Config, env: Environment<'_>) -> ListenerAddresses {
+    pub fn new(config: &Config, env: Environment<'_>) -> ListenerAddresses {
         let is_shared = config.file == Some(directories::system_file(env));
         let is_chosen = |is_default: bool| !(is_shared && is_default);
 
@@ -99,7 +95,7 @@ impl ListenerAddresses {
     }
 
     /// Whether the listener with this name is one of these, and has a default that may move.
-    pub(crate) fn uses_movable_default(&self, listener: &str) -> bool {
+    pub fn uses_movable_default(&self, listener: &str) -> bool {
         match listener {
             HTTP_LISTENER => self.http.is_none(),
             CONTENT_LISTENER => self.content.is_none(),
@@ -112,7 +108,7 @@ impl ListenerAddresses {
 
 impl FallbackPorts {
     /// Reads the ports of a data directory, which need not exist. After damage, the ports are chosen again.
-    pub(crate) fn load(data_dir: &Path) -> FallbackPorts {
+    pub fn load(data_dir: &Path) -> FallbackPorts {
         let hash = Id::hash(&[data_dir.as_os_str().as_encoded_bytes()]);
 
         FallbackPorts {
@@ -124,7 +120,7 @@ impl FallbackPorts {
     }
 
     /// Logs and stores the ports that have moved at this start.
-    pub(crate) fn save(&self, store: &Store) {
+    pub fn save(&self, store: &Store) {
         self.port_53.save(store);
         if self.moved.is_empty() {
             return;
@@ -138,17 +134,17 @@ impl FallbackPorts {
     }
 
     /// The port that a listener has in place of its default.
-    pub(crate) fn get(&self, listener: &str) -> Option<u16> {
+    pub fn get(&self, listener: &str) -> Option<u16> {
         self.by_listener.get(listener).copied()
     }
 
     /// Lets a listener try its default again.
-    pub(crate) fn forget(&mut self, listener: &str) {
+    pub fn forget(&mut self, listener: &str) {
         self.by_listener.remove(listener);
     }
 
     /// Gives an address to each listener that has none and cannot have its default. The DHT binds later, and uses [`FallbackPorts::dht_port`].
-    pub(crate) fn assign_free_ports(&mut self, configured: &mut ListenerAddresses) {
+    pub fn assign_free_ports(&mut self, configured: &mut ListenerAddresses) {
         if configured.http.is_none()
             && let Some(default) = HttpListen::default().address()
         {
@@ -207,7 +203,7 @@ impl FallbackPorts {
     }
 
     /// The addresses of a listener whose `defaults` have one port. `None` if it keeps these.
-    pub(crate) fn choose_addresses(
+    pub fn choose_addresses(
         &mut self,
         listener: &'static str,
         transport: ListenerTransport,
@@ -266,7 +262,7 @@ fn is_address_in_use(transport: ListenerTransport, address: SocketAddr) -> bool 
         ListenerTransport::Tcp => {
             Http::bind(address).err().map(|error| BindFailure::for_tcp(address, &error).reason)
         }
-        ListenerTransport::Udp => peers::sockets::bind_with_ipv4_fallback(address)
+        ListenerTransport::Udp => djdns_peers::sockets::bind_with_ipv4_fallback(address)
             .err()
             .map(|error| BindFailure::for_udp(address, &error).reason),
         ListenerTransport::Dns => match Listeners::bind(&[address]) {
@@ -327,7 +323,7 @@ mod tests {
 
     #[test]
     fn defaults_in_the_shared_file_are_no_choice() {
-        let mut config = Config::parse(crate::config::EXAMPLE).unwrap();
+        let mut config = Config::parse(djdns_config::EXAMPLE).unwrap();
         let defaults = |config: &Config| {
             let configured = ListenerAddresses::new(config, &|_| None);
             [HTTP_LISTENER, CONTENT_LISTENER, PEERS_LISTENER, DHT_LISTENER]

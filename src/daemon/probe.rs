@@ -16,7 +16,7 @@ const TRIES: u32 = 3;
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Queries each address that this machine has now. Returns the addresses that were queried, each with its result.
-pub(crate) fn query_all(addresses: &[SocketAddr]) -> Vec<(SocketAddr, io::Result<()>)> {
+pub fn query_all(addresses: &[SocketAddr]) -> Vec<(SocketAddr, io::Result<()>)> {
     let present = addresses.iter().copied().filter(|address| is_present(address.ip()));
     let with_retries = |address| {
         let attempt = || query(address, TIMEOUT);

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use djdns_config::home_network::LocalIpv6Subnets;
+use djdns_node::root_names;
 use djdns_os::{
     interfaces::{DefaultRoute, NetworkChanges, default_routes},
     limits::INTERFACES_SETTLE_DELAY,
@@ -10,7 +12,6 @@ use djdns_os::{
 use tokio::time::sleep;
 
 use super::live_config::LiveConfig;
-use crate::{config::home_network::LocalIpv6Subnets, node::root_names};
 
 /// How this machine is attached to its network.
 #[derive(PartialEq, Eq)]

@@ -23,14 +23,12 @@ use djdns_dns::{
     transfer::{Rules, SealedZone},
 };
 use djdns_governance::Governance;
+use djdns_node::{Node, transferred::IntendedPage};
 use djdns_os::runtime::{Spawner, spawn_blocking};
 use djdns_page::name::Name;
 use tokio::{sync::Notify, time::timeout};
 
-use crate::{
-    limits::PUBLIC_SUBPAGE_RETRY_MAX,
-    node::{Node, transferred::IntendedPage},
-};
+use crate::limits::PUBLIC_SUBPAGE_RETRY_MAX;
 
 mod domains;
 mod notifier;
@@ -39,7 +37,7 @@ use domains::PublicDomains;
 pub(crate) use notifier::Notifier;
 
 /// Zone transfers and NOTIFY for this node's pages.
-pub(crate) struct TransferService {
+pub struct TransferService {
     node: Arc<Node>,
     pub notifier: Arc<Notifier>,
     pending: Arc<PendingZoneWork>,
@@ -80,14 +78,14 @@ impl PendingZoneWork {
 
 impl TransferService {
     /// Starts without rules: no secondary may transfer anything.
-    pub(crate) fn new(node: &Arc<Node>) -> Arc<TransferService> {
+    pub fn new(node: &Arc<Node>) -> Arc<TransferService> {
         let pending = Arc::<PendingZoneWork>::default();
         let notifier = Notifier::new(pending.clone());
         Arc::new(TransferService { node: node.clone(), notifier, pending })
     }
 
     /// Sets the rules of transfers, and the addresses that get NOTIFY.
-    pub(crate) fn configure(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
+    pub fn configure(&self, rules: Option<Rules>, secondaries: Vec<SocketAddr>) {
         self.notifier.apply(rules, secondaries);
         self.pending.record_change(|changed| changed.all = true);
     }

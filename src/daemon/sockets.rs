@@ -8,33 +8,31 @@ use std::{
 };
 
 use anyhow::{Context, anyhow};
+use djdns_api::{
+    error::daemon::DaemonError,
+    problem::{BindFailure, BindReason, Problem, ProblemKind},
+    text::problem::format_for_startup,
+};
+use djdns_base::features::FeatureList;
+use djdns_config::peers::PeerListen;
 use djdns_dns::{Access, EncryptedListeners, ListenError, Listeners, is_present};
 use djdns_http::Http;
 use djdns_os::{platform::Platform, port_owner, privileges, service_manager};
+use djdns_peers::sockets::PeerSockets;
 
 use super::{
     ServeOptions,
-    hooks::DaemonHooks,
-    http, log_output,
-    ports::{self, DNS_FALLBACK, FallbackPorts, ListenerTransport},
-};
-use crate::{
-    api::{
-        error::daemon::DaemonError,
-        problem::{BindFailure, BindReason, Problem, ProblemKind},
-    },
-    config::peers::PeerListen,
-    hooks::Features,
-    peers::sockets::PeerSockets,
-    text::problem::format_for_startup,
+    hooks::{self, FeatureSockets},
+    http, log_output, ports,
+    ports::{DNS_FALLBACK, FallbackPorts, ListenerTransport},
 };
 
 /// All bound sockets, with notices about those that could not be bound.
-pub(crate) struct BoundSockets {
+pub struct BoundSockets {
     pub(super) listeners: Listeners,
     pub(super) encrypted: EncryptedListeners,
     pub(super) http: Option<Http>,
-    pub(super) features: <Features as DaemonHooks>::Sockets,
+    pub(super) features: Vec<Box<dyn FeatureSockets>>,
     pub(super) peers: Vec<UdpSocket>,
     /// The DHT's port in place of its default. The DHT binds it later.
     pub(super) dht_port: Option<u16>,
@@ -51,7 +49,8 @@ pub(crate) struct BoundSockets {
 ///
 /// # Errors
 /// When no address can be bound, or a public one is not covered by an access list.
-pub(crate) fn bind_all(
+pub fn bind_all(
+    features: FeatureList,
     options: &ServeOptions,
     ports: &mut FallbackPorts,
 ) -> anyhow::Result<BoundSockets> {
@@ -60,7 +59,14 @@ pub(crate) fn bind_all(
     access.check(&bound.listeners.doors())?;
     bound.encrypted = bind_encrypted(options, &access)?;
     bound.http = http::bind(options.http, &access, &mut bound.problems)?;
-    bound.features = Features::bind_sockets(options, ports, &access, &mut bound.problems)?;
+    for feature in hooks::features(features) {
+        bound.features.extend(feature.bind_sockets(
+            options,
+            ports,
+            &access,
+            &mut bound.problems,
+        )?);
+    }
     let PeerSockets { sockets, problems } = PeerSockets::open(&peer_addresses(options));
     bound.peers = sockets;
     bound.dht_port = ports.dht_port();
@@ -85,7 +91,7 @@ fn peer_addresses(options: &ServeOptions) -> PeerListen {
 }
 
 /// Explains an error that occurs because root's privileges were dropped.
-pub(crate) fn about_rights(error: anyhow::Error) -> anyhow::Error {
+pub fn about_rights(error: anyhow::Error) -> anyhow::Error {
     let is_denied = |cause: &(dyn std::error::Error + 'static)| {
         let error = cause.downcast_ref::<io::Error>();
         error.is_some_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
@@ -98,7 +104,7 @@ pub(crate) fn about_rights(error: anyhow::Error) -> anyhow::Error {
 
 impl BoundSockets {
     /// The addresses for plain DNS.
-    pub(crate) fn dns_addresses(&self) -> Vec<SocketAddr> {
+    pub fn dns_addresses(&self) -> Vec<SocketAddr> {
         self.listeners.addresses()
     }
 

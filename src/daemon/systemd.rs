@@ -1,3 +1,3 @@
 //! Reports the daemon's state to systemd.
 
-pub(crate) mod notify;
+pub mod notify;

@@ -4,15 +4,13 @@
 
 use std::{env, net::SocketAddr};
 
+use djdns_api::problem::SettingProblem;
+use djdns_config::{Config, door::HttpListen, unused};
 use djdns_dns::Upstream;
+use djdns_node::Node;
 use djdns_page::name::Name;
 
 use super::ServeOptions;
-use crate::{
-    api::problem::SettingProblem,
-    config::{Config, door::HttpListen, unused},
-    node::{Node, hooks::FeatureSettings},
-};
 
 /// The options with which a daemon was started. A reload changes none of it.
 pub(super) struct StartupOptions {

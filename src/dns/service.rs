@@ -25,6 +25,7 @@ use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 use hickory_server::net::xfer::Protocol;
 use tokio::time::{sleep, timeout};
 
+pub use super::hooks::AnswerOverride;
 use super::{
     Access, Answer, Cookies, Fetch, Query, QueryObserver, Rcode, Source, Transport, View,
     answer::{EDE_NOT_READY, EDE_OTHER, EDE_PROHIBITED, MissingPage},
@@ -33,7 +34,6 @@ use super::{
     fast_path::{FastPathOutcome, SimpleQuery, WrittenAnswer},
     follow,
     follow::ServerPageFetcher,
-    hooks::AnswerOverride,
     lookup::ALIAS_LOOP_TEXT,
     options,
     options::Client,

@@ -5,18 +5,14 @@ mod records;
 
 use std::sync::{Arc, Mutex};
 
+use djdns_api::text::plain_text::is_bidi_control;
 use djdns_base::{id::Id, key::SecretKey, util::mutex::lock};
+use djdns_client::{Client, ClientError, Result, Ui, session::ClientFactory};
 use serde_json::{Map, Value, json};
 
-use crate::{
-    client::{Client, ClientError, Options, Result, Ui},
-    hooks::Features,
-    text::plain_text::is_bidi_control,
-};
-
 /// The tools, and what the user allows them.
-pub(crate) struct Toolbox {
-    pub options: Options,
+pub struct Toolbox {
+    pub clients: ClientFactory,
     /// The key that signs proposals. Without it, no tool signs anything.
     pub proposer: Option<SecretKey>,
     /// The agent whose messages and tasks the assistant may read. Without one it sends as the user's own agent, and reads no messages.
@@ -26,17 +22,17 @@ pub(crate) struct Toolbox {
 }
 
 /// A tool.
-pub(crate) struct Tool {
-    pub(crate) name: &'static str,
-    pub(crate) description: &'static str,
-    pub(crate) effect: ToolEffect,
-    pub(crate) parameters: &'static [ToolParameter],
-    pub(crate) run: fn(&mut ToolCall) -> Result<Value>,
+pub struct Tool {
+    pub name: &'static str,
+    pub description: &'static str,
+    pub effect: ToolEffect,
+    pub parameters: &'static [ToolParameter],
+    pub run: fn(&mut ToolCall) -> Result<Value>,
 }
 
 /// The effect of a tool. An assistant decides by this whether to ask its user first.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ToolEffect {
+pub enum ToolEffect {
     Reads,
     /// It sends something to other people, or changes the state of messages and tasks.
     Acts,
@@ -47,14 +43,14 @@ pub(crate) enum ToolEffect {
 }
 
 /// An argument of a tool.
-pub(crate) struct ToolParameter {
+pub struct ToolParameter {
     name: &'static str,
     kind: ToolParameterType,
     is_required: bool,
     description: &'static str,
 }
 
-pub(crate) enum ToolParameterType {
+pub enum ToolParameterType {
     Text,
     OneOf(&'static [&'static str]),
     /// A whole number from 0 to this maximum.
@@ -62,7 +58,7 @@ pub(crate) enum ToolParameterType {
     Flag,
 }
 
-pub(crate) const fn required_parameter(
+pub const fn required_parameter(
     name: &'static str,
     kind: ToolParameterType,
     description: &'static str,
@@ -70,7 +66,7 @@ pub(crate) const fn required_parameter(
     ToolParameter { name, kind, is_required: true, description }
 }
 
-pub(crate) const fn optional_parameter(
+pub const fn optional_parameter(
     name: &'static str,
     kind: ToolParameterType,
     description: &'static str,
@@ -79,29 +75,29 @@ pub(crate) const fn optional_parameter(
 }
 
 /// One call of a tool, with checked arguments.
-pub(crate) struct ToolCall<'a> {
-    pub(crate) client: Client,
-    pub(crate) toolbox: &'a Toolbox,
+pub struct ToolCall<'a> {
+    pub client: Client,
+    pub toolbox: &'a Toolbox,
     arguments: &'a Map<String, Value>,
     /// Returns `false` once the assistant has cancelled the call, or has gone.
-    pub(crate) may_wait: &'a dyn Fn() -> bool,
+    pub may_wait: &'a dyn Fn() -> bool,
 }
 
 impl<'a> ToolCall<'a> {
-    pub(crate) fn text_argument(&self, name: &str) -> Option<&'a str> {
+    pub fn text_argument(&self, name: &str) -> Option<&'a str> {
         self.arguments.get(name)?.as_str()
     }
 
     /// An argument that the tool requires.
-    pub(crate) fn required_argument(&self, name: &str) -> &'a str {
+    pub fn required_argument(&self, name: &str) -> &'a str {
         self.text_argument(name).unwrap_or_default()
     }
 
-    pub(crate) fn number_argument(&self, name: &str) -> Option<u64> {
+    pub fn number_argument(&self, name: &str) -> Option<u64> {
         self.arguments.get(name)?.as_u64()
     }
 
-    pub(crate) fn flag_argument(&self, name: &str) -> bool {
+    pub fn flag_argument(&self, name: &str) -> bool {
         self.arguments.get(name).is_some_and(|value| *value == true)
     }
 }
@@ -118,7 +114,9 @@ impl Ui for WarningCollector {
 impl Toolbox {
     fn tools(&self) -> impl Iterator<Item = &'static Tool> {
         let may_propose = self.proposer.is_some();
-        let all = pages::TOOLS.iter().chain(Features::TOOLS.iter().copied().flatten());
+        let all = pages::TOOLS
+            .iter()
+            .chain(self.clients.features.parts::<dyn ToolFeature>().flat_map(ToolFeature::tools));
         all.filter(move |tool| may_propose || tool.effect != ToolEffect::Proposes)
     }
 
@@ -138,7 +136,7 @@ impl Toolbox {
         let arguments = &tool.normalize_arguments(arguments.clone());
         let notes: Arc<Mutex<Vec<String>>> = Arc::default();
         // Without a daemon a client locks the data directory, so it lives for one call.
-        let client = Client::new(self.options.clone()).with_ui(WarningCollector(notes.clone()));
+        let client = self.clients.create().with_ui(WarningCollector(notes.clone()));
         let mut call = ToolCall { client, toolbox: self, arguments, may_wait };
         let result = tool.validate_arguments(arguments).and_then(|()| (tool.run)(&mut call));
         let notes = lock(&notes).clone();
@@ -257,8 +255,7 @@ fn reveal_hidden_chars(text: &str) -> String {
     text.replace(is_hidden, "\u{fffd}")
 }
 
-/// What `djdns mcp` needs from features.
-pub(crate) trait ToolHooks {
-    /// The tools of each feature.
-    const TOOLS: &[&[Tool]];
+/// The part of a feature in `djdns mcp`.
+pub trait ToolFeature: Sync {
+    fn tools(&self) -> &'static [Tool];
 }

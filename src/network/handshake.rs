@@ -100,7 +100,7 @@ pub(super) async fn handle_inbound_connection(
     let begun = shared.clock.now();
     let of_feature = shared
         .features
-        .iter()
+        .parts::<dyn crate::hooks::NetworkFeature>()
         .find_map(|feature| feature.protocol_for(&shared, &incoming, relayed.is_some()));
     let accepted = match &of_feature {
         Some(protocol) => incoming.accept_with(protocol.config.clone()),

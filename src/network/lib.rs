@@ -23,6 +23,7 @@ use std::{
 };
 
 use djdns_base::{
+    features::FeatureList,
     key::{PublicKey, SecretKey},
     time::MonotonicClock,
     util::{extensions::Extensions, sort::CompactSort as _},
@@ -143,7 +144,7 @@ pub struct Options {
     /// A monotonic clock, in milliseconds.
     pub ticks: fn() -> u64,
     pub bounds: Bounds,
-    pub features: &'static [&'static dyn NetworkFeature],
+    pub features: FeatureList,
 }
 
 /// Statistics of one connection.
@@ -201,7 +202,7 @@ pub struct NetworkState {
     pub table: ConnectionTable,
     relaying: relay::RelayTransport,
     streams: stream::WebSocketTransport,
-    features: &'static [&'static dyn NetworkFeature],
+    features: FeatureList,
     pub feature_state: Extensions,
     /// Requests being handled.
     worked_on: Arc<Semaphore>,
@@ -243,7 +244,7 @@ impl Network {
             .map(|socket| ListenSocket::from_udp_socket(socket, &key, server.clone(), clock))
             .collect();
         let feature_state = Extensions::default();
-        for feature in features {
+        for feature in features.parts::<dyn NetworkFeature>() {
             feature.create_state(&key, &feature_state)?;
         }
         let (table, news) = ConnectionTable::new(key.public());

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::features::FeatureList;
 use tokio::{
     sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     time::timeout,
@@ -105,7 +106,7 @@ pub struct How {
     pub unwanted: Option<PublicKey>,
     pub preferred: Option<PublicKey>,
     pub listen: Option<&'static str>,
-    pub features: &'static [&'static dyn NetworkFeature],
+    pub features: FeatureList,
 }
 
 pub fn secret(n: u8) -> SecretKey {

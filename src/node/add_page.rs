@@ -2,6 +2,11 @@
 
 use std::sync::Arc;
 
+use djdns_api::{
+    error::page::PageError,
+    failure::Failure,
+    trust::{TrustFault, TrustProblem},
+};
 use djdns_base::id::{Id, Kind};
 use djdns_governance::{
     Governance, chain::certificate_chain::CertificateChain, known_seal::KnownSeal, seal::SealRecord,
@@ -14,11 +19,6 @@ use super::{
     memory,
     publish::{built, with_page},
     sentence,
-};
-use crate::api::{
-    error::page::PageError,
-    failure::Failure,
-    trust::{TrustFault, TrustProblem},
 };
 
 impl Node {
@@ -36,7 +36,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn found_page(
+    pub fn found_page(
         &self,
         mut page_log: PageLog,
         progress: Progress,
@@ -59,7 +59,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn admit_demonstration(
+    pub fn admit_demonstration(
         &self,
         page_log: PageLog,
         progress: Progress,
@@ -115,7 +115,7 @@ impl Node {
     }
 
     /// Stores and shows a replayed page. The log notes `cause`.
-    pub(crate) fn store_and_serve_page(
+    pub fn store_and_serve_page(
         &self,
         reopened: ReopenedPage,
         page_log: PageLog,
@@ -146,7 +146,7 @@ impl Node {
     }
 
     /// Shows a page that is stored.
-    pub(crate) fn serve_page(&self, page: Governance) {
+    pub fn serve_page(&self, page: Governance) {
         let is_shown = self.lock_state().is_shown;
         // Built before the state is locked, so that statements about other pages need not wait.
         let early = is_shown.then(|| self.build_view_if_changed(&page));
@@ -183,7 +183,7 @@ impl Node {
     }
 
     /// Checks that a page is stored, and was founded with this name (P6).
-    pub(crate) fn check_page_has_name(&self, name: &Name, id: &Id) -> Result<(), Failure> {
+    pub fn check_page_has_name(&self, name: &Name, id: &Id) -> Result<(), Failure> {
         let Some(bound) = self.lock_state().page_name(id).cloned() else {
             return Err(PageError::MissingWithoutDaemon { page: *id }.into());
         };
@@ -198,7 +198,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn set_anchor(&self, name: &Name, id: Option<Id>) -> Result<Option<Id>, Failure> {
+    pub fn set_anchor(&self, name: &Name, id: Option<Id>) -> Result<Option<Id>, Failure> {
         let mut state = self.lock_state();
         let mut anchors = state.anchors.clone();
         let before = match id {

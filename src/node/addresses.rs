@@ -12,6 +12,7 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_api::names::Scope;
 use djdns_base::{
     id::Id,
     time::Timestamp,
@@ -28,10 +29,7 @@ use super::{
     entry_index::{EntryFilter, EntryIndex},
     sentence,
 };
-use crate::{
-    api::names::Scope,
-    limits::{LOST_ADDRESS_RETENTION, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED},
-};
+use crate::limits::{LOST_ADDRESS_RETENTION, LOST_ADDRESSES_MAX, LOST_NAMES_LISTED};
 
 /// The types of address records, in the order of [`MachineAddresses::for_scope`].
 pub(crate) const ADDRESS_TYPES: [RecordType; 2] = [RecordType::A, RecordType::AAAA];
@@ -75,7 +73,7 @@ impl MachineAddresses {
 
 /// The evidence of all sources for this machine's addresses.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AddressEvidence {
+pub struct AddressEvidence {
     /// The lasting addresses of the interfaces, the best first.
     pub interfaces: Vec<IpAddr>,
     /// The address in the setting `public-address`. A host name there does not count: it may be a followed name.
@@ -211,7 +209,7 @@ impl AddressHistory {
 }
 
 /// A name that still has an address that this machine has lost.
-pub(crate) struct OutdatedName {
+pub struct OutdatedName {
     pub page: Governance,
     pub owner: Owner,
     pub address: IpAddr,
@@ -260,7 +258,7 @@ pub(crate) fn record_addresses(
 }
 
 /// Names that change by vote and have a lost address, in the pages that a user of this machine chose or hosts.
-pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
+pub fn outdated_names(node: &Node) -> Vec<OutdatedName> {
     let lost = with_history(node, |history| history.lost_addresses());
     let mut search = lock(&node.addresses.search);
     if !search.addresses.iter().eq(lost.keys()) {
@@ -297,7 +295,7 @@ pub(crate) fn outdated_names(node: &Node) -> Vec<OutdatedName> {
 }
 
 /// The addresses in the A and AAAA records of an entry.
-pub(crate) fn addresses_in_records(sets: &RecordSets) -> impl Iterator<Item = IpAddr> {
+pub fn addresses_in_records(sets: &RecordSets) -> impl Iterator<Item = IpAddr> {
     let sets = sets.iter().filter(|set| ADDRESS_TYPES.contains(&set.rtype));
     sets.flat_map(|set| &set.rdata).filter_map(|data| octets::to_ip(&data.0))
 }

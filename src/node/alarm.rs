@@ -18,13 +18,13 @@ use super::state::NodeState;
 
 /// Whether anything may have become due since [`Node::seal_due`](super::Node::seal_due) ran.
 #[derive(Default)]
-pub(crate) struct SealWakeSignal {
+pub struct SealWakeSignal {
     is_raised: AtomicBool,
     raised: Notify,
 }
 
 impl SealWakeSignal {
-    pub(crate) fn raise(&self) {
+    pub fn raise(&self) {
         if !self.is_raised.swap(true, SeqCst) {
             self.raised.notify_one();
         }
@@ -39,7 +39,7 @@ impl SealWakeSignal {
     }
 
     /// Waits until the alarm is raised.
-    pub(crate) async fn wait(&self) {
+    pub async fn wait(&self) {
         while !self.is_raised() {
             self.raised.notified().await;
         }
@@ -47,7 +47,7 @@ impl SealWakeSignal {
 }
 
 /// The locked state of a node.
-pub(crate) struct StateGuard<'a> {
+pub struct StateGuard<'a> {
     state: MutexGuard<'a, ManuallyDrop<NodeState>>,
     /// None once it was raised.
     alarm: Option<&'a SealWakeSignal>,

@@ -6,7 +6,7 @@ use djdns_base::id::Id;
 use djdns_page::name::Name;
 
 /// The trusted page of each name.
-pub(crate) type Anchors = BTreeMap<Name, Id>;
+pub type Anchors = BTreeMap<Name, Id>;
 
 /// Writes the anchors.
 pub(crate) fn encode_anchors(anchors: &Anchors) -> Vec<u8> {
@@ -18,7 +18,7 @@ pub(crate) fn encode_anchors(anchors: &Anchors) -> Vec<u8> {
 ///
 /// # Errors
 /// The number of the first invalid line.
-pub(crate) fn parse_anchors(bytes: &[u8]) -> Result<Anchors, usize> {
+pub fn parse_anchors(bytes: &[u8]) -> Result<Anchors, usize> {
     let text = str::from_utf8(bytes).map_err(|_| 1usize)?;
     let anchor = |line: &str| {
         let (name, page) = line.split_once(' ')?;

@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use djdns_api::{failure::Failure, limits::WISHES_MAX};
 use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, mutex::lock},
@@ -12,7 +13,6 @@ use djdns_base::{
 use djdns_store::files;
 
 use super::{Node, sentence};
-use crate::{api::failure::Failure, limits::WISHES_MAX};
 
 /// The user's setting for announcing each page; `None` before the file is read.
 #[derive(Default)]
@@ -54,7 +54,7 @@ impl Node {
     /// Gives a page the setting of another page. A refusal overrides the announcement that an invitation sets by default.
     ///
     /// Returns whether a refusal was copied: a page is announced after many commands, without the user's wish.
-    pub(crate) fn copy_announce_setting(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
+    pub fn copy_announce_setting(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
         match self.announce_setting(from) {
             Some(true) => self.announce_by_default(to).map(|()| false),
             Some(false) => self.announce(to, false).map(|()| true),
@@ -63,7 +63,7 @@ impl Node {
     }
 
     /// Stops announcing a page that is no longer trusted, so that a DNS query that fetches it again does not announce it.
-    pub(crate) fn stop_announcing(&self, page: &Id) -> Result<(), Failure> {
+    pub fn stop_announcing(&self, page: &Id) -> Result<(), Failure> {
         if self.announce_setting(page) != Some(true) {
             return Ok(());
         }
@@ -79,7 +79,7 @@ impl Node {
     }
 
     /// Announces a page, unless a person has said otherwise.
-    pub(crate) fn announce_by_default(&self, page: &Id) -> Result<(), Failure> {
+    pub fn announce_by_default(&self, page: &Id) -> Result<(), Failure> {
         match self.announce_setting(page) {
             None => self.announce(page, true),
             Some(_) => Ok(()),

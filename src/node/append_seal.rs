@@ -21,7 +21,7 @@ use super::{
     log::{append::PendingAppend, replay::Note},
     sentence,
 };
-use crate::node::Node;
+use crate::Node;
 
 /// The facts that are known about a seal before it is appended.
 pub(super) enum SealOrigin<'a> {

@@ -8,7 +8,7 @@ use std::{
 use djdns_base::util::mutex::lock;
 
 #[derive(Default)]
-pub(crate) struct ChangeCounter {
+pub struct ChangeCounter {
     count: Mutex<u64>,
     raised: Condvar,
 }
@@ -21,7 +21,7 @@ impl ChangeCounter {
     }
 
     /// Returns the count once it differs from `known`, or after `timeout`.
-    pub(crate) fn wait_for_change(&self, known: Option<u64>, timeout: Duration) -> u64 {
+    pub fn wait_for_change(&self, known: Option<u64>, timeout: Duration) -> u64 {
         let is_known = |count: &mut u64| Some(*count) == known;
         let waited = self.raised.wait_timeout_while(lock(&self.count), timeout, is_known);
         let (count, _) = waited.unwrap_or_else(PoisonError::into_inner);

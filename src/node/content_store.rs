@@ -5,10 +5,11 @@ use std::sync::{
     atomic::{AtomicU64, Ordering},
 };
 
+use djdns_api::failure::Failure;
+use djdns_config::limits::CONTENT_STORE_BYTES;
 use djdns_store::content::ContentStore;
 
 use super::Node;
-use crate::{api::failure::Failure, limits::CONTENT_STORE_BYTES};
 
 /// The store, which is opened at its first use: most commands never need it.
 #[derive(Default)]
@@ -40,7 +41,7 @@ impl Node {
     }
 
     /// Sets how many bytes all content may take.
-    pub(crate) fn set_content_max(&self, max: u64) {
+    pub fn set_content_max(&self, max: u64) {
         self.content_store.max.store(max, Ordering::Relaxed);
         self.content_store.store.get().inspect(|store| store.set_max(max));
     }

@@ -5,6 +5,10 @@
 use std::{path::Path, time::UNIX_EPOCH};
 
 use data_encoding::HEXLOWER;
+use djdns_api::{
+    copied_home::{CopiedHomeAnswer, CopiedHomeStage},
+    failure::Failure,
+};
 use djdns_base::key::PublicKey;
 use djdns_os::file_system;
 use djdns_store::{backup::survey::stage_repair, files};
@@ -12,10 +16,6 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::{Node, sentence};
-use crate::api::{
-    copied_home::{CopiedHomeAnswer, CopiedHomeStage},
-    failure::Failure,
-};
 
 /// The number of a file and the time of its creation in seconds, or 0 where the system has none. A copy has others. A new owner
 /// or new permissions change neither.
@@ -86,12 +86,12 @@ impl Node {
     }
 
     /// What this directory waits for, if it is a copy.
-    pub(crate) fn copy_stage(&self) -> Option<CopiedHomeStage> {
+    pub fn copy_stage(&self) -> Option<CopiedHomeStage> {
         self.load_origin()?.stage
     }
 
     /// The node that this directory was copied from, if the user has said that it stays in use.
-    pub(crate) fn original_node(&self) -> Option<PublicKey> {
+    pub fn original_node(&self) -> Option<PublicKey> {
         PublicKey::parse(&self.load_origin()?.original?).ok()
     }
 
@@ -99,7 +99,7 @@ impl Node {
     ///
     /// # Errors
     /// If there is no such question, or the disk fails.
-    pub(crate) fn apply_copy_answer(
+    pub fn apply_copy_answer(
         &self,
         answer: CopiedHomeAnswer,
     ) -> Result<Option<CopiedHomeStage>, Failure> {

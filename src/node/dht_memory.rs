@@ -7,16 +7,16 @@ pub(crate) mod migration;
 use std::{fmt, net::SocketAddrV4, sync::Mutex};
 
 use data_encoding::HEXLOWER;
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
 use djdns_beacon::ticket::InvitationTicket;
 use djdns_store::files;
 
 use super::{Node, sentence};
-use crate::api::failure::Failure;
 
 /// Whether the user has done something that concerns other machines, which permits entering the public DHT.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum PublicDhtPermission {
+pub enum PublicDhtPermission {
     #[default]
     None,
     /// The node was in the public DHT before that needed a permission. It may return through the nodes that it remembers, but not
@@ -28,7 +28,7 @@ pub(crate) enum PublicDhtPermission {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct DhtMemory {
+pub struct DhtMemory {
     pub permission: PublicDhtPermission,
     pub nodes: Vec<SocketAddrV4>,
     /// The public address, and whether peers reached this node there.
@@ -39,7 +39,7 @@ pub(crate) struct DhtMemory {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct AcceptedInvitation {
+pub struct AcceptedInvitation {
     pub page: Id,
     pub inviter: PublicKey,
     pub ticket: InvitationTicket,
@@ -63,13 +63,13 @@ impl AcceptedInvitation {
 pub(crate) struct DhtMemoryCache(Mutex<Option<DhtMemory>>);
 
 impl Node {
-    pub(crate) fn dht_memory(&self) -> DhtMemory {
+    pub fn dht_memory(&self) -> DhtMemory {
         let mut cached = lock(&self.dht_memory.0);
         cached.get_or_insert_with(|| self.read_dht_memory()).clone()
     }
 
     /// Changes the memory, and writes it if it differs. After a failed write the change holds until the daemon stops.
-    pub(crate) fn update_dht_memory<T>(
+    pub fn update_dht_memory<T>(
         &self,
         change: impl FnOnce(&mut DhtMemory) -> T,
     ) -> Result<T, Failure> {

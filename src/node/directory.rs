@@ -16,7 +16,7 @@ use crate::limits::NODES_SOUGHT_FOR;
 
 /// The pages by name, the new pages, and the names of participants.
 #[derive(Default)]
-pub(crate) struct PageDirectory {
+pub struct PageDirectory {
     pages: BTreeMap<Id, PageIndexEntry>,
     by_name: BTreeSet<(Name, Id)>,
     /// Pages that were added less than [`NODES_SOUGHT_FOR`] ago.
@@ -37,7 +37,7 @@ struct PageIndexEntry {
 
 impl PageDirectory {
     /// Notes a new or changed page.
-    pub(crate) fn put(&mut self, id: Id, name: &Name, now: Tick) {
+    pub fn put(&mut self, id: Id, name: &Name, now: Tick) {
         self.changed.insert(id);
         self.expire_new_pages(now);
         if let Entry::Vacant(entry) = self.pages.entry(id) {
@@ -49,7 +49,7 @@ impl PageDirectory {
     }
 
     /// Removes a page from all indexes.
-    pub(crate) fn remove(&mut self, id: &Id) {
+    pub fn remove(&mut self, id: &Id) {
         self.set_participant_names(id, Vec::new());
         let Some(listed) = self.pages.remove(id) else { return };
         self.by_name.remove(&(listed.name, *id));
@@ -60,7 +60,7 @@ impl PageDirectory {
     }
 
     /// The pages with this name, in the order of their ids.
-    pub(crate) fn pages_named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
+    pub fn pages_named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Id> {
         let rest = self.by_name.range((name.clone(), Id::ZERO)..);
         rest.take_while(move |(other, _)| other == name).map(|(_, id)| id)
     }
@@ -96,14 +96,14 @@ impl Node {
     /// Pages that this process has had for less than [`NODES_SOUGHT_FOR`].
     ///
     /// The nodes of their participants may not be connected yet.
-    pub(crate) fn recently_added_pages(&self) -> OrdSet<Id> {
+    pub fn recently_added_pages(&self) -> OrdSet<Id> {
         let directory = &mut self.lock_state().directory;
         directory.expire_new_pages(self.tick());
         directory.new_pages.clone()
     }
 
     /// The participants of a page that give themselves a name, on this page or on another page.
-    pub(crate) fn named_participants(&self, page: &Governance) -> Vec<(PublicKey, String)> {
+    pub fn named_participants(&self, page: &Governance) -> Vec<(PublicKey, String)> {
         let mut state = self.lock_state();
         for id in std::mem::take(&mut state.directory.changed) {
             let people = state.page(&id).map_or_default(chosen_names);

@@ -37,7 +37,7 @@ const LATER_PAGES_PLACEHOLDER: Id = Id::ZERO;
 
 /// The pages of which this node may have forgotten something.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct DataLossDoubts {
+pub struct DataLossDoubts {
     stamp: KeyFileChangeTime,
     pages: BTreeMap<Id, PageDoubt>,
     /// False only if this node is known never to have had a peer. A restored node cannot know that.
@@ -96,7 +96,7 @@ impl DataLossDoubts {
     }
 
     /// Whether it may lack these votes because of `djdns restore`.
-    pub(crate) fn is_restored(&self, page: &Id) -> bool {
+    pub fn is_restored(&self, page: &Id) -> bool {
         self.restored_at(page).is_some()
     }
 

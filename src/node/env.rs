@@ -1,17 +1,19 @@
-//! The clock, randomness and disk of a node.
+//! The clock, randomness, disk and features of a node.
 //!
 //! A process passes in those of the machine. The simulation passes in its own, so that one seed
 //! decides everything that a node does there.
 
 use std::sync::Arc;
 
+use djdns_base::features::FeatureList;
+use djdns_os::{clock, random};
 use djdns_store::disk::{Disk, RealDisk};
 
-use crate::{clock, random};
-
-/// Clock, randomness and disk of a node. Clones share them.
+/// Clock, randomness, disk and features of a node. Clones share them.
 #[derive(Clone)]
 pub struct Environment {
+    /// The features of the program. A data directory that they have used must not be opened without them.
+    pub features: FeatureList,
     pub disk: Arc<dyn Disk>,
     /// Milliseconds since 1970 (UTC).
     pub milliseconds: Arc<dyn Fn() -> u64 + Send + Sync>,
@@ -28,8 +30,9 @@ pub struct Environment {
 
 impl Environment {
     /// Clock, randomness and disk of this machine.
-    pub fn real() -> Environment {
+    pub fn real(features: FeatureList) -> Environment {
         Environment {
+            features,
             disk: Arc::new(RealDisk),
             milliseconds: Arc::new(clock::milliseconds),
             ticks: Arc::new(clock::ticks),
@@ -55,7 +58,7 @@ mod tests {
     use djdns_store::fake::{FakeDisk, Survival};
 
     use super::*;
-    use crate::node::Node;
+    use crate::Node;
 
     fn open(disk: &FakeDisk, clock: &Arc<AtomicU64>) -> Arc<Node> {
         let clock = clock.clone();
@@ -66,6 +69,7 @@ mod tests {
             random: Arc::new(|| [7; 32]),
             demonstration: true,
             ends_with_process: false,
+            features: FeatureList::EMPTY,
         };
         Node::open_in(env, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
     }

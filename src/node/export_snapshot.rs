@@ -2,6 +2,7 @@
 //!
 //! Such a bundle has no seal records, so it has none of the short forms that version 0.1 cannot read (S1).
 
+use djdns_api::failure::Failure;
 use djdns_base::id::{Id, Kind};
 use djdns_governance::{
     Governance,
@@ -18,17 +19,17 @@ use super::{
         snapshot::{build_landing, encode_leaf_records, landing_record, passage_records},
     },
 };
-use crate::{api::failure::Failure, node::Node};
+use crate::Node;
 
 /// The records of a bundle, made as they are taken.
-pub(crate) type RecordIterator = Box<dyn Iterator<Item = Record> + Send + Sync>;
+pub type RecordIterator = Box<dyn Iterator<Item = Record> + Send + Sync>;
 
 impl Node {
     /// The records of a bundle with the present state of a page that has a seal.
     ///
     /// # Errors
     /// [`Failure`] when the page was sealed or removed meanwhile.
-    pub(crate) fn export_snapshot(&self, page: &Governance) -> Result<RecordIterator, Failure> {
+    pub fn export_snapshot(&self, page: &Governance) -> Result<RecordIterator, Failure> {
         let certificates = self.lock_state().certificates(page);
         Node::snapshot_records(page, certificates, self.window_at_page(page.page()))
     }

@@ -9,16 +9,16 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{seal::SealRecord, statement::Statement};
 use tracing::{Span, debug, debug_span};
 
-pub(crate) const LOG_TARGET: &str = djdns_sync::FLOW_TARGET;
+pub const LOG_TARGET: &str = djdns_sync::FLOW_TARGET;
 
 /// Ids that are logged for one change (choice: a large import must not flood the log).
 const IDS_MAX: usize = 16;
 
-pub(crate) fn peer_span(peer: &PublicKey) -> Span {
+pub fn peer_span(peer: &PublicKey) -> Span {
     debug_span!(target: LOG_TARGET, "peer", key = %peer.stub())
 }
 
-pub(crate) fn page_span(page: &Id) -> Span {
+pub fn page_span(page: &Id) -> Span {
     debug_span!(target: LOG_TARGET, "page", id = %page.short())
 }
 

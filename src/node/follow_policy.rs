@@ -13,19 +13,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    error::page::PageError, failure::Failure, limits::WISHES_MAX, page::WishChange,
+    problem::StorageProblem, report::FollowReport,
+};
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_page::name::Name;
 use djdns_store::{Store, StoreError, files};
 use djdns_sync::{Pace, Wish};
 
 use super::{Node, sentence};
-use crate::{
-    api::{
-        error::page::PageError, failure::Failure, page::WishChange, problem::StorageProblem,
-        report::FollowReport,
-    },
-    limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN, WISHES_MAX},
-};
+use crate::limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN};
 
 /// How a page is followed without settings of its own.
 pub(crate) const USUAL: Wish =
@@ -48,7 +46,7 @@ impl FollowPolicies {
     ///
     /// # Errors
     /// Disk errors.
-    pub(crate) fn load(
+    pub fn load(
         store: &Store,
     ) -> Result<(FollowPolicies, Option<StorageProblem>), StoreError> {
         let (rows, warning) = match parse_policies(&store.load(files::FOLLOW_POLICIES)) {
@@ -81,7 +79,7 @@ impl FollowPolicies {
     }
 
     /// Stores the settings of a page, and notifies the listener.
-    pub(super) fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
+    pub fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
         let mut rows = self.lock_rows();
         let mut changed = rows.clone();
         match policy {
@@ -106,7 +104,7 @@ impl FollowPolicies {
 
 impl Node {
     /// Copies a page's settings to a page that has none. Returns whether anything changed.
-    pub(crate) fn copy_follow_policy(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
+    pub fn copy_follow_policy(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
         let policy = self.follow_policies.for_page(from);
         if policy == USUAL || self.follow_policies.for_page(to) != USUAL {
             return Ok(false);
@@ -121,7 +119,7 @@ impl Node {
 ///
 /// # Errors
 /// [`Failure`].
-pub(crate) fn follow(
+pub fn follow(
     node: &Node,
     selector: &str,
     change: &WishChange,
@@ -169,7 +167,7 @@ pub(crate) fn follow(
 ///
 /// # Errors
 /// [`Failure`] if the selector is neither a stored page nor a whole page id.
-pub(crate) fn resolve_page_selector(
+pub fn resolve_page_selector(
     node: &Node,
     selector: &str,
 ) -> Result<(Id, Option<Name>), Failure> {

@@ -16,6 +16,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{names::Scope, problem::NameProblem};
 use djdns_base::{
     time::Tick,
     util::{mutex::lock, octets},
@@ -24,20 +25,15 @@ use djdns_page::{change::RecordUpdate, entry::RecordSets, name::Name, record::Re
 use tokio::sync::Notify;
 
 use super::{
-    Node,
-    addresses::{self, ADDRESS_TYPES, AddressEvidence, AddressReading},
-    hooks::NodeHooks,
+    Node, addresses,
+    addresses::{ADDRESS_TYPES, AddressEvidence, AddressReading},
     name_keys::NameKey,
 };
-use crate::{
-    api::{names::Scope, problem::NameProblem},
-    hooks::Features,
-    limits::{FOLLOW_REMOVAL_DELAY, FOLLOW_RETRY_DELAY, FOLLOW_TTL_SECONDS},
-};
+use crate::limits::{FOLLOW_REMOVAL_DELAY, FOLLOW_RETRY_DELAY, FOLLOW_TTL_SECONDS};
 
 /// The state of following.
 #[derive(Default)]
-pub(crate) struct AddressFollower {
+pub struct AddressFollower {
     /// Notified when this machine's addresses may have changed.
     pub due: Notify,
     /// Whether the last pass found neither a followed name nor a lost address.
@@ -50,7 +46,7 @@ pub(crate) struct AddressFollower {
 
 impl AddressFollower {
     /// Whether another pass would do nothing unless an address has changed.
-    pub(crate) fn is_idle(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.is_idle.load(Ordering::Relaxed)
     }
 }
@@ -84,7 +80,7 @@ impl MissingAddressTimer {
 /// Records this machine's addresses, and changes the followed names that differ from them. Waits for the disk.
 ///
 /// Returns the time after which it has to be called again, even if no address changes.
-pub(crate) fn update_followed_names(
+pub fn update_followed_names(
     node: &Node,
     gather: &dyn Fn() -> AddressEvidence,
 ) -> Option<Duration> {
@@ -120,12 +116,12 @@ pub(crate) fn update_followed_names(
 }
 
 /// Waits until a running call of [`update_followed_names`] has ended.
-pub(crate) fn wait_for_running_update(node: &Node) {
+pub fn wait_for_running_update(node: &Node) {
     drop(lock(&node.follower.absences));
 }
 
 /// Why a followed name may not have this machine's addresses.
-pub(crate) fn find_name_problem(node: &Node, name: &Name) -> Option<NameProblem> {
+pub fn find_name_problem(node: &Node, name: &Name) -> Option<NameProblem> {
     lock(&node.follower.troubles).get(name).cloned()
 }
 
@@ -161,7 +157,7 @@ fn publish_addresses(
     if changes.is_empty() {
         return Ok(());
     }
-    Features::apply_own_changes(node, &key.page(), changes)
+    node.apply_own_changes(&key.page(), &changes)
         .map_err(|cause| NameProblem::Refused { cause })?;
     let addresses: Vec<IpAddr> =
         readings.into_iter().filter_map(AddressReading::known_ip).collect();

@@ -140,81 +140,25 @@ impl NodeState {
 
 impl Node {
     /// The id and height of the seal that a page waits for since the operator decided.
-    pub(crate) fn awaited_seal(&self, page: &Governance) -> Option<(Id, u64)> {
+    pub fn awaited_seal(&self, page: &Governance) -> Option<(Id, u64)> {
         self.lock_state().pending_fork_decision(page).map(|chosen| (chosen.seal, chosen.height))
     }
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
-    use std::{
-        path::Path,
-        sync::atomic::{AtomicU64, Ordering},
-    };
+mod tests {
 
-    use djdns_base::key::{PublicKey, SecretKey};
-    use djdns_governance::{
-        attest::Attestation,
-        presence::Presence,
-        statement::{Body, Statement},
-    };
-    use djdns_page::{
-        Page,
-        genesis::{Parameters, RawGenesis},
-        name::Name,
-        roster_rows,
-    };
-    use djdns_store::fake::FakeDisk;
+    use djdns_base::key::SecretKey;
+    use djdns_governance::attest::Attestation;
     use djdns_sync::{Replica, Verdict};
 
     use super::*;
-    use crate::node::{env::Environment, log::replay::PageLog};
+    use crate::testing::{BEGIN, at, home, host};
 
-    pub(crate) const BEGIN: u64 = 1_795_132_800;
     const HOUR: u64 = 3600;
-
-    pub(crate) fn person() -> SecretKey {
-        SecretKey::from_seed(&[1; 32])
-    }
-
-    /// A node with a page of one participant, and the node's clock in seconds.
-    pub(crate) fn home() -> (Arc<Node>, Id, Arc<AtomicU64>) {
-        let clock = Arc::new(AtomicU64::new(BEGIN));
-        let [seconds, ticks] = [clock.clone(), clock.clone()];
-        let env = Environment {
-            disk: Arc::new(FakeDisk::new()),
-            milliseconds: Arc::new(move || seconds.load(Ordering::Relaxed) * 1000),
-            ticks: Arc::new(move || ticks.load(Ordering::Relaxed) * 1000),
-            random: Arc::new(|| [9; 32]),
-            demonstration: false,
-            ends_with_process: false,
-        };
-        let node = Node::open_in(env, Path::new("/data"), "a test", &mut |_, _, _| {});
-        let node = node.unwrap();
-        let name = Name::parse("ct").unwrap();
-        let roster = roster_rows([(person().public(), 1)]);
-        let genesis = RawGenesis::new(name, roster, Parameters::default(), BEGIN, Id::ZERO);
-        let (_, raw) = Page::found(genesis, []).unwrap();
-        let page_log = PageLog { raw, ..PageLog::default() };
-        let page = node.admit_page(page_log, &mut |_, _, _| {}).unwrap().page().id();
-        node.view();
-        (node, page, clock)
-    }
-
-    pub(crate) fn host(node: &Node, page: &Id, of: &PublicKey) {
-        let presence =
-            Presence { node: vec![of.raw()], ..Presence::new(person().public().raw(), 1) };
-        let said = Statement::sign(page, Body::Presence(presence), &person()).unwrap();
-        node.submit(&[said]).unwrap();
-    }
 
     fn is_fresh(node: &Node, page: &Id) -> bool {
         node.view().load().page(page).unwrap().meta().fresh
-    }
-
-    pub(crate) fn at(node: &Node, clock: &AtomicU64, time: u64) {
-        clock.store(time, Ordering::Relaxed);
-        node.seal_due();
     }
 
     /// T6 accepts: a page whose host keeps attesting the newest seal.

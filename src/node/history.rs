@@ -1,23 +1,21 @@
 //! Decides which pages keep their whole history, and when the logs of the others are shortened (N13).
 
-pub(crate) mod backfill;
-pub(crate) mod holes;
+pub mod backfill;
+pub mod holes;
 mod rebuild;
 pub(super) mod settings;
 mod shorten;
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_api::{error::page::PageError, failure::Failure, limits::WISHES_MAX};
 use djdns_base::id::Id;
 use djdns_governance::snapshot::Window;
+use djdns_os::clock;
 use djdns_store::files;
 
 use super::{Node, NodeState, follow_policy, retention::choice::PageChooser, sentence};
-use crate::{
-    api::{error::page::PageError, failure::Failure},
-    clock,
-    limits::{HISTORY_CUT_DELAY, HISTORY_GROWTH_BYTES_MIN, WISHES_MAX},
-};
+use crate::limits::{HISTORY_CUT_DELAY, HISTORY_GROWTH_BYTES_MIN};
 
 /// How often a log's growth is checked while it waits to be shortened.
 const GROWTH_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -27,7 +25,7 @@ impl Node {
     ///
     /// # Errors
     /// For an unknown page, at the limit of settings, or if the file cannot be written.
-    pub(crate) fn set_keep_full_history(
+    pub fn set_keep_full_history(
         &self,
         selector: &str,
         is_whole: Option<bool>,
@@ -53,7 +51,7 @@ impl Node {
     }
 
     /// Gives a page without a setting that of another page. Returns whether that has changed anything.
-    pub(crate) fn copy_history_setting(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
+    pub fn copy_history_setting(&self, from: &Id, to: &Id) -> Result<bool, Failure> {
         let setting = self.lock_state().history.is_whole.get(from).copied();
         if setting.is_none() || self.lock_state().history.has_setting(to) {
             return Ok(false);
@@ -63,7 +61,7 @@ impl Node {
     }
 
     /// Whether this machine fetches the seals that snapshots have skipped (N18): for a member, or at the user's command.
-    pub(crate) fn backfills_skipped_seals(&self, id: &Id) -> bool {
+    pub fn backfills_skipped_seals(&self, id: &Id) -> bool {
         let state = self.lock_state();
         let Some(page) = state.page(id) else { return false };
         let is_wanted = state.history.has_setting(id)
@@ -74,7 +72,7 @@ impl Node {
         is_wanted && self.who_chose_page(id) == PageChooser::User && self.keeps_full_history(id)
     }
 
-    pub(crate) fn keeps_full_history(&self, id: &Id) -> bool {
+    pub fn keeps_full_history(&self, id: &Id) -> bool {
         if !self.are_page_choices_known() {
             return true;
         }
@@ -85,7 +83,7 @@ impl Node {
     }
 
     /// Starts a thread that shortens the logs that are due, unless it runs already.
-    pub(crate) fn shorten_due_logs(node: &Arc<Node>) {
+    pub fn shorten_due_logs(node: &Arc<Node>) {
         let due = node.take_logs_due_for_shortening();
         if due.is_empty() {
             return;
@@ -102,7 +100,7 @@ impl Node {
     }
 
     /// The changed pages whose logs have grown enough.
-    pub(crate) fn take_logs_due_for_shortening(&self) -> Vec<Id> {
+    pub fn take_logs_due_for_shortening(&self) -> Vec<Id> {
         let mut state = self.lock_state();
         if state.history.is_busy || state.history.changed.is_empty() {
             return Vec::new();

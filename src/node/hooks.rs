@@ -1,78 +1,134 @@
 //! What a node needs from features.
 
-use djdns_base::{id::Id, util::extensions::Extensions};
+use djdns_api::{grants::StoredAccess, space::ReplicationWarning};
+use djdns_base::{features::FeatureList, id::Id, util::extensions::Extensions};
+use djdns_config::Config;
 use djdns_content::budget::StoredItem;
 use djdns_governance::Governance;
 use djdns_page::change::RecordUpdate;
 use djdns_store::{Store, files::FileSpec, migrate::MigrationStep};
 
-use super::Node;
-use crate::{
-    api::{grants::StoredAccess, space::ReplicationWarning},
-    config::{Config, SettingRow},
-    node::state::NodeState,
-};
+use super::{Node, dht_memory, doubts, petitions};
+use crate::state::NodeState;
 
-/// Implemented by [`crate::hooks::Features`].
-pub(crate) trait NodeHooks {
-    /// The migrations of the core and of all features.
-    const MIGRATION_STEPS: &[MigrationStep];
+/// The part of a feature in a node.
+pub trait NodeFeature: Sync {
+    /// The steps that convert the feature's files from earlier formats.
+    fn migration_steps(&self) -> &'static [MigrationStep] {
+        &[]
+    }
 
     /// Reads the state that has to exist before the first page is loaded.
-    fn open_state(store: &Store) -> Extensions;
+    fn open_state(&self, _store: &Store, _state: &Extensions) {}
 
-    /// Notifies the features that a page was stored, or removed if `page` is `None`. The node is locked meanwhile.
-    fn on_page_stored(node: &Node, state: &NodeState, id: &Id, page: Option<&Governance>);
+    /// Applies the feature's settings. Returns the name of a change, for the message of a reload.
+    fn apply_settings(&self, _node: &Node, _config: &Config) -> Option<&'static str> {
+        None
+    }
 
-    /// Notifies the features that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
-    fn on_page_retention_changed(node: &Node, id: Id);
+    /// Notifies the feature that a page was stored, or removed if `page` is `None`. The node is locked meanwhile.
+    fn on_page_stored(
+        &self,
+        _node: &Node,
+        _state: &NodeState,
+        _id: &Id,
+        _page: Option<&Governance>,
+    ) {
+    }
 
-    /// The files with which features admit others to this machine.
-    fn list_access_files(node: &Node) -> Vec<AccessFile>;
+    /// Notifies the feature that a page was installed from a peer, or that the choice to hold it has changed. The node may be locked.
+    fn on_page_retention_changed(&self, _node: &Node, _id: Id) {}
 
-    /// Notifies the features that entries of these files were closed or opened.
-    fn on_unconfirmed_changed(node: &Node);
+    /// The files with which the feature admits others to this machine.
+    fn list_access_files(&self, _node: &Node) -> Vec<AccessFile> {
+        Vec::new()
+    }
 
-    /// The disk space that features use outside the content store.
-    fn stored_bytes(node: &Node) -> u64;
+    /// Notifies the feature that entries of these files were closed or opened.
+    fn on_unconfirmed_changed(&self, _node: &Node) {}
+
+    /// The disk space that the feature uses outside the content store.
+    fn stored_bytes(&self, _node: &Node) -> u64 {
+        0
+    }
 
     /// The items in that space.
-    fn stored_items(node: &Node) -> Vec<StoredItem>;
+    fn stored_items(&self, _node: &Node) -> Vec<StoredItem> {
+        Vec::new()
+    }
 
-    /// Removes one of these items.
-    fn evict_item(node: &Node, id: &Id);
+    /// Removes an item, if it is one of these.
+    fn evict_item(&self, _node: &Node, _id: &Id) {}
 
     /// The pages whose files have too few copies.
-    fn under_replicated_pages(node: &Node) -> Vec<ReplicationWarning>;
+    fn under_replicated_pages(&self, _node: &Node) -> Vec<ReplicationWarning> {
+        Vec::new()
+    }
 
-    /// Notifies the features that the node's beacon has changed.
-    fn on_beacon_changed(node: &Node);
+    /// Notifies the feature that the node's beacon has changed.
+    fn on_beacon_changed(&self, _node: &Node) {}
 
-    /// Notifies the features that the clock has jumped, while their timers stood still.
-    fn on_clock_jumped(node: &Node);
+    /// Notifies the feature that the clock has jumped, while their timers stood still.
+    fn on_clock_jumped(&self, _node: &Node) {}
 
-    /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk.
-    fn apply_own_changes(node: &Node, page: &Id, changes: Vec<RecordUpdate>) -> Result<(), String>;
+    /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk. `None` if
+    /// this is not the feature's job.
+    fn apply_own_changes(
+        &self,
+        _node: &Node,
+        _page: &Id,
+        _changes: &[RecordUpdate],
+    ) -> Option<Result<(), String>> {
+        None
+    }
 }
 
 /// The ways into this machine that one file has.
-pub(crate) struct AccessFile {
+pub struct AccessFile {
     pub file: &'static FileSpec,
     /// `None` if the file cannot be read.
     pub entries: Option<Vec<StoredAccess>>,
 }
 
-/// Implemented by the settings of all features, which are a field of [`Config`].
-pub(crate) trait FeatureSettings {
-    /// Applies the settings. Returns the names of the changes, for the message of a reload.
-    fn apply(&self, node: &Node) -> Vec<&'static str>;
+impl Node {
+    /// The features with which the node was opened.
+    pub fn feature_list(&self) -> FeatureList {
+        self.env.features
+    }
 
-    /// The settings that have changed since the start, and need a restart.
-    fn settings_needing_restart(&self, at_start: &Self) -> Vec<&'static str>;
+    pub fn features(&self) -> impl Iterator<Item = &'static dyn NodeFeature> + use<> {
+        self.feature_list().parts()
+    }
 
-    /// The rows of the settings at the top of the file.
-    fn top_level_rows(&self, config: &Config) -> Vec<SettingRow>;
+    /// Applies the settings of all features. Returns the names of the changes.
+    pub fn apply_feature_settings(&self, config: &Config) -> Vec<&'static str> {
+        self.features().filter_map(|feature| feature.apply_settings(self, config)).collect()
+    }
 
-    /// The rows of the settings in `[content]` and in the features' own sections.
-    fn content_rows(&self) -> Vec<SettingRow>;
+    /// Signs and applies the daemon's own changes to the page of a name key (U2). Waits for the disk.
+    ///
+    /// # Errors
+    /// Why nothing was changed.
+    pub fn apply_own_changes(
+        &self,
+        page: &Id,
+        changes: &[RecordUpdate],
+    ) -> Result<(), String> {
+        let result =
+            self.features().find_map(|feature| feature.apply_own_changes(self, page, changes));
+        result.unwrap_or_else(|| Err("this program has no dynamic updates".to_owned()))
+    }
+}
+
+/// The migrations of the node's own files, and of those of the features.
+pub(crate) fn list_migration_steps(features: FeatureList) -> Vec<MigrationStep> {
+    let mut steps = vec![
+        doubts::migration::RECORD_EARLIER_PEERS,
+        dht_memory::migration::INHERIT_PUBLIC_DHT,
+        petitions::migration::SEPARATE_WITHDRAWALS,
+    ];
+    for feature in features.parts::<dyn NodeFeature>() {
+        steps.extend_from_slice(feature.migration_steps());
+    }
+    steps
 }

@@ -9,6 +9,7 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::{error::page::PageError, failure::Failure, page::ImportOutcome};
 use djdns_base::{
     id::{Id, Kind},
     time::date,
@@ -37,7 +38,6 @@ use super::{
     recovery::forks::{fork_message, store_fork_evidence},
     sentence,
 };
-use crate::api::{error::page::PageError, failure::Failure, page::ImportOutcome};
 
 /// The contents of a bundle that was replayed without a fault.
 struct VerifiedBundle {
@@ -51,7 +51,7 @@ struct VerifiedBundle {
 }
 
 /// Result of importing a bundle.
-pub(crate) struct BundleImportResult {
+pub struct BundleImportResult {
     pub page: Governance,
     pub outcome: ImportOutcome,
     /// New statements and seals.
@@ -72,7 +72,7 @@ struct StoredLogContents {
 ///
 /// # Errors
 /// [`Failure`], with nothing changed: the first fault of the bundle, or that the page is forked.
-pub(crate) fn import_bundle(
+pub fn import_bundle(
     node: &Node,
     page_log: PageLog,
     progress: Progress,

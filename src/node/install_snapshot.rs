@@ -6,6 +6,7 @@
 
 use std::{collections::HashMap, mem::take, sync::Arc};
 
+use djdns_api::failure::Failure;
 use djdns_base::{
     id::{Id, Kind},
     time::date,
@@ -39,11 +40,10 @@ use super::{
     recovery::forks::fork_message,
     sentence,
 };
-use crate::api::failure::Failure;
 
 /// Why a snapshot is not installed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum AdoptRefusal {
+pub enum AdoptRefusal {
     #[error(transparent)]
     Jump(#[from] Box<JumpRefusal>),
     #[error("it is a demonstration page, whose keys are public: such pages are never fetched")]
@@ -63,7 +63,7 @@ pub(crate) enum AdoptRefusal {
 
 impl AdoptRefusal {
     /// Whether no honest peer would have sent the snapshot.
-    pub(crate) fn is_fault(&self) -> bool {
+    pub fn is_fault(&self) -> bool {
         match self {
             AdoptRefusal::Demonstration => true,
             AdoptRefusal::Jump(refusal) => match &**refusal {
@@ -91,7 +91,7 @@ impl Node {
     ///
     /// # Errors
     /// [`AdoptRefusal`]; the page is unchanged then, and the fetched leaves are kept.
-    pub(crate) fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
+    pub fn adopt(&self, snapshot: &Snapshot) -> Result<(), AdoptRefusal> {
         let genesis = Genesis::decode(&snapshot.genesis).map_err(genesis_error_to_refusal)?;
         if genesis.raw().demonstration {
             return Err(AdoptRefusal::Demonstration);
@@ -291,7 +291,7 @@ impl Node {
     /// # Errors
     /// [`Failure`], when the genesis is missing or the disk fails. Some of the leaves may be kept
     /// then.
-    pub(crate) fn stash(
+    pub fn stash(
         &self,
         id: &Id,
         genesis: Option<&[u8]>,
@@ -455,12 +455,12 @@ impl Node {
     }
 
     /// Whether the disk was full when this trusted page was fetched last.
-    pub(crate) fn is_out_of_space(&self, id: &Id) -> bool {
+    pub fn is_out_of_space(&self, id: &Id) -> bool {
         self.lock_state().pages.get(id).is_some_and(|page| page.lacks_disk_space)
     }
 
     /// The fetched parts of a page's state, with which a restarted download goes on.
-    pub(crate) fn stashed(&self, id: &Id) -> StashedParts {
+    pub fn stashed(&self, id: &Id) -> StashedParts {
         let mut stashed = self.written_parts(id);
         let unwritten =
             self.lock_state().partial_download(id).map(|kept| kept.unwritten.leaves.clone());
@@ -479,7 +479,7 @@ impl Node {
     }
 
     /// The certificates that lead to a page's newest seal (T1).
-    pub(crate) fn ladder(&self, id: &Id) -> Option<CertificateChain> {
+    pub fn ladder(&self, id: &Id) -> Option<CertificateChain> {
         self.lock_state().pages.get(id)?.certificates.clone()
     }
 

@@ -9,6 +9,7 @@ use std::{
 };
 
 use anyhow::{Context, bail};
+use djdns_api::error::seal::SealError;
 use djdns_base::{
     key::{PublicKey, SecretKey},
     util::text_file,
@@ -18,7 +19,6 @@ use djdns_store::disk::{Access, Disk, RealDisk};
 use zeroize::Zeroizing;
 
 use super::env::Environment;
-use crate::api::error::seal::SealError;
 
 pub(super) const KEY_FILE_NAME: &str = "node.key";
 
@@ -40,7 +40,7 @@ pub(crate) fn load_or_create(env: &Environment, data_dir: &Path) -> anyhow::Resu
 }
 
 /// The public half of an existing key. `None` if there is none, or it cannot be used.
-pub(crate) fn read_existing_public_key(data_dir: &Path) -> Option<PublicKey> {
+pub fn read_existing_public_key(data_dir: &Path) -> Option<PublicKey> {
     let path = data_dir.join(KEY_FILE_NAME);
     let text = read_text(&RealDisk, &path).ok()?;
     Some(parse_key_file(Some(path.clone()), &path, &text).ok()?.public())
@@ -100,7 +100,9 @@ mod tests {
     #[test]
     fn a_key_that_other_users_can_read_is_refused() {
         let dir = tempfile::tempdir().unwrap();
-        let of = |dir: &Path| load_or_create(&Environment::real(), dir);
+        let of = |dir: &Path| {
+            load_or_create(&Environment::real(djdns_base::features::FeatureList::EMPTY), dir)
+        };
         let key = of(dir.path()).unwrap();
         assert_eq!(of(dir.path()).unwrap().public(), key.public());
         let path = dir.path().join(KEY_FILE_NAME);

@@ -11,6 +11,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    failure::Failure,
+    limits::WISHES_MAX,
+    trust::{TrustFault, TrustProblem},
+};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
@@ -28,15 +33,8 @@ use super::{
     retention::choice::PageChooser,
     sentence,
 };
-use crate::{
-    api::{
-        failure::Failure,
-        trust::{TrustFault, TrustProblem},
-    },
-    limits::WISHES_MAX,
-};
 
-pub(crate) mod recall;
+pub mod recall;
 pub(super) mod table;
 
 use table::PageKnownSeals;
@@ -45,13 +43,13 @@ use table::PageKnownSeals;
 const COMPARISONS_MAX: usize = 4;
 
 /// The seal that this machine names for a page in invitations and links.
-pub(crate) fn advertised_seal(node: &Node, page: &Id) -> Option<KnownSeal> {
+pub fn advertised_seal(node: &Node, page: &Id) -> Option<KnownSeal> {
     node.page(page).filter(|page| !page.page().is_demonstration())?;
     node.ladder(page)?.known_seal()
 }
 
 /// The seal from which a page has to be proved before it is stored. The user's seal overrides the link's, as an anchor does (T2).
-pub(crate) fn required_seal(state: &NodeState, page: &Id, name: &Name) -> Option<KnownSeal> {
+pub fn required_seal(state: &NodeState, page: &Id, name: &Name) -> Option<KnownSeal> {
     let row = state.known_seals.row(page);
     let stored = state.pages.get(page);
     let is_damaged = stored.is_some_and(|stored| stored.recovery.is_damaged_or_in_repair());
@@ -88,7 +86,7 @@ pub(super) fn required_seal_for_bundle(
 }
 
 /// The known seal in the sealed link to a stored page. A text that is not final replaces no copy.
-pub(crate) fn seal_in_sealed_link(state: &NodeState, page: &Id) -> Option<KnownSeal> {
+pub fn seal_in_sealed_link(state: &NodeState, page: &Id) -> Option<KnownSeal> {
     let name = state.page_name(page)?;
     let parent = pages_above(state, name).pop()?;
 
@@ -102,7 +100,7 @@ pub(crate) fn seal_in_sealed_link(state: &NodeState, page: &Id) -> Option<KnownS
 }
 
 /// The served link of a parent to a stored page.
-pub(crate) fn served_link(state: &NodeState, parent: &Id, page: &Id) -> Option<PageLink> {
+pub fn served_link(state: &NodeState, parent: &Id, page: &Id) -> Option<PageLink> {
     next_link_towards(state, parent, state.page_name(page)?).filter(|link| link.page == *page)
 }
 
@@ -111,7 +109,7 @@ fn seal_in_link(link: PageLink, page: &Id) -> Option<KnownSeal> {
 }
 
 /// The known seals with which a stored copy has to be compared.
-pub(crate) fn seals_to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
+pub fn seals_to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
     let state = node.lock_state();
     if state.page_name(page).is_none() {
         return Vec::new();
@@ -131,7 +129,7 @@ pub(crate) fn seals_to_compare(node: &Node, page: &Id) -> Vec<KnownSeal> {
 }
 
 /// Whether a reader would accept the export of a subpage below its parent. True also if the subpage is not stored whole.
-pub(crate) fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapshot: bool) -> bool {
+pub fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapshot: bool) -> bool {
     let known =
         served_link(&node.lock_state(), parent, page).and_then(|link| seal_in_link(link, page));
     let Some((known, ladder)) = known.zip(node.ladder(page)) else { return true };
@@ -144,14 +142,14 @@ pub(crate) fn export_proves_link(node: &Node, parent: &Id, page: &Id, is_snapsho
 }
 
 /// When the log of a page was begun or last shortened.
-pub(crate) fn log_created_at(node: &Node, page: &Id) -> Option<Timestamp> {
+pub fn log_created_at(node: &Node, page: &Id) -> Option<Timestamp> {
     let (records, _) = node.store.read_change(page, Cursor::START).ok()??;
     let note = records.iter().find(|record| record.kind == NOTE)?;
     Some(Timestamp(Note::read(&note.bytes)?.time))
 }
 
 /// Whether this machine knows another history that branches off above a height, and on which the user has not decided.
-pub(crate) fn has_rival_above(node: &Node, page: &Id, height: u64) -> bool {
+pub fn has_rival_above(node: &Node, page: &Id, height: u64) -> bool {
     let forks = node.lock_state().forks_of(page);
     let mut ignored = forks.ignored_rivals().iter().filter(|(_, is_dismissed)| !is_dismissed);
     let has_ignored = ignored
@@ -168,7 +166,7 @@ fn is_contradicted(node: &Node, page: &Id, known: KnownSeal) -> bool {
 }
 
 /// Whether the stored copy itself shows that its newest seal is proved from a seal.
-pub(crate) fn is_proved_locally(node: &Node, page: &Id, known: KnownSeal) -> bool {
+pub fn is_proved_locally(node: &Node, page: &Id, known: KnownSeal) -> bool {
     if let Some(copy) = node.light_copy(page) {
         return copy.seal.is_proved_from(known);
     }
@@ -181,7 +179,7 @@ pub(crate) fn is_proved_locally(node: &Node, page: &Id, known: KnownSeal) -> boo
 }
 
 /// Whether the stored history has another seal at that height. Without a peer's proof, either may be false.
-pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
+pub fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
     let Some(page) = node.page(id).filter(|page| page.page().height() >= known.height) else {
         return false;
     };
@@ -193,7 +191,7 @@ pub(crate) fn has_other_seal(node: &Node, id: &Id, known: KnownSeal) -> bool {
 }
 
 /// How the stored copy relates to a seal. `None` if peers have to be asked.
-pub(crate) fn compare_with_stored_copy(
+pub fn compare_with_stored_copy(
     node: &Node,
     page: &Id,
     known: KnownSeal,
@@ -208,7 +206,7 @@ pub(crate) fn compare_with_stored_copy(
 }
 
 /// Remembers the result of a comparison until the copy is removed or the node stops.
-pub(crate) fn cache_agreement(
+pub fn cache_agreement(
     state: &mut NodeState,
     page: &Id,
     known: KnownSeal,
@@ -225,7 +223,7 @@ pub(crate) fn cache_agreement(
 }
 
 /// Sets or removes the user's known seal of a page, durably.
-pub(crate) fn set_required_seal(
+pub fn set_required_seal(
     node: &Node,
     page: &Id,
     known: Option<KnownSeal>,
@@ -239,7 +237,7 @@ pub(crate) fn set_required_seal(
 }
 
 /// Stores a seal from which the stored copy is proved, unless a later seal is stored.
-pub(crate) fn store_confirmed_seal(
+pub fn store_confirmed_seal(
     node: &Node,
     page: &Id,
     known: KnownSeal,
@@ -258,13 +256,13 @@ pub(crate) fn store_confirmed_seal(
 }
 
 /// Makes a page that is being forgotten start again from the last seal that the user has given.
-pub(crate) fn reset_to_last_user_seal(node: &Node, page: &Id) -> Result<(), Failure> {
+pub fn reset_to_last_user_seal(node: &Node, page: &Id) -> Result<(), Failure> {
     let row = node.lock_state().known_seals.row(page);
     set_required_seal(node, page, row.offered.or(row.required))
 }
 
 /// Stores the known seal of a chosen page for repairs, once former keys have a quorum under an earlier seal.
-pub(crate) fn raise_repair_floor(node: &Node, id: &Id) -> Result<(), Failure> {
+pub fn raise_repair_floor(node: &Node, id: &Id) -> Result<(), Failure> {
     let Some((page, ladder)) = node.page(id).zip(node.ladder(id)) else { return Ok(()) };
     let own = ladder.known_seal();
     let checked = node.lock_state().pages.get(id).and_then(|held| held.floor_checked);
@@ -292,7 +290,7 @@ pub(crate) fn raise_repair_floor(node: &Node, id: &Id) -> Result<(), Failure> {
 }
 
 /// Stores a seal with which the stored copy is compared once a peer proves it. Until then it has no effect.
-pub(crate) fn set_offered_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
+pub fn set_offered_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
     let mut state = node.lock_state();
     let row = PageKnownSeals { offered: Some(known), ..state.known_seals.row(page) };
     save_row(node, &mut state, page, row)
@@ -340,7 +338,7 @@ fn save_row(
 }
 
 /// The known seal of a missing page, if a peer with the page has failed to prove that seal.
-pub(crate) fn find_unproved_seal(state: &NodeState, page: &Id) -> Option<(Name, KnownSeal)> {
+pub fn find_unproved_seal(state: &NodeState, page: &Id) -> Option<(Name, KnownSeal)> {
     let (name, known) = state.pages.get(page)?.unproved.clone()?;
     let is_current =
         state.page_name(page).is_none() && required_seal(state, page, &name) == Some(known);
@@ -348,14 +346,14 @@ pub(crate) fn find_unproved_seal(state: &NodeState, page: &Id) -> Option<(Name, 
 }
 
 /// [`find_unproved_seal`] for the user.
-pub(crate) fn unproved_seal_problem(state: &NodeState, page: &Id) -> Option<TrustProblem> {
+pub fn unproved_seal_problem(state: &NodeState, page: &Id) -> Option<TrustProblem> {
     let (name, known) = find_unproved_seal(state, page)?;
     let is_from_link = state.known_seals.row(page).repair_floor().is_none();
     Some(TrustProblem { page: *page, name, fault: TrustFault::Unproved { known, is_from_link } })
 }
 
 /// The pages that have changed since the last call, or all pages with the light copies and downloads.
-pub(crate) fn take_changed_pages(node: &Node, takes_all: bool) -> BTreeSet<Id> {
+pub fn take_changed_pages(node: &Node, takes_all: bool) -> BTreeSet<Id> {
     let state = node.lock_state();
     let mut pages = node.watchlists.proofs.take_pending_pages(&state);
     if takes_all {

@@ -10,12 +10,12 @@ use crate::limits::LAST_SEEN_CONNECTED_TIME_MIN;
 
 impl Node {
     /// When the nodes of a page were last online. None if the page is not here.
-    pub(crate) fn last_seen_times(&self, id: &Id) -> Option<LastSeenTable> {
+    pub fn last_seen_times(&self, id: &Id) -> Option<LastSeenTable> {
         self.load_last_seen(&mut self.lock_state(), id).cloned()
     }
 
     /// Whether this node has listened long enough, since it started or woke up, to call other nodes of a page lost.
-    pub(crate) fn has_listened_long_enough(&self, id: &Id) -> bool {
+    pub fn has_listened_long_enough(&self, id: &Id) -> bool {
         let awake = self.clock_steady_for();
         let now = self.timestamp();
         let connected = self.lock_state().pages.get(id).map(|held| held.sealing.connected_for(now));
@@ -24,7 +24,7 @@ impl Node {
     }
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
-    pub(crate) fn build_last_seen_request(
+    pub fn build_last_seen_request(
         &self,
         id: &Id,
         peer: &PublicKey,
@@ -44,7 +44,7 @@ impl Node {
     }
 
     /// Responds to the request of a peer. None if it is malformed.
-    pub(crate) fn serve_last_seen_request(&self, request: &[u8]) -> Option<Vec<u8>> {
+    pub fn serve_last_seen_request(&self, request: &[u8]) -> Option<Vec<u8>> {
         let request = LastSeenRequest::decode(request)?;
         let mut state = self.lock_state();
         let nothing = LastSeenTable::new(Timestamp::EPOCH);
@@ -56,7 +56,7 @@ impl Node {
     }
 
     /// Takes the response of a peer.
-    pub(crate) fn on_last_seen_response(&self, id: &Id, response: &[u8]) {
+    pub fn on_last_seen_response(&self, id: &Id, response: &[u8]) {
         let attestations = read_response(response);
         self.record_last_seen(&mut self.lock_state(), id, &attestations);
     }

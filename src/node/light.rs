@@ -8,6 +8,12 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_api::{
+    error::page::{FullCopyReason, PageError},
+    failure::Failure,
+    limits::WISHES_MAX,
+    problem::StorageProblem,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -42,18 +48,11 @@ use super::{
     recovery::damage::may_be_id_prefix,
     sentence,
 };
-use crate::{
-    api::{
-        error::page::{FullCopyReason, PageError},
-        failure::Failure,
-        problem::StorageProblem,
-    },
-    limits::{
-        LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, LIGHT_SEATS_MEMORY_MAX, WISHES_MAX,
-    },
+use crate::limits::{
+    LIGHT_BUCKETS_MAX, LIGHT_BYTES_MAX, LIGHT_OWN_KEYS_MAX, LIGHT_SEATS_MEMORY_MAX,
 };
 
-pub(crate) mod state;
+pub mod state;
 
 use state::{CopyChoice, LightCopyTable};
 
@@ -62,7 +61,7 @@ const OWN_KEYS_FILE: &str = "users";
 
 /// The part of the light copies that is outside the node's state.
 #[derive(Default)]
-pub(crate) struct LightCopyDiskState {
+pub struct LightCopyDiskState {
     /// The copies as they are on disk. Lock it before the node's state, never after.
     saved: Mutex<BTreeMap<Id, LightCopyFiles>>,
     /// Notified when a light copy has changed or was removed.
@@ -134,7 +133,7 @@ impl Node {
     ///
     /// # Errors
     /// A disk error. The keys then count until the next start.
-    pub(crate) fn add_own_keys(&self, keys: &[RawKey]) -> Result<(), Failure> {
+    pub fn add_own_keys(&self, keys: &[RawKey]) -> Result<(), Failure> {
         let keys = keys.iter().take(LIGHT_OWN_KEYS_MAX);
         let keys: Vec<PublicKey> = keys.filter_map(|key| PublicKey::admit(*key).ok()).collect();
         let _saved = lock(&self.light.saved);
@@ -152,25 +151,25 @@ impl Node {
         self.store.set_light_file(OWN_KEYS_FILE, &bytes).map_err(sentence)
     }
 
-    pub(crate) fn light_copy(&self, id: &Id) -> Option<LightCopy> {
+    pub fn light_copy(&self, id: &Id) -> Option<LightCopy> {
         self.lock_state().light.copies.get(id).cloned()
     }
 
-    pub(crate) fn has_light_copy(&self, id: &Id) -> bool {
+    pub fn has_light_copy(&self, id: &Id) -> bool {
         self.lock_state().light.copies.contains_key(id)
     }
 
     /// All copies, in the order of their ids.
-    pub(crate) fn light_copies(&self) -> Vec<LightCopy> {
+    pub fn light_copies(&self) -> Vec<LightCopy> {
         self.lock_state().light.copies.values().cloned().collect()
     }
 
-    pub(crate) fn light_copy_ids(&self) -> BTreeSet<Id> {
+    pub fn light_copy_ids(&self) -> BTreeSet<Id> {
         self.lock_state().light.copies.keys().copied().collect_tree()
     }
 
     /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
-    pub(crate) fn select_light_copy(&self, selector: &str) -> Option<LightCopy> {
+    pub fn select_light_copy(&self, selector: &str) -> Option<LightCopy> {
         let state = self.lock_state();
         let name = Name::parse(selector).ok();
         let meant = state.light.copies.values().filter(|copy| {
@@ -181,16 +180,16 @@ impl Node {
     }
 
     /// Whether the copy's name resolves to it (T2).
-    pub(crate) fn is_linked_by_light_copy(&self, copy: &LightCopy) -> bool {
+    pub fn is_linked_by_light_copy(&self, copy: &LightCopy) -> bool {
         is_linked(&self.lock_state(), copy)
     }
 
-    pub(crate) fn forbids_light_copies(&self) -> bool {
+    pub fn forbids_light_copies(&self) -> bool {
         self.lock_state().light.is_forbidden
     }
 
     /// Applies the setting `light-copies`. Forbidding them deletes them. Returns whether the setting has changed.
-    pub(crate) fn set_light_copies_allowed(&self, is_allowed: bool) -> bool {
+    pub fn set_light_copies_allowed(&self, is_allowed: bool) -> bool {
         let was_forbidden =
             std::mem::replace(&mut self.lock_state().light.is_forbidden, !is_allowed);
         for copy in self.light_copies().iter().filter(|_| !is_allowed) {
@@ -201,11 +200,11 @@ impl Node {
     }
 
     /// The user's choice for a page. True: a light copy.
-    pub(crate) fn light_choice(&self, id: &Id) -> Option<bool> {
+    pub fn light_choice(&self, id: &Id) -> Option<bool> {
         self.copy_choice(id).map(CopyChoice::is_light)
     }
 
-    pub(crate) fn copy_choice(&self, id: &Id) -> Option<CopyChoice> {
+    pub fn copy_choice(&self, id: &Id) -> Option<CopyChoice> {
         self.lock_state().light.choices.get(id).copied()
     }
 
@@ -213,7 +212,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn set_light_choice(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
+    pub fn set_light_choice(&self, id: &Id, is_light: Option<bool>) -> Result<(), Failure> {
         let choice = |is_light| if is_light { CopyChoice::Light } else { CopyChoice::Whole };
         self.set_copy_choice(id, is_light.map(choice))
     }
@@ -222,18 +221,14 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], with nothing changed.
-    pub(crate) fn keep_light_copy_for_requests(&self, id: &Id) -> Result<(), Failure> {
+    pub fn keep_light_copy_for_requests(&self, id: &Id) -> Result<(), Failure> {
         match self.light_choice(id) {
             None => self.set_copy_choice(id, Some(CopyChoice::ForRequests)),
             Some(_) => Ok(()),
         }
     }
 
-    pub(crate) fn set_copy_choice(
-        &self,
-        id: &Id,
-        choice: Option<CopyChoice>,
-    ) -> Result<(), Failure> {
+    pub fn set_copy_choice(&self, id: &Id, choice: Option<CopyChoice>) -> Result<(), Failure> {
         let mut state = self.lock_state();
         let light = &mut state.light;
         if light.choices.get(id).copied() == choice {
@@ -252,7 +247,7 @@ impl Node {
     }
 
     /// Notes that the whole page of a light copy has exceeded a limit. If that is its limit for queries, the copy answers from wildcards.
-    pub(crate) fn mark_light_copy_as_too_large(&self, id: &Id, bytes_max: u64) {
+    pub fn mark_light_copy_as_too_large(&self, id: &Id, bytes_max: u64) {
         if bytes_max < self.follow_policies.for_page(id).bytes_max.unwrap_or(ASKED_PAGE_BYTES_MAX) {
             return;
         }
@@ -269,7 +264,7 @@ impl Node {
     }
 
     /// Lets the whole page be tried again, after its size limit has changed.
-    pub(super) fn unmark_light_copy_as_too_large(&self, id: &Id) -> Result<(), Failure> {
+    pub fn unmark_light_copy_as_too_large(&self, id: &Id) -> Result<(), Failure> {
         let mut state = self.lock_state();
         if !state.light.too_large.remove(id) {
             return Ok(());
@@ -292,7 +287,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`]. The page then stays whole.
-    pub(crate) fn shrink_to_light_copy(&self, whole: &Governance) -> Result<(), Failure> {
+    pub fn shrink_to_light_copy(&self, whole: &Governance) -> Result<(), Failure> {
         let page = whole.page();
         let now = self.timestamp();
 
@@ -356,7 +351,7 @@ impl Node {
     }
 
     /// Deletes an unfinished download of the whole page.
-    pub(crate) fn drop_download(&self, id: &Id) {
+    pub fn drop_download(&self, id: &Id) {
         let mut state = self.lock_state();
         if !has_full_copy(&state, id)
             && state.drop_download(id).is_some()
@@ -368,7 +363,7 @@ impl Node {
     }
 
     /// The beacons of the link to a light copy, and of the whole page that has this link (D6).
-    pub(crate) fn beacons_for_light_copy(&self, name: &Name, id: &Id) -> Vec<Beacon> {
+    pub fn beacons_for_light_copy(&self, name: &Name, id: &Id) -> Vec<Beacon> {
         let state = self.lock_state();
         let above = name.parent().and_then(|above| pages_towards(&state, &above).pop());
         let Some(above) = above else { return Vec::new() };
@@ -646,13 +641,10 @@ fn too_large_file(page: &Id) -> String {
     format!("{page}.large")
 }
 
-fn bucket_digests(copy: &LightCopy) -> BTreeMap<KeyPrefix, Id> {
+pub fn bucket_digests(copy: &LightCopy) -> BTreeMap<KeyPrefix, Id> {
     copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect_tree()
 }
 
 fn bucket_file(page: &Id, prefix: KeyPrefix) -> String {
     format!("{page}.{prefix}")
 }
-
-#[cfg(test)]
-mod tests;

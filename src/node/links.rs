@@ -17,7 +17,7 @@ use crate::limits::SUBPAGE_LINKS_MAX;
 
 impl Node {
     /// The real page that links to a page under this name.
-    pub(crate) fn parent_of(&self, name: &Name, page: &Id) -> Option<Id> {
+    pub fn parent_of(&self, name: &Name, page: &Id) -> Option<Id> {
         let state = self.lock_state();
         let parent = pages_above(&state, name).pop()?;
         let is_demonstration =
@@ -28,12 +28,12 @@ impl Node {
     }
 
     /// The first linked page at or above a name that is not stored.
-    pub(crate) fn missing_link(&self, name: &Name) -> Option<MissingPage> {
+    pub fn missing_link(&self, name: &Name) -> Option<MissingPage> {
         missing_link(&self.lock_state(), name)
     }
 
     /// Holds back the answers of a page until its open statements have arrived, or releases them (N2).
-    pub(crate) fn set_awaiting_open_statements(&self, page: &Id, is_arriving: bool) {
+    pub fn set_awaiting_open_statements(&self, page: &Id, is_arriving: bool) {
         let _state = self.lock_state();
         self.view.store(Arc::new(self.view.load().with_page_held_back(page, is_arriving)));
     }
@@ -58,7 +58,7 @@ pub(super) fn missing_link(state: &NodeState, name: &Name) -> Option<MissingPage
 }
 
 /// [`list_linked_pages`] for a caller that reads the page once.
-pub(crate) fn scan_linked_pages(page: &Governance) -> Vec<MissingPage> {
+pub fn scan_linked_pages(page: &Governance) -> Vec<MissingPage> {
     list_linked_pages(page, &mut EntryIndex::default())
 }
 

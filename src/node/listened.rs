@@ -38,7 +38,7 @@ impl ListeningDays {
 
 impl Node {
     /// The latest time since which this node has listened on seven days.
-    pub(crate) fn listened_week_start(&self, page: &Id) -> Option<Timestamp> {
+    pub fn listened_week_start(&self, page: &Id) -> Option<Timestamp> {
         self.listened_days(page).week_start()
     }
 

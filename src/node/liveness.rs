@@ -14,7 +14,7 @@ use djdns_governance::{
 };
 use djdns_page::Head;
 
-use crate::node::Node;
+use crate::Node;
 
 /// How long a due seal may take before nodes count as missing (choice: several rounds of votes).
 const SEAL_OVERDUE_AFTER: Duration = Duration::from_secs(60);
@@ -23,7 +23,7 @@ const RENEWAL_DELAY: Duration = Duration::from_secs(600);
 
 /// The recent signatures of the nodes of one page.
 #[derive(Clone, Debug)]
-pub(crate) struct NodeLiveness {
+pub struct NodeLiveness {
     attestations: Attestations,
     head: Head,
     now: Timestamp,
@@ -33,17 +33,17 @@ pub(crate) struct NodeLiveness {
 
 impl NodeLiveness {
     /// When a node last signed an attestation or a seal.
-    pub(crate) fn last_signed(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub fn last_signed(&self, node: &PublicKey) -> Option<Timestamp> {
         self.attestations.last_signed(node, self.now.0).map(|(time, _)| Timestamp(time))
     }
 
     /// Whether a seal has been due for a minute.
-    pub(crate) fn is_seal_overdue(&self) -> bool {
+    pub fn is_seal_overdue(&self) -> bool {
         self.voters.is_some()
     }
 
     /// Whether a node has signed everything that a running node would have signed.
-    pub(crate) fn is_signing_on_time(&self, node: &PublicKey) -> bool {
+    pub fn is_signing_on_time(&self, node: &PublicKey) -> bool {
         if let Some(voters) = &self.voters {
             return voters.contains(&node.raw());
         }
@@ -58,7 +58,7 @@ impl NodeLiveness {
 
 impl Node {
     /// The recent signatures of the nodes of a page.
-    pub(crate) fn liveness(&self, page: &Governance) -> NodeLiveness {
+    pub fn liveness(&self, page: &Governance) -> NodeLiveness {
         let now = self.timestamp();
         let earlier = now - SEAL_OVERDUE_AFTER;
         let was_due = page.check_ready(earlier.0).is_ok();
@@ -85,7 +85,7 @@ mod tests {
     use djdns_sync::Replica;
 
     use super::*;
-    use crate::node::freshness::tests::{BEGIN, at, home, host};
+    use crate::testing::{BEGIN, at, home, host};
 
     #[test]
     fn a_node_keeps_up_until_a_seal_is_overdue() {

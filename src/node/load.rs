@@ -28,19 +28,19 @@ use crate::limits::IMAGE_NAMES_MIN;
 
 /// Pages whose logs are not read yet. Callers can wait for them.
 #[derive(Default)]
-pub(crate) struct PendingLoads {
+pub struct PendingLoads {
     unread: Mutex<BTreeSet<Id>>,
     read: Condvar,
 }
 
 impl PendingLoads {
     /// Starts with the pages whose logs are to be read.
-    pub(crate) fn new(pages: impl Iterator<Item = Id>) -> PendingLoads {
+    pub fn new(pages: impl Iterator<Item = Id>) -> PendingLoads {
         PendingLoads { unread: Mutex::new(pages.collect_tree()), read: Condvar::new() }
     }
 
     /// Whether the log of this page is not read yet.
-    pub(crate) fn is_pending(&self, page: &Id) -> bool {
+    pub fn is_pending(&self, page: &Id) -> bool {
         self.lock_pending().contains(page)
     }
 
@@ -82,17 +82,17 @@ pub(crate) fn load_page_image(
 
 impl Node {
     /// Whether some logs are not read yet.
-    pub(crate) fn is_loading(&self) -> bool {
+    pub fn is_loading(&self) -> bool {
         !self.loading.lock_pending().is_empty()
     }
 
     /// Returns when every log is read.
-    pub(crate) fn wait_until_loaded(&self) {
+    pub fn wait_until_loaded(&self) {
         self.loading.wait_until_loaded();
     }
 
     /// Reads the remaining logs. One thread calls this, once.
-    pub(crate) fn finish_loading(&self, progress: Progress) {
+    pub fn finish_loading(&self, progress: Progress) {
         let pages = self.loading.lock_pending().clone();
         for page in &pages {
             self.load_deferred_page(page, progress);
@@ -101,7 +101,7 @@ impl Node {
     }
 
     /// Writes the images of large pages whose image is not up to date.
-    pub(crate) fn keep_images(&self) {
+    pub fn keep_images(&self) {
         for page in self.pages() {
             let id = page.page().id();
             match self.save_page_image(&id) {

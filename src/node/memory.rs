@@ -6,6 +6,10 @@
 
 use std::fmt;
 
+use djdns_api::{
+    failure::Failure,
+    problem::{MemoryLimit, Problem, ProblemKind},
+};
 use djdns_base::id::{Id, Kind};
 use djdns_page::{Page, bundle, bundle::StateLeaf, trie::FetchedLeaves};
 use djdns_store::{Record, limits::*};
@@ -19,19 +23,13 @@ use super::{
     partial_state::PartialState,
     state::PageState,
 };
-use crate::{
-    api::{
-        failure::Failure,
-        problem::{MemoryLimit, Problem, ProblemKind},
-    },
-    limits::*,
-};
+use crate::limits::*;
 
 /// The longest row of a participant in a genesis.
 const ROSTER_ROW_BYTES: u64 = 40;
 
 /// The memory for this many leaves of a state, whose values have this many bytes.
-pub(crate) fn estimate_for_leaves(count: usize, bytes: usize) -> u64 {
+pub fn estimate_for_leaves(count: usize, bytes: usize) -> u64 {
     count as u64 * MEMORY_PER_LEAF + bytes as u64 * MEMORY_PER_STATE_BYTE
 }
 
@@ -68,7 +66,7 @@ fn estimate_for_rows(leaves: &[StateLeaf]) -> u64 {
 }
 
 /// The memory for a page that is not stored yet.
-pub(crate) fn estimate_for_page_log(page_log: &PageLog) -> u64 {
+pub fn estimate_for_page_log(page_log: &PageLog) -> u64 {
     let PageLog { raw, said, jumps, download, .. } = page_log;
     let entry_bytes: usize = raw.entries.iter().map(|entry| entry.len()).sum();
     let said_bytes: usize = said.iter().map(|(_, bytes)| size_of::<Id>() + bytes.len()).sum();
@@ -98,7 +96,7 @@ fn estimate_for_partial_state(partial: &PartialState) -> u64 {
 
 /// The memory limit as one page sees it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct MemoryBudget {
+pub struct MemoryBudget {
     /// Bytes for all pages together.
     max: u64,
     /// Bytes that the other pages need.
@@ -109,7 +107,7 @@ pub(crate) struct MemoryBudget {
 
 impl MemoryBudget {
     /// The budget of a page that is alone.
-    pub(crate) fn for_single_page(max: u64) -> MemoryBudget {
+    pub fn for_single_page(max: u64) -> MemoryBudget {
         MemoryBudget { max, taken: 0, is_chosen: true }
     }
 
@@ -127,7 +125,7 @@ impl MemoryBudget {
     }
 
     /// Checks a page that needs this many bytes when it has arrived or grown.
-    pub(crate) fn check(self, needed: u64) -> Result<(), PageTooLargeError> {
+    pub fn check(self, needed: u64) -> Result<(), PageTooLargeError> {
         let allowed = self.allowed_bytes(needed);
         if needed <= allowed { Ok(()) } else { Err(PageTooLargeError { allowed, budget: self }) }
     }
@@ -144,14 +142,14 @@ impl MemoryBudget {
 
 /// A page needs more memory than is left.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PageTooLargeError {
+pub struct PageTooLargeError {
     allowed: u64,
     budget: MemoryBudget,
 }
 
 impl PageTooLargeError {
     /// The limit, which prints as the cause and the remedy.
-    pub(crate) fn memory_limit(&self) -> MemoryLimit {
+    pub fn memory_limit(&self) -> MemoryLimit {
         MemoryLimit {
             allowed: self.allowed,
             max: self.budget.max,
@@ -205,7 +203,7 @@ impl Node {
     }
 
     /// Checks a page as it will be when these records are appended to its log.
-    pub(crate) fn check_memory_for_change(
+    pub fn check_memory_for_change(
         &self,
         state: &NodeState,
         page: &Page,
@@ -234,7 +232,7 @@ impl Node {
     }
 
     /// The chosen pages that will soon take no more changes.
-    pub(crate) fn memory_problems(&self, state: &NodeState) -> Vec<Problem> {
+    pub fn memory_problems(&self, state: &NodeState) -> Vec<Problem> {
         let Some(all) = self.memory_budget(state, None) else { return Vec::new() };
         let warning = |(id, page): (&Id, &PageState)| {
             let name = page.governance.as_ref()?.page().name();
@@ -267,7 +265,7 @@ pub(super) fn check_new_page_fits(
 }
 
 /// Checks a page that a client is sending. Other pages do not count yet, since it may be a copy of one of them.
-pub(crate) fn check_staged_page_fits(
+pub fn check_staged_page_fits(
     node: &Node,
     page_log: &PageLog,
 ) -> Result<(), PageTooLargeError> {

@@ -7,6 +7,13 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+use djdns_api::{
+    error::{claim::ClaimError, seal::SealError},
+    failure::Failure,
+    limits::*,
+    names::Scope,
+    problem::NameProblem,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -32,19 +39,11 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use super::{Node, log::replay::PageLog, sentence};
-use crate::{
-    api::{
-        error::{claim::ClaimError, seal::SealError},
-        failure::Failure,
-        names::Scope,
-        problem::NameProblem,
-    },
-    limits::*,
-};
+use crate::limits::*;
 
 /// The only participant of one page. The secret never leaves this type, so it cannot sign for another page (P4).
 #[derive(Clone, Debug)]
-pub(crate) struct NameKey {
+pub struct NameKey {
     page: Id,
     name: Name,
     secret: SecretKey,
@@ -54,21 +53,21 @@ pub(crate) struct NameKey {
 
 impl NameKey {
     /// The page for which the key signs.
-    pub(crate) fn page(&self) -> Id {
+    pub fn page(&self) -> Id {
         self.page
     }
 
     /// The page's name.
-    pub(crate) fn name(&self) -> &Name {
+    pub fn name(&self) -> &Name {
         &self.name
     }
 
-    pub(crate) fn public_key(&self) -> PublicKey {
+    pub fn public_key(&self) -> PublicKey {
         self.secret.public()
     }
 
     /// The names of the page that follow this machine's addresses.
-    pub(crate) fn followed_names(&self) -> &BTreeMap<Name, Scope> {
+    pub fn followed_names(&self) -> &BTreeMap<Name, Scope> {
         &self.followed
     }
 
@@ -76,7 +75,7 @@ impl NameKey {
     ///
     /// # Errors
     /// If the body is invalid, or names another author.
-    pub(crate) fn sign(&self, body: Body) -> Result<Statement, StatementRefusal> {
+    pub fn sign(&self, body: Body) -> Result<Statement, StatementRefusal> {
         Statement::sign_without_verifying(&self.page, body, &self.secret)
     }
 }
@@ -92,7 +91,7 @@ struct StoredNameKey {
 }
 
 /// The pages that the content of the file has keys for.
-pub(crate) fn parse_page_ids(content: &[u8]) -> Vec<Id> {
+pub fn parse_page_ids(content: &[u8]) -> Vec<Id> {
     let rows: Vec<StoredNameKey> = codec::decode(content, NOTE_BYTES_MAX).unwrap_or_default();
     rows.iter().map(|row| row.page).collect()
 }
@@ -110,7 +109,7 @@ pub(super) struct NameKeyCache {
 
 impl Node {
     /// The name key of a page. `None` also if the file cannot be read, which [`Node::name_keys`] reports.
-    pub(crate) fn name_key(&self, page: &Id) -> Option<Arc<NameKey>> {
+    pub fn name_key(&self, page: &Id) -> Option<Arc<NameKey>> {
         self.with_name_keys(|keys| Ok(keys.get(page).cloned())).ok()?
     }
 
@@ -118,7 +117,7 @@ impl Node {
     ///
     /// # Errors
     /// If the file is damaged or cannot be read.
-    pub(crate) fn name_keys(&self) -> Result<Vec<Arc<NameKey>>, Failure> {
+    pub fn name_keys(&self) -> Result<Vec<Arc<NameKey>>, Failure> {
         self.with_name_keys(|keys| Ok(keys.values().cloned().collect()))
     }
 
@@ -126,13 +125,13 @@ impl Node {
     ///
     /// # Errors
     /// If the file is damaged or cannot be read.
-    pub(crate) fn name_key_covering(&self, name: &Name) -> Result<Option<Arc<NameKey>>, Failure> {
+    pub fn name_key_covering(&self, name: &Name) -> Result<Option<Arc<NameKey>>, Failure> {
         let above = self.name_keys()?.into_iter().filter(|key| name.is_at_or_below(&key.name));
         Ok(above.max_by_key(|key| key.name.wire().len()))
     }
 
     /// A lock for the steps of a claim or a release, so that no name gets two keys. Take it before any other lock.
-    pub(crate) fn lock_name_claims(&self) -> MutexGuard<'_, ()> {
+    pub fn lock_name_claims(&self) -> MutexGuard<'_, ()> {
         lock(&self.name_keys.claiming)
     }
 
@@ -140,7 +139,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], and neither the page nor the key is stored.
-    pub(crate) fn found_name_page(
+    pub fn found_name_page(
         &self,
         name: &Name,
         apex: RecordSets,
@@ -178,7 +177,7 @@ impl Node {
     ///
     /// # Errors
     /// If the page is missing, or this node has no usable key.
-    pub(crate) fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
+    pub fn host_name_page(&self, key: &NameKey) -> Result<(), Failure> {
         let page = self.page_of_name_key(key).map_err(Failure::refused)?;
         let author = key.public_key();
         let own = self.nameable_key().ok_or(SealError::NoKey)?;
@@ -201,7 +200,7 @@ impl Node {
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub(crate) fn require_hosted_name_page(
+    pub fn require_hosted_name_page(
         &self,
         key: &NameKey,
     ) -> Result<Governance, NameProblem> {
@@ -222,7 +221,7 @@ impl Node {
     ///
     /// # Errors
     /// If the page has [`FOLLOWED_NAMES_MAX`] followed names, or the disk fails.
-    pub(crate) fn follow_name(
+    pub fn follow_name(
         &self,
         page: &Id,
         name: &Name,
@@ -250,7 +249,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn remove_name_key(&self, page: &Id) -> Result<(), Failure> {
+    pub fn remove_name_key(&self, page: &Id) -> Result<(), Failure> {
         self.change_name_keys(&|keys| {
             keys.remove(page);
             Ok(())
@@ -320,6 +319,6 @@ impl Node {
 }
 
 /// The node that a key's newest presence names.
-pub(crate) fn sealing_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
+pub fn sealing_node(page: &Governance, key: &NameKey) -> Option<PublicKey> {
     page.presence(&key.public_key()).and_then(Statement::as_presence).and_then(Presence::node)
 }

@@ -1,5 +1,6 @@
 //! Follows anchors and links to find the pages that lead to a name (T2).
 
+use djdns_api::report::replacement::NameSource;
 use djdns_base::id::Id;
 use djdns_page::{
     name::{Name, Owner},
@@ -7,11 +8,10 @@ use djdns_page::{
 };
 
 use super::NodeState;
-use crate::api::report::replacement::NameSource;
 
 /// The whole pages and light copies that lead to a name: from the deepest anchor at or above it down through the
 /// links (T2).
-pub(crate) fn pages_towards(state: &NodeState, name: &Name) -> Vec<Id> {
+pub fn pages_towards(state: &NodeState, name: &Name) -> Vec<Id> {
     let mut pages = Vec::new();
     let mut above = std::iter::successors(Some(name.clone()), Name::parent);
     let mut next = above.find_map(|name| state.anchors.get(&name).copied());

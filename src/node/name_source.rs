@@ -1,5 +1,6 @@
 //! Finds the page that a name comes from, and that a new anchor for the name would replace (T2).
 
+use djdns_api::report::replacement::NameSource;
 use djdns_base::id::Id;
 use djdns_page::name::{Name, Owner};
 
@@ -7,26 +8,26 @@ use super::{
     Node,
     name_path::{pages_towards, responsible_page},
 };
-use crate::{api::report::replacement::NameSource, demo};
+use crate::demo;
 
 impl Node {
     /// The page that a name comes from, and how. The page may be missing or damaged.
     ///
     /// `None` if no anchor is above the name, or the responsible page has nothing at or below it.
-    pub(crate) fn name_source(&self, name: &Name) -> Option<(Id, NameSource)> {
+    pub fn name_source(&self, name: &Name) -> Option<(Id, NameSource)> {
         let (page, source) = responsible_page(&self.lock_state(), name)?;
         (source != NameSource::Records || self.page_covers_name(&page, name))
             .then_some((page, source))
     }
 
     /// The page that `page` would replace for a name, unless it is only a demonstration.
-    pub(crate) fn page_replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
+    pub fn page_replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
         let (current, _) = self.name_source(name)?;
         (current != *page && !self.hides_only_demonstration(&current, name)).then_some(current)
     }
 
     /// Whether a new anchor for `name` would hide nothing but demonstration pages.
-    pub(crate) fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
+    pub fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
         let state = self.lock_state();
         let whole = state.stored_pages().map(|(_, page)| page.page());
         let real = whole.filter(|page| !page.is_demonstration());

@@ -28,7 +28,7 @@ use crate::{
 
 /// Why a page cannot be read from its log.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ReopenError {
+pub enum ReopenError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -125,7 +125,7 @@ impl Node {
     }
 
     /// Reads a page from its log, and shows it.
-    pub(crate) fn load_page(&self, id: &Id, progress: Progress) {
+    pub fn load_page(&self, id: &Id, progress: Progress) {
         if let Err(error) = self.load_intact_page(id, progress) {
             self.load_damaged_page(id, &error, progress);
         }
@@ -320,14 +320,14 @@ impl Node {
     }
 
     /// The bytes of the log of each page that is held.
-    pub(crate) fn log_sizes(&self) -> BTreeMap<Id, u64> {
+    pub fn log_sizes(&self) -> BTreeMap<Id, u64> {
         let ids: Vec<Id> = self.lock_state().stored_pages().map(|(id, _)| *id).collect();
         ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect_tree()
     }
 
     /// Renews the checkpoints of the logs that have grown enough since they had these sizes, and notes their new sizes. The
     /// node is not locked while a log is replayed.
-    pub(crate) fn renew_checkpoints(&self, sizes: &mut BTreeMap<Id, u64>) {
+    pub fn renew_checkpoints(&self, sizes: &mut BTreeMap<Id, u64>) {
         let before = std::mem::replace(sizes, self.log_sizes());
         for (id, size) in sizes {
             let before = before.get(id).copied().unwrap_or(0);
@@ -364,7 +364,7 @@ impl Node {
     ///
     /// # Errors
     /// [`ReopenError`] when the log cannot be read, or has an invalid record.
-    pub(crate) fn read_whole(&self, id: &Id) -> Result<PageLog, ReopenError> {
+    pub fn read_whole(&self, id: &Id) -> Result<PageLog, ReopenError> {
         Ok(self.read_from(id, Cursor::START)?.0)
     }
 
@@ -372,7 +372,7 @@ impl Node {
     ///
     /// # Errors
     /// [`ReopenError`] when the log cannot be read, or has an invalid record.
-    pub(crate) fn read_from(
+    pub fn read_from(
         &self,
         id: &Id,
         from: Cursor,

@@ -23,7 +23,7 @@ pub(super) struct OwnNodesCache {
 
 impl Node {
     /// The own nodes as they are now. The same function is returned until a seating changes.
-    pub(crate) fn own_node_predicate(&self) -> IsOwnNodeFn {
+    pub fn own_node_predicate(&self) -> IsOwnNodeFn {
         let OwnNodesCache { seatings, is_own } = &mut *lock(&self.own_nodes);
         let state = self.lock_state();
         let watchlist = &self.watchlists.own_nodes;

@@ -5,7 +5,7 @@ use djdns_sync::FetchedParts;
 
 /// The parts of a state that were fetched so far.
 #[derive(Default)]
-pub(crate) struct PartialState {
+pub struct PartialState {
     /// Only for a page that is not held.
     pub genesis: Option<Vec<u8>>,
     /// Of several with one key the last counts.

@@ -1,28 +1,28 @@
 //! Petitions: received ones for hosted pages, and sent ones for pages hosted elsewhere.
 
-pub(crate) mod addressee;
-pub(crate) mod decided;
+pub mod addressee;
+pub mod decided;
 mod delivery;
-pub(crate) mod early;
-pub(crate) mod hosts;
-pub(crate) mod inbox;
+pub mod early;
+pub mod hosts;
+pub mod inbox;
 mod light_outbox;
 pub(crate) mod migration;
-pub(crate) mod outbox;
-pub(crate) mod polls;
-pub(crate) mod requested;
+pub mod outbox;
+pub mod polls;
+pub mod requested;
 mod stored_changes;
-pub(crate) mod taken_up;
-pub(crate) mod zone_sender;
+pub mod taken_up;
+pub mod zone_sender;
 
 use std::fmt::Display;
 
+use djdns_api::{failure::Failure, problem::StorageProblem};
 use djdns_base::id::Id;
 use djdns_governance::petition::Petition;
 use djdns_store::PetitionBox;
 
 use super::{Node, sentence};
-use crate::api::{failure::Failure, problem::StorageProblem};
 
 /// Reads the rows of a page's inbox or outbox. Files that hold none of its petitions become notices.
 fn read_rows<Row, Refusal: Display>(

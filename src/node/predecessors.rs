@@ -4,6 +4,7 @@
 
 use std::sync::Mutex;
 
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
 use djdns_governance::Governance;
 use djdns_page::codec;
@@ -11,12 +12,11 @@ use djdns_store::files;
 use serde::{Deserialize, Serialize};
 
 use super::{Node, NodeState, name_path::responsible_page, role::is_renewal_of, sentence};
-use crate::api::failure::Failure;
 
 /// The most rows. The oldest row gives way (choice: a page is renewed every few years at most).
 const ROWS_MAX: usize = 256;
 /// The longest chain of successors that is followed (choice: as above).
-pub(crate) const CHAIN_MAX: usize = 16;
+pub const CHAIN_MAX: usize = 16;
 
 /// The page whose place another page has taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,33 +91,33 @@ impl PageReplacementTable {
 
 impl Node {
     /// The stored page from which this machine's settings have moved to a page, and when they moved.
-    pub(crate) fn migrated_from(&self, page: &Id) -> Option<(Governance, Timestamp)> {
+    pub fn migrated_from(&self, page: &Id) -> Option<(Governance, Timestamp)> {
         let row = self.with_predecessors(|rows| rows.find_by_new_page(page).copied())?;
         Some((self.page(&row.old).filter(|_| row.is_carried)?, row.since))
     }
 
     /// Whether the settings of one page have moved to another page, directly or through further successors.
-    pub(crate) fn has_migrated(&self, old: &Id, new: &Id) -> bool {
+    pub fn has_migrated(&self, old: &Id, new: &Id) -> bool {
         self.final_migration_target(old) == Some(*new)
     }
 
     /// The newest page to which a page's settings have moved.
-    pub(crate) fn final_migration_target(&self, old: &Id) -> Option<Id> {
+    pub fn final_migration_target(&self, old: &Id) -> Option<Id> {
         self.with_predecessors(|rows| rows.final_successor(old))
     }
 
     /// The next page to which a page's settings have moved.
-    pub(crate) fn direct_migration_target(&self, old: &Id) -> Option<Id> {
+    pub fn direct_migration_target(&self, old: &Id) -> Option<Id> {
         self.with_predecessors(|rows| rows.direct_successor(old))
     }
 
     /// Whether the name of a stored page or light copy leads to it.
-    pub(crate) fn is_page_in_use(&self, page: &Id) -> bool {
+    pub fn is_page_in_use(&self, page: &Id) -> bool {
         is_page_in_use(&self.lock_state(), page)
     }
 
     /// The newest page to which a page's settings have moved, while its name leads to it.
-    pub(crate) fn active_migration_target(&self, old: &Id) -> Option<Id> {
+    pub fn active_migration_target(&self, old: &Id) -> Option<Id> {
         self.active_migration_target_locked(&self.lock_state(), old)
     }
 
@@ -127,12 +127,12 @@ impl Node {
     }
 
     /// What is added to a page's height to make its serial for secondaries.
-    pub(crate) fn serial_offset(&self, page: &Id) -> u32 {
+    pub fn serial_offset(&self, page: &Id) -> u32 {
         self.with_predecessors(|rows| rows.serial_offset(page))
     }
 
     /// Whether both pages are stored, and participants of the old page have founded the new page under the same name.
-    pub(crate) fn is_renewal(&self, old: &Id, new: &Id) -> bool {
+    pub fn is_renewal(&self, old: &Id, new: &Id) -> bool {
         self.page(old).zip(self.page(new)).is_some_and(|(old, new)| {
             let old = old.page();
             let new = new.page();
@@ -141,7 +141,7 @@ impl Node {
     }
 
     /// Notes, durably, that a page takes the place of another page. `is_carried`: this machine's settings have moved.
-    pub(crate) fn record_predecessor(
+    pub fn record_predecessor(
         &self,
         old: Id,
         new: Id,

@@ -2,7 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use djdns_api::{
+    problem::{InternalProblem, Problem, ProblemKind, Remedy},
+    tree::UnservedRootNames,
+};
 use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_config::Config;
 use djdns_dns::{
     Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains,
 };
@@ -13,19 +18,12 @@ use djdns_page::{
 };
 
 use super::Node;
-use crate::{
-    api::{
-        problem::{InternalProblem, Problem, ProblemKind, Remedy},
-        tree::UnservedRootNames,
-    },
-    config::Config,
-    node::root_names,
-};
+use crate::root_names;
 
 impl Node {
     /// Applies the configuration to the view: the public domains that the root page may
     /// override, and the special names that forwarding rules take over.
-    pub(crate) fn serve_by(&self, config: &Config) {
+    pub fn serve_by(&self, config: &Config) {
         root_names::publish_to_dns_view(self);
 
         let allowed = || config.allow_tld.iter().map(|allowed| allowed.0.clone());
@@ -45,7 +43,7 @@ impl Node {
     }
 
     /// Sets the zones about which the resolver of this network is asked, and the network's search domains.
-    pub(crate) fn set_network_zones(&self, zones: &[Name], search: SearchDomains) {
+    pub fn set_network_zones(&self, zones: &[Name], search: SearchDomains) {
         let zones: Arc<[Name]> = zones.into();
         let search = Arc::new(search);
 
@@ -55,36 +53,36 @@ impl Node {
     }
 
     /// Sets the gateway's address, and the labels whose web names get it (W5). With `keeps`, names that have addresses keep them.
-    pub(crate) fn set_gateway(&self, address: std::net::IpAddr, labels: &[Name], keeps: bool) {
+    pub fn set_gateway(&self, address: std::net::IpAddr, labels: &[Name], keeps: bool) {
         let _alone = self.lock_state();
         self.view.rcu(|view| view.with_gateway(address, labels).with_web_addresses_kept(keeps));
     }
 
     /// Sets the names that this machine gives itself, in the configuration and the hosts file.
-    pub(crate) fn set_local_names(&self, own_names: Overrides) {
+    pub fn set_local_names(&self, own_names: Overrides) {
         let own_names = Arc::new(own_names);
         let _alone = self.lock_state();
         self.view.rcu(|view| view.with_local_overrides(own_names.clone()));
     }
 
     /// Holds back names outside the pages until the next [`Node::set_local_names`].
-    pub(crate) fn await_hosts_file(&self) {
+    pub fn await_hosts_file(&self) {
         let _alone = self.lock_state();
         self.view.rcu(|view| view.with_hosts_file_pending());
     }
 
     /// Names of the configuration and the hosts file that a page has too, so that they are not used.
-    pub(crate) fn local_names_shadowed_by_pages(&self) -> Vec<Name> {
+    pub fn local_names_shadowed_by_pages(&self) -> Vec<Name> {
         lookup::local_names_shadowed_by_pages(&self.view.load())
     }
 
     /// Whether a page answers a domain itself, so that a forwarding rule for it is not used.
-    pub(crate) fn is_answered_by_page(&self, domain: &Name) -> bool {
+    pub fn is_answered_by_page(&self, domain: &Name) -> bool {
         lookup::is_answered_by_page(&self.view.load(), domain)
     }
 
     /// The linked pages and the root's records that are not served, because the public DNS has the same top-level domain.
-    pub(crate) fn view_problems(&self) -> Vec<Problem> {
+    pub fn view_problems(&self) -> Vec<Problem> {
         let settings = View::clone(&self.view.load());
         let anchors = self.anchors();
         let view =
@@ -121,7 +119,7 @@ fn hidden_page_problem(name: Name, page: Id) -> Problem {
 }
 
 /// The DNS view of a page's sealed state.
-pub(crate) fn built(page: &Governance) -> PageView {
+pub fn built(page: &Governance) -> PageView {
     PageView::build_encoded(build_page_meta(page), page.page().entry_count(), page.page().encoded())
 }
 
@@ -137,7 +135,7 @@ fn build_page_meta(page: &Governance) -> PageMeta {
 }
 
 /// Whether a view equals the ratified state of a page, at every name.
-pub(crate) fn shows(shown: &PageView, page: &Governance) -> bool {
+pub fn shows(shown: &PageView, page: &Governance) -> bool {
     let soft: BTreeSet<&Owner> = page.soft_owners().collect_tree();
     let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect_tree();
     let sealed = page.page().encoded().filter(|entry| !soft_wires.contains(entry.owner));
@@ -151,7 +149,7 @@ pub(crate) fn shows(shown: &PageView, page: &Governance) -> bool {
 }
 
 /// The view with a page in its ratified state.
-pub(crate) fn with_page(view: &View, built: PageView, page: &Governance) -> View {
+pub fn with_page(view: &View, built: PageView, page: &Governance) -> View {
     add_non_final_entries(&view.with_built(built), page)
 }
 

@@ -3,10 +3,10 @@
 //! [`PageRecoveryState`] is the state of one page, and only this folder can change its fields. What a node may have forgotten of its own
 //! votes and seals is in `doubts`.
 
-pub(crate) mod damage;
-pub(crate) mod forks;
+pub mod damage;
+pub mod forks;
 pub(super) mod repair;
-pub(crate) mod resolve_fork;
+pub mod resolve_fork;
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -18,7 +18,7 @@ use super::log::repair::RepairState;
 
 /// What is wrong with one page, and what it has to regain. The default is a sound page.
 #[derive(Default)]
-pub(crate) struct PageRecoveryState {
+pub struct PageRecoveryState {
     /// Why its log cannot be read.
     damage: Option<DamagedPage>,
     /// The data that it has yet to regain after its log was damaged (T3).
@@ -62,7 +62,7 @@ impl PageRecoveryState {
     }
 
     /// The statements that stored seals list and that are not here.
-    pub(super) fn missing_statements(&self) -> Vec<Id> {
+    pub fn missing_statements(&self) -> Vec<Id> {
         let for_repair = self.repair.iter().flat_map(|repair| &repair.missing);
         for_repair.chain(&self.gaps).copied().collect()
     }

@@ -34,13 +34,13 @@ use super::{
     Node, NodeState,
     append_seal::{AppendError, SealOrigin},
     flow,
-    hooks::NodeHooks,
     import::describe_future_seal,
     install_snapshot::AdoptRefusal,
     known_seals,
     log::{
         append::PendingAppend,
-        replay::{self, Check, Note, Step, WholeRefusal},
+        replay,
+        replay::{Check, Note, Step, WholeRefusal},
         verify_parallel::{AdmissionResult, admit_all_listed, admit_each},
     },
     petitions::inbox,
@@ -49,7 +49,6 @@ use super::{
     sentence,
     verify::check_forks,
 };
-use crate::hooks::Features;
 
 /// Where a method calls its own name, it calls the inherent method of [`Node`].
 impl Replica for Node {
@@ -477,7 +476,9 @@ impl Node {
         held.attestations = attestations;
         held.governance = Some(page);
         self.maintain_freshness(state, &id, self.timestamp());
-        Features::on_page_retention_changed(self, id);
+        for feature in self.features() {
+            feature.on_page_retention_changed(self, id);
+        }
         self.notify_change(&id);
     }
 
@@ -690,6 +691,3 @@ fn classify_seal_refusal(refusal: &SealRefusal) -> HistoryRefusal {
         _ => HistoryRefusal::Fault(words),
     }
 }
-
-#[cfg(test)]
-mod tests;

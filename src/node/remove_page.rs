@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use djdns_api::{draft::PageSelector, error::page::PageError, failure::Failure};
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 use djdns_store::StoreError;
@@ -9,26 +10,21 @@ use djdns_store::StoreError;
 use super::{
     NodeState,
     alarm::StateGuard,
-    hooks::NodeHooks,
-    recovery::damage::{self, DamagedPage},
+    recovery::{damage, damage::DamagedPage},
 };
-use crate::{
-    api::{draft::PageSelector, error::page::PageError, failure::Failure},
-    hooks::Features,
-    node::Node,
-};
+use crate::Node;
 
 impl Node {
     /// Removes a page from disk and memory, and returns its damage if it was damaged.
     ///
     /// # Errors
     /// [`StoreError`], with nothing removed; [`StoreError::NoSuchPage`] if the disk holds nothing of it.
-    pub(crate) fn remove_page(&self, id: &Id) -> Result<Option<DamagedPage>, StoreError> {
+    pub fn remove_page(&self, id: &Id) -> Result<Option<DamagedPage>, StoreError> {
         self.remove_page_locked(self.lock_state(), id)
     }
 
     /// [`Node::remove_page`] for a caller that holds the state.
-    pub(crate) fn remove_page_locked(
+    pub fn remove_page_locked(
         &self,
         mut state: StateGuard<'_>,
         id: &Id,
@@ -53,14 +49,16 @@ impl Node {
     /// Takes a page out of the view, and ends the admission of its participants to services.
     pub(crate) fn stop_serving_page(&self, state: &NodeState, id: &Id) {
         self.watchlists.add(*id);
-        Features::on_page_stored(self, state, id, None);
+        for feature in self.features() {
+            feature.on_page_stored(self, state, id, None);
+        }
         if state.is_shown {
             self.view.store(Arc::new(self.view.load().without_page(id)));
         }
     }
 
     /// The page that a selector names: sound, damaged, or still being fetched.
-    pub(crate) fn select_stored_page(&self, selector: &PageSelector) -> Result<Id, Failure> {
+    pub fn select_stored_page(&self, selector: &PageSelector) -> Result<Id, Failure> {
         let failure = match self.select(selector) {
             Ok(page) => return Ok(page.page().id()),
             Err(failure) => failure,

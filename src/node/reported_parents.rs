@@ -4,6 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use djdns_api::links::ParentPage;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -16,7 +17,6 @@ use djdns_sync::parent_report::ParentReport;
 use serde::{Deserialize, Serialize};
 
 use super::{Node, name_path::next_link_towards, select::parent_page};
-use crate::api::links::ParentPage;
 
 /// The report for each page, once the file is read. The node's state may be locked before.
 #[derive(Default)]
@@ -35,7 +35,7 @@ fn may_report(sender: RawKey, earlier: Option<RawKey>, is_host: impl Fn(RawKey) 
 
 impl Node {
     /// Takes a peer's report. False: it may count later, once the peer is known as a host.
-    pub(crate) fn accept_parent_report(&self, peer: &PublicKey, report: ParentReport) -> bool {
+    pub fn accept_parent_report(&self, peer: &PublicKey, report: ParentReport) -> bool {
         let is_shared = |page: &Governance| page.is_members_machine(peer) && self.is_hosted(page);
         let Some(page) = self.page(&report.page).filter(is_shared) else { return false };
         let name = page.page().name();
@@ -80,12 +80,12 @@ impl Node {
         }
     }
 
-    pub(crate) fn reported_parent(&self, page: &Id) -> Option<Id> {
+    pub fn reported_parent(&self, page: &Id) -> Option<Id> {
         self.with_reported_parents(|rows| Some(rows.get(page)?.parent))
     }
 
     /// The trusted page above a page, or else the reported page.
-    pub(crate) fn trusted_or_reported_parent(&self, page: &Page) -> ParentPage {
+    pub fn trusted_or_reported_parent(&self, page: &Page) -> ParentPage {
         let trusted = parent_page(self, page.name());
         let Some(parent) = self.reported_parent(&page.id()).filter(|_| trusted == ParentPage::None)
         else {

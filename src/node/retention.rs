@@ -10,6 +10,7 @@ use std::{
     sync::MutexGuard,
 };
 
+use djdns_api::{failure::Failure, report::StorageReason};
 use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
@@ -26,23 +27,20 @@ use super::{
     log::replay::{Cause, Note},
     pages_towards, sentence,
 };
-use crate::{
-    api::{failure::Failure, report::StorageReason},
-    limits::*,
-};
+use crate::limits::*;
 
-pub(crate) mod choice;
+pub mod choice;
 pub(crate) mod last_queried;
-pub(crate) mod policy;
+pub mod policy;
 pub(super) mod subpages;
-pub(crate) mod trees;
+pub mod trees;
 
 use choice::PageChooser;
 use last_queried::LastQueryTimes;
 use policy::{PageRetentionInfo, RetentionLimits};
 
 /// How many pages and bytes may be kept only for queries.
-pub(crate) const QUERIED_PAGE_LIMITS: RetentionLimits =
+pub const QUERIED_PAGE_LIMITS: RetentionLimits =
     RetentionLimits { pages: ASKED_PAGES_MAX, bytes: ASKED_BYTES_MAX };
 
 /// The pages that are removed last only because their seats name this node (choice: the pages of many friends, and most of
@@ -73,7 +71,7 @@ impl Node {
     }
 
     /// Why each page is kept.
-    pub(crate) fn all_kept(&self) -> BTreeMap<Id, StorageReason> {
+    pub fn all_kept(&self) -> BTreeMap<Id, StorageReason> {
         let state = self.lock_state();
         let parents = self.parents_of_chosen_pages(&state);
         let reason = |(id, page): (&Id, &Governance)| {
@@ -191,7 +189,7 @@ impl Node {
     }
 
     /// Notes that a participant of this machine uses a page.
-    pub(crate) fn record_page_used(&self, id: &Id) {
+    pub fn record_page_used(&self, id: &Id) {
         self.lock_state().update_page(id, |page| page.is_used = true);
         self.on_page_choice_changed(id);
     }
@@ -219,20 +217,20 @@ impl Node {
     }
 
     /// Notes that the last import of a page was only a part of a tree's file, and that no earlier import was more.
-    pub(crate) fn record_imported_with_tree(&self, id: &Id) -> Result<(), Failure> {
+    pub fn record_imported_with_tree(&self, id: &Id) -> Result<(), Failure> {
         self.store.set_page_file(id, PageFile::InTree, Some(&[])).map_err(sentence)?;
         self.notify_change(id);
         Ok(())
     }
 
     /// Whether [`Node::record_imported_with_tree`] holds for a page.
-    pub(crate) fn was_imported_with_tree(&self, id: &Id) -> bool {
+    pub fn was_imported_with_tree(&self, id: &Id) -> bool {
         self.store.read_page_file(id, PageFile::InTree).is_some()
     }
 
     /// Whether a link decides which history of a page is stored (T9). Who imports a tree chooses its top page, and no history
     /// of the pages below it.
-    pub(crate) fn is_history_decided_by_link(&self, state: &NodeState, id: &Id) -> bool {
+    pub fn is_history_decided_by_link(&self, state: &NodeState, id: &Id) -> bool {
         let Some(page) = state.page(id) else {
             return self.who_chose_page_locked(state, id) != PageChooser::User;
         };
@@ -252,7 +250,7 @@ impl Node {
 
     /// Notes that the pages in `queried` were queried, and removes the pages kept only for queries that exceed `bounds`. Pages in
     /// `sought` are being fetched, and stay. Returns the removed pages.
-    pub(crate) fn evict(
+    pub fn evict(
         &self,
         queried: &BTreeSet<Id>,
         bounds: RetentionLimits,
@@ -308,7 +306,7 @@ impl Node {
     }
 
     /// Writes the times of the last queries, if that is due or `at_once`.
-    pub(crate) fn save_query_times(&self, at_once: bool) {
+    pub fn save_query_times(&self, at_once: bool) {
         if let Err(error) = self.lock_last_query_times().save(&self.store, self.tick(), at_once) {
             let why = sentence(error).message;
             tracing::warn!("the times of the last queries could not be written: {why}");
@@ -316,7 +314,7 @@ impl Node {
     }
 
     /// Whether no anchor or link leads to a page, and no user of this machine has used it. The page may be missing.
-    pub(crate) fn is_page_unused(&self, id: &Id) -> bool {
+    pub fn is_page_unused(&self, id: &Id) -> bool {
         self.is_page_unused_locked(&self.lock_state(), id)
     }
 
@@ -333,7 +331,7 @@ impl Node {
     }
 
     /// Removes a page, or its unfinished download, that was fetched for a comparison and is still unused (T2).
-    pub(crate) fn remove_unused_comparison_page(&self, id: &Id) {
+    pub fn remove_unused_comparison_page(&self, id: &Id) {
         let state = self.lock_state();
         if !self.is_page_unused_locked(&state, id) {
             return;
@@ -370,7 +368,7 @@ impl Node {
         }
     }
 
-    pub(super) fn lock_last_query_times(&self) -> MutexGuard<'_, LastQueryTimes> {
+    pub fn lock_last_query_times(&self) -> MutexGuard<'_, LastQueryTimes> {
         lock(&self.last_queried)
     }
 }

@@ -5,11 +5,11 @@ use djdns_governance::Governance;
 use djdns_page::Page;
 
 use super::pages_towards;
-use crate::node::Node;
+use crate::Node;
 
 /// What a stored page is to this machine. Every list and every advice goes by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PageRole {
+pub enum PageRole {
     Current,
     /// The user has switched to this renamed page, which has no seal yet. The club still decides on the old page.
     Leaving(Id),
@@ -19,16 +19,16 @@ pub(crate) enum PageRole {
 }
 
 impl PageRole {
-    pub(crate) fn is_current(self) -> bool {
+    pub fn is_current(self) -> bool {
         self == PageRole::Current
     }
 
     /// Whether the user is asked to vote there, and hears of decisions.
-    pub(crate) fn is_user_asked_to_vote(self) -> bool {
+    pub fn is_user_asked_to_vote(self) -> bool {
         matches!(self, PageRole::Current | PageRole::Leaving(_))
     }
 
-    pub(crate) fn successor(self) -> Option<Id> {
+    pub fn successor(self) -> Option<Id> {
         match self {
             PageRole::Leaving(page) | PageRole::Replaced(page) => Some(page),
             PageRole::Current | PageRole::Candidate => None,
@@ -37,7 +37,7 @@ impl PageRole {
 }
 
 impl Node {
-    pub(crate) fn page_role(&self, page: &Page) -> PageRole {
+    pub fn page_role(&self, page: &Page) -> PageRole {
         let id = page.id();
         let Some(successor) =
             self.active_migration_target(&id).or_else(|| self.successor_page(page))
@@ -58,7 +58,7 @@ impl Node {
     }
 
     /// The pages in use. Only these pages say who a member is.
-    pub(crate) fn current_pages(&self) -> Vec<Governance> {
+    pub fn current_pages(&self) -> Vec<Governance> {
         let mut pages = self.pages();
         pages.retain(|page| self.page_role(page.page()).is_current());
         pages
@@ -90,7 +90,7 @@ impl Node {
     /// The name of a page for commands.
     ///
     /// Where that name leads to another page, it is the first digits of the page's id.
-    pub(crate) fn name_selector(&self, page: &Page) -> String {
+    pub fn name_selector(&self, page: &Page) -> String {
         let selected = self.select(&page.name().to_string());
         match selected.is_ok_and(|selected| selected.page().id() == page.id()) {
             true => page.name().to_string(),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use djdns_api::tree::UnservedRootNames;
 use djdns_base::id::Id;
 use djdns_dns::view::ReverseConsent;
 use djdns_page::{codec, name::Name, reverse_name, reverse_name::AddressPrefix};
@@ -9,7 +10,6 @@ use djdns_store::files::REVERSE_NAMES;
 use if_addrs::IfAddr;
 
 use super::{Failure, Node, sentence};
-use crate::api::tree::UnservedRootNames;
 
 /// The root page that the user has last answered for, and whether she agreed.
 fn stored_reverse_name_consent(node: &Node) -> Option<(Id, bool)> {
@@ -17,14 +17,14 @@ fn stored_reverse_name_consent(node: &Node) -> Option<(Id, bool)> {
     codec::decode(&bytes, bytes.len()).ok()
 }
 
-pub(crate) fn set_reverse_name_consent(node: &Node, root: Id, agrees: bool) -> Result<(), Failure> {
+pub fn set_reverse_name_consent(node: &Node, root: Id, agrees: bool) -> Result<(), Failure> {
     node.store.save(REVERSE_NAMES, &codec::encode(&(root, agrees))).map_err(sentence)?;
     publish_to_dns_view(node);
     Ok(())
 }
 
 /// Gives the DNS view the answer, and the networks that this machine is in now.
-pub(crate) fn publish_to_dns_view(node: &Node) {
+pub fn publish_to_dns_view(node: &Node) {
     // The lock keeps other changes of the view out.
     let _alone = node.lock_state();
     let consent = match stored_reverse_name_consent(node) {
@@ -39,7 +39,7 @@ pub(crate) fn publish_to_dns_view(node: &Node) {
 }
 
 /// The networks of this machine's interfaces.
-pub(crate) fn local_networks() -> Vec<AddressPrefix> {
+pub fn local_networks() -> Vec<AddressPrefix> {
     let mut networks = Vec::new();
     for interface in if_addrs::get_if_addrs().unwrap_or_default() {
         networks.push(match interface.addr {
@@ -51,7 +51,7 @@ pub(crate) fn local_networks() -> Vec<AddressPrefix> {
 }
 
 /// The entries of a root page that this machine does not serve, or would not if it trusted the page.
-pub(crate) fn find_unserved_entries(node: &Node, root: Id) -> UnservedRootNames {
+pub fn find_unserved_entries(node: &Node, root: Id) -> UnservedRootNames {
     publish_to_dns_view(node);
     let view = node.view.load().with_anchor(&Name::root(), root);
     let answer = stored_reverse_name_consent(node)

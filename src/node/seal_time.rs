@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{failure::Failure, problem::StorageProblem};
 use djdns_base::{
     time::{Tick, Timestamp},
     util::mutex::lock,
@@ -16,10 +17,7 @@ use djdns_governance::Governance;
 use djdns_store::{Store, files};
 
 use super::{Node, NodeState, env::Environment, seal_clock::SealClock, sentence};
-use crate::{
-    api::{failure::Failure, problem::StorageProblem},
-    limits::SEAL_CLOCK_LEAP,
-};
+use crate::limits::SEAL_CLOCK_LEAP;
 
 /// The state of a node's clocks.
 pub(super) struct ClockState {
@@ -100,7 +98,7 @@ impl Node {
     }
 
     /// The time by which data expires. It ignores a leap of the machine's clock that nothing has confirmed.
-    pub(crate) fn time_for_expiry(&self) -> Timestamp {
+    pub fn time_for_expiry(&self) -> Timestamp {
         let mut clock = lock(&self.clock.seal_clock);
         let now = self.now();
         clock.advance(now, self.tick().0 / 1000);
@@ -113,7 +111,7 @@ impl Node {
     }
 
     /// The time by which a page's seal clock is behind the machine's clock.
-    pub(crate) fn clock_lag(&self, page: &Governance) -> Duration {
+    pub fn clock_lag(&self, page: &Governance) -> Duration {
         page_lag(&mut self.seal_clock(), page)
     }
 
@@ -129,7 +127,7 @@ impl Node {
     ///
     /// # Errors
     /// The confirmation cannot be stored. It then holds until this process ends.
-    pub(crate) fn confirm_clock(&self) -> Result<(), Failure> {
+    pub fn confirm_clock(&self) -> Result<(), Failure> {
         let mut clock = self.seal_clock();
         clock.confirm();
         self.store.save(files::CLOCK, &clock.encode()).map_err(sentence)
@@ -150,7 +148,7 @@ impl Node {
     /// Notes the difference between the clocks of most peers and this one, in seconds. The wait
     /// starts when this clock is first found ahead, so that peers cannot extend it by changing what
     /// they report.
-    pub(crate) fn record_peer_clock_offset(&self, others: i64) {
+    pub fn record_peer_clock_offset(&self, others: i64) {
         let since = match self.clock.ahead_since.load(Ordering::Relaxed) {
             _ if others >= 0 => 0,
             0 => self.now().max(1),

@@ -8,7 +8,7 @@
 //! whether this node takes part, or why it waits.
 
 mod carrying;
-pub(crate) mod decision;
+pub mod decision;
 mod exchange;
 mod overdue;
 mod page_peers;
@@ -31,7 +31,7 @@ use djdns_base::{
 use djdns_governance::{height::OpenHeight, rounds::waiting::OnlineNodes, statement::Statement};
 
 pub(super) use self::reports::wait_problem;
-pub(crate) use self::sealer::Sealer;
+pub use self::sealer::Sealer;
 use self::{
     carrying::RoundMessageFile,
     decision::{SealSituation, SealWaitReason, decide_next_action},
@@ -44,7 +44,7 @@ use super::flow;
 
 /// A node's part in the next seal of one page.
 #[derive(Default)]
-pub(crate) struct SealingState {
+pub struct SealingState {
     /// When to try to seal the page. None if this node has no seat there.
     next_seal: Option<Timestamp>,
     /// Why this node did nothing at the last step. Only [`decide`] chooses a reason.
@@ -79,12 +79,12 @@ pub(crate) struct SealingState {
 
 impl SealingState {
     /// The height that was last opened. A seal of a peer may have ended it since.
-    pub(crate) fn open_height(&self) -> Option<&OpenHeight> {
+    pub fn open_height(&self) -> Option<&OpenHeight> {
         self.height.as_ref()
     }
 
     /// The step of the next seal, and why this node waits. `None` while nothing happens.
-    pub(crate) fn describe_next_seal(&self) -> Option<String> {
+    pub fn describe_next_seal(&self) -> Option<String> {
         let height = self.height.as_ref().filter(|height| height.is_open());
         match (height, &self.wait) {
             (Some(height), Some(reason)) => Some(format!("{height}; this node waits: {reason}")),

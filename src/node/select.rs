@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    draft::PageSelector, error::page::PageError, failure::Failure, links::ParentPage,
+    report::replacement::NameSource,
+};
 use djdns_base::{id::Id, util::collect::CollectTree as _};
 use djdns_dns::View;
 use djdns_governance::Governance;
@@ -16,13 +20,7 @@ use super::{
     recovery::damage::may_be_id_prefix,
     retention::choice::PageChooser,
 };
-use crate::{
-    api::{
-        draft::PageSelector, error::page::PageError, failure::Failure, links::ParentPage,
-        report::replacement::NameSource,
-    },
-    demo,
-};
+use crate::demo;
 
 impl Node {
     /// The page with this name, or whose id starts with these digits. Of several with one name it
@@ -143,7 +141,7 @@ impl Node {
 }
 
 /// Whether the name of a page resolves to another page of that name.
-pub(crate) fn is_shadowed(node: &Node, page: &Page) -> bool {
+pub fn is_shadowed(node: &Node, page: &Page) -> bool {
     let state = node.lock_state();
     let resolved = pages_towards(&state, page.name()).last().copied();
     let namesakes: Vec<Id> = state.directory.pages_named(page.name()).copied().collect();
@@ -151,12 +149,12 @@ pub(crate) fn is_shadowed(node: &Node, page: &Page) -> bool {
 }
 
 /// The name of a stored page or light copy.
-pub(crate) fn stored_name(node: &Node, page: &Id) -> Option<Name> {
+pub fn stored_name(node: &Node, page: &Id) -> Option<Name> {
     node.lock_state().page_name(page).cloned()
 }
 
 /// The real, trusted page directly above a name. An anchor for the name itself does not hide it.
-pub(crate) fn parent_page(node: &Node, name: &Name) -> ParentPage {
+pub fn parent_page(node: &Node, name: &Name) -> ParentPage {
     let Some(above) = name.parent() else { return ParentPage::None };
 
     let state = node.lock_state();
@@ -184,7 +182,7 @@ fn find_matching_pages(state: &NodeState, selector: &PageSelector) -> Vec<Govern
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub(crate) fn find_answering_page(
+pub fn find_answering_page(
     node: &Node,
     view: &View,
     name: &Name,

@@ -2,6 +2,7 @@
 
 use std::sync::MutexGuard;
 
+use djdns_api::space::{DiskUse, SpaceReport};
 use djdns_base::util::mutex::lock;
 use djdns_content::{
     budget,
@@ -10,11 +11,7 @@ use djdns_content::{
 use djdns_os::file_system;
 use djdns_store::content::ContentStore;
 
-use super::{Node, hooks::NodeHooks};
-use crate::{
-    api::space::{DiskUse, SpaceReport},
-    hooks::Features,
-};
+use super::Node;
 
 impl Node {
     /// A disk that reports no free space sets no limit.
@@ -27,16 +24,22 @@ impl Node {
         self.free_bytes().saturating_sub(bytes) >= 2 * RESERVE_MAX
     }
 
-    pub(crate) fn space_report(&self, always_measures: bool) -> SpaceReport {
+    pub fn space_report(&self, always_measures: bool) -> SpaceReport {
         let disk = (always_measures || !self.has_ample_space(0)).then(|| self.disk_use());
-        SpaceReport { disk, copies: Features::under_replicated_pages(self) }
+        SpaceReport {
+            disk,
+            copies: self
+                .features()
+                .flat_map(|feature| feature.under_replicated_pages(self))
+                .collect(),
+        }
     }
 
     fn disk_use(&self) -> DiskUse {
         let logs: u64 = self.lock_state().pages.keys().filter_map(|id| self.store.bytes(id)).sum();
         let pages = logs + self.store.index_bytes();
         let music = self.content().map_or(0, ContentStore::disk_bytes);
-        let sites = Features::stored_bytes(self);
+        let sites = self.features().map(|feature| feature.stored_bytes(self)).sum::<u64>();
         let free = self.free_bytes();
         DiskUse {
             pages,
@@ -50,7 +53,7 @@ impl Node {
     /// Makes space for a download. Items up to the priority `highest` give way, but only if that is enough.
     ///
     /// Hold the result until the space is taken, so that no other download counts on the same space.
-    pub(crate) fn make_space(
+    pub fn make_space(
         &self,
         bytes: u64,
         highest: RetentionPriority,
@@ -86,7 +89,7 @@ impl Node {
     /// Frees as much of the reserve as caches can, after the user or another program has used it.
     ///
     /// Released files stay, because they may be last copies.
-    pub(crate) fn restore_disk_reserve(&self) {
+    pub fn restore_disk_reserve(&self) {
         if self.has_ample_space(0) || self.store.is_read_only() {
             return;
         }
@@ -112,7 +115,7 @@ impl Node {
     /// The space for a page's copies, which take `kept` bytes now, if items up to the priority `highest` give way.
     ///
     /// Copies leave a second reserve for the songs, sites and pages in use.
-    pub(crate) fn space_for_copies(&self, highest: RetentionPriority, kept: u64) -> u64 {
+    pub fn space_for_copies(&self, highest: RetentionPriority, kept: u64) -> u64 {
         let DiskUse { free, reserve, .. } = self.disk_use();
         let evictable = self.evictable_bytes(highest);
         free.saturating_add(evictable).saturating_add(kept).saturating_sub(2 * reserve)
@@ -125,7 +128,7 @@ impl Node {
 
     fn stored_items(&self) -> Vec<StoredItem> {
         let mut items = self.content().map_or_default(ContentStore::stored_items);
-        items.extend(Features::stored_items(self));
+        items.extend(self.features().flat_map(|feature| feature.stored_items(self)));
         items
     }
 
@@ -136,7 +139,9 @@ impl Node {
 
         for item in items {
             match item.kind {
-                ItemKind::SitePart => Features::evict_item(self, &item.id),
+                ItemKind::SitePart => {
+                    self.features().for_each(|feature| feature.evict_item(self, &item.id));
+                }
                 ItemKind::Content => {
                     if let Ok(Err(error)) = self.content().map(|store| store.evict(&item.id)) {
                         tracing::warn!(%error, "a downloaded file could not be removed");

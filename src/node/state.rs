@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_api::trust::{FalseSeal, HistoryGap, HistoryGapCause};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_dns::PageView;
 use djdns_governance::{
@@ -21,10 +22,9 @@ use super::{
     light::state::LightCopyTable, partial_state::PartialState, recovery::PageRecoveryState,
     sealing::SealingState,
 };
-use crate::api::trust::{FalseSeal, HistoryGap, HistoryGapCause};
 
 #[derive(Default)]
-pub(crate) struct NodeState {
+pub struct NodeState {
     pub pages: BTreeMap<Id, PageState>,
     /// Indexes over the held pages.
     pub directory: PageDirectory,
@@ -46,7 +46,7 @@ pub(crate) struct NodeState {
 
 /// State of one page. A page is removed from memory by dropping it.
 #[derive(Default)]
-pub(crate) struct PageState {
+pub struct PageState {
     /// None while the page is fetched, its log is damaged, or its log is not read yet.
     pub governance: Option<Governance>,
     /// The page before the last seals that were applied. It shares all but their changes with the present one.
@@ -104,12 +104,12 @@ pub(crate) struct PageState {
 
 impl NodeState {
     /// A page that is held and sound.
-    pub(crate) fn page(&self, id: &Id) -> Option<&Governance> {
+    pub fn page(&self, id: &Id) -> Option<&Governance> {
         self.pages.get(id)?.governance.as_ref()
     }
 
     /// The damage, repair and forks of a page.
-    pub(crate) fn recovery(&self, id: &Id) -> Option<&PageRecoveryState> {
+    pub fn recovery(&self, id: &Id) -> Option<&PageRecoveryState> {
         self.pages.get(id).map(|page| &page.recovery)
     }
 
@@ -119,19 +119,19 @@ impl NodeState {
     }
 
     /// See [`SealingState::open_height`].
-    pub(crate) fn open_height(&self, id: &Id) -> Option<&OpenHeight> {
+    pub fn open_height(&self, id: &Id) -> Option<&OpenHeight> {
         self.sealing_state(id)?.open_height()
     }
 
     /// Whether a page is trusted for any name.
-    pub(crate) fn is_trusted(&self, page: &Page) -> bool {
+    pub fn is_trusted(&self, page: &Page) -> bool {
         // An anchor usually has the name of its page, which saves the search.
         self.anchors.get(page.name()) == Some(&page.id())
             || self.anchors.values().any(|anchor| *anchor == page.id())
     }
 
     /// The name of a page that is held and sound, or of a light copy.
-    pub(crate) fn page_name(&self, id: &Id) -> Option<&Name> {
+    pub fn page_name(&self, id: &Id) -> Option<&Name> {
         let light = || self.light.copies.get(id).map(|copy| &copy.name);
         self.page(id).map(|page| page.page().name()).or_else(light)
     }
@@ -142,7 +142,7 @@ impl NodeState {
     }
 
     /// The held pages with this name, in the order of their ids.
-    pub(crate) fn pages_named<'a>(
+    pub fn pages_named<'a>(
         &'a self,
         name: &'a Name,
     ) -> impl Iterator<Item = &'a Governance> {
@@ -150,19 +150,19 @@ impl NodeState {
     }
 
     /// Removes a page from memory, and returns its state.
-    pub(crate) fn remove_page(&mut self, id: &Id) -> Option<PageState> {
+    pub fn remove_page(&mut self, id: &Id) -> Option<PageState> {
         self.directory.remove(id);
         self.known_seals.compared.remove(id);
         self.pages.remove(id)
     }
 
     /// State of a page, which begins here if there is none.
-    pub(crate) fn entry_or_default(&mut self, id: &Id) -> &mut PageState {
+    pub fn entry_or_default(&mut self, id: &Id) -> &mut PageState {
         self.pages.entry(*id).or_default()
     }
 
     /// Changes the state of a page, if there is any.
-    pub(crate) fn update_page(&mut self, id: &Id, change: impl FnOnce(&mut PageState)) {
+    pub fn update_page(&mut self, id: &Id, change: impl FnOnce(&mut PageState)) {
         if let Some(page) = self.pages.get_mut(id) {
             change(page);
         }
@@ -180,13 +180,13 @@ impl NodeState {
     }
 
     /// Certificates that lead to the newest seal of a page that is held (T1).
-    pub(crate) fn certificates(&self, page: &Governance) -> CertificateChain {
+    pub fn certificates(&self, page: &Governance) -> CertificateChain {
         let held = self.pages.get(&page.page().id()).and_then(|held| held.certificates.clone());
         held.unwrap_or_else(|| CertificateChain::new(page.page()))
     }
 
     /// The nodes' attestations of a page (T6).
-    pub(crate) fn attestations(&self, id: &Id) -> Attestations {
+    pub fn attestations(&self, id: &Id) -> Attestations {
         self.pages.get(id).map_or_default(|page| page.attestations.clone())
     }
 
@@ -195,7 +195,7 @@ impl NodeState {
     }
 
     /// Drops what was fetched of a page, and its state if nothing else is in it.
-    pub(crate) fn drop_download(&mut self, id: &Id) -> Option<PartialState> {
+    pub fn drop_download(&mut self, id: &Id) -> Option<PartialState> {
         let page = self.pages.get_mut(id)?;
         let download = page.download.take();
         if page.governance.is_none()
@@ -210,7 +210,7 @@ impl NodeState {
 
 /// A participant who was removed from a page.
 #[derive(Clone, Debug)]
-pub(crate) struct FormerMember {
+pub struct FormerMember {
     pub key: PublicKey,
     pub name: Option<String>,
     pub machines: Vec<PublicKey>,

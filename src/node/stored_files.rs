@@ -1,18 +1,18 @@
 //! Checks a node's small files, and reports the files that are lost or not stored yet.
 
-use djdns_store::{files, files::FileSpec};
-
-use super::{Node, sentence};
-use crate::api::{
+use djdns_api::{
     error::daemon::DaemonError,
     failure::Failure,
     files::OldMachineSetup,
     problem::{Problem, ProblemKind, Remedy, StorageProblem},
 };
+use djdns_store::{files, files::FileSpec};
+
+use super::{Node, sentence};
 
 impl Node {
     /// Checks every file, and repairs damage from memory. A daemon does this for `status` and `backup`, and once an hour.
-    pub(crate) fn check_files(&self) {
+    pub fn check_files(&self) {
         for notice in self.store.check_files() {
             tracing::warn!("{notice}");
             self.add_problem(StorageProblem::File(notice));
@@ -20,7 +20,7 @@ impl Node {
     }
 
     /// Whether it is known which pages the user chose. Otherwise nothing may be deleted for being unwanted.
-    pub(crate) fn are_page_choices_known(&self) -> bool {
+    pub fn are_page_choices_known(&self) -> bool {
         let choices = [
             files::ANCHORS,
             files::FOLLOW_POLICIES,
@@ -33,12 +33,12 @@ impl Node {
     }
 
     /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
-    pub(crate) fn restored_machine_setup(&self) -> Option<OldMachineSetup> {
+    pub fn restored_machine_setup(&self) -> Option<OldMachineSetup> {
         OldMachineSetup::load(&self.store)
     }
 
     /// Repeats a failed [`Node::save_restrictive_change`], after its change has freed space.
-    pub(crate) fn retry_saving(&self, saved: Result<(), Failure>) -> Result<(), Failure> {
+    pub fn retry_saving(&self, saved: Result<(), Failure>) -> Result<(), Failure> {
         if saved.is_err() && self.store.save_pending().is_empty() { Ok(()) } else { saved }
     }
 
@@ -46,7 +46,7 @@ impl Node {
     ///
     /// # Errors
     /// The change is not stored yet. It is written when the disk allows.
-    pub(crate) fn save_restrictive_change(
+    pub fn save_restrictive_change(
         &self,
         file: &'static FileSpec,
         content: &[u8],
@@ -65,7 +65,7 @@ impl Node {
     ///
     /// # Errors
     /// If no such file is lost, or the disk fails.
-    pub(crate) fn reset_lost_file(&self, name: &str) -> Result<(), Failure> {
+    pub fn reset_lost_file(&self, name: &str) -> Result<(), Failure> {
         let lost = self.store.lost_files().into_iter().find(|lost| lost.file.name == name);
         let lost = lost.ok_or_else(|| DaemonError::FileNotLost { name: name.to_owned() })?;
         self.store.reset_lost_file(lost.file).map_err(sentence)?;
@@ -77,7 +77,7 @@ impl Node {
     }
 
     /// The files that are lost, and the changes that are not stored yet.
-    pub(crate) fn file_problems(&self) -> Vec<Problem> {
+    pub fn file_problems(&self) -> Vec<Problem> {
         let store = &self.store;
         let lost = store.lost_files().into_iter().map(|lost| {
             let file = lost.file.name.to_owned();

@@ -1,5 +1,9 @@
 //! Admits statements of this machine's participants: all of a request, or none.
 
+use djdns_api::{
+    error::submit::SubmitError,
+    failure::{Failure, FailureKind},
+};
 use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
 use djdns_governance::{
     Fault, Governance, Refusal, State as Standing,
@@ -19,10 +23,6 @@ use super::{
     sealing::Sealer,
     sentence,
 };
-use crate::api::{
-    error::submit::SubmitError,
-    failure::{Failure, FailureKind},
-};
 
 pub(crate) type SubmitResult = Result<(), SubmitError>;
 
@@ -37,7 +37,7 @@ impl Node {
     }
 
     /// [`Node::submit`], which keeps a refusal as data if it may name a person.
-    pub(crate) fn try_submit(&self, statements: &[Statement]) -> Result<SubmitResult, Failure> {
+    pub fn try_submit(&self, statements: &[Statement]) -> Result<SubmitResult, Failure> {
         let Some(first) = statements.first() else { return Ok(Ok(())) };
         let id = first.page();
         let mut state = self.lock_state();
@@ -130,7 +130,7 @@ fn check_draft_not_outdated(page: &Governance, statements: &[Statement]) -> Resu
 }
 
 /// Refuses statements on a forked page (T4), since they may be invalid in one of its histories.
-pub(crate) fn check_not_forked(state: &NodeState, id: &Id) -> Result<(), Failure> {
+pub fn check_not_forked(state: &NodeState, id: &Id) -> Result<(), Failure> {
     let Some(page) = state.page(id) else { return Ok(()) };
     let message = fork_message(page.page().name(), id, &state.forks_of(id));
     message.map_or(Ok(()), |message| Err(Failure::refused(message)))

@@ -12,6 +12,7 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_api::failure::Failure;
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -28,14 +29,13 @@ use djdns_governance::{
 use djdns_page::Page;
 
 use super::{Node, NodeState, pages_towards, retention::choice::PageChooser};
-use crate::api::failure::Failure;
 
 mod decisions;
 mod interim_anchors;
 mod readers;
 
 /// The most successors of one page that are fetched and shown (choice: a dispute has two or three sides).
-pub(crate) const SUCCESSORS_MAX: usize = 4;
+pub const SUCCESSORS_MAX: usize = 4;
 /// The most successors of all pages that are fetched unasked (choice: a person is in a few clubs).
 const FETCHED_MAX: usize = 16;
 /// The bytes by which a successor may exceed twice the size of the old page (choice: a small club's growth in a year).
@@ -64,7 +64,7 @@ struct MissedChangeCount {
 
 impl Node {
     /// The pages that the user chose, and that have endorsed successors or were replaced here.
-    pub(crate) fn pages_with_successors(&self) -> Vec<Governance> {
+    pub fn pages_with_successors(&self) -> Vec<Governance> {
         let mut ids = self.pages_switched_from();
         ids.extend(self.endorsed_successors().into_keys());
 
@@ -72,7 +72,7 @@ impl Node {
     }
 
     /// The successors to fetch and keep, each after its old page. Every page gets a place before any page gets a second place.
-    pub(crate) fn wanted_successors(&self) -> Vec<(Id, Id)> {
+    pub fn wanted_successors(&self) -> Vec<(Id, Id)> {
         let mut ranked = Vec::new();
         for (old, mut successors) in self.endorsed_successors() {
             let Some(page) = self.page(&old) else { continue };
@@ -101,7 +101,7 @@ impl Node {
     }
 
     /// Removes the unchosen successors that have outgrown their limit. The user has asked for the pages in `asked`.
-    pub(crate) fn remove_oversized_successors(&self, asked: &BTreeSet<Id>) {
+    pub fn remove_oversized_successors(&self, asked: &BTreeSet<Id>) {
         let mut old_pages: BTreeMap<Id, Vec<Governance>> = BTreeMap::new();
         for (old, successors) in self.endorsed_successors() {
             for id in successors.into_iter().filter(|id| !asked.contains(id)) {
@@ -134,13 +134,13 @@ impl Node {
     }
 
     /// The pages that are stored only to be compared with the pages that they would replace.
-    pub(crate) fn unchosen_successors(&self) -> BTreeSet<Id> {
+    pub fn unchosen_successors(&self) -> BTreeSet<Id> {
         let endorsed = self.endorsed_successors().into_values().flatten();
         endorsed.filter(|id| self.is_page_unused(id)).collect_tree()
     }
 
     /// Any participant can make this node fetch a page by endorsing it, so such a page must not say who a person is.
-    pub(crate) fn pages_without_unchosen_successors(&self) -> Vec<Governance> {
+    pub fn pages_without_unchosen_successors(&self) -> Vec<Governance> {
         let mut pages = self.pages();
         let unchosen = self.unchosen_successors();
 
@@ -173,7 +173,7 @@ impl Node {
     }
 
     /// The successor that the user has switched to. A user who trusts the old page again in its place has switched back.
-    pub(crate) fn chosen_successor(&self, old: &Page) -> Option<Id> {
+    pub fn chosen_successor(&self, old: &Page) -> Option<Id> {
         self.chosen_successor_locked(&self.lock_state(), old)
     }
 
@@ -186,7 +186,7 @@ impl Node {
     }
 
     /// The stored page that the user has left for this page.
-    pub(crate) fn predecessor(&self, new: &Id) -> Option<Governance> {
+    pub fn predecessor(&self, new: &Id) -> Option<Governance> {
         let pages = self.pages_switched_from().into_iter().filter_map(|id| self.page(&id));
         let left = pages.filter(|old| self.chosen_successor(old.page()) == Some(*new));
 
@@ -200,7 +200,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails. The call can be repeated.
-    pub(crate) fn switch_to_successor(&self, old: &Page, new: &Page) -> Result<(), Failure> {
+    pub fn switch_to_successor(&self, old: &Page, new: &Page) -> Result<(), Failure> {
         // The anchor may be all that keeps the old page, whose history stays readable.
         self.record_page_imported(&mut self.lock_state(), &old.id())?;
         let rival = self.chosen_successor(old).filter(|id| *id != new.id());
@@ -230,7 +230,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn switch_back_to_old_page(&self, old: &Page) -> Result<(), Failure> {
+    pub fn switch_back_to_old_page(&self, old: &Page) -> Result<(), Failure> {
         if !self.is_linked(old) {
             self.join(old.name(), &old.id())?;
         }
@@ -241,7 +241,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn decline_successor(
+    pub fn decline_successor(
         &self,
         old: Id,
         successor: Id,
@@ -251,12 +251,12 @@ impl Node {
     }
 
     /// Whether the user has declined a successor whose endorsers have this power now.
-    pub(crate) fn is_successor_declined(&self, old: &Page, successor: &Id, power: u64) -> bool {
+    pub fn is_successor_declined(&self, old: &Page, successor: &Id, power: u64) -> bool {
         self.successor_decision(&old.id()).is_declined(successor, power, old.roster().total())
     }
 
     /// The changes of a replaced page that its successor lacks. `None` if there are none, or the user has dismissed them.
-    pub(crate) fn missed_changes(
+    pub fn missed_changes(
         &self,
         old: &Governance,
         limit: usize,
@@ -290,7 +290,7 @@ impl Node {
     }
 
     /// The members whom a replaced page has lost, and its successor still has. Empty if the user has dismissed the changes.
-    pub(crate) fn missed_removals(&self, old: &Governance) -> Vec<PublicKey> {
+    pub fn missed_removals(&self, old: &Governance) -> Vec<PublicKey> {
         let new = self.chosen_successor(old.page()).and_then(|id| self.page(&id));
         let Some(new) = new else { return Vec::new() };
 
@@ -305,7 +305,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn dismiss_missed_changes(&self, old: &Governance) -> Result<(), Failure> {
+    pub fn dismiss_missed_changes(&self, old: &Governance) -> Result<(), Failure> {
         self.update_successor_decision(old.page().id(), |decision| {
             decision.dismissed = decision.switched_to.map(|new| contents_fingerprint(old, &new));
         })
@@ -338,7 +338,7 @@ impl Node {
 }
 
 /// The largest successor that is fetched and kept unasked.
-pub(crate) fn successor_size_limit(old: &Page) -> u64 {
+pub fn successor_size_limit(old: &Page) -> u64 {
     state_bytes(old).saturating_mul(2).saturating_add(SIZE_SLACK_BYTES)
 }
 

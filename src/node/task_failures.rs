@@ -2,25 +2,25 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use djdns_api::problem::{Problem, ProblemKind};
 use djdns_base::util::mutex::lock;
 
 use super::Node;
-use crate::api::problem::{Problem, ProblemKind};
 
 #[derive(Default)]
 struct TaskFailures(Mutex<BTreeMap<&'static str, Problem>>);
 
 impl Node {
     /// Records the result of a task. A failure is a problem until the task succeeds.
-    pub(crate) fn record_task_result(&self, task: &'static str, failure: Option<ProblemKind>) {
-        let mut failures = lock(&self.features.get_or_default::<TaskFailures>().0);
+    pub fn record_task_result(&self, task: &'static str, failure: Option<ProblemKind>) {
+        let mut failures = lock(&self.extensions.get_or_default::<TaskFailures>().0);
         match failure {
             Some(kind) => failures.insert(task, Problem::new(kind)),
             None => failures.remove(task),
         };
     }
 
-    pub(crate) fn task_failures(&self) -> Vec<Problem> {
-        lock(&self.features.get_or_default::<TaskFailures>().0).values().cloned().collect()
+    pub fn task_failures(&self) -> Vec<Problem> {
+        lock(&self.extensions.get_or_default::<TaskFailures>().0).values().cloned().collect()
     }
 }

@@ -1,5 +1,6 @@
 //! Decides which page secondaries get under a name. Anyone can found a page of any name, and queries can bring it here.
 
+use djdns_api::report::replacement::NameSource;
 use djdns_base::id::Id;
 use djdns_governance::Governance;
 use djdns_page::{Page, name::Name};
@@ -7,11 +8,10 @@ use djdns_page::{Page, name::Name};
 use super::{
     Node, name_path::responsible_page, retention::choice::PageChooser, role::is_renewal_of,
 };
-use crate::api::report::replacement::NameSource;
 
 /// The page that the user means by a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum IntendedPage {
+pub enum IntendedPage {
     /// It may be missing or damaged.
     Page(Id),
     /// Pages of this name are stored, but the user chose none of them, or several.
@@ -22,7 +22,7 @@ pub(crate) enum IntendedPage {
 impl Node {
     /// The page that the name leads to (T2), or else the page of this name that the user chose. While the public DNS
     /// hides the name, a link from the root page comes last.
-    pub(crate) fn find_intended_page(&self, name: &Name) -> IntendedPage {
+    pub fn find_intended_page(&self, name: &Name) -> IntendedPage {
         let is_hidden = self.view.load().collides(name);
         let state = self.lock_state();
         let has_name = |source| matches!(source, NameSource::Anchor | NameSource::Link);
@@ -55,7 +55,7 @@ impl Node {
 
     /// A page, unless secondaries may have a later seal of it from this node: it is being repaired, or was restored and
     /// has not been compared with a peer. Later seals of a history that the user has rejected do not count.
-    pub(crate) fn page_if_up_to_date(&self, id: &Id) -> Option<Page> {
+    pub fn page_if_up_to_date(&self, id: &Id) -> Option<Page> {
         let state = self.lock_state();
         let page = state.page(id)?;
         let is_rolled_back =

@@ -9,6 +9,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_api::{failure::Failure, grants::StoredAccess};
 use djdns_base::util::{collect::CollectTree as _, mutex::lock};
 use djdns_store::{
     Store,
@@ -16,15 +17,7 @@ use djdns_store::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Node,
-    hooks::{AccessFile, NodeHooks},
-    sentence,
-};
-use crate::{
-    api::{failure::Failure, grants::StoredAccess},
-    hooks::Features,
-};
+use super::{Node, hooks::AccessFile, sentence};
 
 /// What is still closed.
 pub(super) struct UnconfirmedAccess {
@@ -60,19 +53,21 @@ impl UnconfirmedAccess {
 
 impl Node {
     /// Whether an entry of a file came from a backup, and has to stay closed.
-    pub(crate) fn is_unconfirmed(&self, file: &FileSpec, access: &StoredAccess) -> bool {
+    pub fn is_unconfirmed(&self, file: &FileSpec, access: &StoredAccess) -> bool {
         let list = self.unconfirmed.list.load();
         list.files.contains(file.name) || list.entries.contains(access)
     }
 
     /// Everything that is closed, and that the user has not removed meanwhile.
-    pub(crate) fn list_unconfirmed(&self) -> Vec<StoredAccess> {
+    pub fn list_unconfirmed(&self) -> Vec<StoredAccess> {
         if **self.unconfirmed.list.load() == UnconfirmedList::default() {
             return Vec::new();
         }
 
         let mut closed = Vec::new();
-        for AccessFile { file, entries } in Features::list_access_files(self) {
+        for AccessFile { file, entries } in
+            self.features().flat_map(|feature| feature.list_access_files(self))
+        {
             let entries = entries.into_iter().flatten();
             closed.extend(entries.filter(|access| self.is_unconfirmed(file, access)));
         }
@@ -83,10 +78,12 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails, or a repaired file waits for a restart.
-    pub(crate) fn confirm_access(&self, confirmed: &[StoredAccess]) -> Result<(), Failure> {
+    pub fn confirm_access(&self, confirmed: &[StoredAccess]) -> Result<(), Failure> {
         self.resolve_unconfirmed_files()?;
         self.change_unconfirmed(&|list| list.entries.retain(|access| !confirmed.contains(access)))?;
-        Features::on_unconfirmed_changed(self);
+        for feature in self.features() {
+            feature.on_unconfirmed_changed(self);
+        }
 
         if self.list_unconfirmed().iter().any(|access| confirmed.contains(access)) {
             return Err(Failure::refused(
@@ -98,12 +95,12 @@ impl Node {
     }
 
     /// Closes an entry that takes the place of a closed one. Call it before the entry is stored.
-    pub(crate) fn mark_entry_unconfirmed(&self, access: &StoredAccess) -> Result<(), Failure> {
+    pub fn mark_entry_unconfirmed(&self, access: &StoredAccess) -> Result<(), Failure> {
         self.change_unconfirmed(&|list| _ = list.entries.insert(access.clone()))
     }
 
     /// Closes the entries of files that are about to come from a backup.
-    pub(crate) fn mark_files_unconfirmed(&self, files: &[String]) -> Result<(), Failure> {
+    pub fn mark_files_unconfirmed(&self, files: &[String]) -> Result<(), Failure> {
         self.change_unconfirmed(&|list| list.files.extend(files.iter().cloned()))
     }
 
@@ -113,7 +110,9 @@ impl Node {
         if let Err(failure) = self.resolve_unconfirmed_files() {
             tracing::debug!("cannot store what a backup has brought back: {}", failure.message);
         }
-        Features::on_unconfirmed_changed(self);
+        for feature in self.features() {
+            feature.on_unconfirmed_changed(self);
+        }
     }
 
     /// Replaces the mark of each file by its entries, unless these are not known yet.
@@ -122,7 +121,8 @@ impl Node {
             return Ok(());
         }
 
-        let access_files = Features::list_access_files(self);
+        let access_files: Vec<AccessFile> =
+            self.features().flat_map(|feature| feature.list_access_files(self)).collect();
         self.change_unconfirmed(&|list| {
             let marked = std::mem::take(&mut list.files);
             for AccessFile { file, entries } in &access_files {

@@ -3,6 +3,7 @@
 //! A hole at the start of the history only means that the node got the page later, and is no fault. A hole that follows stored seals
 //! fails a full check of a chosen page, unless a peer fills it. The JSON of `page verify` lists both kinds under `skipped`.
 
+use djdns_api::{failure::Failure, report::VerifyReport};
 use djdns_base::key::PublicKey;
 use djdns_governance::{
     Governance,
@@ -23,10 +24,7 @@ use super::{
     },
     sentence,
 };
-use crate::{
-    api::{failure::Failure, report::VerifyReport},
-    limits::{CHAIN_WINDOW_SEALS, VERIFY_TRIES},
-};
+use crate::limits::{CHAIN_WINDOW_SEALS, VERIFY_TRIES};
 
 fn damaged_log_error(page: &Governance, error: &ReopenError) -> Failure {
     Failure::refused(format!("the log of {} is damaged: {error}", page.page().name()))
@@ -38,7 +36,7 @@ fn damaged_log_error(page: &Governance, error: &ReopenError) -> Failure {
 ///
 /// # Errors
 /// [`Failure`], naming the first fault.
-pub(crate) fn verify_page(
+pub fn verify_page(
     node: &Node,
     page: &Governance,
     full: bool,

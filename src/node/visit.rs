@@ -8,6 +8,12 @@ mod seals;
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    error::increment::IncrementError,
+    failure::Failure,
+    increment::{IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal},
+    problem::Problem,
+};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance,
@@ -37,12 +43,6 @@ use super::{
     sentence,
     submit::check_not_forked,
 };
-use crate::api::{
-    error::increment::IncrementError,
-    failure::Failure,
-    increment::{IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal},
-    problem::Problem,
-};
 
 /// How often the messages of a file are offered to the rounds (choice: a node keeps only messages near its own round, and
 /// gets there in one or two steps).
@@ -52,7 +52,7 @@ const PASSES_MAX: usize = 8;
 ///
 /// # Errors
 /// If the file is invalid or does not fit the page, or the disk fails. Valid seals before an invalid seal are kept.
-pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<IncrementReport, Failure> {
+pub fn import_increment(node: &Node, file: &[u8]) -> Result<IncrementReport, Failure> {
     let increment = IncrementalBundle::decode(file).map_err(IncrementError::from)?;
     let id = increment.page();
     let page = node.page(&id).ok_or(IncrementError::NoPage { page: id })?;
@@ -108,7 +108,7 @@ pub(crate) fn import_increment(node: &Node, file: &[u8]) -> Result<IncrementRepo
 ///
 /// # Errors
 /// If the node lacks these seals, the file would be too large, or the disk fails.
-pub(crate) fn export_increment(
+pub fn export_increment(
     node: &Node,
     id: Id,
     since: u64,

@@ -1,4 +1,4 @@
-//! Everything that differs between Linux, macOS and Windows, and the shared tokio runtime.
+//! Everything that differs between Linux, macOS and Windows, the real clock and randomness, and the shared tokio runtime.
 //!
 //! It knows nothing of pages, DNS or peers.
 //!
@@ -61,6 +61,7 @@ pub mod port_owner;
 pub mod privileges;
 pub mod process;
 pub mod quic_socket;
+pub mod random;
 pub mod read_watch;
 pub mod refused_sends;
 pub mod resolver_settings;

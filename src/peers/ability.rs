@@ -16,7 +16,7 @@ use super::{PeersContext, lock};
 
 /// Requests that the same releases understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum RequestFamily {
+pub enum RequestFamily {
     /// Requests for content (C3).
     Content,
     /// Requests for the files that a node has promised to keep (C2).
@@ -103,13 +103,13 @@ impl PeerCapabilities {
 
 impl PeersContext {
     /// Connected peers that may understand requests of this family.
-    pub(crate) fn peers_supporting(&self, family: RequestFamily) -> Vec<PublicKey> {
+    pub fn peers_supporting(&self, family: RequestFamily) -> Vec<PublicKey> {
         let keys = self.connected_peers().into_iter().map(|peer| peer.key);
         keys.filter(|key| self.abilities.may_support(key, family)).collect()
     }
 
     /// Sends a request of this family, if the peer may understand it. `None` if there is no answer.
-    pub(crate) async fn request_if_supported(
+    pub async fn request_if_supported(
         &self,
         peer: &PublicKey,
         family: RequestFamily,

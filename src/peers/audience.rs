@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{random, runtime::spawn_blocking};
 use djdns_sync::{Direction, message::Request};
 
-use super::{PeersContext, ability::RequestFamily, hooks::PeerHooks};
-use crate::{hooks::Features, random};
+use super::{PeersContext, ability::RequestFamily, hooks};
 
 impl PeersContext {
     pub(super) fn reads_masks(&self, peer: &PublicKey) -> bool {
@@ -15,7 +14,7 @@ impl PeersContext {
     }
 
     /// Whether a peer knows one of these pages, or can read its link.
-    pub(crate) fn may_know_any(&self, peer: &PublicKey, pages: &[Id]) -> bool {
+    pub fn may_know_any(&self, peer: &PublicKey, pages: &[Id]) -> bool {
         let handed = self.handed.load();
         pages.iter().any(|page| handed.audience().may_know(peer, page))
     }
@@ -45,18 +44,18 @@ impl PeersContext {
     /// The stored pages that list a file.
     pub(super) async fn find_listing_pages(&self, content: Id) -> Vec<Id> {
         let node = self.node.clone();
-        let pages = spawn_blocking(move || Features::pages_listing_content(&node, &content)).await;
+        let pages = spawn_blocking(move || hooks::pages_listing_content(&node, &content)).await;
         pages.unwrap_or_default().iter().map(|held| held.page().id()).collect()
     }
 
     /// Whether a peer may be asked for a file that these pages list. The request has the file's root, which is all that the peer needs
     /// to fetch the file from any holder. A file without a page, such as a task's encrypted input, may be anywhere.
-    pub(crate) fn may_request_content(&self, peer: &PublicKey, listing: &[Id]) -> bool {
+    pub fn may_request_content(&self, peer: &PublicKey, listing: &[Id]) -> bool {
         listing.is_empty() || self.may_know_any(peer, listing)
     }
 
     /// The connected peers that may be asked for a file that these pages list.
-    pub(crate) fn content_peers(&self, listing: &[Id]) -> Vec<PublicKey> {
+    pub fn content_peers(&self, listing: &[Id]) -> Vec<PublicKey> {
         let mut peers = self.peers_supporting(RequestFamily::Content);
         peers.retain(|peer| self.may_request_content(peer, listing));
         peers

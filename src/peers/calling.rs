@@ -8,17 +8,14 @@ use std::{
 
 use djdns_base::key::PublicKey;
 use djdns_network::{ConnectError, Network, Peer, PeerLook, limits::NETWORK_ADDRESSES_TRIED_MAX};
+use djdns_node::root_names::local_networks;
+use djdns_os::{clock, random};
 use djdns_page::reverse_name;
 use djdns_sync::{introduction::ConnectionPath, limits::NETWORK_HANDSHAKE_TIME};
 use tokio::task::JoinSet;
 
 use super::{PeersContext, reachability::as_public_ipv4};
-use crate::{
-    clock,
-    node::root_names::local_networks,
-    peers::{call_pauses::DialBackoffs, lock, reachability::is_global},
-    random,
-};
+use crate::{call_pauses::DialBackoffs, lock, reachability::is_global};
 
 /// An address that only the default route leads to (RFC 5737). Nothing is sent there.
 const DEFAULT_ROUTE_PROBE_ADDRESS: SocketAddr =

@@ -7,18 +7,15 @@ use std::{
 
 use djdns_base::key::PublicKey;
 use djdns_network::{CloseReason, ConnectionHandler, Misbehaviour, Peer};
+use djdns_node::{
+    flow,
+    history::backfill::read_genesis_entries,
+    petitions::{outbox, polls},
+};
+use djdns_os::clock;
 use djdns_sync::{Input, parent_report::ParentReport, request_kind::RequestKind};
 
-use super::{PeersContext, hooks::PeerHooks, lock};
-use crate::{
-    clock,
-    hooks::Features,
-    node::{
-        flow,
-        history::backfill::read_genesis_entries,
-        petitions::{outbox, polls},
-    },
-};
+use super::{PeersContext, hooks, lock};
 
 /// Handles the connections of the network.
 pub(crate) struct PeerConnectionHandler(pub(crate) Arc<PeersContext>);
@@ -65,7 +62,9 @@ impl ConnectionHandler for PeerConnectionHandler {
         // Reading an outbox may wait for the disk.
         self.0.runtime.spawn_blocking(move || {
             outbox::met(&shared.node, &peer);
-            Features::on_peer_connected(&shared, &peer);
+            for feature in hooks::features(&shared.node) {
+                feature.on_peer_connected(&shared, &peer);
+            }
         });
     }
 
@@ -115,7 +114,8 @@ impl ConnectionHandler for PeerConnectionHandler {
             RequestKind::Introduction => shared.answer_introduction_request(&peer.key, &request),
             RequestKind::DhtNodes => shared.answer_dht_request(&request),
             RequestKind::Membership => shared.answer_membership_query(&peer.key, &request),
-            RequestKind::Agents => Features::answer_peer_request(&shared.node, peer, &request),
+            RequestKind::Agents => hooks::features(&shared.node)
+                .find_map(|feature| feature.answer_peer_request(&shared.node, peer, &request)),
             RequestKind::Probe => shared.answer_probe_request(&peer.key, &request),
             RequestKind::SmallPage => {
                 djdns_sync::small_page_response(&peer.key, &request, &*shared.node)

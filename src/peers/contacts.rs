@@ -2,9 +2,16 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
+use djdns_api::{
+    error::peer::PeerError,
+    failure::Failure,
+    report::peers::{ConnectReport, DialledAddress},
+};
 use djdns_base::key::PublicKey;
 use djdns_beacon::{Beacon, Code, Short};
+use djdns_config::peers::Contact;
 use djdns_network::{ConnectError, Peer};
+use djdns_os::clock;
 use djdns_page::name::Name;
 use djdns_sync::{How, Input, introduction::IntroductionTarget, limits::NETWORK_HANDSHAKE_TIME};
 use tokio::{net::lookup_host, time::sleep};
@@ -12,23 +19,14 @@ use tokio::{net::lookup_host, time::sleep};
 use super::{
     PeersContext, PeersService, doorbell::DialTarget, lock, page_beacons, sightings::DiscoveredNode,
 };
-use crate::{
-    api::{
-        error::peer::PeerError,
-        failure::Failure,
-        report::peers::{ConnectReport, DialledAddress},
-    },
-    clock,
-    config::peers::Contact,
-    limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT},
-};
+use crate::limits::{CONNECT_LOOKED_FOR, CONTACTS_NAMED_EVERY, MEETING_CALLBACK_TIMEOUT};
 
 impl PeersService {
     /// Connects to a peer now. Must not be called on a thread of a runtime.
     ///
     /// # Errors
     /// A [`Failure`] that says why the peer cannot be reached.
-    pub(crate) fn connect(&self, to: &Contact) -> Result<ConnectReport, Failure> {
+    pub fn connect(&self, to: &Contact) -> Result<ConnectReport, Failure> {
         let before = self.connected_keys();
         self.connect_any(self.shared.resolve_dial_targets(to)?, &before)
     }
@@ -37,7 +35,7 @@ impl PeersService {
     ///
     /// # Errors
     /// A [`Failure`] that says why the peer cannot be reached.
-    pub(crate) fn connect_known(&self, key: &PublicKey) -> Result<ConnectReport, Failure> {
+    pub fn connect_known(&self, key: &PublicKey) -> Result<ConnectReport, Failure> {
         if *key == self.shared.node.key() {
             return Err(Failure::refused("this is this node's own key"));
         }

@@ -3,7 +3,7 @@
 //! [`djdns_content::fetch`] decides which peer sends which piece. Each content has a task of its own, which asks, checks
 //! and stores. Unfinished contents are served as well, as far as they are here.
 
-pub(crate) mod download;
+pub mod download;
 
 use std::{
     collections::BTreeMap,
@@ -15,6 +15,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_api::error::peer::PeerError;
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -30,7 +31,7 @@ use djdns_content::{
     tree::{Tree, count, length},
     uploads::Uploads,
 };
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_page::{codec, entry::Rdata, rdata::Track};
 use djdns_store::content::{ContentStore, DamagedContent, Partial, Pin};
 use futures_util::{StreamExt, stream};
@@ -40,11 +41,11 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{PeersContext, PeersService, ability::RequestFamily, hooks::PeerHooks, lock};
-use crate::{api::error::peer::PeerError, clock, hooks::Features, limits::*};
+use super::{PeersContext, PeersService, ability::RequestFamily, hooks, lock};
+use crate::limits::*;
 
 /// Contents that are being fetched, and what is sent and received.
-pub(crate) struct ContentTransfers {
+pub struct ContentTransfers {
     running: Mutex<BTreeMap<Id, Arc<ContentTransfer>>>,
     places: Arc<Semaphore>,
     uploads: Mutex<Uploads>,
@@ -53,15 +54,15 @@ pub(crate) struct ContentTransfers {
     /// When the next piece may be requested, in milliseconds of the monotonic clock.
     next_download: Mutex<Tick>,
     /// Wakes the task that looks whether enough copies exist.
-    pub(crate) copies: Notify,
+    pub copies: Notify,
     /// Changes when a peer connects, or shows a page whose files it may then be asked for (N21).
-    pub(crate) sources: watch::Sender<()>,
+    pub sources: watch::Sender<()>,
     pub counts: TransferCounters,
 }
 
 /// Counters for metrics.
 #[derive(Default)]
-pub(crate) struct TransferCounters {
+pub struct TransferCounters {
     pub downloaded: AtomicU64,
     pub uploaded: AtomicU64,
     /// Milliseconds from the request of the last content to its first piece.
@@ -71,7 +72,7 @@ pub(crate) struct TransferCounters {
 }
 
 /// A content that is being fetched.
-pub(crate) struct ContentTransfer {
+pub struct ContentTransfer {
     pub track: Track,
     pin: Pin,
     partial: OnceLock<Partial>,
@@ -87,7 +88,7 @@ pub(crate) struct ContentTransfer {
 
 /// How far a content is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ContentFetchStatus {
+pub enum ContentFetchStatus {
     /// No peer has sent anything of it yet. The reason is a sentence.
     Waiting(String),
     /// Pieces that are here.
@@ -115,13 +116,13 @@ impl Default for ContentTransfers {
 
 impl ContentTransfers {
     /// Sets how many bytes per second are sent and received.
-    pub(crate) fn set_rates(&self, (upload, download): (Option<u64>, Option<u64>)) {
+    pub fn set_rates(&self, (upload, download): (Option<u64>, Option<u64>)) {
         lock(&self.uploads).set_rate(upload);
         self.download.store(download.unwrap_or(0), Ordering::Relaxed);
     }
 
     /// The time until this many more bytes may be requested.
-    pub(crate) fn download_throttle_delay(&self, bytes: u64, now: Tick) -> Duration {
+    pub fn download_throttle_delay(&self, bytes: u64, now: Tick) -> Duration {
         let Some(spacing) = (bytes * 1000).checked_div(self.download.load(Ordering::Relaxed))
         else {
             return Duration::ZERO;
@@ -135,12 +136,12 @@ impl ContentTransfers {
 
 impl ContentTransfer {
     /// How far it is, now and later.
-    pub(crate) fn progress(&self) -> watch::Receiver<ContentFetchStatus> {
+    pub fn progress(&self) -> watch::Receiver<ContentFetchStatus> {
         self.state.subscribe()
     }
 
     /// The peers that sent false pieces, and how many.
-    pub(crate) fn liars(&self) -> Vec<(PublicKey, u32)> {
+    pub fn liars(&self) -> Vec<(PublicKey, u32)> {
         lock(&self.liars).iter().map(|(peer, count)| (*peer, *count)).collect()
     }
 
@@ -149,7 +150,7 @@ impl ContentTransfer {
     ///
     /// # Errors
     /// Why they will not come.
-    pub(crate) async fn read(
+    pub async fn read(
         self: &Arc<ContentTransfer>,
         at: u64,
         most: usize,
@@ -194,17 +195,17 @@ impl ContentTransfer {
 
 impl PeersService {
     /// The transfers of content.
-    pub(crate) fn transfers(&self) -> &ContentTransfers {
+    pub fn transfers(&self) -> &ContentTransfers {
         &self.shared.transfers
     }
 
     /// The fetch of a content, if one is running.
-    pub(crate) fn transfer(&self, content: &Id) -> Option<Arc<ContentTransfer>> {
+    pub fn transfer(&self, content: &Id) -> Option<Arc<ContentTransfer>> {
         lock(&self.shared.transfers.running).get(content).cloned()
     }
 
     /// Stops fetching a content.
-    pub(crate) fn cancel_content(&self, content: &Id) {
+    pub fn cancel_content(&self, content: &Id) {
         if let Some(transfer) = lock(&self.shared.transfers.running).remove(content) {
             transfer.cancelled.notify_one();
         }
@@ -474,7 +475,7 @@ impl PeersContext {
         tracing::warn!(%peer, %content, piece, "a peer sent an invalid piece of content");
     }
 
-    pub(crate) async fn send_content_request(
+    pub async fn send_content_request(
         &self,
         peer: &PublicKey,
         request: &Request,
@@ -504,7 +505,7 @@ impl PeersContext {
     }
 
     fn build_claims_response(&self, files: &InventoryOf) -> ClaimsResponse {
-        let offer = Features::content_offer(&self.node, &files.page);
+        let offer = hooks::content_offer(&self.node, &files.page);
         let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
         let stored = offer.add_declined_claims(stored);
 
@@ -519,7 +520,7 @@ impl PeersContext {
 
     /// Which of these files this node has whole, also in its cache.
     fn build_inventory_response(&self, files: &InventoryOf) -> Inventory {
-        let offer = Features::content_offer(&self.node, &files.page);
+        let offer = hooks::content_offer(&self.node, &files.page);
         let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
 
         let (heads, _) = files.roots.0.as_chunks::<8>();
@@ -536,7 +537,9 @@ impl PeersContext {
         if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
             return Some(HeldPieces::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
-        if let Some(size) = Features::piece_size(&self.node, root) {
+        if let Some(size) =
+            hooks::features(&self.node).find_map(|feature| feature.piece_size(&self.node, root))
+        {
             let tree = Tree::new(size.into(), vec![*root])?;
             return Some(HeldPieces::of(&tree, &Pieces::all(1), hashes));
         }
@@ -547,7 +550,9 @@ impl PeersContext {
 
     fn answer_piece_request(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
-        let size = Features::piece_size(&self.node, &root).filter(|_| piece == 0);
+        let size = hooks::features(&self.node)
+            .find_map(|feature| feature.piece_size(&self.node, &root))
+            .filter(|_| piece == 0);
         let bytes = size.map_or(CONTENT_PIECE_BYTES * count as usize, |size| size as usize);
         if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, clock::ticks()) {
             return PieceAnswer::Later(wait);
@@ -565,12 +570,18 @@ impl PeersContext {
             }
             Err(_) => None,
         };
-        let bytes = whole.or_else(|| Features::read_piece(&self.node, root, size?)).or_else(|| {
-            let arriving = self.find_transfer_by_root(&root)?;
-            let partial = arriving.partial.get()?;
-            let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));
-            Some(parts.collect::<Vec<_>>().concat()).filter(|bytes| !bytes.is_empty())
-        });
+        let bytes = whole
+            .or_else(|| {
+                let size = size?;
+                hooks::features(&self.node)
+                    .find_map(|feature| feature.read_piece(&self.node, root, size))
+            })
+            .or_else(|| {
+                let arriving = self.find_transfer_by_root(&root)?;
+                let partial = arriving.partial.get()?;
+                let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));
+                Some(parts.collect::<Vec<_>>().concat()).filter(|bytes| !bytes.is_empty())
+            });
         let sent = bytes.as_ref().map_or(0, Vec::len) as u64;
         self.transfers.counts.uploaded.fetch_add(sent, Ordering::Relaxed);
         bytes.map_or(PieceAnswer::Absent, PieceAnswer::Bytes)

@@ -6,15 +6,13 @@
 
 use std::time::Duration;
 
+use djdns_api::{peers::DhtState, problem::PeerProblem};
 use djdns_base::id::Id;
 use djdns_sync::{How, limits::*, message::Request};
 use futures_util::future::select_ok;
 
 use super::{PeersContext, PeersService, reachability::is_global};
-use crate::{
-    api::{peers::DhtState, problem::PeerProblem},
-    limits::*,
-};
+use crate::limits::*;
 
 /// How long a command waits for a sign of a peer (choice: several round trips of a slow line).
 const PEER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -71,13 +69,13 @@ pub(super) fn isolation_problems(shared: &PeersContext) -> Vec<PeerProblem> {
 
 impl PeersService {
     /// The verdict for an invitation. A machine without a way to the internet is used on its LAN.
-    pub(crate) fn isolation_problem(&self) -> Option<PeerProblem> {
+    pub fn isolation_problem(&self) -> Option<PeerProblem> {
         diagnose_isolation(&self.shared)
             .filter(|_| djdns_discovery::default_routes().iter().any(Option::is_some))
     }
 
     /// Whether a peer with this page responds now. Must not be called on a thread of a runtime.
-    pub(crate) fn has_responding_peer(&self, page: Id) -> bool {
+    pub fn has_responding_peer(&self, page: Id) -> bool {
         // A busy sync engine is no sign of a lost network.
         let Some((progress, network)) = self.progress(&page).zip(self.shared.network()) else {
             return !self.shared.has_no_peers();

@@ -17,6 +17,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{peers, peers::DhtState};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -24,11 +25,13 @@ use djdns_base::{
     util::backoff::Backoff,
 };
 use djdns_beacon::{Short, limits::*};
+use djdns_config::dht::{DhtListen, DhtNode};
 use djdns_discovery::{
     dht::{Dht, DhtRole, agenda::Agenda, is_public},
     limits::*,
 };
-use djdns_os::runtime::spawn_blocking;
+use djdns_node::dht_memory::DhtMemory;
+use djdns_os::{clock, random, runtime::spawn_blocking};
 use djdns_sync::limits::*;
 use lru::LruCache;
 use tokio::{
@@ -38,14 +41,7 @@ use tokio::{
 };
 
 use super::{PeersContext, current_moment, lock};
-use crate::{
-    api::{peers, peers::DhtState},
-    clock, config,
-    config::dht::{DhtListen, DhtNode},
-    limits::*,
-    node::dht_memory::DhtMemory,
-    random,
-};
+use crate::limits::*;
 
 mod entry;
 mod ipv6;
@@ -53,10 +49,10 @@ mod tasks;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use entry::BootstrapResolver;
+pub use entry::BootstrapResolver;
 
 /// The settings of the DHT.
-pub(crate) struct DhtSettings {
+pub struct DhtSettings {
     pub address: SocketAddrV4,
     /// Whether a person chose the address. Else another port is used if this one is taken.
     pub is_chosen: bool,
@@ -65,17 +61,17 @@ pub(crate) struct DhtSettings {
 
 impl DhtSettings {
     /// The settings of the section `[peers]`. `None` if the DHT is off.
-    pub(crate) fn from_config(peers: &config::peers::Peers) -> Option<DhtSettings> {
+    pub fn from_config(peers: &djdns_config::peers::Peers) -> Option<DhtSettings> {
         let (address, is_chosen) = match peers.dht_door() {
             Some(DhtListen::Off) => return None,
             Some(DhtListen::At(address)) => (address, true),
-            None => (config::dht::USUAL, false),
+            None => (djdns_config::dht::USUAL, false),
         };
         Some(DhtSettings { address, is_chosen, nodes: peers.dht_nodes() })
     }
 
     /// These settings with a port that the daemon has found in place of the default.
-    pub(crate) fn with_fallback_port(self, port: Option<u16>) -> DhtSettings {
+    pub fn with_fallback_port(self, port: Option<u16>) -> DhtSettings {
         let Some(port) = port else { return self };
         let address = SocketAddrV4::new(*self.address.ip(), port);
         DhtSettings { address, is_chosen: false, ..self }
@@ -510,7 +506,7 @@ fn choose_dht_role(settings: &DhtSettings) -> DhtRole {
     let is_public = || entry::own_dht_addresses(settings.address).into_iter().any(is_public);
     match settings.address.ip().is_unspecified() {
         true if !is_public() => DhtRole::Client,
-        true if !settings.is_chosen || settings.address == config::dht::USUAL => {
+        true if !settings.is_chosen || settings.address == djdns_config::dht::USUAL => {
             DhtRole::ServerForDjdns
         }
         _ => DhtRole::Server,

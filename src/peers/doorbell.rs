@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::problem::PeerProblem;
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -23,7 +24,7 @@ use djdns_discovery::{
     limits::*,
 };
 use djdns_network::{Peer, PeerLook, limits::*};
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_sync::{
     introduction::{ConnectionPath, IntroductionLimiter, IntroductionTarget},
     limits::*,
@@ -38,7 +39,7 @@ use super::{
     PeersContext, lock,
     reachability::{Reachability, RouterKind, as_public_ipv4, is_global},
 };
-use crate::{api::problem::PeerProblem, clock, limits::*};
+use crate::limits::*;
 
 /// The salt of the item that names a node's introducers (BEP 44).
 const INTRODUCERS_SALT: &[u8] = b"djdns/1/via";

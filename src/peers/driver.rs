@@ -14,7 +14,7 @@ use std::{
 
 use djdns_base::{id::Id, time::Tick};
 use djdns_dns::MissingPage;
-use djdns_os::runtime::panic_message;
+use djdns_os::{clock, runtime::panic_message};
 use djdns_sync::{
     Book, Event, Input, LookupTerms, Output, Pace, SyncEngine, Wish, limits::INTRODUCTIONS_KEPT,
 };
@@ -32,12 +32,8 @@ use super::{
     wanted::FetchReason,
     web,
 };
-use crate::{
-    clock,
-    limits::{
-        BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_POLL_INTERVAL, INTRODUCTION_AFTER,
-        MACHINE_REST,
-    },
+use crate::limits::{
+    BOOK_SAVED_EVERY, HOST_INTRODUCTION_AFTER, IDLE_POLL_INTERVAL, INTRODUCTION_AFTER, MACHINE_REST,
 };
 
 /// Starts the thread. The receiver disconnects when the thread has ended.

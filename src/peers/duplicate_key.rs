@@ -13,13 +13,14 @@ use std::{
     net::SocketAddr,
 };
 
+use djdns_api::problem::PeerProblem;
 use djdns_base::{
     key::PublicKey,
     time::{Tick, Timestamp},
 };
 use djdns_beacon::Beacon;
 
-use crate::{api::problem::PeerProblem, limits::*};
+use crate::limits::*;
 
 /// Evidence of duplicate keys.
 #[derive(Debug, Default)]

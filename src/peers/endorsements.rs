@@ -8,7 +8,7 @@ use std::{
 
 use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_dns::{Fetch as _, MissingPage};
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_sync::{
     endorsements::{EndorsementsRequest, RESPONSE_BYTES_MAX},
     limits::ASK_PATIENCE,
@@ -17,10 +17,7 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::{PeersContext, PeersService, ability::RequestFamily, lock};
-use crate::{
-    clock,
-    limits::{JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE},
-};
+use crate::limits::{JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE};
 
 /// The pause between two rounds of requests that commands cause (choice: one command asks several times).
 const COMMAND_ROUND_INTERVAL: Duration = Duration::from_secs(5);
@@ -60,7 +57,7 @@ impl EndorsementRequestRounds {
 
 impl PeersService {
     /// Asks for the endorsements on the trusted light copies, without waiting for the responses.
-    pub(crate) fn refresh_endorsements(&self) {
+    pub fn refresh_endorsements(&self) {
         for page in self.shared.node.anchored_light_copies() {
             let request = self.shared.node.endorsements_request(page);
             let pause = if request.is_unconditional {
@@ -73,7 +70,7 @@ impl PeersService {
     }
 
     /// Asks for all endorsements on a light copy, and waits a moment for the responses.
-    pub(crate) fn fetch_endorsements(&self, page: Id) {
+    pub fn fetch_endorsements(&self, page: Id) {
         let ended = self.start_request_round(
             EndorsementsRequest { page, is_unconditional: true },
             COMMAND_ROUND_INTERVAL,
@@ -82,7 +79,7 @@ impl PeersService {
     }
 
     /// Asks when the silent nodes of a whole page were last online, without waiting. The page may have arrived after its peers.
-    pub(crate) fn refresh_last_seen(&self, page: Id) {
+    pub fn refresh_last_seen(&self, page: Id) {
         for peer in self.peers_for_round((page, true), LAST_SEEN_ROUND_INTERVAL) {
             let shared = self.shared.clone();
             self.shared.runtime.spawn(async move { shared.request_last_seen(peer).await });
@@ -127,7 +124,7 @@ impl PeersService {
     }
 
     /// Fetches a page as a query does, and waits a moment for it and for its open statements.
-    pub(crate) fn fetch_page_for_review(&self, lacking: &MissingPage) {
+    pub fn fetch_page_for_review(&self, lacking: &MissingPage) {
         let is_here = || {
             let view = self.shared.view.load();
             view.page(&lacking.page).is_some() && !view.is_page_held_back(&lacking.page)

@@ -4,6 +4,7 @@ use std::{sync::Mutex, time::Duration};
 
 use djdns_base::{key::PublicKey, util::mutex::lock};
 use djdns_network::{AskError, Network, ProgressCallback};
+use djdns_os::clock;
 use djdns_sync::{
     AskFailed, Input, RequestId, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
     limits::ASK_PATIENCE, request_kind::RequestKind,
@@ -11,7 +12,7 @@ use djdns_sync::{
 use tokio::{sync::oneshot, time::sleep};
 
 use super::{PeersContext, ability::RequestFamily, queue::EngineJob};
-use crate::{clock, limits::REQUEST_PROGRESS_INTERVAL};
+use crate::limits::REQUEST_PROGRESS_INTERVAL;
 
 /// An [`Output::SendRequest`](djdns_sync::Output::SendRequest), with the request that is tried first.
 pub(super) struct EngineRequest {

@@ -4,8 +4,14 @@
 
 use std::{pin::pin, time::Duration};
 
+use djdns_api::{
+    page::{FetchState, JoinProgress},
+    problem::FetchProgress,
+};
 use djdns_base::{id::Id, time::Tick};
 use djdns_dns::{Fetch, MissingPage, View, fetch::FetchFuture, limits::MISS_PAGES_ON_THE_WAY_MAX};
+use djdns_node::{Progress, known_seals, successors::successor_size_limit};
+use djdns_os::clock;
 use djdns_page::Page;
 use djdns_sync::{Input, limits::ASKED_PAGE_BYTES_MAX};
 use tokio::time::timeout;
@@ -14,15 +20,7 @@ use super::{
     PeersContext, PeersService, lock,
     wanted::{FetchReason, PageDemand, selection},
 };
-use crate::{
-    api::{
-        page::{FetchState, JoinProgress},
-        problem::FetchProgress,
-    },
-    clock,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, PEERS_LOOK_PATIENCE},
-    node::{Progress, known_seals, successors::successor_size_limit},
-};
+use crate::limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, PEERS_LOOK_PATIENCE};
 
 impl Fetch for PeersService {
     fn is_worth_waiting(&self, lacking: &MissingPage) -> bool {
@@ -61,7 +59,7 @@ impl Drop for PageWaiterGuard<'_> {
 
 impl PeersService {
     /// Waits for a page as a query does, for at most `limit`. Must not be called on a thread of a runtime.
-    pub(crate) fn fetch_page_with_timeout(&self, lacking: &MissingPage, limit: Duration) -> bool {
+    pub fn fetch_page_with_timeout(&self, lacking: &MissingPage, limit: Duration) -> bool {
         if !self.is_worth_waiting(lacking) {
             return false;
         }
@@ -71,7 +69,7 @@ impl PeersService {
 
     /// Fetches the pages that `next` names, one after the other, for a person who waits. Returns the page that is still missing
     /// after `limit`. Must not be called on a thread of a runtime.
-    pub(crate) fn fetch_pages_sequentially(
+    pub fn fetch_pages_sequentially(
         &self,
         limit: Duration,
         next: &dyn Fn(&View) -> Option<MissingPage>,
@@ -95,7 +93,7 @@ impl PeersService {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub(crate) fn join(
+    pub fn join(
         &self,
         lacking: &MissingPage,
         progress: Progress,
@@ -107,7 +105,7 @@ impl PeersService {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub(crate) fn fetch_candidate(
+    pub fn fetch_candidate(
         &self,
         page: &MissingPage,
         progress: Progress,
@@ -120,12 +118,12 @@ impl PeersService {
     }
 
     /// Whether a page was fetched for a comparison, and has not expired.
-    pub(crate) fn is_candidate(&self, page: &Id) -> bool {
+    pub fn is_candidate(&self, page: &Id) -> bool {
         self.shared.lock_wanted_pages().pages_under_comparison().contains(page)
     }
 
     /// Fetches a successor for a person who waits. Returns whether it is stored after some seconds.
-    pub(crate) fn fetch_successor(&self, old: &Page, successor: Id) -> bool {
+    pub fn fetch_successor(&self, old: &Page, successor: Id) -> bool {
         let shared = &self.shared;
         let demand = selection::successor_demand(old, successor)
             .with_size_limit(successor_size_limit(old).max(ASKED_PAGE_BYTES_MAX));
@@ -143,7 +141,7 @@ impl PeersService {
     }
 
     /// Notes that the user has changed which trees are followed.
-    pub(crate) fn on_trees_changed(&self) {
+    pub fn on_trees_changed(&self) {
         self.shared.selection_due.notify_one();
     }
 
@@ -202,7 +200,7 @@ impl PeersService {
     }
 
     /// Ends the user's reasons to fetch a page. Unless another page needs it, no fetch is running when this returns.
-    pub(crate) fn cancel_fetch(&self, page: &Id) {
+    pub fn cancel_fetch(&self, page: &Id) {
         self.shared.lock_wanted_pages().remove_reasons(
             page,
             &[FetchReason::Chosen, FetchReason::Comparison, FetchReason::Query],
@@ -216,7 +214,7 @@ impl PeersService {
     }
 
     /// Why a trusted page has not arrived, or how much of it has.
-    pub(crate) fn fetch_progress(&self, page: &Id) -> FetchProgress {
+    pub fn fetch_progress(&self, page: &Id) -> FetchProgress {
         let given_up = self.shared.engine_status().given_up.get(page).cloned();
         let given_up = given_up.map(|cause| FetchProgress::Failed { cause, is_retried: false });
         given_up
@@ -225,7 +223,7 @@ impl PeersService {
     }
 
     /// Why a wanted page is not stored yet, although peers have it.
-    pub(crate) fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
+    pub fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
         let cause = self.shared.engine_status().stuck.get(page).cloned()?;
         Some(FetchProgress::Failed { cause, is_retried: true })
     }
@@ -254,12 +252,12 @@ impl PeersService {
     }
 
     /// Requests every trusted page that is not stored here.
-    pub(crate) fn fetch_anchors(&self) {
+    pub fn fetch_anchors(&self) {
         self.shared.fetch_missing_trusted_pages();
     }
 
     /// The pages among these that no connected peer has. Empty if the sync engine is too busy to say.
-    pub(crate) fn pages_without_peer(&self, mut pages: Vec<Id>) -> Vec<Id> {
+    pub fn pages_without_peer(&self, mut pages: Vec<Id>) -> Vec<Id> {
         if pages.is_empty() {
             return pages;
         }
@@ -273,7 +271,7 @@ impl PeersService {
     }
 
     /// The progress of a page.
-    pub(crate) fn progress(&self, page: &Id) -> Option<djdns_sync::Progress> {
+    pub fn progress(&self, page: &Id) -> Option<djdns_sync::Progress> {
         let page = *page;
         self.shared
             .query_engine(PEERS_LOOK_PATIENCE, move |engine| engine.progress(&page))
@@ -332,7 +330,7 @@ impl PeersContext {
         }
     }
 
-    pub(crate) fn wait_for_change(&self, time_limit: Duration) {
+    pub fn wait_for_change(&self, time_limit: Duration) {
         let facts = lock(&self.reported.facts);
         drop(self.reported.changed.wait_timeout(facts, time_limit));
     }

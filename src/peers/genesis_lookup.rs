@@ -11,12 +11,12 @@ use std::{
 use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_beacon::{Beacon, beacons_of_link};
 use djdns_network::PeerLook;
+use djdns_os::clock;
 use djdns_page::{genesis::Genesis, name::Name, record::PageLink};
 use djdns_sync::message::Request;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
-use crate::clock;
 
 /// The longest lookup (choice: a person waits).
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,7 +35,7 @@ const REMEMBERED_LOOKUPS_MAX: usize = 1024;
 
 /// Why a page is looked up.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LookupPurpose {
+pub enum LookupPurpose {
     /// The user is about to sign the link.
     Signing,
     /// A participant's proposal is shown.
@@ -82,12 +82,12 @@ impl GenesisLookups {
 
 impl PeersService {
     /// The name of a real page, if [`PeersService::look_up_page_names`] has found it.
-    pub(crate) fn cached_page_name(&self, page: &Id) -> Option<Name> {
+    pub fn cached_page_name(&self, page: &Id) -> Option<Name> {
         lock(&self.shared.genesis_lookups).find(page)?.name.clone()
     }
 
     /// Looks up the names of the first linked pages, and waits a moment for the results.
-    pub(crate) fn look_up_page_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
+    pub fn look_up_page_names(&self, links: Vec<PageLink>, purpose: LookupPurpose) {
         let now = clock::monotonic_now();
         let is_due = |link: &PageLink| {
             lock(&self.shared.genesis_lookups).try_start_lookup(link.page, purpose, now)

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::{PeersService, dht::BootstrapResolver};
 
 /// A handle to the peers, which is empty until they have started or are known to be off.
-pub(crate) struct PeersHandle {
+pub struct PeersHandle {
     peers: OnceLock<Option<Arc<PeersService>>>,
     is_set: watch::Sender<bool>,
     upstreams: Mutex<Option<BootstrapResolver>>,
@@ -29,14 +29,14 @@ impl Default for PeersHandle {
 
 impl PeersHandle {
     /// Sets the peers, or `None` if there are none. Only the first call counts.
-    pub(crate) fn set(&self, peers: Option<Arc<PeersService>>) {
+    pub fn set(&self, peers: Option<Arc<PeersService>>) {
         let _ = self.peers.set(peers);
         self.is_set.send_replace(true);
         self.apply_bootstrap_resolver();
     }
 
     /// Sets the upstream resolvers, before or after the peers have started.
-    pub(crate) fn set_bootstrap_resolver(&self, upstreams: BootstrapResolver) {
+    pub fn set_bootstrap_resolver(&self, upstreams: BootstrapResolver) {
         *super::lock(&self.upstreams) = Some(upstreams);
         self.apply_bootstrap_resolver();
     }
@@ -49,12 +49,12 @@ impl PeersHandle {
     }
 
     /// Whether it is not known yet if this node has peers.
-    pub(crate) fn is_starting(&self) -> bool {
+    pub fn is_starting(&self) -> bool {
         self.peers.get().is_none()
     }
 
     /// The peers, once they have started.
-    pub(crate) fn get(&self) -> Option<&PeersService> {
+    pub fn get(&self) -> Option<&PeersService> {
         self.peers.get()?.as_deref()
     }
 }

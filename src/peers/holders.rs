@@ -15,19 +15,20 @@ use djdns_base::{
     util::{backoff::Backoff, collect::CollectTree as _},
 };
 use djdns_beacon::Beacon;
-use djdns_os::runtime::spawn_blocking;
+use djdns_node::petitions::hosts::hosts;
+use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_sync::{Replica, limits::*, message::Request};
 use tokio::{task::JoinSet, time::sleep};
 
-use super::{PeersContext, hooks::PeerHooks, lock};
-use crate::{clock, hooks::Features, limits::*, node::petitions::hosts::hosts};
+use super::{PeersContext, hooks, lock};
+use crate::limits::*;
 
 /// Nodes that may have a content, with their beacons.
 type ContentHolders = Vec<(PublicKey, Option<Beacon>)>;
 
 impl PeersContext {
     /// Calls more nodes whenever a transfer has not advanced. `advance`: the pieces that are here, once a peer has the content.
-    pub(crate) async fn dial_holders_while_stalled(
+    pub async fn dial_holders_while_stalled(
         self: &Arc<Self>,
         content: Id,
         advance: impl Fn() -> Option<u32>,
@@ -77,7 +78,7 @@ impl PeersContext {
 
     /// The hosts of the pages that list a content or the manifest of a site, and some peers that follow each of these pages.
     fn hosts_for_content(&self, content: &Id) -> (ContentHolders, Vec<(PublicKey, Id)>) {
-        let pages = Features::pages_listing_content(&self.node, content);
+        let pages = hooks::pages_listing_content(&self.node, content);
         let reports = self.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let mut holders = Vec::new();
         let mut sources = Vec::new();

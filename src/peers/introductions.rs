@@ -11,6 +11,7 @@ use std::{
 use djdns_base::key::PublicKey;
 use djdns_beacon::Beacon;
 use djdns_network::{ConnectError, Peer, PeerLook};
+use djdns_os::clock;
 use djdns_sync::{
     How,
     introduction::{
@@ -26,14 +27,14 @@ use tokio::{
 };
 
 use super::{PeersContext, ability::RequestFamily, lock, reachability::as_public_ipv4};
-use crate::{clock, limits::*};
+use crate::limits::*;
 
 /// How long an introduction waits for the sync engine (choice: it holds a worker that requests for pages need).
 const BEACONS_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The introductions in which this node takes part.
 #[derive(Default)]
-pub(crate) struct IntroductionState {
+pub struct IntroductionState {
     /// Those that it asks for. It counts them for itself.
     wanted: Mutex<IntroductionLimiter>,
     /// Those that it makes, by the peer that asks.
@@ -46,7 +47,7 @@ pub(crate) struct IntroductionState {
 
 impl IntroductionState {
     /// Waits until a node connects.
-    pub(crate) async fn wait_for_next_connection(&self) {
+    pub async fn wait_for_next_connection(&self) {
         // The sender is part of `self`.
         let _ = self.joined.subscribe().changed().await;
     }

@@ -3,18 +3,16 @@
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket};
 use djdns_discovery::limits::MEETINGS_MAX;
+use djdns_node::dht_memory::AcceptedInvitation;
+use djdns_os::clock;
 use djdns_sync::{How, Input};
 
 use super::{PeersService, doorbell::DialTarget};
-use crate::{
-    clock,
-    limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY},
-    node::dht_memory::AcceptedInvitation,
-};
+use crate::limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY};
 
 impl PeersService {
     /// The hints for an invitation. Waits a few seconds for the public address if the node is just entering the DHT.
-    pub(crate) fn invitation_hints(&self, page: &Id) -> ConnectionHints {
+    pub fn invitation_hints(&self, page: &Id) -> ConnectionHints {
         let shared = &self.shared;
         let is_reachable = || shared.reachability().is_reachable == Some(true);
         // Introducers are found a moment after the DHT is joined, if there are any.
@@ -38,13 +36,13 @@ impl PeersService {
     }
 
     /// Polls the doorbell more often for a while, because an invitation was handed out.
-    pub(crate) fn expect_callers(&self) {
+    pub fn expect_callers(&self) {
         self.shared.doorbell.expect_callers();
         self.shared.dht.wake();
     }
 
     /// Begins to meet the node that invited, in the background. False: the DHT cannot help with that.
-    pub(crate) fn accept_invitation(
+    pub fn accept_invitation(
         &self,
         invitation: &Invitation,
         hints: ConnectionHints,
@@ -77,7 +75,7 @@ impl PeersService {
     }
 
     /// Whether the DHT is joined or about to be, so that waiting for a page may be of use.
-    pub(crate) fn is_in_dht(&self) -> bool {
+    pub fn is_in_dht(&self) -> bool {
         self.shared.dht.is_usable()
             || self.shared.has_only_ipv6() && !self.shared.introducers().is_empty()
     }

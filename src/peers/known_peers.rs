@@ -1,14 +1,15 @@
 //! Stores the address book between runs: known peers, and those that lied (N7).
 
 use djdns_base::id::Id;
+use djdns_node::Node;
+use djdns_os::random;
 use djdns_store::files;
 use djdns_sync::{Book, LinkedPageHosts, SyncEngine, WebAddressBook, WebAddressSource};
 
 use super::PeersContext;
-use crate::{node::Node, random};
 
 /// Loads the address book. It is empty if it cannot be read.
-pub(crate) fn load_address_book(node: &Node) -> Book {
+pub fn load_address_book(node: &Node) -> Book {
     let [seed, ..] = random::words();
     let me = node.key();
     let bytes = node.store.load(files::PEERS);

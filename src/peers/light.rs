@@ -21,6 +21,7 @@ use djdns_dns::{
     MissingPage, PageView, View,
     limits::{MISS_PATIENCE, MISS_WAITING_MAX},
 };
+use djdns_os::clock;
 use djdns_page::entry_key;
 use djdns_sync::{
     Pace,
@@ -29,10 +30,7 @@ use djdns_sync::{
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
-use crate::{
-    clock,
-    limits::{JOIN_PATIENCE, MISS_HOPE},
-};
+use crate::limits::{JOIN_PATIENCE, MISS_HOPE};
 
 /// The buckets that queries need.
 pub(super) struct WantedBuckets {
@@ -71,7 +69,7 @@ fn is_bucket_missing(view: &View, page: &Id, key: &Id) -> bool {
 
 impl PeersService {
     /// Fetches the buckets of these keys, and waits some seconds for them. Must not be called on a thread of a runtime.
-    pub(crate) fn fetch_buckets(&self, page: &Id, keys: &[Id]) {
+    pub fn fetch_buckets(&self, page: &Id, keys: &[Id]) {
         let shared = &self.shared;
         let missing = keys.iter().filter(|key| is_bucket_missing(&shared.view.load(), page, key));
         missing.for_each(|key| shared.queue.push_bucket_request(*page, *key));

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::chain::ChainProof;
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_page::entry::Rdata;
 use djdns_store::files;
 use djdns_sync::{
@@ -16,10 +16,7 @@ use djdns_sync::{
 use tokio::time::sleep;
 
 use super::{PeersContext, ability::RequestFamily};
-use crate::{
-    clock,
-    limits::{CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE},
-};
+use crate::limits::{CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE};
 
 impl PeersContext {
     /// Starts the checks and searches that are due.

@@ -9,19 +9,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::problem::PeerProblem;
 use djdns_base::{limits::*, time::Timestamp};
 use djdns_beacon::{Beacon, limits::*};
+use djdns_config::peers::Lan;
 use djdns_discovery::{DefaultRoute, Discovery, NetworkChanges, Sighting, dht::is_public};
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, random, runtime::spawn_blocking};
 use djdns_store::files;
 use djdns_sync::Input;
 use tokio::time::sleep;
 
 use super::{PeersContext, PeersService, lock, port_mapping, sightings::DiscoveredNode};
-use crate::{
-    api::problem::PeerProblem, clock, config::peers::Lan, hooks::Features, limits::*,
-    node::hooks::NodeHooks, random,
-};
+use crate::limits::*;
 
 /// Notices that this machine is in another network.
 pub(super) struct NetworkChangeWatcher {
@@ -35,14 +34,14 @@ struct AddressesAndRoutes(Vec<SocketAddr>, [Option<DefaultRoute>; 2]);
 
 impl PeersService {
     /// Checks the beacon's dates and addresses now.
-    pub(crate) fn check_beacon(&self) {
+    pub fn check_beacon(&self) {
         self.shared.beacon_due.notify_one();
     }
 }
 
 impl PeersContext {
     /// The current beacon, if there is one.
-    pub(crate) fn own_beacon(&self) -> Option<Beacon> {
+    pub fn own_beacon(&self) -> Option<Beacon> {
         self.beacon.load_full().map(|beacon| Beacon::clone(&beacon))
     }
 
@@ -252,7 +251,9 @@ impl PeersContext {
             discovery.set_beacon(beacon.clone());
         }
         self.queue.try_push_closure(move |engine| engine.set_beacon(beacon));
-        Features::on_beacon_changed(&self.node);
+        for feature in self.node.features() {
+            feature.on_beacon_changed(&self.node);
+        }
         // The machine may be in another network.
         self.dht.wake();
         self.outside.wake();

@@ -10,7 +10,7 @@ use crate::limits::{COMPLAINTS_KINDS_MAX, COMPLAINTS_SAID};
 
 /// The number of messages of each kind.
 #[derive(Debug, Default)]
-pub(crate) struct LogLimiter(Mutex<BTreeMap<String, u64>>);
+pub struct LogLimiter(Mutex<BTreeMap<String, u64>>);
 
 /// Letters at the beginning of a message that define its kind. Numbers, ids and names come later.
 const KIND_PREFIX_LETTERS: usize = 24;
@@ -18,7 +18,7 @@ const KIND_PREFIX_LETTERS: usize = 24;
 impl LogLimiter {
     /// Counts a message. Returns the count if the message should be logged: the first few do, then
     /// every power of two.
-    pub(crate) fn count_and_check(&self, what: &str) -> Option<u64> {
+    pub fn count_and_check(&self, what: &str) -> Option<u64> {
         let mut counts = lock(&self.0);
         let kind: String = what.chars().take(KIND_PREFIX_LETTERS).collect();
         let has_capacity = counts.len() < COMPLAINTS_KINDS_MAX || counts.contains_key(&kind);

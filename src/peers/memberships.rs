@@ -4,11 +4,13 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Mutex};
 
+use djdns_api::report::peers::OfferedPage;
 use djdns_base::{
     id::Id,
     key::{PublicKey, Signature},
 };
 use djdns_governance::Governance;
+use djdns_os::{clock, random};
 use djdns_page::name::Name;
 use djdns_sync::{
     limits::*,
@@ -19,7 +21,7 @@ use djdns_sync::{
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{PeersContext, PeersService, ability::RequestFamily, lock};
-use crate::{api::report::peers::OfferedPage, clock, limits::*, random};
+use crate::limits::*;
 
 /// Counts the questions of peers.
 pub(crate) struct MembershipQueryLimiter(Mutex<PeerRateLimiter>);
@@ -36,7 +38,7 @@ type ReportedMembership = (PublicKey, Id, Name);
 impl PeersService {
     /// Pages in which these keys take part, and that peers have and this node lacks. Each key has its mandate. Takes [`MEMBERSHIP_PATIENCE`] at
     /// most. Must not be called on a thread of a runtime.
-    pub(crate) fn offered_pages(&self, keys: &[(PublicKey, Signature)]) -> Vec<OfferedPage> {
+    pub fn offered_pages(&self, keys: &[(PublicKey, Signature)]) -> Vec<OfferedPage> {
         let found = self.shared.runtime.block_on(self.shared.query_all_for_memberships(keys));
         let anchors = self.shared.node.anchors();
         let damaged = self.shared.node.damaged();

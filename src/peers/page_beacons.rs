@@ -5,12 +5,11 @@ use std::net::IpAddr;
 use djdns_base::{id::Id, util::octets};
 use djdns_beacon::{Beacon, beacons_at, beacons_of, beacons_of_link};
 use djdns_dns::{Answer, answer::Part, query_name::QueryName};
+use djdns_node::{Node, select::find_answering_page};
 use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
 };
-
-use crate::node::{Node, select::find_answering_page};
 
 /// The peers that may have a missing page: the peers that its link names, then the peers of the
 /// parent page.

@@ -8,8 +8,10 @@ use std::{
     },
 };
 
+use djdns_api::links::ParentPage;
 use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
 use djdns_dns::MissingPage;
+use djdns_node::select::{parent_page, stored_name};
 use djdns_page::{codec, name::Name};
 use djdns_sync::{
     limits::ASK_PATIENCE,
@@ -18,11 +20,7 @@ use djdns_sync::{
 use tokio::{task::AbortHandle, time::sleep};
 
 use super::{PeersContext, ability::RequestFamily, lock};
-use crate::{
-    api::links::ParentPage,
-    limits::{PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX},
-    node::select::{parent_page, stored_name},
-};
+use crate::limits::{PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX};
 
 /// The reports to the connected peers.
 #[derive(Default)]

@@ -1,6 +1,6 @@
 //! Delivers petitions to the hosts of their pages, and fetches the results (G13).
 //!
-//! The outbox ([`crate::node::petitions::outbox`]) decides what is due and what an answer means.
+//! The outbox ([`djdns_node::petitions::outbox`]) decides what is due and what an answer means.
 //! This module connects to the hosts and sends the requests. Requests to one host are sent in
 //! order, up to the first that gets no answer. The host is tried again later.
 
@@ -15,7 +15,8 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_beacon::Beacon;
 use djdns_governance::petition::inbox::Source;
 use djdns_network::AskError;
-use djdns_os::runtime::spawn_blocking;
+use djdns_node::petitions::{early, inbox, outbox, outbox::Delivery};
+use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_sync::{Input, limits::*, outbox::Errand};
 use tokio::{
     sync::{Notify, Semaphore},
@@ -24,11 +25,7 @@ use tokio::{
 };
 
 use super::{PeersContext, lock};
-use crate::{
-    clock,
-    limits::*,
-    node::petitions::{early, inbox, outbox, outbox::Delivery},
-};
+use crate::limits::*;
 
 /// All requests that are due for one host.
 #[derive(Default)]
@@ -52,7 +49,7 @@ impl ChangedPages {
 }
 
 /// The hosts that are being asked, with a limit for how many at a time.
-pub(crate) struct HostTasks {
+pub struct HostTasks {
     tasks: JoinSet<()>,
     hosts: HashMap<task::Id, PublicKey>,
     at_once: Arc<Semaphore>,
@@ -60,13 +57,13 @@ pub(crate) struct HostTasks {
 
 impl HostTasks {
     /// No tasks, and at most this many at a time.
-    pub(crate) fn new(at_once: usize) -> HostTasks {
+    pub fn new(at_once: usize) -> HostTasks {
         let at_once = Arc::new(Semaphore::new(at_once));
         HostTasks { tasks: JoinSet::new(), hosts: HashMap::new(), at_once }
     }
 
     /// Starts a task for a host, unless one is running. Returns whether it did.
-    pub(crate) fn spawn_unless_running(
+    pub fn spawn_unless_running(
         &mut self,
         host: PublicKey,
         asking: impl Future<Output = ()> + Send + 'static,
@@ -84,7 +81,7 @@ impl HostTasks {
     }
 
     /// Waits until a task ends. Never returns while none is running.
-    pub(crate) async fn wait_for_any_task(&mut self) {
+    pub async fn wait_for_any_task(&mut self) {
         match self.tasks.join_next_with_id().await {
             Some(Ok((id, ()))) => drop(self.hosts.remove(&id)),
             Some(Err(failed)) => drop(self.hosts.remove(&failed.id())),
@@ -93,7 +90,7 @@ impl HostTasks {
     }
 
     /// The hosts with a running task.
-    pub(crate) fn busy_hosts(&self) -> Vec<PublicKey> {
+    pub fn busy_hosts(&self) -> Vec<PublicKey> {
         self.hosts.values().copied().collect()
     }
 

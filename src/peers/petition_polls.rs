@@ -10,6 +10,7 @@ use std::{
 
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::petition::Refusal;
+use djdns_node::petitions::{outbox, polls, polls::PetitionPoll};
 use djdns_os::runtime::spawn_blocking;
 use djdns_page::entry::Rdata;
 use djdns_sync::{
@@ -22,10 +23,7 @@ use djdns_sync::{
 use tokio::time::timeout;
 
 use super::{PeersContext, ability::RequestFamily, lock, petition_delivery::HostTasks};
-use crate::{
-    limits::PETITION_ANSWER_PATIENCE,
-    node::petitions::{outbox, polls, polls::PetitionPoll},
-};
+use crate::limits::PETITION_ANSWER_PATIENCE;
 
 /// The interval of the questions (choice: a person is waiting, and a question has about 70 bytes).
 const POLL_INTERVAL: Duration = Duration::from_secs(10);

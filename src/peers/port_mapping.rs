@@ -7,16 +7,17 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::peers;
 use djdns_base::id::Id;
 use djdns_discovery::{DefaultRoute, dht::is_public};
 use djdns_network::upnp::{
     Mapping, MappingSettings, MappingTarget, MappingTargets, Routers, SERVER_PORT, State,
 };
+use djdns_os::clock;
 use djdns_store::files;
 use tokio::sync::watch;
 
 use super::{PeersContext, lock};
-use crate::{api::peers, clock};
 
 /// A running port mapping, and the sockets that it is for.
 pub(super) struct PortMapping {
@@ -168,20 +169,17 @@ mod tests {
     use std::{net::UdpSocket, path::Path, sync::Arc};
 
     use djdns_beacon::Beacon;
+    use djdns_config::peers::Lan;
     use djdns_network::upnp::{
         NoMapping,
         testing::{Manner, router},
     };
-    use djdns_os::runtime::SharedRuntime;
+    use djdns_node::{Node, env::Environment};
+    use djdns_os::{clock, runtime::SharedRuntime};
     use djdns_store::fake::FakeDisk;
 
     use super::*;
-    use crate::{
-        clock,
-        config::peers::Lan,
-        node::{Node, env::Environment},
-        peers::{PeersOptions, PeersService, load_address_book},
-    };
+    use crate::{PeersOptions, PeersService, load_address_book};
 
     fn node() -> Arc<Node> {
         let surroundings = Environment {
@@ -191,6 +189,7 @@ mod tests {
             random: Arc::new(|| [7; 32]),
             demonstration: false,
             ends_with_process: false,
+            features: djdns_base::features::FeatureList::EMPTY,
         };
         Node::open_in(surroundings, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
     }
@@ -199,7 +198,7 @@ mod tests {
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
         socket.set_nonblocking(true).unwrap();
         let port = socket.local_addr().unwrap().port();
-        let asked_max = crate::node::retention::QUERIED_PAGE_LIMITS;
+        let asked_max = djdns_node::retention::QUERIED_PAGE_LIMITS;
         let node = node();
         let contacts = Vec::new();
         let known = load_address_book(&node);

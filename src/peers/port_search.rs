@@ -19,7 +19,7 @@ use djdns_discovery::{
     },
 };
 use djdns_network::{Network, limits::PROBE_TIMEOUT};
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, random, runtime::spawn_blocking};
 use futures_util::future::join_all;
 use tokio::{
     sync::watch,
@@ -28,11 +28,7 @@ use tokio::{
 };
 
 use super::{PeersContext, lock};
-use crate::{
-    clock,
-    limits::{DHT_LOOK_LEAST, DHT_TASK_TIME},
-    random,
-};
+use crate::limits::{DHT_LOOK_LEAST, DHT_TASK_TIME};
 
 impl PeersContext {
     /// Offers a search to a node that does not respond, if it has a seat or has invited the user. Waits for the DHT.

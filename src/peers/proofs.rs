@@ -12,7 +12,8 @@ use std::{
 };
 
 use djdns_base::{id::Id, time::Tick, util::backoff::Backoff};
-use djdns_os::runtime::spawn_blocking;
+use djdns_node::known_seals;
+use djdns_os::{clock, runtime::spawn_blocking};
 use tokio::{
     sync::{Notify, Semaphore, oneshot},
     time::{sleep, timeout},
@@ -20,7 +21,6 @@ use tokio::{
 
 use self::work::PendingProofWork;
 use super::{PeersContext, lock};
-use crate::{clock, node::known_seals};
 
 /// The pause before an attempt (choice: a new peer has reported its pages, and the engine has asked it first).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(500);

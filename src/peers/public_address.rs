@@ -9,19 +9,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::problem::PeerProblem;
 use djdns_base::util::backoff::Backoff;
 use djdns_beacon::Beacon;
+use djdns_config::public_address::{PublicAddress, PublicAddressHost, is_usable_by_others};
 use djdns_governance::host_addresses::HOST_ENTRY_PREFIX;
 use djdns_page::name::Name;
 use djdns_sync::limits::PEERS_PORT;
 use tokio::{sync::Notify, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
-use crate::{
-    api::problem::PeerProblem,
-    config::public_address::{PublicAddress, PublicAddressHost, is_usable_by_others},
-    limits::{CONTACTS_NAMED_EVERY, PUBLIC_ADDRESS_RETRY_DELAY_MAX},
-};
+use crate::limits::{CONTACTS_NAMED_EVERY, PUBLIC_ADDRESS_RETRY_DELAY_MAX};
 
 /// The setting, and what it resolves to.
 #[derive(Default)]
@@ -42,13 +40,13 @@ struct PublicAddressState {
 
 impl PeersService {
     /// The entries that `djdns host` writes into a presence (D6). A presence is public for good, so they come only from settings.
-    pub(crate) fn addresses_for_presence(&self) -> Vec<String> {
+    pub fn addresses_for_presence(&self) -> Vec<String> {
         let web = super::web::own_web_address(&self.shared).map(String::from);
         self.shared.public_address_entry().into_iter().chain(web).collect()
     }
 
     /// Replaces the setting `public-address`.
-    pub(crate) fn set_public_address(&self, setting: Option<PublicAddress>) {
+    pub fn set_public_address(&self, setting: Option<PublicAddress>) {
         let shared = &self.shared;
         let configured = &self.shared.public_address;
         let mut state = lock(&configured.state);

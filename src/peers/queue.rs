@@ -48,7 +48,7 @@ pub(crate) enum EngineJob {
 
 /// The queue, shared by all threads.
 #[derive(Default)]
-pub(crate) struct EngineQueue {
+pub struct EngineQueue {
     state: Mutex<EngineQueueState>,
     added: Condvar,
 }
@@ -79,7 +79,7 @@ impl EngineQueueState {
 
 impl EngineQueue {
     /// Adds an event. A notice may be dropped.
-    pub(crate) fn push_input(&self, input: Input) {
+    pub fn push_input(&self, input: Input) {
         let bytes = notice_bytes(&input);
         let mut state = self.lock_state();
         if bytes > 0 && state.notices + bytes > JOBS_NOTICES_BYTES_MAX {
@@ -156,7 +156,7 @@ impl EngineQueue {
     }
 
     /// Ends the thread. Waiting jobs are discarded.
-    pub(crate) fn stop(&self) {
+    pub fn stop(&self) {
         let mut state = self.lock_state();
         state.jobs.clear();
         self.push_locked(state, EngineJob::Stop);

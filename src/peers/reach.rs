@@ -15,7 +15,7 @@ use crate::limits::{INTRODUCER_LOOKUP_DELAY, PEERS_LOOK_PATIENCE};
 
 impl PeersContext {
     /// Connects to a node, unless it is connected. `kept`: the introductions that are not used for it.
-    pub(crate) async fn connect_by_key(
+    pub async fn connect_by_key(
         self: Arc<Self>,
         key: PublicKey,
         beacon: Option<Beacon>,
@@ -36,7 +36,7 @@ impl PeersContext {
     }
 
     /// [`PeersContext::connect_by_key`] for work that no person waits for.
-    pub(crate) async fn try_connect_in_background(
+    pub async fn try_connect_in_background(
         self: Arc<Self>,
         key: PublicKey,
         beacon: Option<Beacon>,

@@ -6,6 +6,7 @@ use std::{
     sync::{Arc, Mutex, OnceLock},
 };
 
+pub(super) use djdns_api::peers::{Reachability, RouterKind};
 use djdns_base::{key::PublicKey, time::Tick};
 use djdns_beacon::{Beacon, limits::*};
 use djdns_discovery::{
@@ -17,7 +18,7 @@ use djdns_discovery::{
     port_search::note::NatEndpoint,
 };
 use djdns_network::{Network, Peer, limits::*};
-use djdns_os::runtime::spawn_blocking;
+use djdns_os::{clock, random, runtime::spawn_blocking};
 use djdns_page::{codec, codec::tagged};
 use djdns_sync::{
     NetworkGroup,
@@ -31,8 +32,7 @@ use tokio::{
 };
 
 use super::{PeersContext, ability::RequestFamily, lock};
-pub(super) use crate::api::peers::{Reachability, RouterKind};
-use crate::{clock, limits::*, random};
+use crate::limits::*;
 
 tagged! {
     /// The request for a probe. The answer is whether the probe was answered.
@@ -75,15 +75,6 @@ struct ObservedAddress {
 }
 
 impl Request {}
-
-impl Reachability {
-    /// Whether the node was reached, or nothing is known to be in the way.
-    pub(super) fn is_likely_reachable(&self) -> bool {
-        let is_open = self.address.is_some()
-            && matches!(self.router_kind, RouterKind::Open | RouterKind::Mapped);
-        self.is_reachable.unwrap_or(is_open)
-    }
-}
 
 impl ReachabilityTracker {
     /// Notes that a peer has joined or that an address has changed.

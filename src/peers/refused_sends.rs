@@ -7,10 +7,10 @@
 
 use std::net::SocketAddr;
 
+use djdns_api::problem::PeerProblem;
 use djdns_os::refused_sends::SendRefusal;
 
 use super::{PeersContext, lock};
-use crate::api::problem::PeerProblem;
 
 impl PeersContext {
     /// The problem if the system refuses to send to a node, at an address that `is_meant` accepts.

@@ -16,12 +16,12 @@ use crate::limits::*;
 
 impl PeersService {
     /// Sets how much this node relays for its peers. `None`: nothing.
-    pub(crate) fn set_relay_limits(&self, limits: Option<RelayLimits>) {
+    pub fn set_relay_limits(&self, limits: Option<RelayLimits>) {
         self.shared.network().inspect(|network| network.set_relay_limits(limits));
     }
 
     /// The traffic that this node has relayed, and how many of its own peers are relayed.
-    pub(crate) fn relay_stats(&self) -> (RelayStats, usize) {
+    pub fn relay_stats(&self) -> (RelayStats, usize) {
         let of = |network: &Network| {
             (network.relay_stats(), network.peers().iter().filter(|look| look.is_relayed()).count())
         };

@@ -6,6 +6,15 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    failure::Failure,
+    peers::{NetworkStatus, PeerList, PeerSummary},
+    problem::{PeerProblem, Problem, ProblemKind},
+    report::{
+        peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
+        running::PeerStats,
+    },
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
 use djdns_governance::{history::has_expired, limits::SEAL_CLOCK_GAP_MAX};
 use djdns_network::{Network, PeerLook};
@@ -15,22 +24,11 @@ use djdns_sync::{
 };
 
 use super::{EngineStatus, PeersService, lock};
-use crate::{
-    api::{
-        failure::Failure,
-        peers::{NetworkStatus, PeerList, PeerSummary},
-        problem::{PeerProblem, Problem, ProblemKind},
-        report::{
-            peers::{Alongside, Liar, Peer, PostponedSeal, SharedPage},
-            running::PeerStats,
-        },
-    },
-    limits::PEERS_LOOK_PATIENCE,
-};
+use crate::limits::PEERS_LOOK_PATIENCE;
 
 impl PeersService {
     /// Up to `count` known peers whose key matches. Empty if the sync engine is busy for long.
-    pub(crate) fn known(
+    pub fn known(
         &self,
         count: usize,
         is_meant: impl Fn(&PublicKey) -> bool,
@@ -52,18 +50,18 @@ impl PeersService {
     }
 
     /// Whether a peer is connected. True for this node's own key.
-    pub(crate) fn is_connected(&self, key: &PublicKey) -> bool {
+    pub fn is_connected(&self, key: &PublicKey) -> bool {
         *key == self.shared.node.key()
             || self.shared.connected_peers().iter().any(|look| look.key == *key)
     }
 
     /// When a peer was last connected, if that is known.
-    pub(crate) fn met(&self, key: &PublicKey) -> Option<Timestamp> {
+    pub fn met(&self, key: &PublicKey) -> Option<Timestamp> {
         self.all_met().remove(key)
     }
 
     /// When each node was last connected, as far as that is known.
-    pub(crate) fn all_met(&self) -> BTreeMap<PublicKey, Timestamp> {
+    pub fn all_met(&self) -> BTreeMap<PublicKey, Timestamp> {
         // The engine notes when a connection began, also in earlier runs.
         let begun = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let met = engine.book().nodes().filter(|(_, known)| known.met > 0);
@@ -82,12 +80,12 @@ impl PeersService {
     }
 
     /// When the last connection with a node ended, if that was since the start.
-    pub(crate) fn disconnected_at(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub fn disconnected_at(&self, node: &PublicKey) -> Option<Timestamp> {
         lock(&self.shared.partings).last_disconnect(node)
     }
 
     /// When a call of a node for a service, an agent, a request or a download last failed.
-    pub(crate) fn dial_failed_at(&self, node: &PublicKey) -> Option<Timestamp> {
+    pub fn dial_failed_at(&self, node: &PublicKey) -> Option<Timestamp> {
         lock(&self.shared.failed_calls).last_disconnect(node)
     }
 
@@ -95,7 +93,7 @@ impl PeersService {
     ///
     /// # Errors
     /// When the sync engine is busy for long.
-    pub(crate) fn peers(&self) -> Result<PeerList, Failure> {
+    pub fn peers(&self) -> Result<PeerList, Failure> {
         let shared = &self.shared;
         let looked = shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
             let liars = engine.book().liars();
@@ -127,7 +125,7 @@ impl PeersService {
     }
 
     /// How other nodes find and reach this node. Does not wait for the sync engine.
-    pub(crate) fn network_state(&self) -> NetworkStatus {
+    pub fn network_state(&self) -> NetworkStatus {
         let shared = &self.shared;
         let is_on_lan = lock(&self.shared.discovery).is_some();
         NetworkStatus {
@@ -140,7 +138,7 @@ impl PeersService {
     }
 
     /// The number of connected peers and their traffic. Does not wait for the sync engine.
-    pub(crate) fn stats(&self) -> PeerStats {
+    pub fn stats(&self) -> PeerStats {
         let connected = self.shared.connected_peers();
         PeerStats {
             connected: connected.len() as u64,
@@ -150,12 +148,12 @@ impl PeersService {
     }
 
     /// The bytes that were received from and sent to peers since the start, including connections that have ended.
-    pub(crate) fn traffic_bytes(&self) -> (u64, u64) {
+    pub fn traffic_bytes(&self) -> (u64, u64) {
         self.shared.network().map_or_default(Network::traffic_bytes)
     }
 
     /// The part of `djdns status` about peers, and their problems.
-    pub(crate) fn summary(&self) -> (PeerSummary, Vec<Problem>) {
+    pub fn summary(&self) -> (PeerSummary, Vec<Problem>) {
         let facts = self.shared.engine_status();
         let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers());
         let mut problems = self.connection_problems(&reports.unwrap_or_default());
@@ -204,7 +202,7 @@ impl PeersService {
     }
 
     /// The state of each page compared with that of its peers.
-    pub(crate) fn alongside(&self) -> BTreeMap<Id, Alongside> {
+    pub fn alongside(&self) -> BTreeMap<Id, Alongside> {
         let pages: Vec<Id> = self.shared.view.load().pages().map(|page| page.meta().id).collect();
         let looked = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             let progress = pages.into_iter().map(|page| (page, engine.progress(&page)));
@@ -218,14 +216,14 @@ impl PeersService {
     }
 
     /// The pages that do not catch up with a node that has a seat.
-    pub(crate) fn stalled_pages(&self) -> Vec<(Id, Stall)> {
+    pub fn stalled_pages(&self) -> Vec<(Id, Stall)> {
         self.shared
             .query_engine(PEERS_LOOK_PATIENCE, |engine| engine.stalled_pages())
             .unwrap_or_default()
     }
 
     /// Whether the clocks of the connected peers are more than a day ahead of this machine's clock. `None` without peers.
-    pub(crate) fn is_clock_far_behind(&self) -> Option<bool> {
+    pub fn is_clock_far_behind(&self) -> Option<bool> {
         let reports = self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| engine.peers())?;
         let offsets: Vec<i64> = reports.iter().filter_map(|peer| peer.clock_off).collect();
 
@@ -235,7 +233,7 @@ impl PeersService {
     }
 
     /// Whether a connected node keeps a page in sync with this node.
-    pub(crate) fn syncs_with(&self, page: &Id, node: PublicKey) -> bool {
+    pub fn syncs_with(&self, page: &Id, node: PublicKey) -> bool {
         let page = *page;
         let found = self.shared.query_engine(PEERS_LOOK_PATIENCE, move |engine| {
             let mut peers = engine.progress(&page).into_iter().flat_map(|progress| progress.peers);
@@ -245,7 +243,7 @@ impl PeersService {
     }
 
     /// The newest seal of a page, if its date lies ahead and it is held back (T7).
-    pub(crate) fn postponed(&self, page: &Id) -> Option<PostponedSeal> {
+    pub fn postponed(&self, page: &Id) -> Option<PostponedSeal> {
         compare_page_with_peers(&self.progress(page)?, &BTreeSet::new()).postponed
     }
 

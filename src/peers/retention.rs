@@ -1,14 +1,15 @@
 //! Removes pages that were fetched only for queries when they exceed their limits (N2).
 //!
-//! [`crate::node::retention`] chooses which.
+//! [`djdns_node::retention`] chooses which.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use djdns_base::{id::Id, util::collect::CollectTree as _};
-use djdns_os::runtime::spawn_blocking;
+use djdns_node::retention::policy::RetentionLimits;
+use djdns_os::{clock, runtime::spawn_blocking};
 
 use super::PeersContext;
-use crate::{clock, limits::EVICTION_LOOKED_EVERY, node::retention::policy::RetentionLimits};
+use crate::limits::EVICTION_LOOKED_EVERY;
 
 impl PeersContext {
     /// Checks the limits at intervals, and after each new page.

@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::report::connections::PeerRoute;
 use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
 use djdns_network::Network;
 use djdns_sync::introduction::ConnectionPath;
 
 use super::PeersService;
-use crate::api::report::connections::PeerRoute;
 
 /// Participants that are reported for one node (choice: a node may host a page for thousands).
 const PARTICIPANTS_MAX: usize = 16;
 
 impl PeersService {
     /// The connected peers, with nodes of participants first. Does not wait for the sync engine.
-    pub(crate) fn routes(&self) -> Vec<PeerRoute> {
+    pub fn routes(&self) -> Vec<PeerRoute> {
         let network = self.shared.network();
         let peers = network.map_or_default(Network::peers);
         let keys: Vec<PublicKey> = peers.iter().map(|peer| peer.key).collect();

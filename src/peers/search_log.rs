@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_node::flow;
 use djdns_sync::message::Request;
 use tracing::{Level, debug};
-
-use crate::node::flow;
 
 /// Peers that are named for one search (choice: more than a node connects to by itself).
 const PEERS_MAX: usize = 32;

@@ -5,6 +5,8 @@ use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
 };
 
+use djdns_api::problem::{BindFailure, DaemonProblem, Problem};
+use djdns_config::peers::PeerListen;
 use djdns_network::limits::NETWORK_UDP_BUFFER_BYTES;
 use djdns_os::{
     platform::Platform,
@@ -12,14 +14,9 @@ use djdns_os::{
 };
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::{
-    api::problem::{BindFailure, DaemonProblem, Problem},
-    config::peers::PeerListen,
-};
-
 /// Bound sockets for peers, with problems for the addresses that could not be bound.
 #[derive(Debug, Default)]
-pub(crate) struct PeerSockets {
+pub struct PeerSockets {
     pub sockets: Vec<UdpSocket>,
     pub problems: Vec<Problem>,
 }
@@ -27,7 +24,7 @@ pub(crate) struct PeerSockets {
 impl PeerSockets {
     /// Binds as many addresses as possible. A node without peers still answers the pages that it
     /// has.
-    pub(crate) fn open(listen: &PeerListen) -> PeerSockets {
+    pub fn open(listen: &PeerListen) -> PeerSockets {
         let mut bound = PeerSockets::default();
         for address in listen.addresses() {
             match bind_with_ipv4_fallback(*address) {
@@ -42,7 +39,7 @@ impl PeerSockets {
 }
 
 /// Binds one address. On a machine without IPv6, `[::]` becomes `0.0.0.0`.
-pub(crate) fn bind_with_ipv4_fallback(address: SocketAddr) -> io::Result<UdpSocket> {
+pub fn bind_with_ipv4_fallback(address: SocketAddr) -> io::Result<UdpSocket> {
     let all_of_v4 = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), address.port());
     match bind_one(address) {
         Err(error)

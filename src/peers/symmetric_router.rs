@@ -8,10 +8,10 @@ use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
 };
 
+use djdns_api::problem::PeerProblem;
 use djdns_sync::{PeerReport, limits::PEERS_PORT};
 
 use super::PeersContext;
-use crate::api::problem::PeerProblem;
 
 impl PeersContext {
     /// A warning if the router changes ports, and forwards none to this node.

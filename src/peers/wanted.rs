@@ -16,6 +16,7 @@ use std::collections::HashMap;
 
 use djdns_base::{id::Id, time::Tick, util::sort::CompactSort as _};
 use djdns_dns::limits::*;
+use djdns_node::limits::*;
 use djdns_page::name::Name;
 use djdns_sync::{LookupTerms, limits::*};
 

@@ -9,26 +9,22 @@ use std::{
     sync::{Arc, Mutex},
 };
 
+use djdns_api::{
+    failure::Failure,
+    problem::PeerProblem,
+    report::peers::{ConnectReport, DialledAddress},
+};
 use djdns_base::key::PublicKey;
 use djdns_beacon::{find_web_addresses, web_address::WebAddress};
+use djdns_config::streams::{StreamEndpointSetting, StreamSettings};
 use djdns_governance::Governance;
 use djdns_http::RunningServer;
 use djdns_network::{Network, Peer, stream::dial::WebSocketDialer};
 use djdns_sync::WebAddressSource;
 use tokio::task::AbortHandle;
 
-use super::{PeersContext, PeersService, hooks::PeerHooks as _};
-use crate::{
-    api::{
-        failure::Failure,
-        problem::PeerProblem,
-        report::peers::{ConnectReport, DialledAddress},
-    },
-    config::streams::{StreamEndpointSetting, StreamSettings},
-    hooks::Features,
-    limits::PEERS_LOOK_PATIENCE,
-    peers::lock,
-};
+use super::{PeersContext, PeersService, hooks};
+use crate::{limits::PEERS_LOOK_PATIENCE, lock};
 
 #[derive(Default)]
 pub(super) struct WebStreamState {
@@ -73,7 +69,7 @@ impl WebStreamState {
 
 impl PeersService {
     /// Returns the names of the settings that have changed.
-    pub(crate) fn set_stream_settings(&self, new: StreamSettings) -> Vec<&'static str> {
+    pub fn set_stream_settings(&self, new: StreamSettings) -> Vec<&'static str> {
         let shared = &self.shared;
         let old = std::mem::replace(&mut *lock(&shared.web.settings), new.clone());
 
@@ -113,14 +109,14 @@ impl PeersService {
     }
 
     /// The network, unless the user has turned streams off.
-    pub(crate) fn network_if_streams_enabled(&self) -> Option<&Network> {
+    pub fn network_if_streams_enabled(&self) -> Option<&Network> {
         self.shared
             .network()
             .filter(|_| lock(&self.shared.web.settings).web_address != StreamEndpointSetting::Off)
     }
 
     /// Connects to the node at a web address now. Must not be called on a thread of a runtime.
-    pub(crate) fn connect_to_web_address(
+    pub fn connect_to_web_address(
         &self,
         address: WebAddress,
     ) -> Result<ConnectReport, Failure> {
@@ -142,7 +138,7 @@ impl PeersService {
         })
     }
 
-    pub(crate) fn add_invited_address(&self, address: WebAddress) {
+    pub fn add_invited_address(&self, address: WebAddress) {
         self.shared.queue.push_required_closure(move |engine| {
             engine.web_addresses_mut().add(address, WebAddressSource::Club);
             engine.web_addresses_mut().reset_backoffs();
@@ -150,7 +146,7 @@ impl PeersService {
     }
 
     /// The address for an invitation, if possible of a node that has the page.
-    pub(crate) fn web_address_for(&self, page: &Governance) -> Option<WebAddress> {
+    pub fn web_address_for(&self, page: &Governance) -> Option<WebAddress> {
         if let Some(address) =
             own_web_address(&self.shared).or_else(|| find_web_addresses(page).into_iter().next())
         {
@@ -165,7 +161,9 @@ impl PeersService {
 
 pub(super) fn own_web_address(shared: &PeersContext) -> Option<WebAddress> {
     match &lock(&shared.web.settings).web_address {
-        StreamEndpointSetting::Gateway => Features::web_address(&shared.node),
+        StreamEndpointSetting::Gateway => {
+            hooks::features(&shared.node).find_map(|feature| feature.web_address(&shared.node))
+        }
         StreamEndpointSetting::Off => None,
         StreamEndpointSetting::At(address) => Some(address.clone()),
     }

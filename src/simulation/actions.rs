@@ -10,6 +10,7 @@ use djdns_governance::{
     operation::{Operation, Register},
     statement::{Body, Statement},
 };
+use djdns_node::Node;
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::Owner,
@@ -25,7 +26,6 @@ use super::{
     people::{self, SIMULATION_START_TIME},
     scenario::{Deed, PagePlan},
 };
-use crate::node::Node;
 
 /// How long a participant waits before trying again, in ms.
 const RETRY_DELAY_MS: u64 = 1_000;

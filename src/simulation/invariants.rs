@@ -8,16 +8,16 @@ use djdns_base::{
 };
 use djdns_dns::{Transport, View, respond};
 use djdns_governance::{Governance, seal::SealRecord, statement::Statement};
-use djdns_page::{limits::OPEN_OPERATIONS_MAX, name::Owner};
-use djdns_sync::Replica;
-
-use super::member::{SimulatedNode, invariant_steps_keep_the_rules};
-use crate::node::{
+use djdns_node::{
     Node,
     log::replay::Check,
     publish::{built, with_page},
     verify::verify_page,
 };
+use djdns_page::{limits::OPEN_OPERATIONS_MAX, name::Owner};
+use djdns_sync::Replica;
+
+use super::member::{SimulatedNode, invariant_steps_keep_the_rules};
 
 /// The seals of honest nodes by page and height.
 pub(crate) type SealsByHeight = BTreeMap<(Id, u64), (Id, String)>;

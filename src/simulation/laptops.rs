@@ -20,17 +20,17 @@ mod machine;
 use machine::{ConsensusMessage, SimulatedLaptop};
 
 /// The numbers of participants that can be simulated.
-pub(crate) const PARTICIPANTS_MIN: u32 = 2;
-pub(crate) const PARTICIPANTS_MAX: u32 = 100;
+pub const PARTICIPANTS_MIN: u32 = 2;
+pub const PARTICIPANTS_MAX: u32 = 100;
 /// Days after which a run without a seal is given up.
-pub(crate) const DAYS_MAX: u64 = 365;
+pub const DAYS_MAX: u64 = 365;
 
 const HOUR: u64 = 3_600_000;
 const DAY: u64 = 24 * HOUR;
 
 /// The setting of the simulation.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(crate) struct LaptopSimConfig {
+pub struct LaptopSimConfig {
     pub participants: u32,
     /// Whether a follower without power is always on.
     pub mailbox: bool,
@@ -42,7 +42,7 @@ pub(crate) struct LaptopSimConfig {
 
 /// The results of all seeds of one setting.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct LaptopSimReport {
+pub struct LaptopSimReport {
     #[serde(flatten)]
     pub setting: LaptopSimConfig,
     pub seeds: u64,
@@ -56,7 +56,7 @@ pub(crate) struct LaptopSimReport {
 }
 
 /// The settings that are compared for a number of participants. A fifth of them lie or are lost.
-pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
+pub fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
     let fifth = participants / 5;
     let troubles: &[(u32, u32)] =
         if fifth == 0 { &[(0, 0)] } else { &[(0, 0), (fifth, 0), (0, fifth)] };
@@ -70,7 +70,7 @@ pub(crate) fn configs_to_compare(participants: u32) -> Vec<LaptopSimConfig> {
 }
 
 /// Runs consecutive seeds on all cores.
-pub(crate) fn run_seeds(setting: LaptopSimConfig, first: u64, seeds: u64) -> LaptopSimReport {
+pub fn run_seeds(setting: LaptopSimConfig, first: u64, seeds: u64) -> LaptopSimReport {
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let mut runs: Vec<(Option<u64>, bool, u64)> = thread::scope(|scope| {
         let share = |core: usize| {

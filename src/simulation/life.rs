@@ -32,6 +32,7 @@ use std::{
 
 use djdns_base::{id::Id, time::to_millis};
 use djdns_governance::{Governance, height::OpenHeight, rounds::Vote};
+use djdns_node::Node;
 use djdns_store::fake::FakeDisk;
 use serde::Serialize;
 
@@ -44,11 +45,10 @@ use super::{
     },
     scenario::{NodePlan, PagePlan, Scenario, Weather},
 };
-use crate::node::Node;
 
 /// The scenario's name in `djdns simulate`.
-pub(crate) const SCENARIO_NAME: &str = "life";
-pub(crate) const SCENARIO_DESCRIPTION: &str =
+pub const SCENARIO_NAME: &str = "life";
+pub const SCENARIO_DESCRIPTION: &str =
     "a club's machines are lost, restored and copied at random: a quorum still makes changes final";
 
 const PAGE_NAME: &str = "club";
@@ -63,11 +63,11 @@ const FOUNDING_TIMEOUT: Duration = Duration::from_secs(180);
 const CONNECT_TIME: Duration = Duration::from_secs(4);
 
 /// At how many heights a run has reached each rare state, by the state's name.
-pub(crate) type RareStateCounts = BTreeMap<&'static str, u64>;
+pub type RareStateCounts = BTreeMap<&'static str, u64>;
 
 /// The result of a life.
 #[derive(Serialize)]
-pub(crate) struct LifeOutcome {
+pub struct LifeOutcome {
     #[serde(flatten)]
     pub outcome: Outcome,
     pub reached: RareStateCounts,
@@ -105,7 +105,7 @@ struct ClubSimulation<'s> {
 }
 
 /// Runs the life that a seed draws.
-pub(crate) fn run_seed(seed: u64) -> LifeOutcome {
+pub fn run_seed(seed: u64) -> LifeOutcome {
     let founders = FOUNDERS_MIN + (seed % (PERSON_NAMES.len() - FOUNDERS_MIN) as u64) as usize;
     let scenario = empty_scenario(&PERSON_NAMES[..founders]);
     let world = ScenarioWorld::new(&scenario, seed, Crowd::default());

@@ -6,12 +6,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use djdns_base::time::Tick;
+use djdns_peers::limits::REQUEST_PROGRESS_INTERVAL;
 use djdns_sync::{
     AskFailed, Input, Moment, RequestId, ResponseProgress, transfer_timeout::TransferTimeout,
 };
 
 use super::{ScenarioWorld, ScheduledEvent};
-use crate::limits::REQUEST_PROGRESS_INTERVAL;
 
 /// Interval at which bytes move, in ms (choice: about a round trip).
 const STEP_INTERVAL_MS: u64 = 50;

@@ -16,12 +16,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::problem::{ProblemKind, StorageProblem};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     util::mutex::lock,
 };
 use djdns_beacon::Beacon;
+use djdns_node::{Node, env::Environment};
 use djdns_store::{
     Notice,
     fake::{Bytes, FakeDisk, Names, Survival},
@@ -30,10 +32,6 @@ use djdns_sync::{Book, Replica, RequestId, SyncEngine};
 
 use self::{late::LateMessages, watch::VoteRuleChecker};
 use super::{byzantine::ByzantineBehaviour, people::SIMULATION_START_TIME};
-use crate::{
-    api::problem::{ProblemKind, StorageProblem},
-    node::{Node, env::Environment},
-};
 
 pub(crate) const DATA_DIR: &str = "/data";
 const PORT: u16 = 31415;
@@ -150,6 +148,7 @@ impl SimulatedNode {
             }),
             demonstration: false,
             ends_with_process: false,
+            features: djdns_base::features::FeatureList::EMPTY,
         }
     }
 

@@ -15,6 +15,7 @@ use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},
 };
+use djdns_node::log::replay::PageLog;
 use djdns_page::{
     Page, codec,
     entry::{Rdata, RecordSet, RecordSets},
@@ -25,7 +26,6 @@ use djdns_page::{
 };
 
 use super::scenario::PagePlan;
-use crate::node::log::replay::PageLog;
 
 /// Start of the simulation: 2026-11-20, in seconds since 1970 (UTC).
 pub(crate) const SIMULATION_START_TIME: u64 = 1_795_132_800;

@@ -6,9 +6,9 @@
 
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{Governance, height::OpenHeight, statement::Statement};
+use djdns_node::Node;
 
 use super::{ScenarioWorld, people};
-use crate::node::Node;
 
 /// The chance in each second that one participant does so, out of ten thousand (choice).
 const REPLACE_CHANCE_PER_10000: u64 = 1_500;

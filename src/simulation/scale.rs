@@ -18,15 +18,14 @@ mod votes;
 
 pub use attacks::eclipse;
 pub(crate) use attacks::{Eclipse, Sybil, sybil};
-pub(crate) use figures::Spread;
+use djdns_api::text::simulation::scale_replay_command;
+pub use figures::Spread;
 use network::{START_WINDOW_MS, ScaleNetwork};
 use page::{ChangeStage, HOST_COUNT};
 
-use crate::text::simulation::scale_replay_command;
-
 /// The smallest and the largest number of nodes (choice: the hosts with some others, and what 8 GB hold).
-pub(crate) const NODES_MIN: usize = 20;
-pub(crate) const NODES_MAX: usize = 20_000;
+pub const NODES_MIN: usize = 20;
+pub const NODES_MAX: usize = 20_000;
 /// Time after the last start in which nodes find their peers, in ms (choice: several rounds of connecting).
 const SETTLE_TIME_MS: u64 = 600_000;
 /// The longest time for a change to reach all nodes, in ms (choice).
@@ -40,7 +39,7 @@ const ECLIPSE_NODES_MAX: usize = 1000;
 
 /// The result of a run.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Report {
+pub struct Report {
     pub nodes: usize,
     pub seed: u64,
     pub costs: Costs,
@@ -86,7 +85,7 @@ pub struct LoadByNodeKind {
 ///
 /// # Errors
 /// The failure, as a sentence.
-pub(crate) fn run(nodes: usize, seed: u64) -> Result<Report, String> {
+pub fn run(nodes: usize, seed: u64) -> Result<Report, String> {
     let (costs, eclipse, sybil) = thread::scope(|scope| {
         let costs = scope.spawn(|| measure_costs(nodes, seed));
         let sybil = scope.spawn(|| sybil(nodes, seed));

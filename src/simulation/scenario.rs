@@ -5,9 +5,8 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
+use djdns_api::text::simulation::describe_unknown_scenario;
 use serde::Deserialize;
-
-use crate::text::simulation::describe_unknown_scenario;
 
 /// The embedded scenarios: names and texts.
 pub const EMBEDDED: [(&str, &str); 25] = [

@@ -77,7 +77,7 @@ fn backed_up_file_names(saved: BackupPolicy) -> impl Iterator<Item = &'static st
 }
 
 /// Lists the paths in a data directory that a backup saves besides the declared files. A daemon may be running.
-pub(crate) type FeaturePaths = fn(&Path) -> Vec<String>;
+pub(crate) type FeaturePaths<'a> = &'a dyn Fn(&Path) -> Vec<String>;
 
 /// The meaning of a file in a data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -142,7 +142,10 @@ impl SavedFile {
 ///
 /// # Errors
 /// The path that cannot be read, and the system's error.
-fn files(dir: &Path, feature_paths: FeaturePaths) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
+fn files(
+    dir: &Path,
+    feature_paths: FeaturePaths<'_>,
+) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
     Ok(list_expected_files(dir, feature_paths)?
         .into_iter()
         .filter(|file| dir.join(&file.path).exists())
@@ -152,7 +155,7 @@ fn files(dir: &Path, feature_paths: FeaturePaths) -> Result<Vec<SavedFile>, (Pat
 /// [`files()`], with those that do not exist.
 fn list_expected_files(
     dir: &Path,
-    feature_paths: FeaturePaths,
+    feature_paths: FeaturePaths<'_>,
 ) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
     let mut found: Vec<String> =
         backed_up_file_names(BackupPolicy::Always).map(str::to_owned).collect();
@@ -225,7 +228,7 @@ impl RestoreSession {
     /// [`RestoreError::Taken`], [`StoreError::Locked`], or a disk error.
     pub fn begin_over(
         dir: &Path,
-        feature_paths: FeaturePaths,
+        feature_paths: FeaturePaths<'_>,
         may_replace: impl FnOnce(&Store) -> bool,
     ) -> Result<RestoreSession, RestoreError> {
         let is_new = !dir.exists();
@@ -396,7 +399,7 @@ fn top_level_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether a data directory has pages, and nothing else but what each new one has.
-fn has_only_pages(dir: &Path, feature_paths: FeaturePaths) -> Result<bool, StoreError> {
+fn has_only_pages(dir: &Path, feature_paths: FeaturePaths<'_>) -> Result<bool, StoreError> {
     let found = files(dir, feature_paths)
         .map_err(|(path, error)| io_error_context("read", &path)(error))?;
     let is_initial = |file: &SavedFile| {
@@ -482,7 +485,7 @@ mod tests {
     }
 
     fn restored(dir: &Path, names: &[&str]) -> RestoreSession {
-        let restoring = RestoreSession::begin_over(dir, |_| Vec::new(), |_| false).unwrap();
+        let restoring = RestoreSession::begin_over(dir, &|_| Vec::new(), |_| false).unwrap();
         for name in names {
             let mut file = restoring.create(&SavedFile::named(name).unwrap()).unwrap();
             file.write(name.as_bytes()).unwrap();
@@ -498,7 +501,7 @@ mod tests {
         let height = format!("votes/{}/{}", id(1), id(2));
         let names = ["anchors", &log, "node.key", &height];
         restored(&data, &names).finish(&mut |_| {}).unwrap();
-        let found = files(&data, |_| Vec::new()).unwrap();
+        let found = files(&data, &|_| Vec::new()).unwrap();
         let found: Vec<_> = found.into_iter().filter(|file| file.name != "met").collect();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), names);
         for file in found {
@@ -506,7 +509,7 @@ mod tests {
         }
         assert_eq!(fs::read_dir(&data).unwrap().count(), 10, "with lock, index and four marks");
         assert!(matches!(
-            RestoreSession::begin_over(&data, |_| Vec::new(), |_| false),
+            RestoreSession::begin_over(&data, &|_| Vec::new(), |_| false),
             Err(RestoreError::Taken { .. })
         ));
     }
@@ -518,11 +521,11 @@ mod tests {
         let log = |n| format!("pages/{}/log", id(n));
         restored(&data, &["anchors", &log(1), "node.key"]).finish(&mut |_| {}).unwrap();
         let begin = |may| {
-            RestoreSession::begin_over(&data, |_| Vec::new(), |store| may && store.pages().is_ok())
+            RestoreSession::begin_over(&data, &|_| Vec::new(), |store| may && store.pages().is_ok())
         };
         assert!(matches!(begin(false), Err(RestoreError::Taken { .. })));
         let names = || -> Vec<String> {
-            files(&data, |_| Vec::new()).unwrap().into_iter().map(|file| file.name).collect()
+            files(&data, &|_| Vec::new()).unwrap().into_iter().map(|file| file.name).collect()
         };
         drop(begin(true).unwrap());
         assert_eq!(names(), ["anchors", "met", &log(1), "node.key"], "nothing has changed yet");
@@ -546,7 +549,7 @@ mod tests {
         for name in [".DS_Store", "._log", "desktop.ini"] {
             fs::write(dir.path().join(PAGES_DIR).join(name), "").unwrap();
         }
-        assert_eq!(files(dir.path(), |_| Vec::new()).unwrap(), []);
+        assert_eq!(files(dir.path(), &|_| Vec::new()).unwrap(), []);
         let opened = Store::open(Arc::new(RealDisk), dir.path(), "a test", &mut |_| {});
         assert_eq!(opened.unwrap().1, []);
     }
@@ -557,7 +560,7 @@ mod tests {
         for folder in [PAGES_DIR, VOTES_DIR, "sites/ab"] {
             fs::create_dir_all(dir.path().join(folder)).unwrap();
         }
-        let restoring = RestoreSession::begin_over(dir.path(), |_| Vec::new(), |_| true).unwrap();
+        let restoring = RestoreSession::begin_over(dir.path(), &|_| Vec::new(), |_| true).unwrap();
         let names = ["sites/versions".to_owned(), format!("votes/{}", id(1))];
         for name in &names {
             drop(restoring.create(&SavedFile::named(name).unwrap()).unwrap());
@@ -585,7 +588,7 @@ mod tests {
         fs::create_dir_all(data.join(COMPLETE_RESTORE_DIR).join(PAGES_DIR)).unwrap();
         fs::write(data.join("node.key"), "old").unwrap();
         restored(&data, &["anchors"]).finish(&mut |_| {}).unwrap();
-        let found = files(&data, |_| Vec::new()).unwrap();
+        let found = files(&data, &|_| Vec::new()).unwrap();
         assert_eq!(found.iter().map(|file| &*file.name).collect::<Vec<_>>(), ["anchors", "met"]);
         assert!(
             !data.join(PARTIAL_RESTORE_DIR).exists() && !data.join(COMPLETE_RESTORE_DIR).exists()

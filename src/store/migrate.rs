@@ -4,7 +4,7 @@
 //! The number is written last. A directory without a number gets every step: it is new, or older than format 10, or was restored from
 //! such a backup, or has taken a file from `djdns repair`.
 //!
-//! `wiring::node` lists the steps, and `docs/internals/files.md` says what each changes.
+//! `node::hooks` lists the steps, and `docs/internals/files.md` says what each changes.
 
 use std::path::Path;
 
@@ -23,6 +23,7 @@ pub const DATA_FORMAT: u32 = 10;
 const MAGIC: atomic_file::Magic = *b"djdnsfo1";
 
 /// One change of stored data.
+#[derive(Clone, Copy)]
 pub struct MigrationStep {
     /// The first format that has the change.
     pub format: u32,

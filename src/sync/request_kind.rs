@@ -15,7 +15,7 @@ pub enum RequestKind {
     DhtNodes,
     /// `sync::membership` (N10).
     Membership,
-    /// `features::agents::exchange` (A3).
+    /// `agents::exchange` (A3).
     Agents,
     /// `peers::reachability` (D9).
     Probe,

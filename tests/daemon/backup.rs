@@ -2,7 +2,7 @@
 
 use std::{fs, io::Write, path::PathBuf, process::Stdio, thread, time::Duration};
 
-use djdns::testing::clock;
+use djdns_os::clock;
 
 use super::commands::{command, limited, run, text, with_data};
 use crate::support::daemon::{Home, PATIENCE};

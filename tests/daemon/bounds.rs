@@ -24,8 +24,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::clock;
-use djdns_os::limits::OPEN_FILES_MAX;
+use djdns_os::{clock, limits::OPEN_FILES_MAX};
 
 use crate::support::daemon::{Daemon, Home, PATIENCE};
 

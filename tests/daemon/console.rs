@@ -8,7 +8,8 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use djdns::testing::{clock, control::calls::ImportStagedPage};
+use djdns_api::control::calls::ImportStagedPage;
+use djdns_os::clock;
 use djdns_page::{
     RawPage,
     name::{Name, Owner},

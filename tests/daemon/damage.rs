@@ -6,12 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns::{
-    client::ProblemArea,
-    testing::{
-        api::failure::FailureKind,
-        control::calls::{ListPages, ReadPage, SubmitStatements},
-    },
+use djdns::client::ProblemArea;
+use djdns_api::{
+    control::calls::{ListPages, ReadPage, SubmitStatements},
+    failure::FailureKind,
 };
 use djdns_base::id::Id;
 use djdns_page::{

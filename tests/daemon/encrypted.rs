@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::clock;
 use rustix::process::Signal;
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned,
@@ -22,7 +23,6 @@ use crate::support::{
     clock::Clock,
     daemon::{Daemon, Home, PATIENCE, program},
 };
-use djdns::testing::clock;
 
 fn run(home: &Home, arguments: &[&str]) -> Output {
     let mut command = home.program(&program());

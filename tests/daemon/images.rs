@@ -2,11 +2,9 @@
 
 use std::{fs, net::Ipv4Addr, os::unix::fs::PermissionsExt, path::PathBuf};
 
-use djdns::testing::{
-    control::calls::{ForgetPage, ImportStagedPage, ReadLog, ReadPage, TrustPage},
-    limits::IMAGE_NAMES_MIN,
-};
+use djdns_api::control::calls::{ForgetPage, ImportStagedPage, ReadLog, ReadPage, TrustPage};
 use djdns_base::id::Id;
+use djdns_node::limits::IMAGE_NAMES_MIN;
 use djdns_page::{
     name::{Name, Owner},
     origin_version,

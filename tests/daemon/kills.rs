@@ -4,7 +4,7 @@
 
 use std::{sync::mpsc, thread, time::Duration};
 
-use djdns::testing::control::calls::ListPages;
+use djdns_api::control::calls::ListPages;
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 

@@ -6,17 +6,13 @@ use std::{
     net::Ipv4Addr,
 };
 
-use djdns::{
-    client::{Choice, Proposal, ProposalState},
-    testing::{
-        api::failure::{Failure, FailureKind},
-        control::{
-            calls::{
-                FindBatch, FindProposal, ImportStagedPage, ListProposals, ReadPage, TrustPage,
-            },
-            client::Client,
-        },
+use djdns::client::{Choice, Proposal, ProposalState};
+use djdns_api::{
+    control::{
+        calls::{FindBatch, FindProposal, ImportStagedPage, ListProposals, ReadPage, TrustPage},
+        client::Client,
     },
+    failure::{Failure, FailureKind},
 };
 use djdns_base::id::Id;
 use djdns_governance::{limits::BATCH_SLOTS, statement::Statement};

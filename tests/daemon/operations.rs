@@ -13,8 +13,8 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::clock;
 use djdns_http::limits::{HTTP_CONNECTIONS_MAX, HTTP_REQUEST_BYTES_MAX};
+use djdns_os::clock;
 
 use crate::support::daemon::{Daemon, Home, NO_UPSTREAM, PATIENCE, program};
 

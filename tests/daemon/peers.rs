@@ -6,9 +6,10 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::{clock, control::calls::ListPeers};
+use djdns_api::control::calls::ListPeers;
 use djdns_base::key::SecretKey;
 use djdns_beacon::Beacon;
+use djdns_os::clock;
 
 use crate::support::daemon::{Daemon, Home, PATIENCE, back_off, program};
 

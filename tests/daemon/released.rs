@@ -31,10 +31,8 @@ impl Released {
         let folder = data_dir.parent().expect("it is in the home");
         let archive = GzDecoder::new(File::open(DATA).expect("the archive is there"));
         tar::Archive::new(archive).unpack(folder).expect("the archive is whole");
-        let clock = Clock::new(
-            data_dir.with_file_name("clock"),
-            MADE - djdns::testing::clock::now() as i64,
-        );
+        let clock =
+            Clock::new(data_dir.with_file_name("clock"), MADE - djdns_os::clock::now() as i64);
         Released { home, clock }
     }
 

@@ -38,7 +38,7 @@ fn only_an_unoptimised_daemon_says_so() {
     let daemon = home.start_as(serve.args(home.serve().get_args()));
 
     let says_so = daemon.said.iter().any(|line| line.contains("unoptimised"));
-    assert_eq!(says_so, cfg!(unoptimised), "{:?}", daemon.said);
+    assert_eq!(says_so, !djdns_base::IS_OPTIMISED, "{:?}", daemon.said);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::clock;
+use djdns_os::clock;
 use djdns_store::{Store, disk::RealDisk};
 use rustix::process::{Pid, Signal, kill_process};
 

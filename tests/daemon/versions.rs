@@ -15,7 +15,8 @@ use std::{
     time::Duration,
 };
 
-use djdns::{client::ClientError, testing::control::calls::StagePage};
+use djdns::client::ClientError;
+use djdns_api::control::calls::StagePage;
 use djdns_page::entry::Rdata;
 use serde::Deserialize;
 use serde_json::Value;
@@ -362,7 +363,7 @@ fn only_an_upload_keeps_an_idle_connection() {
     let mut uploading = daemon.client();
     call(&mut uploading, &stage(Some(b"genesis"))).unwrap();
 
-    thread::sleep(djdns::testing::limits::CONTROL_IDLE + Duration::from_secs(5));
+    thread::sleep(djdns_api::limits::CONTROL_IDLE + Duration::from_secs(5));
     assert!(idle.greet().is_err());
     call(&mut uploading, &stage(None)).unwrap();
 }

@@ -3,10 +3,10 @@
 use std::{net::IpAddr, sync::Arc};
 
 use arc_swap::ArcSwap;
-use djdns::testing::respond_at_once;
 use djdns_dns::{
     access::Access,
     cookie::{Cookie, Cookies},
+    fast_path::respond_at_once,
     options::Client,
     respond::respond,
     service::{Reply, Service},

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns::testing::respond_at_once;
 use djdns_dns::{
     answer::{Answer, Part},
+    fast_path::respond_at_once,
     options::Client,
     query::Query,
     respond::respond,

@@ -10,7 +10,6 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{clock, random};
 use djdns_dns::{
     forward::{Ambient, Forward, Rules},
     limits::FORWARD_DEADLINE,
@@ -22,6 +21,7 @@ use djdns_dns::{
     view::View,
     wire::Transport,
 };
+use djdns_os::{clock, random};
 use hickory_proto::{
     op::{Message, ResponseCode},
     rr::RecordType,

@@ -8,7 +8,6 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::{clock, random};
 use djdns_dns::{
     forward::{Ambient, Forward, Rules},
     limits::FORWARD_DEADLINE,
@@ -17,6 +16,7 @@ use djdns_dns::{
     upstream::Upstreams,
     view::View,
 };
+use djdns_os::{clock, random};
 use djdns_page::record::RecordType;
 use futures_util::future::join_all;
 use tokio::{

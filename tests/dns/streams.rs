@@ -202,7 +202,7 @@ pub async fn until_disconnected(client: impl Future<Output = ()>) {
         if tokio::time::timeout(Duration::from_secs(60), &mut client).await.is_ok() {
             return;
         }
-        djdns::testing::clock::pause(Duration::from_millis(50));
+        djdns_os::clock::pause(Duration::from_millis(50));
     }
     panic!("the server keeps the connection");
 }

@@ -6,16 +6,13 @@
 
 use std::sync::OnceLock;
 
-use djdns::testing::{
-    config::{Config, hosts::Hosts, resolv_conf::ResolvConf},
-    node::log::replay::PageLog,
-    respond_at_once,
-};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_beacon::{Beacon, Code, texts_of_record};
+use djdns_config::{Config, hosts::Hosts, resolv_conf::ResolvConf};
 use djdns_discovery::Packet;
 use djdns_dns::{
     cookie::Cookies,
+    fast_path::respond_at_once,
     forward::{
         exchange::Question,
         reply,
@@ -43,6 +40,7 @@ use djdns_governance::{
     statement::Statement,
 };
 use djdns_network::wire::{AnswerHead, Head, Intake, NoticeHead, RequestHead};
+use djdns_node::log::replay::PageLog;
 use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 use djdns_page::{
     Page, RawPage, bundle,

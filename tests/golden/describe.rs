@@ -3,7 +3,6 @@
 
 use std::fmt::Write;
 
-use djdns::testing::node::log::replay::{Check, PageLog};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey, SecretKey, Signature},
@@ -21,6 +20,7 @@ use djdns_governance::{
     seal::{Commit, SealRecord},
     statement::{Body, Statement},
 };
+use djdns_node::log::replay::{Check, PageLog};
 use djdns_page::{
     Page, bundle,
     entry::{Entry, Rdata, RecordSet},

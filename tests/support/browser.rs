@@ -7,9 +7,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::clock;
 use serde_json::{Value, json};
-
-use djdns::testing::clock;
 
 /// The longest that a page may take for what a test waits for.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -9,24 +9,22 @@ use std::{
     time::Duration,
 };
 
+use djdns::client::Options;
+use djdns_api::{
+    control::{
+        call::Call,
+        calls::{ReadStatus, SubmitStatements},
+        client::Client,
+    },
+    failure::Failure,
+    status::NodeStatus,
+};
+use djdns_os::clock;
 use hickory_proto::{
     op::{Message, MessageType, OpCode, Query},
     rr::{Name, RData, RecordType},
 };
 use rustix::process::{Pid, Signal, kill_process};
-
-use djdns::{
-    client::Options,
-    testing::{
-        api::{failure::Failure, status::NodeStatus},
-        clock,
-        control::{
-            call::Call,
-            calls::{ReadStatus, SubmitStatements},
-            client::Client,
-        },
-    },
-};
 
 /// The longest that a test waits for a daemon.
 pub const PATIENCE: Duration = Duration::from_secs(20);

@@ -11,7 +11,6 @@ use std::{
     },
 };
 
-use djdns::testing::node::{Node, env::Environment, log::replay::PageLog};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     ballot::{Ballot, Choice},
@@ -19,6 +18,7 @@ use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},
 };
+use djdns_node::{Node, env::Environment, log::replay::PageLog};
 use djdns_page::{
     Page,
     entry::RecordSets,
@@ -43,7 +43,7 @@ pub struct Grown {
 
 /// The only participant of the page `bench.`.
 pub fn author() -> SecretKey {
-    djdns::testing::demo::key("alice").expect("a person of the demonstration")
+    djdns_node::demo::key("alice").expect("a person of the demonstration")
 }
 
 impl Grown {
@@ -58,7 +58,7 @@ impl Grown {
             milliseconds,
             demonstration: false,
             ends_with_process: false,
-            ..Environment::real()
+            ..Environment::real(djdns::FEATURES)
         };
         let node = Node::open_in(env, dir, "a test", &mut |_, _, _| {}).expect("it opens");
         Grown { node, clock, read }

@@ -4,10 +4,7 @@
 
 use std::net::Ipv4Addr;
 
-use djdns::testing::{
-    control::calls::{StagePage, SubmitStatements},
-    demo,
-};
+use djdns_api::control::calls::{StagePage, SubmitStatements};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -17,6 +14,7 @@ use djdns_governance::{
     operation::{Change, Operation, SetEntry},
     statement::{Body, Statement},
 };
+use djdns_node::demo;
 use djdns_page::{
     Page, RawPage,
     entry::{Rdata, RecordSet, RecordSets},

@@ -73,12 +73,12 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 #[test]
 fn printing_and_calls_are_refused() {
     let count = |path: &str, text: &str| check(&[Source::new(path, text)]).len();
-    for text in ["use clap::Args;", "use crate::cli::output;", "println!();", "io::stderr();"] {
+    for text in ["use clap::Args;", "println!();", "io::stderr();"] {
         assert_eq!(["src/client.rs", "src/cli.rs"].map(|path| count(path, text)), [1, 0], "{text}");
     }
     assert_eq!(count("src/client.rs", "command.stdout(null); let print = 1;"), 0);
     let counts =
         |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
-    assert_eq!(counts("use crate::control::client::Client;"), [0, 1, 1]);
-    assert_eq!(counts("use crate::control::calls;"), [0, 1, 1]);
+    assert_eq!(counts("use djdns_api::control::client::Client;"), [0, 1, 1]);
+    assert_eq!(counts("use djdns_api::control::calls;"), [0, 1, 1]);
 }

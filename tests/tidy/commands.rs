@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    layers::as_core,
-    source::{Source, is_in_member, outside_tests},
+    layers::{as_core, layer_of},
+    source::{Source, outside_tests},
 };
 
 /// The modules that may spell a command, in the core and in a feature's folder.
@@ -29,7 +29,10 @@ pub fn check(sources: &[Source], exceptions: &[(&str, &str)]) -> Vec<String> {
     for source in outside_tests(sources) {
         let (here, path) = (source.module(), &source.path);
         let is_speller = as_core(&here).first().is_some_and(|top| SPELLERS.contains(top));
-        let is_speller = is_speller || is_in_member(&here);
+        let is_below = here.first().is_some_and(|top| {
+            top != "features" && top != "api" && layer_of(top).is_some_and(|layer| layer <= 3)
+        });
+        let is_speller = is_speller || is_below;
         let lines = if is_speller {
             Vec::new()
         } else {

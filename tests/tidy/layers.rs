@@ -1,33 +1,39 @@
-//! The source has nine layers: a file imports from its own layer or from a lower one. Between crates, the compiler checks that too.
+//! The source has nine layers. Between crates the compiler keeps them apart, and these rules do so inside a crate: a feature has
+//! files on several layers, and `api` has three parts in an order. The modules of layer 0 import each other in one direction.
 //!
-//! On layers 2 and 3, only `api`, `text` and `control` import siblings, each the siblings before it. The modules of layer 0
-//! import each other in one direction.
 //! [`super::purity`] checks what each layer may do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::source::{Module, Named, Source, named, private, test_modules};
+use super::source::{
+    Module, Named, Source, crate_of, named, outside_tests, private, reexported, test_modules,
+};
 
-/// The top-level modules of each layer. A new one is listed here first.
-pub const LAYERS: [&[&str]; 9] = [
-    &["base", "limits", "hooks", "page", "governance", "beacon", "sync", "content", "features"],
+/// The crates and parts of each layer. A new one is listed here first.
+const LAYERS: [&[&str]; 9] = [
+    &["base", "page", "governance", "beacon", "sync", "content", "features"],
     &["store", "os"],
     &["network", "discovery"],
     &["dns", "http", "api", "text", "control"],
-    &["config", "demo", "clock", "random"],
+    &["config", "clock", "random"],
     &["node"],
     &["peers"],
     &["daemon"],
-    &["main", "cli", "client", "console", "mcp", "simulation", "fuzzing", "testing", "wiring"],
+    &[
+        "main",
+        "library",
+        "cli",
+        "client",
+        "console",
+        "mcp",
+        "simulation",
+        "fuzzing",
+        "hooks",
+        "tests",
+    ],
 ];
 
-/// Tests from here on may import from higher layers: a test of the node looks at the answers for people.
-const FREE_TESTS: usize = 5;
-
-/// Layers whose modules do not import each other.
-const APART: [usize; 2] = [2, 3];
-
-/// The modules that may import the siblings before them: plain data, its sentences, and the socket that carries it.
+/// These import only those before them: plain data, its sentences, and the socket that carries it.
 const ORDERED: [&str; 3] = ["api", "text", "control"];
 
 /// The layer of a top-level module.
@@ -37,13 +43,18 @@ pub fn layer_of(module: &str) -> Option<usize> {
 
 /// A path into a feature as the path that it would have in the core: `features::sites::node` is `node::sites`.
 ///
-/// The pure parts of a feature keep their path.
+/// The pure parts of a feature keep their path. The parts of `api` and `os` that have a layer of their own lose their crate.
 pub fn as_core(path: &[String]) -> Vec<&str> {
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
     let (top, feature, rest): (&[&str], _, _) = match &path[..] {
+        ["api", "text" | "control", ..] | ["os", "clock" | "random", ..] => {
+            return path[1..].to_vec();
+        }
         ["features", feature, "calls", rest @ ..] => (&["control", "calls"], feature, rest),
         ["features", feature, "handlers", rest @ ..] => (&["daemon", "handlers"], feature, rest),
-        ["features", feature, part, rest @ ..] if layer_of(part).is_some() => {
+        ["features", feature, part, rest @ ..]
+            if *part != "library" && layer_of(part).is_some() =>
+        {
             (&[*part], feature, rest)
         }
         _ => return path,
@@ -51,91 +62,48 @@ pub fn as_core(path: &[String]) -> Vec<&str> {
     [top, &[*feature], rest].concat()
 }
 
-/// Refuses imports from a higher layer or between siblings, and modules without a layer.
+/// Refuses an import of a higher layer that the compiler allows, and a module without a layer.
 pub fn check_imports(sources: &[Source]) -> Vec<String> {
     let modules = modules(sources);
-    let tests = test_modules(sources);
+    let rank = |part: &str| Some((layer_of(part)?, ORDERED.iter().position(|name| *name == part)));
     let mut refusals = BTreeSet::new();
-    for source in sources {
+    for source in outside_tests(sources) {
         let here = source.module();
-        // lib.rs has no layer.
+        // The root's lib.rs has no layer.
         let Some(&from) = as_core(&here).first() else { continue };
-        let Some(layer) = layer_of(from) else {
+        if layer_of(from).is_none() {
             refusals.insert(format!("{}: `{from}` has no layer: list it in LAYERS", source.path));
             continue;
-        };
-        let tokens = match layer >= FREE_TESTS {
-            true if tests.contains(&here) => continue,
-            true => source.tokens_outside_tests(),
-            false => source.tokens(),
-        };
+        }
+        let tokens = source.tokens_outside_tests();
+        let reexports = reexported(&tokens, &here, &modules);
         for named in named(&tokens, &here, &modules) {
-            if named.segments[0] == "crate"
-                // Every layer may compare its numbers with those of another crate.
-                && named.segments.get(2).is_none_or(|module| module != "limits")
-                && let [to, ..] = as_core(&named.segments[1..])[..]
-                && let Some(refusal) = refusal(from, to)
+            let (first, target) = named.segments.split_first().expect("a path has a segment");
+            if first == "crate"
+                && (crate_of(target) == crate_of(&here) || here[0] == "features")
+                // A crate's root may offer any of its items.
+                && !(here == crate_of(&here) && reexports.contains(&named))
+                && !is_plain_data(target)
+                && let [to, ..] = as_core(target)[..]
+                && rank(to) > rank(from)
             {
-                refusals.insert(format!("{}:{}: {refusal}", source.path, named.line));
+                refusals.insert(format!(
+                    "{}:{}: {from} imports {to}, which is above it",
+                    source.path, named.line
+                ));
             }
         }
     }
     refusals.into_iter().collect()
 }
 
-/// Why `from` may not import `to`; `from` has a layer.
-fn refusal(from: &str, to: &str) -> Option<String> {
-    let layer = layer_of(from)?;
-    let position = |name| LAYERS[layer].iter().position(|module| *module == name);
-
-    match layer_of(to) {
-        None => Some(format!("`{from}` imports `{to}`, which has no layer: list it in LAYERS")),
-        Some(above) if above > layer => Some(format!(
-            "{from} (layer {layer}) imports {to} (layer {above}): \
-             move the import up to layer {above}, or the imported item down to layer {layer}"
-        )),
-        Some(_) if to == "testing" && from != to => {
-            Some("only other crates import `testing`".to_owned())
-        }
-        Some(_) if to == "wiring" && from != to => {
-            Some("no module imports `wiring`: declare a hook".to_owned())
-        }
-        Some(_) if ORDERED.contains(&from) && position(to) < position(from) => None,
-        Some(same) if same == layer && from != to && APART.contains(&layer) => Some(format!(
-            "{from} imports {to}, its sibling on layer {layer}: \
-             move what both need to layer {}, or connect them on layer 4",
-            layer - 1
-        )),
-        Some(_) => None,
-    }
-}
-
-/// Refuses a map in `docs/internals/layers.md` that differs from [`LAYERS`].
-pub fn check_map(text: &str) -> Vec<String> {
-    let mut drawn: [BTreeSet<&str>; 9] = Default::default();
-    let mut layer = None;
-    let is_layer = |line: &str| {
-        let number = line.strip_prefix("layer ");
-        number.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
-    };
-    let map = text.lines().skip_while(|line| !is_layer(line));
-    for line in map.take_while(|line| !line.starts_with("```")) {
-        let mut columns = line.split("  ").map(str::trim).filter(|column| !column.is_empty());
-        let mut modules = columns.next().unwrap_or_default();
-        if let Some(number) = modules.strip_prefix("layer ") {
-            layer = number.parse::<usize>().ok();
-            modules = columns.next().unwrap_or_default();
-        }
-        if let Some(layer) = layer.and_then(|layer| drawn.get_mut(layer)) {
-            layer.extend(modules.split(',').map(str::trim).filter(|name| !name.is_empty()));
-        }
-    }
-    let both = drawn.iter().zip(LAYERS).enumerate();
-    both.filter(|(_, (drawn, modules))| **drawn != BTreeSet::from_iter(modules.iter().copied()))
-        .map(|(layer, (drawn, modules))| {
-            format!("layers.md: the map has {drawn:?} on layer {layer}, LAYERS has {modules:?}")
-        })
-        .collect()
+/// Whether a path leads to what every layer may use: the limits of a crate, and the data of features that the core holds.
+fn is_plain_data(path: &[String]) -> bool {
+    let path: Vec<&str> = path.iter().map(String::as_str).collect();
+    matches!(
+        path[..],
+        [_, "limits", ..] | ["api", "features", ..] | ["config", "gateway", "public", ..]
+    )
 }
 
 /// Refuses import cycles among the modules of layer 0. A private module counts as a part of the module
@@ -249,62 +217,41 @@ mod tests {
     }
 
     #[test]
-    fn imports_from_own_and_lower_layers_pass() {
-        check_import("src/dns/answer.rs", "use djdns::{page::Entry, store};", None);
-        check_import("src/page/entry.rs", "use super::name; use djdns_base::key;", None);
-        check_import("src/dns/answer.rs", "use crate::fast;", None);
-        check_import("src/main.rs", "use crate::{cli, daemon};", None);
-        check_import("src/lib.rs", "pub mod x; pub use crate::x::Y;", None);
+    fn a_feature_imports_only_its_lower_layers() {
+        check_import("src/features/sites/node.rs", "use crate::{layout, store};", None);
+        check_import(
+            "src/features/sites/node.rs",
+            "#[cfg(test)] mod tests { use crate::cli; }",
+            None,
+        );
+        check_import("src/features/sites/lib.rs", "pub use self::hooks::FEATURE;", None);
+        check_import(
+            "src/features/sites/store.rs",
+            "\nuse super::node;",
+            Some("store.rs:2: store imports node"),
+        );
+        check_import(
+            "src/features/sites/node.rs",
+            "use djdns_cli::output;",
+            Some("node imports cli"),
+        );
+        check_import(
+            "src/features/sites/layout.rs",
+            "use crate::store;",
+            Some("features imports store"),
+        );
     }
 
     #[test]
-    fn imports_from_higher_layers_are_refused() {
-        let upward = "src/page/entry.rs:2: page (layer 0) imports store (layer 1)";
-        check_import("src/page/entry.rs", "\nuse djdns_store::Log;", Some(upward));
-        check_import(
-            "src/page/entry.rs",
-            "\nuse djdns::{base::key, store::{Log, Index}};",
-            Some(upward),
-        );
-        check_import("src/page/entry.rs", "\nfn f() { super::super::store::open() }", Some(upward));
-        check_import(
-            "src/page/entry.rs",
-            "\nmod tests { use super::super::super::store; }",
-            Some(upward),
-        );
-        check_import("src/features/a/store.rs", "use super::node;", Some("up to layer 5"));
-        check_import("src/features/a/card.rs", "use crate::store;", Some("up to layer 1"));
-        check_import("src/store.rs", "use djdns::daemon;", Some("up to layer 7"));
-        check_import("src/node.rs", "use crate::daemon;", Some("node (layer 5) imports daemon"));
-        check_import("src/node.rs", "#[cfg(test)] mod tests { use crate::daemon; }", None);
-    }
-
-    #[test]
-    fn sibling_imports_on_layers_2_and_3_are_refused() {
-        check_import("src/dns.rs", "use djdns::control;", Some("its sibling on layer 3"));
-        check_import("src/api.rs", "use crate::text;", Some("its sibling on layer 3"));
-        check_import("src/text.rs", "use crate::control;", Some("its sibling on layer 3"));
-        check_import("src/control.rs", "use crate::{api, text};", None);
-        check_import("src/cli.rs", "use crate::wiring;", Some("declare a hook"));
-        check_import("src/network.rs", "use djdns_discovery;", Some("both need to layer 1"));
+    fn the_parts_of_api_have_an_order() {
+        check_import("src/api/control.rs", "use crate::{report, text};", None);
+        check_import("src/api/report.rs", "use crate::text;", Some("api imports text"));
+        check_import("src/api/text.rs", "use crate::control;", Some("text imports control"));
     }
 
     #[test]
     fn a_module_without_a_layer_is_refused() {
         check_import("src/utils.rs", "", Some("`utils` has no layer"));
-        check_import("src/dns.rs", "use djdns::utils;", Some("`utils`, which has no layer"));
-    }
-
-    #[test]
-    fn a_map_that_differs_from_the_layers_is_refused() {
-        let row = |(n, modules): (usize, &&[&str])| {
-            format!("layer {n}  {}  text\n", modules.join(",  a\n  "))
-        };
-        let map: String = LAYERS.iter().enumerate().map(row).collect();
-        assert_eq!(check_map(&format!("Text.\n{map}```\nlayer 1  other\n")), [""; 0]);
-        assert_eq!(check_map(&map.replace("cli,", ",")).len(), 1);
-        assert_eq!(check_map(&map.replace("governance", "government")).len(), 1);
-        assert_eq!(check_map("No map.").len(), LAYERS.len());
     }
 
     #[test]

@@ -32,7 +32,7 @@ const WORDS: [&str; 7] = [
 /// Files and directories through which programs talk to the kernel.
 const KERNEL_FILES: [&str; 4] = ["/proc", "/sys", "/dev/tty", "/dev/stdin"];
 
-/// Refuses code outside `src/os` that depends on the operating system, and imports of `src/os` from above layer 0.
+/// Refuses code outside `src/os` that depends on the operating system.
 pub fn check(sources: &[Source]) -> Vec<String> {
     let modules = layers::modules(sources);
     let mut refusals = Vec::new();
@@ -45,10 +45,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
         let not_portable = "depends on the operating system: call a function of src/os";
         for named in named(&tokens, &here, &modules) {
             let path: Vec<&str> = named.segments.iter().map(String::as_str).collect();
-            let is_above = matches!(path[..], ["crate", to, ..] if to != "os" && layers::layer_of(to) != Some(0));
-            if is_os && is_above {
-                refuse(named.line, &path.join("::"), "is not on layer 0: os imports nothing else");
-            } else if !is_os && PATHS.iter().any(|begin| path.starts_with(begin)) {
+            if !is_os && PATHS.iter().any(|begin| path.starts_with(begin)) {
                 refuse(named.line, &path.join("::"), not_portable);
             }
         }
@@ -126,11 +123,5 @@ mod tests {
             check(&[Source::new("src/store.rs", store), tests]).len()
         };
         assert_eq!((refusals("#[cfg(test)] mod tests;"), refusals("mod tests;")), (0, 1));
-    }
-
-    #[test]
-    fn os_imports_only_layer_0() {
-        check_file("src/os/files.rs", "use djdns::limits::A; use super::users;", 0);
-        check_file("src/os/files.rs", "use djdns_store::Store;", 1);
     }
 }

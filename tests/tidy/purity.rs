@@ -51,6 +51,9 @@ pub fn check(sources: &[Source]) -> Vec<String> {
             let path: Vec<&str> = named.segments.iter().map(String::as_str).collect();
             let is_clock = (path.len() > 1 && path.last() == Some(&"now"))
                 || path.windows(2).any(|pair| pair == ["os", "clock"]);
+            if layer < 4 && path.windows(2).any(|pair| pair == ["os", "random"]) {
+                refuse(named.line, "randomness; pass a seed in");
+            }
             if layer < 4 && is_clock {
                 refuse(named.line, &format!("clock: `{}`; pass the time in", path.join("::")));
             }
@@ -126,10 +129,10 @@ mod tests {
         check_pure("src/store.rs", "use std::time::SystemTime; fn f() { SystemTime::now() }", 1);
         check_pure("src/dns.rs", "fn f() { tokio::time::Instant::now().elapsed() }", 2);
         check_pure("src/dns.rs", "let clock = Instant::now;", 1);
-        check_pure("src/store.rs", "use crate::os::{clock, permissions};", 1);
-        check_pure("src/dns.rs", "use crate::os; fn f() { os::clock::since_boot() }", 1);
+        check_pure("src/store.rs", "use djdns_os::{clock, permissions};", 1);
+        check_pure("src/dns.rs", "fn f() { djdns_os::clock::ticks() }", 1);
         check_pure("src/os/udp.rs", "use super::clock;", 1);
-        check_pure("src/clock.rs", "use crate::os::clock;", 0);
+        check_pure("src/os/clock.rs", "let clock = Instant::now;", 0);
         check_pure("src/daemon.rs", "let clock = Instant::now;", 0);
         check_pure("src/page/x.rs", "fn f(now: Instant) { g(now, self.now) }", 0);
         check_pure("src/page/x.rs", "#[cfg(test)] mod tests { fn f() { Instant::now() } }", 0);
@@ -147,6 +150,7 @@ mod tests {
         check_pure("src/base/key.rs", "use rand::Rng;", 1);
         check_pure("src/base/key.rs", "getrandom::fill(&mut seed)", 1);
         check_pure("src/network.rs", "thread_rng()", 1);
+        check_pure("src/network.rs", "use djdns_os::random;", 1);
         check_pure("src/cli/key.rs", "getrandom::fill(&mut seed)", 0);
         check_pure("src/base/key.rs", "let random = operand;", 0);
     }

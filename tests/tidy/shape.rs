@@ -45,12 +45,12 @@ pub fn check_reachable(sources: &[Source]) -> Vec<String> {
     dead.map(|source| format!("{}: dead, no `mod` leads to it", source.path)).collect()
 }
 
-/// Whether Cargo starts compiling at this file: `src/{lib,main}.rs`, `src/*/{lib,build}.rs`, `tests/*.rs`, `benches/*.rs`
+/// Whether Cargo starts compiling at this file: `src/{lib,main}.rs`, `{lib,build}.rs` of a member, `tests/*.rs`, `benches/*.rs`
 /// and `main.rs` in a directory of those.
 fn is_root(path: &str) -> bool {
     match path.split('/').collect::<Vec<_>>()[..] {
         ["src", file] => ["lib.rs", "main.rs"].contains(&file),
-        ["src", _, file] => ["lib.rs", "build.rs"].contains(&file),
+        ["src", "features", _, file] | ["src", _, file] => ["lib.rs", "build.rs"].contains(&file),
         ["tests" | "benches", _] => true,
         ["tests" | "benches", _, file] | ["benches", _, "src", file] => file == "main.rs",
         _ => false,

@@ -389,10 +389,12 @@ fn use_tree(
     at
 }
 
-/// Whether a module is in a crate below `src`. The rules see each such crate as a top-level module.
-pub fn is_in_member(module: &Module) -> bool {
+/// The part of a module's path that is its crate. The rules see each crate below `src` as the module of its folder.
+pub fn crate_of(module: &[String]) -> &[String] {
     static MANIFEST: LazyLock<String> = LazyLock::new(|| read("Cargo.toml"));
-    module.first().is_some_and(|top| MANIFEST.contains(&format!("path = \"src/{top}\"")))
+    let is_crate =
+        |folder: &&[String]| MANIFEST.contains(&format!("path = \"src/{}\"", folder.join("/")));
+    (1..=2).filter_map(|len| module.get(..len)).find(is_crate).unwrap_or_default()
 }
 
 /// Turns `self`, `super` and the names of child modules into paths from the crate's root.
@@ -400,11 +402,12 @@ fn resolve(segments: &[String], here: &Module, modules: &BTreeSet<Module>) -> Ve
     let supers = segments.iter().take_while(|segment| *segment == "super").count();
     let child: Module = here.iter().chain(segments.first()).cloned().collect();
     let (base, rest) = match segments.first().map(String::as_str) {
-        Some("crate") if is_in_member(here) => (&here[..1], &segments[1..]),
-        Some("crate" | "djdns") => (&here[..0], &segments[1..]),
+        Some("crate") => (crate_of(here), &segments[1..]),
+        Some("djdns") => (&here[..0], &segments[1..]),
         Some(name) if let Some(member) = name.strip_prefix("djdns_") => {
-            let root = ["crate".to_owned(), member.to_owned()];
-            return [&root, &segments[1..]].concat();
+            let feature = ["features".to_owned(), member.to_owned()];
+            let folder = if crate_of(&feature).is_empty() { &feature[1..] } else { &feature[..] };
+            return [&["crate".to_owned()], folder, &segments[1..]].concat();
         }
         Some("self") => (&here[..], &segments[1..]),
         Some("super") => (&here[..here.len().saturating_sub(supers)], &segments[supers..]),

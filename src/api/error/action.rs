@@ -12,13 +12,13 @@ use djdns_page::{
 };
 
 use super::client::ClientError;
-use crate::api::{
+use crate::{
     failure::Failure, petition::PetitionState, proposal::ProposalState, shares::PowerShares,
 };
 
 /// Why an action failed. Programs see it as a [`ClientError`] of the fitting kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ActionError {
+pub enum ActionError {
     // The daemon and its data.
     NoData {
         dir: PathBuf,
@@ -255,7 +255,7 @@ impl From<ActionError> for ClientError {
 }
 
 /// The proposal that gives every participant this many slots.
-pub(crate) struct SlotIncreaseProposal {
+pub struct SlotIncreaseProposal {
     pub page: String,
     pub slots: u32,
     /// The share of the votes that it needs, in basis points.
@@ -263,7 +263,7 @@ pub(crate) struct SlotIncreaseProposal {
 }
 
 /// A participant's slots, of which none is free for the next proposal.
-pub(crate) struct ExhaustedSlots {
+pub struct ExhaustedSlots {
     pub name: Name,
     pub slots: u32,
     /// The slots that are reserved for changes of participants and parameters.
@@ -277,7 +277,7 @@ pub(crate) struct ExhaustedSlots {
 }
 
 /// When accepted proposals become final.
-pub(crate) enum FinalityEstimate {
+pub enum FinalityEstimate {
     Alone { seconds: u32 },
     WhileOnline { seconds: u32, shares: PowerShares, quorum: u64 },
     AfterSignatures { shares: PowerShares, quorum: u64 },

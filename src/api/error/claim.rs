@@ -3,11 +3,11 @@
 use djdns_base::id::Id;
 use djdns_page::name::{Name, Owner};
 
-use crate::api::failure::Failure;
+use crate::failure::Failure;
 
 /// Why a name cannot be claimed or changed.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum ClaimError {
+pub enum ClaimError {
     /// This machine has no key for the name.
     NotClaimed { name: Name },
     /// The name does not follow this machine's addresses.

@@ -5,7 +5,7 @@ use std::{fmt::Display, io, path::PathBuf};
 use djdns_base::id::Id;
 
 use super::successor::SuccessorError;
-use crate::api::failure::{Failure, FailureKind};
+use crate::failure::{Failure, FailureKind};
 
 /// Why an action failed.
 ///
@@ -15,27 +15,23 @@ use crate::api::failure::{Failure, FailureKind};
 #[non_exhaustive]
 pub enum ClientError {
     /// The action needs a running daemon.
-    #[non_exhaustive]
     NoDaemon {
         /// The data directory in which the daemon was looked for.
         data_dir: PathBuf,
     },
     /// The daemon's response does not belong to the request.
     UnexpectedResponse,
-    /// The key is encrypted, and the [`Ui`](crate::client::Ui) has no passphrase for it.
-    #[non_exhaustive]
+    /// The key is encrypted, and the [`Ui`](djdns_client::Ui) has no passphrase for it.
     PassphraseRequired {
         /// The name of the key.
         key: String,
     },
     /// A page cannot be founded with a name that another page has on this machine.
-    #[non_exhaustive]
     NameInUse {
         /// The name, as it is typed in a command.
         name: String,
     },
     /// The name comes from another page, and the user has not agreed to replace that page.
-    #[non_exhaustive]
     WouldReplacePage {
         /// The page that the name comes from.
         current: Id,
@@ -43,7 +39,6 @@ pub enum ClientError {
         message: String,
     },
     /// The page may exist only on this machine, and the user has not agreed to delete it.
-    #[non_exhaustive]
     OnlyCopy {
         /// The data that would be lost, and how to make a copy.
         message: String,
@@ -61,7 +56,6 @@ pub enum ClientError {
         cause: String,
     },
     /// The signing key is not a participant of the page.
-    #[non_exhaustive]
     NotParticipant {
         /// The key's name, or its `did:key`.
         key: String,
@@ -71,7 +65,6 @@ pub enum ClientError {
         command_page: String,
     },
     /// The signing key has requested to become a participant, and the request is not decided yet.
-    #[non_exhaustive]
     AdmissionPending {
         /// The page's name.
         page: String,
@@ -79,7 +72,6 @@ pub enum ClientError {
         petition: Id,
     },
     /// A participant tried to send a petition. Participants propose instead.
-    #[non_exhaustive]
     AlreadyParticipant {
         /// The key, as a `did:key`.
         key: String,
@@ -89,7 +81,6 @@ pub enum ClientError {
         command_page: String,
     },
     /// Several of the user's keys are participants, so the signing key has to be named.
-    #[non_exhaustive]
     AmbiguousSigner {
         /// The page, as it was given.
         page: String,
@@ -97,7 +88,6 @@ pub enum ClientError {
         keys: Vec<String>,
     },
     /// Proposals that are not final yet occupy all of the proposer's slots.
-    #[non_exhaustive]
     NoFreeSlot {
         /// The number of slots that each participant has.
         slots: u32,
@@ -105,7 +95,6 @@ pub enum ClientError {
         message: String,
     },
     /// The name already has the requested records.
-    #[non_exhaustive]
     Unchanged {
         /// The name, relative to the page.
         name: String,
@@ -113,7 +102,6 @@ pub enum ClientError {
     /// An argument is malformed, or contradicts another argument.
     InvalidInput(String),
     /// The user has no identity key with this name, or no identity key at all.
-    #[non_exhaustive]
     NoKey {
         /// The requested name, if there was one.
         name: Option<String>,
@@ -128,13 +116,11 @@ pub enum ClientError {
     /// The caller's output or callback ended the action early.
     Cancelled,
     /// The page would replace names of the public DNS or special names, and the user has not agreed to that.
-    #[non_exhaustive]
     WouldReplacePublicNames {
         /// The names, and what the user can do.
         message: String,
     },
     /// The passphrase does not decrypt the key.
-    #[non_exhaustive]
     WrongPassphrase {
         /// The key's file.
         path: PathBuf,
@@ -142,7 +128,6 @@ pub enum ClientError {
     /// The daemon runs an older version of djdns than this library, and has to be restarted. Nothing was changed.
     OlderDaemon,
     /// The action can lose or expose something, and the user has not agreed to that. Nothing was changed.
-    #[non_exhaustive]
     NoConsent {
         /// What is at stake, and how to agree.
         message: String,
@@ -151,7 +136,6 @@ pub enum ClientError {
 
 /// The class of a [`ClientError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ErrorKind {
     /// The action was refused or failed.
     Refused,
@@ -182,21 +166,21 @@ impl ClientError {
         }
     }
 
-    /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of [`Ui`](crate::client::Ui).
+    /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of [`Ui`](djdns_client::Ui).
     pub fn refused(message: impl Display) -> ClientError {
         Failure::refused(message).into()
     }
 
     /// Whether the node has responded, and refused the request.
-    pub(crate) fn is_refusal(&self) -> bool {
+    pub fn is_refusal(&self) -> bool {
         matches!(self, ClientError::Failed(failure) if failure.kind != FailureKind::Unreachable)
     }
 
-    pub(crate) fn not_found(message: impl Display) -> ClientError {
+    pub fn not_found(message: impl Display) -> ClientError {
         Failure::not_found(message).into()
     }
 
-    pub(crate) fn invalid(message: impl Display) -> ClientError {
+    pub fn invalid(message: impl Display) -> ClientError {
         ClientError::InvalidInput(message.to_string())
     }
 }
@@ -218,5 +202,15 @@ impl From<SuccessorError> for ClientError {
 impl From<Failure> for ClientError {
     fn from(failure: Failure) -> ClientError {
         ClientError::Failed(failure)
+    }
+}
+
+impl ClientError {
+    /// Turns a missing consent into the variant by which programs know this risk.
+    pub fn map_no_consent(self, variant: impl FnOnce(String) -> ClientError) -> ClientError {
+        match self {
+            ClientError::NoConsent { message } => variant(message),
+            other => other,
+        }
     }
 }

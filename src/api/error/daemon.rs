@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::api::failure::Failure;
+use crate::failure::Failure;
 
 /// Why the daemon cannot handle a request.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum DaemonError {
+pub enum DaemonError {
     /// The request needs a daemon.
     NotRunning,
     /// The connection ended before the reply.

@@ -4,11 +4,11 @@ use djdns_base::id::Id;
 use djdns_governance::increment::IncrementRefusal;
 use djdns_page::{bundle::BundleRefusal, name::Name};
 
-use crate::api::failure::Failure;
+use crate::failure::Failure;
 
 /// Why an incremental bundle was not written, or not taken.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum IncrementError {
+pub enum IncrementError {
     /// The file is cut off or damaged.
     Damaged(BundleRefusal),
     /// The file is intact, but no honest node has written it.

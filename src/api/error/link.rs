@@ -4,9 +4,9 @@ use djdns_base::id::Id;
 use djdns_page::name::Name;
 
 use super::client::ClientError;
-use crate::api::links::LinkDefect;
+use crate::links::LinkDefect;
 
-pub(crate) enum LinkError {
+pub enum LinkError {
     /// The link can never work.
     Defective { name: Name, page: Id, defect: LinkDefect },
     /// A request has other changes besides the change of an existing link.

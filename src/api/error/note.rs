@@ -8,11 +8,11 @@ use djdns_page::{
     outside_use::OutsideUse,
 };
 
-use crate::api::shares::PowerShares;
+use crate::shares::PowerShares;
 
 /// A remark on an action. People are keys, which the reader's names replace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ActionNote {
+pub enum ActionNote {
     /// The chosen node is not this node.
     HostedElsewhere {
         page: String,
@@ -79,7 +79,7 @@ pub(crate) enum ActionNote {
 
 /// A node, with what the page says about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NodeOwnership {
+pub enum NodeOwnership {
     This,
     /// A machine of the user, by its name.
     Own(String),
@@ -90,7 +90,7 @@ pub(crate) enum NodeOwnership {
 
 /// A remedy by which changes become final.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum HostingRemedy {
+pub enum HostingRemedy {
     /// More demonstration keys choose this node. `chosen` participants have a node.
     HostAsOthers {
         chosen: usize,
@@ -103,7 +103,7 @@ pub(crate) enum HostingRemedy {
 
 /// The user's vote on an open proposal that equals the user's own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum DuplicateApproval {
+pub enum DuplicateApproval {
     NotCast,
     Earlier,
     Cast,
@@ -111,7 +111,7 @@ pub(crate) enum DuplicateApproval {
 
 impl ActionNote {
     /// Whether something did not work, or may cause harm.
-    pub(crate) fn is_warning(&self) -> bool {
+    pub fn is_warning(&self) -> bool {
         use ActionNote::*;
         !matches!(
             self,

@@ -8,7 +8,7 @@ use djdns_page::name::{Name, Owner};
 
 use super::client::ClientError;
 
-pub(crate) enum OwnerError {
+pub enum OwnerError {
     /// A request is left out of a batch.
     LeftOut {
         page: String,
@@ -34,7 +34,7 @@ pub(crate) enum OwnerError {
     },
 }
 
-pub(crate) enum OwnerNote {
+pub enum OwnerNote {
     /// A moderator grants a request that is not from this owner.
     NotFromOwner {
         request: Id,

@@ -3,11 +3,11 @@
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 
-use crate::api::{failure::Failure, problem::FetchProgress};
+use crate::{failure::Failure, problem::FetchProgress};
 
 /// Why a command cannot use a page.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum PageError {
+pub enum PageError {
     /// No page matches.
     Unknown { selector: String },
     /// No page matches, and the real page above the name links none.
@@ -69,7 +69,7 @@ impl From<PageError> for Failure {
 
 /// Why a page cannot become a light copy.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum FullCopyReason {
+pub enum FullCopyReason {
     Demonstration,
     SealedHere,
     UsedHere,

@@ -3,11 +3,11 @@
 use djdns_base::key::PublicKey;
 use djdns_beacon::Short;
 
-use crate::api::{failure::Failure, peers::DhtStatus};
+use crate::{failure::Failure, peers::DhtStatus};
 
 /// Why another node or its data is not reached.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum PeerError {
+pub enum PeerError {
     /// The node has no known address.
     NoAddress { node: Option<PublicKey> },
     /// The DHT has an address at which the node does not respond.

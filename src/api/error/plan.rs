@@ -3,10 +3,10 @@
 use djdns_page::{name::Name, record::RecordType, relations::NameReference};
 
 use super::client::ClientError;
-use crate::api::failure::Failure;
+use crate::failure::Failure;
 
 #[derive(Debug)]
-pub(crate) enum PlanError {
+pub enum PlanError {
     NoPage {
         name: Name,
     },
@@ -46,7 +46,7 @@ pub(crate) enum PlanError {
 
 /// What a change of names leaves for its author to do.
 #[derive(Debug)]
-pub(crate) enum PlanNote {
+pub enum PlanNote {
     /// A record of this page points to a name that loses its addresses.
     DeadTarget(Name, NameReference),
     /// The names of a file that would never answer, as a list.

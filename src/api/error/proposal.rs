@@ -3,11 +3,11 @@
 use djdns_base::id::Id;
 use djdns_page::name::{Name, Owner};
 
-use crate::api::failure::Failure;
+use crate::failure::Failure;
 
 /// Why a proposal or a petition cannot be found, undone or taken.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum ProposalError {
+pub enum ProposalError {
     /// No open or recent operation has this prefix.
     NoOperation { page: Name, prefix: String },
     /// No operation or batch in the log has this prefix.
@@ -29,7 +29,7 @@ pub(crate) enum ProposalError {
     /// A page has to be fetched for a request, and no daemon with peers runs.
     NoPeersForRequest { page: Id },
     /// The page of a request is still being sought.
-    NotArrived { name: Name, progress: Box<crate::api::page::JoinProgress> },
+    NotArrived { name: Name, progress: Box<crate::page::JoinProgress> },
     /// A light copy does not have the present records of a requested name.
     NoBucket { page: Name, owner: Owner },
     /// The file of the petitions from light copies is full.

@@ -5,7 +5,7 @@ use djdns_page::name::Owner;
 
 use super::client::ClientError;
 
-pub(crate) enum RequestError {
+pub enum RequestError {
     /// So many names would change.
     TooManyNames(usize),
     /// A zone file has a change that an open proposal makes too, and that proposal is defeated.
@@ -15,13 +15,13 @@ pub(crate) enum RequestError {
 }
 
 /// A participant who is against a request.
-pub(crate) struct Objector {
+pub struct Objector {
     pub name: String,
     /// May be empty.
     pub reason: String,
 }
 
-pub(crate) enum RequestNote {
+pub enum RequestNote {
     /// This undecided request has the change already.
     Repeated(Id),
     /// So many new requests take the place of these requests.

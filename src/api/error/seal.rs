@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use crate::api::failure::Failure;
+use crate::failure::Failure;
 
 /// Why this node cannot sign a seal.
 #[derive(Clone, Debug, thiserror::Error)]
-pub(crate) enum SealError {
+pub enum SealError {
     /// The node key is lost or unfit.
     NoKey,
     /// Other users can read the node key.

@@ -5,7 +5,7 @@ use djdns_page::name::{Name, Owner};
 
 /// Why a user cannot switch to a successor, or back.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SuccessorError {
+pub enum SuccessorError {
     /// No participant endorses any page.
     NoSuccessor {
         name: Name,
@@ -29,8 +29,8 @@ pub(crate) enum SuccessorError {
         selector: String,
         successor: Id,
         power: u64,
-        shares: crate::api::shares::PowerShares,
-        hearing: crate::api::reader_news::MemberActivity,
+        shares: crate::shares::PowerShares,
+        hearing: crate::reader_news::MemberActivity,
     },
     NoLinkToChange {
         name: Name,

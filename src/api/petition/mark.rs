@@ -5,11 +5,11 @@ use djdns_governance::owners::AuthorRelation;
 use serde::{Deserialize, Serialize};
 
 use super::Petition;
-use crate::api::links::KnownSealChange;
+use crate::links::KnownSealChange;
 
 /// The kind of decision that a waiting request needs. Each request has one mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TriageMark {
+pub enum TriageMark {
     New,
     FromOwner,
     /// For a free name that another key has requested too.
@@ -28,7 +28,7 @@ pub(crate) enum TriageMark {
 
 /// What the history of a linked page says about a request for its name (T9). It counts before the name's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum LinkRequestStatus {
+pub enum LinkRequestStatus {
     /// The request changes only the known seal, to a later seal of the history that this machine follows.
     FollowedSeal,
     /// This other request, or this open proposal, changes only the known seal too, to the same or a later seal.
@@ -42,13 +42,13 @@ pub(crate) enum LinkRequestStatus {
 
 /// Another waiting request for the same name, or for a name above or below it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RelatedRequest {
+pub struct RelatedRequest {
     pub id: Id,
     pub author: PublicKey,
 }
 
 impl TriageMark {
-    pub(crate) const ALL: [TriageMark; 9] = [
+    pub const ALL: [TriageMark; 9] = [
         TriageMark::New,
         TriageMark::FromOwner,
         TriageMark::Contested,
@@ -61,7 +61,7 @@ impl TriageMark {
     ];
 
     /// The mark in options, addresses and JSON.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             TriageMark::New => "new",
             TriageMark::FromOwner => "from-owner",
@@ -75,14 +75,14 @@ impl TriageMark {
         }
     }
 
-    pub(crate) fn parse(word: &str) -> Option<TriageMark> {
+    pub fn parse(word: &str) -> Option<TriageMark> {
         TriageMark::ALL.into_iter().find(|mark| mark.as_str() == word)
     }
 }
 
 impl Petition {
     /// `None` if it is decided, or waits only on other nodes.
-    pub(crate) fn triage_mark(&self) -> Option<TriageMark> {
+    pub fn triage_mark(&self) -> Option<TriageMark> {
         if self.joins_as.is_some() {
             return self.is_pending().then_some(TriageMark::Join);
         }
@@ -105,7 +105,7 @@ impl Petition {
     }
 
     /// Whether the decision on another request settles this one.
-    pub(crate) fn is_settled_by_other(&self) -> bool {
+    pub fn is_settled_by_other(&self) -> bool {
         matches!(self.link_standing, Some(LinkRequestStatus::Covered(_)))
     }
 

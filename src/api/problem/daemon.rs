@@ -64,7 +64,6 @@ pub enum DaemonProblem {
 
 /// An address that cannot be bound.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct BindFailure {
     /// The address.
     pub address: SocketAddr,
@@ -91,11 +90,11 @@ pub enum BindReason {
 }
 
 impl BindFailure {
-    pub(crate) fn for_tcp(address: SocketAddr, error: &io::Error) -> BindFailure {
+    pub fn for_tcp(address: SocketAddr, error: &io::Error) -> BindFailure {
         BindFailure::new(address, false, error)
     }
 
-    pub(crate) fn for_udp(address: SocketAddr, error: &io::Error) -> BindFailure {
+    pub fn for_udp(address: SocketAddr, error: &io::Error) -> BindFailure {
         BindFailure::new(address, true, error)
     }
 

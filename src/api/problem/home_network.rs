@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// Why the network's resolvers do not do their part.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum HomeNetworkProblem {
+pub enum HomeNetworkProblem {
     /// The network's resolver may know a name, but is not asked, because the upstreams are encrypted.
     ///
     /// Remedy: To allow that, set `network-resolver = true`.

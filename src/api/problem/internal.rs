@@ -8,37 +8,38 @@ use serde::{Deserialize, Serialize};
 
 use super::{ConfigFault, FetchProgress};
 use crate::{
-    api::{grants::GrantProblem, tree::TreeSummary},
-    features::system::api::NameserverProblem,
+    features::{gateway::UncertifiableHost, services::ShareEnd, system::NameserverProblem},
+    grants::GrantProblem,
+    tree::TreeSummary,
 };
 
 /// A problem whose data is private. The `Display` of its [`Problem`](super::Problem) describes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OtherProblem(pub(crate) InternalProblem);
+pub struct OtherProblem(pub InternalProblem);
 
 /// A remedy whose data is private. The `Display` of its [`Remedy`](super::Remedy) writes its command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OtherRemedy(pub(crate) InternalRemedy);
+pub struct OtherRemedy(pub InternalRemedy);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum InternalProblem {
+pub enum InternalProblem {
     /// A replaced key or a stolen machine still has rights, or the replacement is not finished.
     ///
     /// Remedy: Run the command in the message, which is usually `djdns key replace --resume`.
-    OldKey(crate::api::old_key::OldKeyProblem),
+    OldKey(crate::old_key::OldKeyProblem),
     /// An admission waits until earlier newcomers have finished joining (G4).
     ///
     /// Remedy: Have these newcomers run djdns, or remove a newcomer who is gone with `djdns people remove`.
-    AdmissionsHeld(crate::api::admissions::DelayedAdmissions),
+    AdmissionsHeld(crate::admissions::DelayedAdmissions),
     /// Absent members may soon lock a page, or have locked it. [`ParticipantsAway`](super::ProblemKind::ParticipantsAway) has the simple
     /// cases.
     ///
     /// Remedy: Have them come back or lend their votes, or run the command in the message.
-    Absences { page: Name, warning: crate::api::absence::LockWarning },
+    Absences { page: Name, warning: crate::absence::LockWarning },
     /// The user's lent vote may not be cast.
     ///
     /// Remedy: Vote yourself, or lend to another member with `djdns delegate`.
-    LoanFault { page: Name, fault: crate::api::vote_flow::LoanFault },
+    LoanFault { page: Name, fault: crate::vote_flow::LoanFault },
     /// A linked page is not stored here. `progress` is `None` without peers.
     ///
     /// Remedy: Try again when one of its hosts is on. `djdns peers` shows the connections.
@@ -58,23 +59,23 @@ pub(crate) enum InternalProblem {
     /// A name leads to this machine, but its service is no longer shared, because the name was withdrawn or removed meanwhile.
     ///
     /// Remedy: Share it again with the command in the message, or run `djdns unshare`.
-    ShareEnded { service: Name, cause: crate::features::services::api::ShareEnd },
+    ShareEnded { service: Name, cause: ShareEnd },
     /// A lent seat does not work, or gives one machine too much power.
     ///
     /// Remedy: Follow the message, which names the seat and the machine.
-    Seats(Box<crate::api::seats::SeatProblem>),
+    Seats(Box<crate::seats::SeatProblem>),
     /// Services or agents of this machine still belong to a replaced page.
     ///
     /// Remedy: Run `djdns page carry-over`.
-    NotCarriedOver(Box<crate::api::carry_over::CarryOverLeftovers>),
+    NotCarriedOver(Box<crate::carry_over::CarryOverLeftovers>),
     /// A trusted page has a successor (G17).
     ///
     /// Remedy: Compare the pages with `djdns page successors`, and follow with `djdns page switch`.
-    ReaderNews(Box<crate::api::reader_news::SuccessorNews>),
+    ReaderNews(Box<crate::reader_news::SuccessorNews>),
     /// The parent page still links the page that the user has left.
     ///
     /// Remedy: Run `djdns page ask-parent`.
-    OutdatedLink(crate::api::reader_news::OutdatedLink),
+    OutdatedLink(crate::reader_news::OutdatedLink),
     /// Names of the root page are not served, because the public DNS or this network answers for their domains.
     ///
     /// Remedy: To serve them instead, list the domains in `allow-tld`.
@@ -90,11 +91,11 @@ pub(crate) enum InternalProblem {
     /// The data directory is a copy, and the old machine may have the same node key (S5).
     ///
     /// Remedy: Keep djdns off on the old machine, and run `djdns machines --old-machine` with `gone` or `stays`.
-    CopiedHome(crate::api::copied_home::CopiedHomeStage),
+    CopiedHome(crate::copied_home::CopiedHomeStage),
     /// The file of an identity key is missing or damaged.
     ///
     /// Remedy: Run `djdns repair --from BACKUP` with a backup that has keys.
-    KeyMissing(crate::api::missing_key::MissingKey),
+    KeyMissing(crate::missing_key::MissingKey),
     /// Pages of a followed tree are missing or do not fit, or the tree has no page (N14).
     ///
     /// Remedy: Wait for their hosts, or allow more space with `djdns page follow NAME --tree --max-size SIZE`.
@@ -116,9 +117,9 @@ pub(crate) enum InternalProblem {
     /// No phone can open a page of the public gateway, because its host name cannot have a certificate (W6).
     ///
     /// Remedy: Use a name of letters, digits and inner hyphens.
-    Uncertifiable(crate::features::gateway::api::public::UncertifiableHost),
+    Uncertifiable(UncertifiableHost),
     /// Public names. They do not resolve, or are not protected.
-    PublicNames(crate::api::public_names::PublicNamesProblem),
+    PublicNames(crate::public_names::PublicNamesProblem),
     /// The network's own resolver. It is not asked, or does not respond.
     HomeNetwork(super::home_network::HomeNetworkProblem),
     /// Notices that the user may miss.
@@ -130,13 +131,13 @@ pub(crate) enum InternalProblem {
     /// A page's history is not fully proved, or has a false seal, which is an error (T4, T9, N18).
     ///
     /// Remedy: Follow the message. Do not rely on the names of a page with a false seal.
-    Trust(Box<crate::api::trust::TrustProblem>),
+    Trust(Box<crate::trust::TrustProblem>),
     /// A page that has stopped. It does not catch up or does not seal, and no other problem says why.
     Stop(Box<super::stop::PageStall>),
     /// A page lacks the votes of members whose machines are on.
     ///
     /// Remedy: Ask them to vote or to lend their votes, before you propose to remove them.
-    SilentVoters { page: Name, voters: crate::api::absence::SilentVoters },
+    SilentVoters { page: Name, voters: crate::absence::SilentVoters },
     /// This host has no space to keep some subpages of a page (U1). `first` are some of them.
     ///
     /// Remedy: To keep all of them, run `djdns page follow PAGE --tree`.
@@ -144,7 +145,7 @@ pub(crate) enum InternalProblem {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum InternalRemedy {
+pub enum InternalRemedy {
     /// End what a removed member still holds.
     EndGrants { page: Name, member: PublicKey },
     /// Propose to remove several members.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum NoticeProblem {
+pub enum NoticeProblem {
     /// The watcher that sends notices should start at login, but is not running.
     ///
     /// Remedy: Run `djdns autostart`.
@@ -24,7 +24,7 @@ pub(crate) enum NoticeProblem {
 
 /// A channel for notices, without its secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum NoticeTarget {
+pub enum NoticeTarget {
     Desktop,
     Server { host: String },
     Command,

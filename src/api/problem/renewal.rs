@@ -4,13 +4,13 @@ use djdns_base::id::Id;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::{
+use crate::{
     shares::PowerShares,
     successors::{Succession, Successor},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RenewalProblem {
+pub struct RenewalProblem {
     /// The old page's name, and how commands select that page.
     pub name: Name,
     pub selector: String,
@@ -18,7 +18,7 @@ pub(crate) struct RenewalProblem {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum RenewalState {
+pub enum RenewalState {
     /// This many successors wait for the user's decision.
     Offered(usize),
     /// Every successor that waits leaves the user out.
@@ -43,7 +43,7 @@ pub(crate) enum RenewalState {
 
 impl RenewalProblem {
     /// The problems of one page. A user who is not a member has none.
-    pub(crate) fn find_all(succession: &Succession) -> Vec<RenewalProblem> {
+    pub fn find_all(succession: &Succession) -> Vec<RenewalProblem> {
         let chosen = succession.chosen_successor().filter(|_| succession.is_member());
         let mut states = Vec::new();
 
@@ -104,7 +104,7 @@ mod tests {
     use djdns_base::{id::Id, key::SecretKey};
 
     use super::*;
-    use crate::api::successors::{Successor, TruncatedList};
+    use crate::successors::{Successor, TruncatedList};
 
     /// A member's view of missing successors with these powers. She has switched to the successor with the power `chosen`.
     fn succession(powers: &[u8], chosen: Option<u8>) -> Succession {
@@ -125,7 +125,7 @@ mod tests {
             total_power: 12,
             track1_power: 4,
             track2_power: 9,
-            hearing: crate::api::reader_news::MemberActivity::unknown(
+            hearing: crate::reader_news::MemberActivity::unknown(
                 12,
                 &djdns_page::genesis::Parameters::default(),
             ),

@@ -6,11 +6,11 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::quorum::SealProgress;
+use crate::quorum::SealProgress;
 
 /// How a page has stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum PageStall {
+pub enum PageStall {
     /// A member's machine has shown newer changes, and fetching them makes no progress (N3). `peer` is that member's key.
     ///
     /// Remedy: Try another network, because a VPN or a router may drop large packets.

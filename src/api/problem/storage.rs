@@ -75,7 +75,6 @@ pub enum LogDamage {
 
 /// The memory that a page exceeds on a 32-bit machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct MemoryLimit {
     /// The bytes that are available for the page.
     pub allowed: u64,

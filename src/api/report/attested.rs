@@ -4,7 +4,7 @@ use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::freshness::PageFreshness;
+use crate::freshness::PageFreshness;
 
 /// The answer to `djdns attestations`: which newest seal the nodes of a page attest (T6).
 #[derive(Clone, Debug, Serialize, Deserialize)]

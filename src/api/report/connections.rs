@@ -3,7 +3,7 @@
 use djdns_base::key::PublicKey;
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct as _};
 
-use crate::api::peers::Reachability;
+use crate::peers::Reachability;
 
 /// Participants that are named for one node (choice: fits into a table cell).
 const NAMES_PER_NODE_MAX: usize = 3;
@@ -46,7 +46,7 @@ pub struct PeerRoute {
     pub relay: Option<PublicKey>,
     /// The peer's web address if the packets travel in a WebSocket, or "https" if the peer has opened that stream.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) stream: Option<String>,
+    pub stream: Option<String>,
 }
 
 impl ConnectionsReport {
@@ -81,14 +81,6 @@ fn join_participant_names(
     let mut names: Vec<String> = named.chain(unnamed).take(NAMES_PER_NODE_MAX).collect();
     names.extend((participants.len() > NAMES_PER_NODE_MAX).then(|| "and more".to_owned()));
     (!names.is_empty()).then(|| names.join(", "))
-}
-
-#[cfg(test)]
-impl PeerRoute {
-    /// A direct connection to the node of no participant.
-    pub(crate) fn example(key: PublicKey) -> PeerRoute {
-        PeerRoute { key, participants: Vec::new(), name: None, relay: None, stream: None }
-    }
 }
 
 #[cfg(test)]

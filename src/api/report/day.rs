@@ -9,35 +9,35 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HourReport {
     /// Its start, in seconds since 1970 (UTC).
-    pub(crate) start: u64,
+    pub start: u64,
     /// Responses by source, as in [`Queries::sources`](super::running::Queries::sources).
-    pub(crate) sources: BTreeMap<String, u64>,
+    pub sources: BTreeMap<String, u64>,
     /// Responses from local data, from the cache, and from upstream resolvers.
-    pub(crate) latencies: [LatencyTotal; 3],
+    pub latencies: [LatencyTotal; 3],
     /// Bytes of the datagrams from and to peers.
-    pub(crate) received_bytes: u64,
-    pub(crate) sent_bytes: u64,
+    pub received_bytes: u64,
+    pub sent_bytes: u64,
 }
 
 /// A number of responses, and the time that they took together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct LatencyTotal {
+pub struct LatencyTotal {
     pub count: u64,
     pub microseconds: u64,
 }
 
 impl HourReport {
     /// The number of responses from these sources.
-    pub(crate) fn count_responses(&self, sources: &[&str]) -> u64 {
+    pub fn count_responses(&self, sources: &[&str]) -> u64 {
         sources.iter().filter_map(|source| self.sources.get(*source)).sum()
     }
 
-    pub(crate) fn count_queries(&self) -> u64 {
+    pub fn count_queries(&self) -> u64 {
         self.sources.values().sum()
     }
 
     /// The difference between these totals and later totals.
-    pub(crate) fn delta_to(&self, later: &HourReport) -> HourReport {
+    pub fn delta_to(&self, later: &HourReport) -> HourReport {
         let since = |(word, count): (&String, &u64)| {
             (word.clone(), count.saturating_sub(self.count_responses(&[word])))
         };

@@ -25,14 +25,14 @@ pub struct ChangedEntry {
 
 /// An entry without a change.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct RevertedEntry {
+pub struct RevertedEntry {
     pub sets: Vec<RecordSet>,
     /// Types whose records were changed again since. They stay.
     pub kept: Vec<RecordType>,
 }
 
 /// Takes a change out of the present records of an entry. Later changes stay.
-pub(crate) fn undo_entry_change(changed: &ChangedEntry, now: &[RecordSet]) -> RevertedEntry {
+pub fn undo_entry_change(changed: &ChangedEntry, now: &[RecordSet]) -> RevertedEntry {
     let mut undone = RevertedEntry { sets: now.to_vec(), kept: Vec::new() };
     for rtype in changed_types(changed) {
         let of = |sets: &[RecordSet]| sets.iter().find(|set| set.rtype == rtype).cloned();
@@ -54,7 +54,7 @@ pub(crate) fn undo_entry_change(changed: &ChangedEntry, now: &[RecordSet]) -> Re
 }
 
 /// The types that a change touched.
-pub(crate) fn changed_types(changed: &ChangedEntry) -> Vec<RecordType> {
+pub fn changed_types(changed: &ChangedEntry) -> Vec<RecordType> {
     let ChangedEntry { before, after, .. } = changed;
     let gone = before.iter().filter(|set| !after.contains(set));
     let new = after.iter().filter(|set| !before.contains(set));
@@ -105,7 +105,7 @@ pub struct OpenAlready {
 }
 
 /// The hash of a change without the version that it replaces.
-pub(crate) fn fingerprint(change: &Change) -> Id {
+pub fn fingerprint(change: &Change) -> Id {
     let mut change = change.clone();
     match &mut change {
         Change::SetEntry(set) => set.parent = Id::ZERO,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 /// The kind of a row in the history of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum RowKind {
+pub enum RowKind {
     Founded,
     Jump,
     Operation,
@@ -19,7 +19,7 @@ pub(crate) enum RowKind {
 
 impl RowKind {
     /// The kind in JSON, in tables and in the audit log.
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             RowKind::Founded => "founded",
             RowKind::Jump => "jump",

@@ -8,7 +8,7 @@ use djdns_base::{
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use crate::api::{problem::Problem, quorum::QuorumObstacle, report::Member, shares::PowerShares};
+use crate::{problem::Problem, quorum::QuorumObstacle, report::Member, shares::PowerShares};
 
 /// Which pages to report.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use djdns_sync::How;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
-pub(crate) const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\
+pub const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\
      Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
 
 /// A connected peer.
@@ -74,14 +74,14 @@ pub struct Liar {
 pub struct ConnectReport {
     pub key: PublicKey,
     #[serde(serialize_with = "serde_text::one")]
-    pub(crate) address: DialledAddress,
+    pub address: DialledAddress,
     /// Whether the peer was connected before.
     pub before: bool,
 }
 
 /// Where a peer was reached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum DialledAddress {
+pub enum DialledAddress {
     Socket(#[serde(with = "serde_text::address")] SocketAddr),
     Web(WebAddress),
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 /// A page in which a key no longer takes part.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct RemovalReport {
+pub struct RemovalReport {
     pub page: Name,
     /// The operation, its author, and when it became final.
     pub id: Id,

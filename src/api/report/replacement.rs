@@ -3,7 +3,7 @@
 use djdns_base::{id::Id, key::PublicKey};
 use serde::{Deserialize, Serialize};
 
-use crate::api::page::JoinProgress;
+use crate::page::JoinProgress;
 
 /// The page that a name comes from now, compared with a new page.
 #[derive(Clone, Debug, Serialize, Deserialize)]

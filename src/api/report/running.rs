@@ -222,7 +222,7 @@ pub enum LogSeverity {
 
 impl EncryptedDoors {
     /// The protocols that are served, each with its addresses or URLs.
-    pub(crate) fn list_protocols(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
+    pub fn list_protocols(&self) -> impl Iterator<Item = (&'static str, Vec<String>)> {
         let all = [
             ("DoT", to_strings(&self.dot)),
             ("DoH", self.doh.clone()),

@@ -1,4 +1,4 @@
-//! Example reports, and their forms on the control socket and in JSON.
+//! The forms of reports on the control socket and in JSON.
 
 use std::time::Duration;
 
@@ -6,61 +6,6 @@ use djdns_base::key::SecretKey;
 use serde_json::json;
 
 use super::*;
-use crate::api::freshness::FreshnessReason;
-
-impl PageSummary {
-    /// A page without anything to report.
-    pub(crate) fn example(name: &str) -> PageSummary {
-        let page = PageSummary::new(Name::parse(name).ok(), Id::from_bytes([0x5f; 32]));
-        PageSummary { participants: 1, linked: true, ..page }
-    }
-}
-
-impl Member {
-    /// A member with the power 1 and without a node.
-    pub(crate) fn example(key: PublicKey) -> Member {
-        Member {
-            key,
-            name: None,
-            power: 1,
-            share_bp: 2000,
-            node: None,
-            sealing_node: None,
-            is_node_present: None,
-            last_met: None,
-            delegates: Vec::new(),
-            away_until: None,
-            contradiction: None,
-        }
-    }
-}
-
-impl PageReport {
-    /// A page of five equal members without nodes.
-    pub(crate) fn example() -> PageReport {
-        let summary = PageSummary::example("ct.");
-        let policy = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
-        PageReport {
-            following: FollowReport::new(None, summary.page_id, policy, false),
-            summary,
-            seal: Id::ZERO,
-            sealed: Timestamp(0),
-            strength_bp: 0,
-            coherence_bp: 0,
-            is_fresh: true,
-            freshness: PageFreshness { reason: FreshnessReason::Demonstration, postponed: None },
-            state_root: Id::ZERO,
-            created: Timestamp(0),
-            total_power: 5,
-            own_power: 0,
-            quorum: 4,
-            hosted_power: 0,
-            parameters: Parameters::default(),
-            decided: Vec::new(),
-            roster: (1..=5).map(|seed| Member::example(key(seed))).collect(),
-        }
-    }
-}
 
 fn key(seed: u8) -> PublicKey {
     SecretKey::from_seed(&[seed; 32]).public()

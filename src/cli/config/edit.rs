@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
-use crate::{
-    api::problem::{ProblemKind, SettingProblem},
-    cli::{context::CommandContext, output},
-    client::{
-        ClientError, Result,
-        settings_file::{SettingChange, SettingsFile},
-    },
-    clock,
-    config::{self, edit::SettingName},
+use djdns_api::{
+    problem::{ProblemKind, SettingProblem},
     text::shell_word::shell_quote,
 };
+use djdns_client::{
+    ClientError, Result,
+    settings_file::{SettingChange, SettingsFile},
+};
+use djdns_config::edit::SettingName;
+use djdns_os::clock;
+
+use crate::{context::CommandContext, output};
 
 /// The time for the daemon to read its file again (measured: a few milliseconds).
 const RELOAD_WAIT: Duration = Duration::from_millis(300);
@@ -85,7 +86,7 @@ pub(super) fn set(context: &mut CommandContext, words: &[String]) -> Result<()> 
 pub(super) fn unset(context: &mut CommandContext, names: &[String]) -> Result<()> {
     // `change` reports a file that cannot be read.
     let path = context.config_path()?;
-    let text = config::file::read_text(&path).unwrap_or_default();
+    let text = djdns_config::file::read_text(&path).unwrap_or_default();
 
     let mut changes = Vec::new();
     for name in names {
@@ -96,7 +97,7 @@ pub(super) fn unset(context: &mut CommandContext, names: &[String]) -> Result<()
     }
     change_settings(context, &changes)?;
 
-    let text = config::file::read_text(&path).unwrap_or_default();
+    let text = djdns_config::file::read_text(&path).unwrap_or_default();
     for (name, _) in &changes {
         if let Some(entry) = name.find_overlapping_entry(&text) {
             context.warn(format!(

@@ -7,15 +7,13 @@ use djdns_base::{
     key::{PublicKey, SecretKey},
     util::plural::format_count,
 };
+use djdns_client::{
+    Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result, keys::ring::Keyring, signing,
+    signing::KeyNames,
+};
 
 use super::InboxRenderer;
-use crate::{
-    cli::{context::CommandContext, output, proposals::cards, propose, terminal},
-    client::{
-        Choice, ClientError, ErrorKind, Inbox, ProposeOptions, Result, keys::ring::Keyring,
-        signing, signing::KeyNames,
-    },
-};
+use crate::{context::CommandContext, output, proposals::cards, propose, terminal};
 
 /// A proposal, batch or petition that waits for a decision.
 #[derive(Debug)]

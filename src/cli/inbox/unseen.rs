@@ -1,13 +1,15 @@
 //! Lists the final changes that the user has not seen, as the console's History shows them.
 
+use djdns_api::{
+    sentence::ChangeReview,
+    text::{display_page_name, shell_word::quote_page_name},
+    timeline::UnseenChanges,
+};
+
 use super::InboxRenderer;
 use crate::{
-    api::{sentence::ChangeReview, timeline::UnseenChanges},
-    cli::{
-        output::{TextColor, sanitize},
-        proposals::cards::TerminalCardRenderer,
-    },
-    text::{display_page_name, shell_word::quote_page_name},
+    output::{TextColor, sanitize},
+    proposals::cards::TerminalCardRenderer,
 };
 
 /// The most changes of one page (choice: some months of a busy club. The pager shows them).

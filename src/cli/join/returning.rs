@@ -3,20 +3,20 @@
 use std::io::{self, IsTerminal};
 
 use clap::Args;
+use djdns_api::text::{
+    display_domain, recovery::describe_restored_machine, shell_word::quote_page_name,
+};
+use djdns_client::{
+    ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, QuestionKind, Result,
+    SecretText, TrustedPage, gone_machines,
+    keys::{code, file::read_text, retired::review::TheftAnswers},
+    pending_join,
+    presence::parse_person_name,
+    signing,
+};
 use zeroize::Zeroizing;
 
-use crate::{
-    cli::{context::CommandContext, key::recovery, output::sanitize, terminal},
-    client::{
-        ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, QuestionKind, Result,
-        SecretText, TrustedPage, gone_machines,
-        keys::{code, file::read_text, retired::review::TheftAnswers},
-        pending_join,
-        presence::parse_person_name,
-        signing,
-    },
-    text::{display_domain, recovery::describe_restored_machine, shell_word::quote_page_name},
-};
+use crate::{context::CommandContext, key::recovery, output::sanitize, terminal};
 
 /// The options of `djdns join` for a person who is a member already.
 #[derive(Args)]

@@ -1,5 +1,6 @@
 //! The history of a page in `--json`.
 
+use djdns_api::history::{HistoryRow, SealEffect, SealSignatures};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -7,8 +8,6 @@ use djdns_base::{
     util::{people::DisplayNames, plural::to_strings},
 };
 use serde::Serialize;
-
-use crate::api::history::{HistoryRow, SealEffect, SealSignatures};
 
 /// A [`HistoryRow`].
 #[derive(Serialize)]

@@ -1,5 +1,10 @@
 //! The inbox of a key in `--json`.
 
+use djdns_api::{
+    inbox::{Inbox, PageInbox, SupersededProposal},
+    report::{RemovalReport, peers::OfferedPage},
+    text::quorum::describe_obstacle,
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::people::DisplayNames};
 use djdns_page::name::Name;
 use serde::Serialize;
@@ -8,14 +13,7 @@ use super::{
     petitions::PetitionJson,
     proposals::{BatchJson, ProposalJson},
 };
-use crate::{
-    api::{
-        inbox::{Inbox, PageInbox, SupersededProposal},
-        report::{RemovalReport, peers::OfferedPage},
-    },
-    cli::output::to_json_reports,
-    text::quorum::describe_obstacle,
-};
+use crate::output::to_json_reports;
 
 /// An [`Inbox`].
 #[derive(Serialize)]

@@ -1,18 +1,16 @@
 //! The JSON of `resolve` and `explain`.
 
+use djdns_api::lookup::{
+    AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
+};
 use djdns_base::{id::Id, util::people::DisplayNames};
+use djdns_client::Result;
 use djdns_dns::Source;
 use djdns_page::name::{Name, Owner};
 use serde::Serialize;
 
 use super::proposals::ProposalJson;
-use crate::{
-    api::lookup::{
-        AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
-    },
-    cli::output::print_json,
-    client::Result,
-};
+use crate::output::print_json;
 
 #[derive(Serialize)]
 struct LookupJson<'r> {
@@ -75,7 +73,7 @@ struct PathPageJson<'r> {
     operation: Option<Id>,
 }
 
-pub(in crate::cli) fn print_lookup(lookup: &LookupResult) -> Result<()> {
+pub(crate) fn print_lookup(lookup: &LookupResult) -> Result<()> {
     print_json(&LookupJson {
         name: &lookup.name,
         rtype: lookup.rtype.to_string(),
@@ -90,7 +88,7 @@ pub(in crate::cli) fn print_lookup(lookup: &LookupResult) -> Result<()> {
     })
 }
 
-pub(in crate::cli) fn print_explanation(explained: &NameExplanation) -> Result<()> {
+pub(crate) fn print_explanation(explained: &NameExplanation) -> Result<()> {
     print_json(&ExplanationJson {
         name: &explained.name,
         page: explained.page.as_ref().map(PathPageJson::from),

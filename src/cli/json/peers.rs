@@ -2,20 +2,18 @@
 
 use std::net::SocketAddr;
 
+use djdns_api::{
+    peers::PeerList,
+    report::{
+        connections::ConnectionsReport,
+        peers::{Liar, Peer},
+    },
+};
 use djdns_base::{key::PublicKey, util::plural::to_strings};
+use djdns_client::Result;
 use serde::Serialize;
 
-use crate::{
-    api::{
-        peers::PeerList,
-        report::{
-            connections::ConnectionsReport,
-            peers::{Liar, Peer},
-        },
-    },
-    cli::output::print_json,
-    client::Result,
-};
+use crate::output::print_json;
 
 #[derive(Serialize)]
 struct PeersJson<'r> {
@@ -34,10 +32,7 @@ struct PeersJson<'r> {
     connections: Option<&'r ConnectionsReport>,
 }
 
-pub(in crate::cli) fn print(
-    list: &PeerList,
-    connections: Option<&ConnectionsReport>,
-) -> Result<()> {
+pub(crate) fn print(list: &PeerList, connections: Option<&ConnectionsReport>) -> Result<()> {
     print_json(&PeersJson {
         node: list.node,
         beacon: list.beacon.as_deref(),

@@ -1,13 +1,12 @@
 //! Petitions in `--json`.
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::plural::to_strings};
-use djdns_page::name::{Name, Owner};
-use serde::Serialize;
-
-use crate::api::{
+use djdns_api::{
     petition::{Petition, PetitionOrigin},
     proposal::ProposalState,
 };
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::plural::to_strings};
+use djdns_page::name::{Name, Owner};
+use serde::Serialize;
 
 /// A [`Petition`] with its outcome.
 #[derive(Serialize)]

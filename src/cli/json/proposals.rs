@@ -1,5 +1,11 @@
 //! Proposals and batches in `--json`.
 
+use djdns_api::{
+    proposal::{Batch, Proposal, RivalProposal, Vote},
+    report::{Away, Power},
+    status::{WAITING_PROPOSALS_MAX, WaitingProposal},
+    text::proposal::choice_label,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -8,21 +14,12 @@ use djdns_base::{
 };
 use serde::Serialize;
 
-use crate::{
-    api::{
-        proposal::{Batch, Proposal, RivalProposal, Vote},
-        report::{Away, Power},
-        status::{WAITING_PROPOSALS_MAX, WaitingProposal},
-    },
-    text::proposal::choice_label,
-};
-
 /// The `owner` of a change of participants or parameters.
 const ROSTER_OWNER: &str = "(roster)";
 
 /// A [`Proposal`] with its tally.
 #[derive(Serialize)]
-pub(crate) struct ProposalJson<'a> {
+pub struct ProposalJson<'a> {
     id: Id,
     track: u8,
     author: PublicKey,
@@ -175,7 +172,7 @@ impl From<&Batch> for BatchJson {
 
 /// A [`WaitingProposal`].
 #[derive(Serialize)]
-pub(crate) struct WaitingJson<'a> {
+pub struct WaitingJson<'a> {
     page: &'a str,
     id: Id,
     change: String,
@@ -186,7 +183,7 @@ pub(crate) struct WaitingJson<'a> {
 }
 
 /// The first operations of each page that wait for votes. Each operation of a batch has its own row.
-pub(crate) fn list_waiting(waiting: &[WaitingProposal]) -> Vec<WaitingJson<'_>> {
+pub fn list_waiting(waiting: &[WaitingProposal]) -> Vec<WaitingJson<'_>> {
     let pages = waiting.chunk_by(|one, next| one.selector == next.selector);
     let first = pages.flat_map(|page| page.iter().take(WAITING_PROPOSALS_MAX));
     let rows = first.map(|proposal| WaitingJson {

@@ -2,7 +2,20 @@
 
 use std::net::SocketAddr;
 
+use djdns_api::{
+    light::LightCopyReport,
+    peers::PeerSummary,
+    problem::{Problem, ProblemArea, ProblemKind, Severity},
+    report::{
+        PageCount, RemovalReport,
+        connections::ConnectionsReport,
+        running::{EncryptedDoors, Rule, UpstreamReport},
+    },
+    status::UpstreamStatus,
+    text::problem::{problems_in_areas, summarize_health},
+};
 use djdns_base::{id::Id, util::plural::to_strings};
+use djdns_client::{Result, UserStatus};
 use djdns_dns::transfer::secondary::SecondaryState;
 use djdns_page::{name::Name, outside_use::OutsideUse};
 use serde::Serialize;
@@ -11,22 +24,7 @@ use super::{
     inbox::SupersededJson,
     proposals::{self, WaitingJson},
 };
-use crate::{
-    api::{
-        light::LightCopyReport,
-        peers::PeerSummary,
-        problem::{Problem, ProblemArea, ProblemKind, Severity},
-        report::{
-            PageCount, RemovalReport,
-            connections::ConnectionsReport,
-            running::{EncryptedDoors, Rule, UpstreamReport},
-        },
-        status::UpstreamStatus,
-    },
-    cli::{output::print_json, retry::ReportWithSetbacks},
-    client::{Result, UserStatus},
-    text::problem::{problems_in_areas, summarize_health},
-};
+use crate::{output::print_json, retry::ReportWithSetbacks};
 
 #[derive(Serialize)]
 struct StatusJson<'r, H> {
@@ -106,7 +104,7 @@ struct PeerSummaryJson<'r> {
     strangers: Vec<String>,
 }
 
-pub(in crate::cli) fn print(status: &UserStatus, light_copies: &[LightCopyReport]) -> Result<()> {
+pub(crate) fn print(status: &UserStatus, light_copies: &[LightCopyReport]) -> Result<()> {
     let node = &status.node;
     let problems = &node.problems;
     let sentences = |areas: &[ProblemArea]| to_strings(problems_in_areas(problems, areas));

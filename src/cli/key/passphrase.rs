@@ -1,9 +1,8 @@
 //! Passphrases: from `$DJDNS_PASSPHRASE`, or typed on the terminal without being shown.
 
+use djdns_client::{ClientError, Result, session::read_env_var};
 use djdns_os::terminal;
 use zeroize::Zeroizing;
-
-use crate::client::{ClientError, Result, session::read_env_var};
 
 /// A new passphrase, asked for twice.
 ///

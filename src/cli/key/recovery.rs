@@ -2,17 +2,18 @@
 
 use std::io::{self, IsTerminal};
 
-use serde_json::{Value, json};
-
-use crate::{
-    api::{grants::GrantedRight, old_key::OldKeyProblem},
-    cli::{context::CommandContext, output},
-    client::{
-        ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
-        keys::{copies, retired::review::TheftAnswers},
-    },
+use djdns_api::{
+    grants::GrantedRight,
+    old_key::OldKeyProblem,
     text::{old_key::OTHER_PAGES_NOTE, shell_word::quote_page_name},
 };
+use djdns_client::{
+    ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
+    keys::{copies, retired::review::TheftAnswers},
+};
+use serde_json::{Value, json};
+
+use crate::{context::CommandContext, output};
 
 /// Prints the recovery code of a key.
 pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&str>) -> Result<()> {

@@ -3,22 +3,20 @@
 use std::net::IpAddr;
 
 use clap::Args;
+use djdns_api::text::shell_word::quote_page_name;
 use djdns_base::util::people::DisplayNames;
+use djdns_client::{
+    ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions, Result,
+    Scope,
+};
 use serde::Serialize;
 
 use crate::{
-    cli::{
-        args,
-        args::SignerArgs,
-        context::CommandContext,
-        output, propose,
-        table::{TextTable, text_cell},
-    },
-    client::{
-        ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions,
-        Result, Scope,
-    },
-    text::shell_word::quote_page_name,
+    args,
+    args::SignerArgs,
+    context::CommandContext,
+    output, propose,
+    table::{TextTable, text_cell},
 };
 
 /// Claim a name, so that this machine can change it without further votes.

@@ -1,16 +1,13 @@
 //! `djdns page accept`: a new participant's consent (G4).
 
 use clap::Args;
+use djdns_api::{draft::PageSelector, text::shell_word::shell_quote};
 use djdns_base::{key::Signature, util::pasted};
+use djdns_client::{Acceptance, Result};
 use djdns_governance::operation;
 use serde::Serialize;
 
-use crate::{
-    api::draft::PageSelector,
-    cli::{args, args::SignerArgs, context::CommandContext, output},
-    client::{Acceptance, Result},
-    text::shell_word::shell_quote,
-};
+use crate::{args, args::SignerArgs, context::CommandContext, output};
 
 /// Agree to become a member of a page.
 ///

@@ -1,13 +1,11 @@
 //! `djdns page ask-parent`: asks the parent page to link a successor, or to name a newer known seal.
 
 use clap::Args;
+use djdns_api::draft::PageSelector;
+use djdns_client::{Result, links::LinkSubmission};
 use serde::Serialize;
 
-use crate::{
-    api::draft::PageSelector,
-    cli::{args, args::SignerArgs, context::CommandContext, output},
-    client::{Result, links::LinkSubmission},
-};
+use crate::{args, args::SignerArgs, context::CommandContext, output};
 
 /// Ask the parent page to bring its link up to date.
 ///

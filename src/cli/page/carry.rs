@@ -3,26 +3,24 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_api::{
+    page::ImportOutcome,
+    report::{ImportReport, PageSummary},
+    text::{display_domain_ascii, shell_word::shell_quote},
+};
 use djdns_base::{id::Id, util::plural::format_count};
+use djdns_client::{
+    ClientError, Result,
+    bundle::{check_page_id, import_incremental_bundle},
+    pages::anchor::NewAnchor,
+    petition::parse_page_id,
+    tree_file,
+};
 use djdns_governance::increment::IncrementalBundle;
 use djdns_page::{bundle, name::Name};
 
 use super::visit;
-use crate::{
-    api::{
-        page::ImportOutcome,
-        report::{ImportReport, PageSummary},
-    },
-    cli::{anchor, context::CommandContext, output, zone},
-    client::{
-        ClientError, Result,
-        bundle::{check_page_id, import_incremental_bundle},
-        pages::anchor::NewAnchor,
-        petition::parse_page_id,
-        tree_file,
-    },
-    text::{display_domain_ascii, shell_word::shell_quote},
-};
+use crate::{anchor, context::CommandContext, output, zone};
 
 /// Import a bundle, a file with a signed copy of a page or of a whole tree.
 ///
@@ -79,7 +77,7 @@ impl ImportBundleCommand {
             return import_tree(context, &bytes, self.replace);
         }
 
-        let mut carried = crate::client::bundle::import_bundle(context, &bytes, |_| Ok(()))?;
+        let mut carried = djdns_client::bundle::import_bundle(context, &bytes, |_| Ok(()))?;
         if !self.replace || carried.outcome == ImportOutcome::Fork {
             return print_import_result(context, &carried);
         }

@@ -1,14 +1,13 @@
 //! `djdns page carry-over`: moves this machine's services, agents and settings to another page.
 
 use clap::Args;
+use djdns_api::{
+    carry_over::PageBoundItem, draft::PageSelector, text::carry_over::describe_bound_item,
+};
+use djdns_client::Result;
 use serde_json::json;
 
-use crate::{
-    api::{carry_over::PageBoundItem, draft::PageSelector},
-    cli::{args, context::CommandContext, output},
-    client::Result,
-    text::carry_over::describe_bound_item,
-};
+use crate::{args, context::CommandContext, output};
 
 /// Move this machine's services and agents to a page's successor.
 ///

@@ -1,17 +1,14 @@
 //! `djdns page choose`: the user decides between two histories of a forked page (T4).
 
 use clap::Args;
+use djdns_api::{draft::PageSelector, report::ForkChoiceReport, text::shell_word::shell_quote};
+use djdns_client::{
+    HistoryOptions, Result, Risk,
+    pages::{history::HistoryPager, known_seal},
+};
 use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 
-use crate::{
-    api::{draft::PageSelector, report::ForkChoiceReport},
-    cli::{args, context::CommandContext, output},
-    client::{
-        HistoryOptions, Result, Risk,
-        pages::{history::HistoryPager, known_seal},
-    },
-    text::shell_word::shell_quote,
-};
+use crate::{args, context::CommandContext, output};
 
 /// Decide between two histories of a page.
 ///
@@ -176,10 +173,10 @@ fn suggest_next_step(ForkChoiceReport { page, at, .. }: &ForkChoiceReport) -> Op
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::report::{PageSummary, SealChoice};
     use djdns_base::id::Id;
 
     use super::*;
-    use crate::api::report::{PageSummary, SealChoice};
 
     #[test]
     fn the_result_of_a_choice_is_one_sentence() {

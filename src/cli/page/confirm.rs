@@ -1,13 +1,11 @@
 //! `djdns page confirm`: lets a restored node seal a page without waiting for a peer.
 
 use clap::Args;
+use djdns_api::draft::PageSelector;
+use djdns_client::Result;
 use serde::Serialize;
 
-use crate::{
-    api::draft::PageSelector,
-    cli::{args, context::CommandContext, output},
-    client::Result,
-};
+use crate::{args, context::CommandContext, output};
 
 /// Confirm that no other node has later changes of a page.
 ///

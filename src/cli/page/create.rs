@@ -6,25 +6,28 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::{
+    draft::PageSelector,
+    report::PageSummary,
+    text::shell_word::{quote_page_name, shell_quote},
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
     util::plural::{format_count, join_displayed, singular_or_plural},
 };
+use djdns_client::{
+    ClientError, CreatedPage, NewPage, Result, Risk, ZoneFile, demo_names,
+    input::InputLimit,
+    pages::{founders, lookup, survival::Survival},
+    participant, signing,
+};
+use djdns_node::demo;
 use djdns_page::{genesis::Parameters, name::Name};
 use serde::Serialize;
 
 use crate::{
-    api::{draft::PageSelector, report::PageSummary},
-    cli::{args, args::SignerArgs, context::CommandContext, input, output, output::sanitize, zone},
-    client::{
-        ClientError, CreatedPage, NewPage, Result, Risk, ZoneFile, demo_names,
-        input::InputLimit,
-        pages::{founders, lookup, survival::Survival},
-        participant, signing,
-    },
-    demo,
-    text::shell_word::{quote_page_name, shell_quote},
+    args, args::SignerArgs, context::CommandContext, input, output, output::sanitize, zone,
 };
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.

@@ -3,13 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, builder::ArgPredicate};
+use djdns_api::draft::PageSelector;
+use djdns_client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file};
 
 use super::visit;
-use crate::{
-    api::draft::PageSelector,
-    cli::{args, context::CommandContext, out::OutputDestination},
-    client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file},
-};
+use crate::{args, context::CommandContext, out::OutputDestination};
 
 /// Write a page to a file.
 ///

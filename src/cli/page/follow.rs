@@ -3,14 +3,12 @@
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use djdns_api::{draft::PageSelector, report::FollowReport};
+use djdns_client::{FollowOptions, Result};
 use djdns_page::name::Name;
 use djdns_sync::Pace;
 
-use crate::{
-    api::{draft::PageSelector, report::FollowReport},
-    cli::{args, context::CommandContext, output},
-    client::{FollowOptions, Result},
-};
+use crate::{args, context::CommandContext, output};
 
 /// The options that apply to one page, and not to a tree.
 const PAGE_OPTIONS: [&str; 5] = ["pace", "max_rate", "announcing", "copy", "history"];

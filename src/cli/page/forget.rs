@@ -1,13 +1,10 @@
 //! `djdns page forget`: deletes a page from this machine.
 
 use clap::Args;
+use djdns_api::{draft::PageSelector, report::ForgetReport, text::shell_word::shell_quote};
+use djdns_client::{ForgetOptions, Result};
 
-use crate::{
-    api::{draft::PageSelector, report::ForgetReport},
-    cli::{args, context::CommandContext, output},
-    client::{ForgetOptions, Result},
-    text::shell_word::shell_quote,
-};
+use crate::{args, context::CommandContext, output};
 
 /// Delete a page from this machine.
 ///

@@ -3,6 +3,16 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use clap::Args;
+use djdns_api::{
+    change::ChangeTense,
+    draft::PageSelector,
+    history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
+    proposal::ProposalState,
+    report::history::RowKind,
+    sentence::ChangeReview,
+    text::{plain_text::join_lines, review::standing},
+    timeline::EventCards,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -11,32 +21,20 @@ use djdns_base::{
         plural::{format_count, join_displayed, singular_or_plural},
     },
 };
+use djdns_client::{
+    HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
+    signing::KeyNames, timeline,
+};
 
 use crate::{
-    api::{
-        change::ChangeTense,
-        draft::PageSelector,
-        history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
-        proposal::ProposalState,
-        report::history::RowKind,
-        sentence::ChangeReview,
-        timeline::EventCards,
-    },
-    cli::{
-        args,
-        context::CommandContext,
-        json::history::HistoryRowJson,
-        output,
-        output::{TerminalStyle, TextColor, sanitize},
-        proposals::{cards::TerminalCardRenderer, render_diff_line, single},
-        sentences,
-        table::{TextTable, text_cell},
-    },
-    client::{
-        HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
-        signing::KeyNames, timeline,
-    },
-    text::{plain_text::join_lines, review::standing},
+    args,
+    context::CommandContext,
+    json::history::HistoryRowJson,
+    output,
+    output::{TerminalStyle, TextColor, sanitize},
+    proposals::{cards::TerminalCardRenderer, render_diff_line, single},
+    sentences,
+    table::{TextTable, text_cell},
 };
 
 /// Show the history of a page, newest first.
@@ -257,7 +255,7 @@ impl<'a> HistoryRenderer<'a> {
             ];
             // The last column moves no other column.
             for (widest, cell) in widest.iter_mut().zip(&cells).take(4) {
-                if crate::cli::wrap::display_width(cell) > crate::cli::wrap::display_width(widest) {
+                if crate::wrap::display_width(cell) > crate::wrap::display_width(widest) {
                     widest.clone_from(cell);
                 }
             }

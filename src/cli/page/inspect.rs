@@ -3,13 +3,25 @@
 use std::{collections::HashSet, ops::RangeInclusive};
 
 use clap::Args;
+use djdns_api::{
+    draft::PageSelector,
+    report::{Member, PageReport, VerifyReport},
+    text::{display_domain, pages as remarks, trust::format_height_ranges},
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
     time::since,
     util::plural::{format_count, format_padded_percent, format_percent},
 };
+use djdns_client::{
+    ClientError, Result,
+    attendance::MemberListLength,
+    pages::{anchor::check_name, known_seal, lookup},
+    signing::KeyNames,
+};
 use djdns_governance::known_seal::KnownSeal;
+use djdns_os::clock;
 use djdns_page::name::Name;
 
 use super::{
@@ -17,25 +29,11 @@ use super::{
     light::{self, PageListRow},
 };
 use crate::{
-    api::{
-        draft::PageSelector,
-        report::{Member, PageReport, VerifyReport},
-    },
-    cli::{
-        anchor, args,
-        context::CommandContext,
-        members, output,
-        output::{TextColor, sanitize},
-        table::{TextTable, key_cell, label_cell, number_cell, text_cell},
-    },
-    client::{
-        ClientError, Result,
-        attendance::MemberListLength,
-        pages::{anchor::check_name, known_seal, lookup},
-        signing::KeyNames,
-    },
-    clock,
-    text::{display_domain, pages as remarks, trust::format_height_ranges},
+    anchor, args,
+    context::CommandContext,
+    members, output,
+    output::{TextColor, sanitize},
+    table::{TextTable, key_cell, label_cell, number_cell, text_cell},
 };
 
 /// List the pages on this machine.

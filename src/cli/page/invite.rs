@@ -1,13 +1,11 @@
 //! `djdns page invite`: one line with which people join a page.
 
 use clap::Args;
+use djdns_api::draft::PageSelector;
+use djdns_client::{Invitation, Result};
 use serde::Serialize;
 
-use crate::{
-    api::draft::PageSelector,
-    cli::{args, context::CommandContext, output, qr},
-    client::{Invitation, Result},
-};
+use crate::{args, context::CommandContext, output, qr};
 
 /// Print an invitation to a page.
 ///

@@ -1,22 +1,20 @@
 //! How `page list`, `page show` and `status` present a light copy.
 
+use djdns_api::{
+    light::{LightCopyDetails, LightCopyReport},
+    page::PageDamage,
+    report::PageSummary,
+    text::{pages as remarks, shell_word::shell_quote},
+};
 use djdns_base::util::plural::{format_count, format_progress_percent};
+use djdns_client::Result;
 use serde::Serialize;
 
 use super::follow;
 use crate::{
-    api::{
-        light::{LightCopyDetails, LightCopyReport},
-        page::PageDamage,
-        report::PageSummary,
-    },
-    cli::{
-        context::CommandContext,
-        output,
-        table::{TextTable, label_cell, text_cell},
-    },
-    client::Result,
-    text::{pages as remarks, shell_word::shell_quote},
+    context::CommandContext,
+    output,
+    table::{TextTable, label_cell, text_cell},
 };
 
 /// A row of `page list`.

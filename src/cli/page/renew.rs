@@ -1,17 +1,17 @@
 //! `djdns page renew`: founds a page again, after keys were lost, or a seal is overdue or was dated far ahead.
 
 use clap::Args;
+use djdns_api::{
+    draft::PageSelector, report::PageSummary, successors::SuccessorDetailLevel,
+    text::shell_word::quote_page_name,
+};
 use djdns_base::util::plural::format_count;
+use djdns_client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite};
 use djdns_page::name::Name;
 use serde::Serialize;
 
 use super::create;
-use crate::{
-    api::{draft::PageSelector, report::PageSummary, successors::SuccessorDetailLevel},
-    cli::{args, args::SignerArgs, context::CommandContext, output},
-    client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite},
-    text::shell_word::quote_page_name,
-};
+use crate::{args, args::SignerArgs, context::CommandContext, output};
 
 /// Replace a locked page with a new page of its remaining members.
 ///

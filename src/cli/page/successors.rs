@@ -1,28 +1,9 @@
 //! `djdns page successors` and `djdns page switch`: compares the successors of a page, and changes to one of them.
 
 use clap::Args;
-use djdns_base::{id::Id, time::Timestamp, util::plural::format_count};
-use serde::Serialize;
-
-use crate::{
-    api::{
-        draft::PageSelector,
-        successors::{Succession, Successor, SuccessorDetailLevel},
-    },
-    cli::{
-        args,
-        args::SignerArgs,
-        context::CommandContext,
-        output,
-        output::{TerminalStyle, TextColor, sanitize},
-        terminal,
-    },
-    client::{
-        Result, Risk,
-        pages::{reader::check_successor_support, successors::SwitchOptions},
-        signing,
-    },
-    clock,
+use djdns_api::{
+    draft::PageSelector,
+    successors::{Succession, Successor, SuccessorDetailLevel},
     text::{
         absence::removal_command,
         display_domain,
@@ -30,10 +11,27 @@ use crate::{
         successors::{CardLine, CardWriter, SuccessorCard, switch_command},
     },
 };
+use djdns_base::{id::Id, time::Timestamp, util::plural::format_count};
+use djdns_client::{
+    Result, Risk,
+    pages::{reader::check_successor_support, successors::SwitchOptions},
+    signing,
+};
+use djdns_os::clock;
+use serde::Serialize;
+
+use crate::{
+    args,
+    args::SignerArgs,
+    context::CommandContext,
+    output,
+    output::{TerminalStyle, TextColor, sanitize},
+    terminal,
+};
 
 mod json;
 
-pub(in crate::cli) use json::SuccessionJson;
+pub(crate) use json::SuccessionJson;
 
 /// Compare a page with the new pages that its members endorse.
 ///
@@ -275,7 +273,7 @@ fn decline(context: &mut CommandContext, old: Id, successor: Id) -> Result<()> {
 }
 
 /// The pages on which something about a successor waits in the inbox. `key` is the value of `--as`.
-pub(in crate::cli) fn find_waiting_successions(
+pub(crate) fn find_waiting_successions(
     context: &mut CommandContext,
     key: Option<&str>,
 ) -> Result<Vec<Succession>> {
@@ -288,7 +286,7 @@ pub(in crate::cli) fn find_waiting_successions(
 }
 
 /// The cards of these pages, for the inbox.
-pub(in crate::cli) fn render_waiting(
+pub(crate) fn render_waiting(
     context: &mut CommandContext,
     waiting: &[Succession],
 ) -> Result<String> {
@@ -296,7 +294,7 @@ pub(in crate::cli) fn render_waiting(
 }
 
 /// Asks a user at a terminal about each successor that waits. She has just read the cards.
-pub(in crate::cli) fn prompt_for_successors(
+pub(crate) fn prompt_for_successors(
     context: &mut CommandContext,
     waiting: &[Succession],
     key: Option<&str>,

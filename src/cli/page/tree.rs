@@ -1,19 +1,19 @@
 //! `djdns page list --tree`, and `djdns page follow` with `--tree` or `--no-tree`.
 
+use djdns_api::{
+    text::{display_domain, tree},
+    tree::{TreeRow, TreeSummary},
+};
 use djdns_base::{time::Timestamp, util::plural::size};
+use djdns_client::Result;
+use djdns_os::clock;
 use serde_json::{Value, json};
 
 use crate::{
-    api::tree::{TreeRow, TreeSummary},
-    cli::{
-        context::CommandContext,
-        output,
-        output::TextColor,
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::Result,
-    clock,
-    text::{display_domain, tree},
+    context::CommandContext,
+    output,
+    output::TextColor,
+    table::{TextTable, number_cell, text_cell},
 };
 
 pub(super) fn list(context: &mut CommandContext) -> Result<()> {

@@ -6,15 +6,15 @@
 
 use std::path::Path;
 
+use djdns_api::{
+    increment::IncrementReport,
+    text::{increment as text, shell_word::shell_quote},
+};
+use djdns_client::Result;
 use djdns_governance::route::BundleTask;
 use serde::Serialize;
 
-use crate::{
-    api::increment::IncrementReport,
-    cli::{context::CommandContext, output},
-    client::Result,
-    text::{increment as text, shell_word::shell_quote},
-};
+use crate::{context::CommandContext, output};
 
 /// The result of an import as JSON.
 #[derive(Serialize)]

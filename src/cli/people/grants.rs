@@ -1,14 +1,7 @@
 //! `djdns people show`, `remove` and `end`: what a person holds, and how it ends.
 
-use serde::Serialize;
-
-use crate::{
-    api::grants::{AccessGrant, GrantHolder, MemberGrants},
-    cli::{context::CommandContext, members, output, propose, seats},
-    client::{
-        ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult,
-        seats::LeavingMember, signing::KeyNames,
-    },
+use djdns_api::{
+    grants::{AccessGrant, GrantHolder, MemberGrants},
     text::{
         display_domain,
         grants::{describe, describe_member_grant, right_label},
@@ -16,6 +9,13 @@ use crate::{
         shell_word::{quote_page_name, shell_quote},
     },
 };
+use djdns_client::{
+    ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult,
+    seats::LeavingMember, signing::KeyNames,
+};
+use serde::Serialize;
+
+use crate::{context::CommandContext, members, output, propose, seats};
 
 /// The JSON output of `show`.
 #[derive(Serialize)]
@@ -222,7 +222,7 @@ pub(super) fn revoke_grants(
 }
 
 /// Ends the grants of members whose removal has become final. After a failure, the next command tries again.
-pub(in crate::cli) fn finish_removals(context: &mut CommandContext) {
+pub(crate) fn finish_removals(context: &mut CommandContext) {
     let ended = context.run_due_revocations().unwrap_or_default();
     if !ended.is_empty() {
         let known = context.load_key_names();

@@ -1,10 +1,9 @@
 //! `djdns people leave`: a participant proposes to be removed.
 
-use crate::{
-    cli::{context::CommandContext, propose, seats},
-    client::{Result, SignOptions, seats::LeavingMember},
-    text::display_domain,
-};
+use djdns_api::text::display_domain;
+use djdns_client::{Result, SignOptions, seats::LeavingMember};
+
+use crate::{context::CommandContext, propose, seats};
 
 pub(super) fn propose_leaving(
     context: &mut CommandContext,

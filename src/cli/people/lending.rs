@@ -1,26 +1,24 @@
 //! `djdns people lending`: who carries the votes of a club, and what became of the user's lent vote.
 
+use djdns_api::{
+    review::LentVote,
+    sentence::ChangeReview,
+    text::{plain_text::format_list_item, sentence::ReaderContext, shell_word::quote_page_name},
+    vote_flow::{LoanFault, LoanSummary, OutgoingLoan, VoteDistribution},
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
     util::plural::{format_count, format_padded_percent},
 };
+use djdns_client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key};
 use serde::Serialize;
 
 use crate::{
-    api::{
-        review::LentVote,
-        sentence::ChangeReview,
-        vote_flow::{LoanFault, LoanSummary, OutgoingLoan, VoteDistribution},
-    },
-    cli::{
-        context::CommandContext,
-        output,
-        output::{TerminalStyle, TextColor},
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key},
-    text::{plain_text::format_list_item, sentence::ReaderContext, shell_word::quote_page_name},
+    context::CommandContext,
+    output,
+    output::{TerminalStyle, TextColor},
+    table::{TextTable, number_cell, text_cell},
 };
 
 /// The JSON output. Shares are in basis points.
@@ -207,7 +205,7 @@ fn render_vote_holders(
 }
 
 /// The lines of `djdns status` about what the user lends and carries.
-pub(in crate::cli) fn render_status_lines(
+pub(crate) fn render_status_lines(
     standings: &[LoanSummary],
     keys: &[PublicKey],
     known: &KeyNames,

@@ -4,32 +4,14 @@
 
 use std::sync::LazyLock;
 
-use djdns_base::{
-    key::PublicKey,
-    time::{left, since},
-};
-
-use super::diff_line_color;
-use crate::{
-    api::{
-        item::VotableItem,
-        people::ProposalWithSetback,
-        proposal::any_awaits_seal,
-        report::machines::PageMachines,
-        review::FinalChange,
-        sentence::{ChangeReview, SentencePart},
-    },
-    cli::{
-        context::CommandContext,
-        output::{TerminalStyle, TextColor, sanitize},
-        sentences,
-    },
-    client::{
-        Batch, Petition, Proposal, ProposalState, Result, notices::ObjectedProposal,
-        review::ReviewsById, signing::KeyNames,
-    },
-    clock,
+use djdns_api::{
+    item::VotableItem,
     limits::REVIEW_PARTS_MAX,
+    people::ProposalWithSetback,
+    proposal::any_awaits_seal,
+    report::machines::PageMachines,
+    review::FinalChange,
+    sentence::{ChangeReview, SentencePart},
     text::{
         change::{diff, own_proposal, quote_user_text},
         plain_text::format_list_item,
@@ -39,6 +21,22 @@ use crate::{
         sentence::{ReaderContext, words},
         shell_word::quote_page_name,
     },
+};
+use djdns_base::{
+    key::PublicKey,
+    time::{left, since},
+};
+use djdns_client::{
+    Batch, Petition, Proposal, ProposalState, Result, notices::ObjectedProposal,
+    review::ReviewsById, signing::KeyNames,
+};
+use djdns_os::clock;
+
+use super::diff_line_color;
+use crate::{
+    context::CommandContext,
+    output::{TerminalStyle, TextColor, sanitize},
+    sentences,
 };
 
 pub(crate) struct TerminalCardRenderer<'a> {

@@ -1,6 +1,13 @@
 //! Shows one proposal, open or ended, for `inbox ID`, `proposals ID` and `page history ID`.
 
+use djdns_api::{
+    review::FinalChange,
+    sentence::ChangeReview,
+    text::review::standing,
+    timeline::{ProposalCard, ProposalPlace},
+};
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_client::{ErrorKind, ProposalList, ProposalState, Result};
 use serde::Serialize;
 
 use super::{
@@ -8,16 +15,7 @@ use super::{
     cards::{self, TerminalCardRenderer},
     render_proposal_list,
 };
-use crate::{
-    api::{
-        review::FinalChange,
-        sentence::ChangeReview,
-        timeline::{ProposalCard, ProposalPlace},
-    },
-    cli::{context::CommandContext, output},
-    client::{ErrorKind, ProposalList, ProposalState, Result},
-    text::review::standing,
-};
+use crate::{context::CommandContext, output};
 
 /// The JSON output. The lists are empty if the page no longer remembers the proposal.
 #[derive(Serialize)]

@@ -1,17 +1,15 @@
 //! Shows the result of proposing many changes together: `names import`, `propose revert` and `track add`.
 
+use djdns_api::text::shell_word::quote_page_name;
 use djdns_base::{
     id::Id,
     util::plural::{join_displayed, singular_or_plural, to_strings},
 };
+use djdns_client::{ProposedBatch, Result, propose::batch::format_first_names};
 use djdns_page::limits::OPEN_OPERATIONS_MAX;
 use serde::Serialize;
 
-use crate::{
-    cli::{context::CommandContext, output, output::TextColor, proposals::render_diff_line},
-    client::{ProposedBatch, Result, propose::batch::format_first_names},
-    text::shell_word::quote_page_name,
-};
+use crate::{context::CommandContext, output, output::TextColor, proposals::render_diff_line};
 
 /// The JSON output. See [`ProposedBatch`].
 #[derive(Serialize)]
@@ -93,7 +91,7 @@ fn report_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: b
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
-pub(crate) fn show(
+pub fn show(
     context: &mut CommandContext,
     applied: &ProposedBatch,
     dry_run: bool,

@@ -3,20 +3,20 @@
 //! Several requests of one key are applied in the order of their dates. In JSON, `batch` has the id of the new batch, and `proposals` the
 //! changes that had to be proposed separately.
 
+use djdns_api::{
+    petition::mark::TriageMark,
+    text::{request::format_mark_counts, shell_word::shell_quote},
+};
 use djdns_base::util::plural::{format_count, singular_or_plural, to_strings};
+use djdns_client::{
+    ClientError, Id, Petition, QuestionKind, Result, Risk, SignOptions,
+    moderation::{DecisionReport, RequestFilter},
+    signing::KeyNames,
+};
 use serde::Serialize;
 
 use super::render;
-use crate::{
-    api::petition::mark::TriageMark,
-    cli::{context::CommandContext, output, output::sanitize},
-    client::{
-        ClientError, Id, Petition, QuestionKind, Result, Risk, SignOptions,
-        moderation::{DecisionReport, RequestFilter},
-        signing::KeyNames,
-    },
-    text::{request::format_mark_counts, shell_word::shell_quote},
-};
+use crate::{context::CommandContext, output, output::sanitize};
 
 /// The requests that are left out and listed with their cause (choice: a screen. `--json` has all).
 const FAILURES_SHOWN: usize = 10;

@@ -1,18 +1,15 @@
 //! Deletes a whole name, and offers to delete the names below it too.
 
+use djdns_api::plan::PageToChange;
 use djdns_base::util::plural::{format_count, singular_or_plural, to_strings};
+use djdns_client::{
+    Change, ClientError, ProposeOptions, QuestionKind, Result, propose::batch::format_first_names,
+};
 use djdns_page::name::Owner;
 
 use crate::{
-    api::plan::PageToChange,
-    cli::{
-        context::CommandContext,
-        propose::{batch, print_proposal},
-    },
-    client::{
-        Change, ClientError, ProposeOptions, QuestionKind, Result,
-        propose::batch::format_first_names,
-    },
+    context::CommandContext,
+    propose::{batch, print_proposal},
 };
 
 /// `arguments` choose the same name in a command that is suggested.

@@ -1,13 +1,15 @@
 //! `djdns simulate --laptops`: days until a change is final among laptops, as a table.
 
+use djdns_client::{ClientError, Result};
+use djdns_simulation::{
+    laptops,
+    laptops::{DAYS_MAX, LaptopSimReport},
+};
+
 use crate::{
-    cli::{
-        context::CommandContext,
-        output,
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::{ClientError, Result},
-    simulation::laptops::{self, DAYS_MAX, LaptopSimReport},
+    context::CommandContext,
+    output,
+    table::{TextTable, number_cell, text_cell},
 };
 
 /// Measures pages with these numbers of participants.

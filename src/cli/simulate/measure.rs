@@ -1,13 +1,15 @@
 //! `djdns simulate --nodes`: the figures of networks of several sizes, as tables.
 
+use djdns_client::{ClientError, Result};
+use djdns_simulation::{
+    scale,
+    scale::{LoadByNodeKind, Report, Spread},
+};
+
 use crate::{
-    cli::{
-        context::CommandContext,
-        output,
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::{ClientError, Result},
-    simulation::scale::{self, LoadByNodeKind, Report, Spread},
+    context::CommandContext,
+    output,
+    table::{TextTable, number_cell, text_cell},
 };
 
 /// Measures networks with these numbers of nodes.

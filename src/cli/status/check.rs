@@ -1,12 +1,10 @@
 //! `djdns status --check`, for monitors and containers.
 
 use djdns_base::util::plural::join_displayed;
+use djdns_client::{ClientError, Result};
+use djdns_daemon::probe;
 
-use crate::{
-    cli::{context::CommandContext, output},
-    client::{ClientError, Result},
-    daemon::probe,
-};
+use crate::{context::CommandContext, output};
 
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
 pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {

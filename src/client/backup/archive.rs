@@ -4,7 +4,7 @@
 //! djdns-backup            format, time and node, as JSON
 //! settings/djdns.toml     the configuration
 //! settings/files/SETTING  the certificates and keys beside it
-//! people, notices/…, …    the user's files beside the keys (see [`UserFile`](crate::api::user_files::UserFile))
+//! people, notices/…, …    the user's files beside the keys (see [`UserFile`](djdns_api::user_files::UserFile))
 //! keys/NAME.key           identity keys, as they are stored
 //! data/…                  files of the data directory (see [`SavedFile`](djdns_store::backup::SavedFile))
 //! music/HASH              whole contents, by the SHA-256 of their bytes
@@ -24,7 +24,7 @@ use tar::{Archive, EntryType, Header};
 use zeroize::Zeroizing;
 
 use crate::{
-    client::{ClientError, Result},
+    ClientError, Result,
     limits::{BACKUP_CHUNK_BYTES, BACKUP_HEAD_BYTES_MAX},
 };
 
@@ -203,12 +203,6 @@ pub enum ArchiveReadError {
     Unreadable(String, io::Error),
 }
 
-impl From<ArchiveReadError> for ClientError {
-    fn from(refusal: ArchiveReadError) -> ClientError {
-        ClientError::refused(refusal)
-    }
-}
-
 /// A file in a backup that is being read.
 pub(crate) struct ArchiveEntry<'a> {
     pub name: &'a str,
@@ -371,6 +365,12 @@ fn parse_header(backup: &str, text: &str) -> Result<BackupHeader, ArchiveReadErr
         return Err(ArchiveReadError::Newer { file: backup.to_owned(), version });
     }
     serde_json::from_str(text).map_err(damaged)
+}
+
+impl From<ArchiveReadError> for ClientError {
+    fn from(refusal: ArchiveReadError) -> ClientError {
+        ClientError::refused(refusal)
+    }
 }
 
 #[cfg(test)]

@@ -6,18 +6,16 @@ use std::{
     path::Path,
 };
 
+use djdns_api::missing_key::MissingKey;
 use djdns_base::key::PublicKey;
 
 use super::archive::{self, ArchiveEntry};
 use crate::{
-    api::missing_key::MissingKey,
-    client::{
-        ClientError, Result,
-        keys::{
-            file::{KeyFile, TEXT_BYTES_MAX},
-            known::KnownKeys,
-            ring,
-        },
+    ClientError, Result,
+    keys::{
+        file::{KeyFile, TEXT_BYTES_MAX},
+        known::KnownKeys,
+        ring,
     },
 };
 

@@ -9,16 +9,14 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
+use djdns_config::{Config, file::read_text};
 use djdns_os::{
     pending_file::{PendingFile, parent_folder},
     permissions, privileges,
 };
 use zeroize::Zeroizing;
 
-use crate::{
-    client::{Client, ClientError, Result},
-    config::{Config, file::read_text},
-};
+use crate::{Client, ClientError, Result};
 
 /// The settings that name a file.
 pub(crate) const SETTINGS: [&str; 3] = ["tls-cert", "tls-key", "secret-file"];

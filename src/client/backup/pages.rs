@@ -11,16 +11,15 @@ use djdns_base::{
     key::PublicKey,
     util::collect::CollectTree as _,
 };
+use djdns_node::{
+    anchors,
+    log::{repair::RepairState, replay::REPAIR_RECORD_KIND, rewrite::height_after_record},
+    name_keys,
+};
 use djdns_page::bundle;
 use djdns_store::{
     Cursor, Store,
     files::{ANCHORS, NAME_KEYS},
-};
-
-use crate::node::{
-    anchors,
-    log::{repair::RepairState, replay::REPAIR_RECORD_KIND, rewrite::height_after_record},
-    name_keys,
 };
 
 /// Returns how many of the first bytes of the open log to save, and what is wrong with the page. `node` is this node's key.

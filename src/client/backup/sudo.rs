@@ -10,11 +10,8 @@ use djdns_os::{permissions, privileges, users};
 use djdns_store::backup::hand_over;
 
 use crate::{
-    client::{
-        Client, ClientError, Result, keys::ring::Keyring, location::LocationSource,
-        session::read_env_var,
-    },
-    config,
+    Client, ClientError, Result, keys::ring::Keyring, location::LocationSource,
+    session::read_env_var,
 };
 
 /// The user who has run `sudo`.
@@ -77,5 +74,5 @@ impl SudoUser {
 }
 
 fn find_default_key_dir(home: &Path) -> Option<PathBuf> {
-    config::key_dir(&|name| (name == "HOME").then(|| home.into())).ok()
+    djdns_config::key_dir(&|name| (name == "HOME").then(|| home.into())).ok()
 }

@@ -8,10 +8,7 @@ use std::{
 
 use djdns_os::{file_system, pending_file, pending_file::PendingFile, permissions};
 
-use crate::{
-    client::{ClientError, Result},
-    limits::BACKUP_CHUNK_BYTES,
-};
+use crate::{ClientError, Result, limits::BACKUP_CHUNK_BYTES};
 
 /// The most incomplete backups beside one backup (choice: each has a key that the later ones lack).
 const INCOMPLETE_BACKUPS_MAX: usize = 9;

@@ -2,6 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    admissions::OpenAdmissions, error::action::ActionError, petition::PetitionOrigin,
+    report::PageReport,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -16,21 +20,15 @@ use djdns_governance::{
 use djdns_page::{genesis::Parameters, name::Name};
 
 use crate::{
-    api::{
-        admissions::OpenAdmissions, error::action::ActionError, petition::PetitionOrigin,
-        report::PageReport,
+    Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
+    keys::{
+        copies,
+        people::AddressBook,
+        ring::{Keyring, StoredKey},
     },
-    client::{
-        Client, ClientError, Petition, PetitionState, ProposalState, ProposeOptions, Result,
-        keys::{
-            copies,
-            people::AddressBook,
-            ring::{Keyring, StoredKey},
-        },
-        participant,
-        propose::members::MemberChange,
-        signing,
-    },
+    participant,
+    propose::members::MemberChange,
+    signing,
 };
 
 /// A person who requested to join a page.
@@ -44,7 +42,7 @@ pub struct Applicant {
     request: JoinStage,
     lost_key: Option<PublicKey>,
     /// Whether the person asks to become a new member under the name of a member.
-    pub(crate) has_taken_name: bool,
+    pub has_taken_name: bool,
 }
 
 impl Applicant {
@@ -70,7 +68,6 @@ struct BatchedAdmissions {
 
 /// Options of [`Client::admit`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct AdmitOptions {
     /// The signing key. Default: the user's only key that is a participant.
     pub key: Option<String>,
@@ -94,10 +91,8 @@ pub struct Admitted {
 
 /// How far the founding of a page has come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FoundingState {
     /// The founder decides alone, and can admit more friends.
-    #[non_exhaustive]
     Open {
         /// The number of friends that are still expected.
         places: u32,
@@ -110,9 +105,6 @@ pub enum FoundingState {
 
 impl Client {
     /// The people who requested to join a page, and whom the user has not approved yet.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
     pub fn applicants(&mut self, page: &str) -> Result<Vec<Applicant>> {
         let mut applicants = self.applicants_and_returning(page)?;
         applicants.retain(|applicant| applicant.lost_key.is_none());
@@ -121,9 +113,6 @@ impl Client {
 
     /// The [`Client::applicants`], and the people who ask to [replace a lost key](Applicant::lost_key). Admitting such a person
     /// hands over a member's vote, so check in person first.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
     pub fn applicants_and_returning(&mut self, page: &str) -> Result<Vec<Applicant>> {
         let additions = self.open_admissions(page)?.additions;
         let mut petitions = self.petitions(page, true)?.petitions;
@@ -202,9 +191,6 @@ impl Client {
     }
 
     /// How far the founding of a page has come.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
     pub fn founding_state(&mut self, page: &str) -> Result<FoundingState> {
         // In this order, an addition that is sealed in between is seen twice rather than not at all.
         let admissions = self.open_admissions(page)?;
@@ -212,7 +198,7 @@ impl Client {
     }
 
     /// Removes the applicants who do not fit into one vote. Returns a warning about them.
-    pub(crate) fn fit_applicants(
+    pub fn fit_applicants(
         &mut self,
         page: &str,
         applicants: &mut Vec<Applicant>,
@@ -237,13 +223,6 @@ impl Client {
     }
 
     /// Proposes and approves these [applicants](Client::applicants), or approves the proposals that other participants made.
-    ///
-    /// A founder's approval is enough. With the last expected friend, or with [`AdmitOptions::done`], this also proposes
-    /// the end of the founding. After the founding, up to 2,000 applicants become one [batch](Admitted::batch).
-    /// Each of them takes one of the user's slots.
-    ///
-    /// # Errors
-    /// [`ClientError::NotParticipant`], or if the page is being founded and there are more applicants than places.
     pub fn admit(
         &mut self,
         page: &str,

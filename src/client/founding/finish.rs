@@ -16,23 +16,23 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    control::calls,
+    news::{ClubNews, NewsKind, NewsSection},
+    text::display_domain,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     util::collect::CollectTree as _,
 };
+use djdns_os::clock;
 use djdns_page::name::Name;
 
 use super::{newcomer::POLL_INTERVAL, reminders::UnfinishedAdmission};
 use crate::{
-    api::news::{ClubNews, NewsKind, NewsSection},
-    client::{
-        Client, FoundingState, HostOptions, PresenceUpdate, Result,
-        keys::{ring::Keyring, standing::is_in_sync},
-    },
-    clock,
-    control::calls,
-    text::display_domain,
+    Client, FoundingState, HostOptions, PresenceUpdate, Result,
+    keys::{ring::Keyring, standing::is_in_sync},
 };
 
 /// Checks for the end of the founding after the last friend is admitted. The founder proposes it a moment later (choice: 5 s).
@@ -43,7 +43,7 @@ const SYNC_POLLS: u32 = 6;
 
 /// The result of [`Client::finish_admissions`].
 #[derive(Default)]
-pub(crate) struct FinishedAdmissions {
+pub struct FinishedAdmissions {
     /// The pages that this machine now seals for the user.
     pub finished: Vec<Name>,
     /// The pages in which the user's seat is now lent, as she chose when joining.
@@ -54,7 +54,7 @@ pub(crate) struct FinishedAdmissions {
 
 impl Client {
     /// Finishes each admission whose key has no passphrase. Sends no request unless the user waits for an admission.
-    pub(crate) fn finish_admissions(&mut self) -> FinishedAdmissions {
+    pub fn finish_admissions(&mut self) -> FinishedAdmissions {
         let mut result = FinishedAdmissions::default();
 
         for (admission, is_due) in self.list_finishable_admissions() {

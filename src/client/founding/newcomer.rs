@@ -2,35 +2,30 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    admissions::OpenAdmissions, error::action::ActionError, report::PageReport,
+    text::display_domain,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
 use djdns_governance::{ballot::Choice, presence::is_name};
+use djdns_os::clock;
 
 use crate::{
-    api::{admissions::OpenAdmissions, error::action::ActionError, report::PageReport},
-    client::{
-        Client, ClientError, ErrorKind, JoinRequest, PetitionState, PresenceUpdate, ProposalState,
-        Result, keys::copies, participant, signing,
-    },
-    clock,
-    text::display_domain,
+    Client, ClientError, ErrorKind, JoinRequest, PetitionState, PresenceUpdate, ProposalState,
+    Result, keys::copies, participant, signing,
 };
 
 /// The pause between two checks of the page (choice).
-pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Checks of the page for each check of the petition, which sends a request to the hosts (choice: 10 s).
 const POLLS_PER_PETITION: u32 = 20;
 
 impl Client {
     /// Waits until the participants have admitted the user, and then hosts the page on this node, as [`Client::host`] does.
-    ///
-    /// This may take days. If the program ends before that, the request stays valid, and [`Client::host`] completes it later.
-    ///
-    /// # Errors
-    /// If the request is refused or expires, or the daemon stops.
     pub fn wait_for_admission(
         &mut self,
         page: Id,
@@ -46,7 +41,7 @@ impl Client {
     }
 
     /// One check of [`Client::wait_for_admission`]. `poll` counts the checks, which are [`POLL_INTERVAL`] apart.
-    pub(crate) fn is_admitted(
+    pub fn is_admitted(
         &mut self,
         page: Id,
         request: &JoinRequest,
@@ -65,7 +60,7 @@ impl Client {
     }
 
     /// The last step of [`Client::wait_for_admission`].
-    pub(crate) fn host_after_admission(
+    pub fn host_after_admission(
         &mut self,
         page: Id,
         request: &JoinRequest,

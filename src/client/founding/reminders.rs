@@ -4,18 +4,16 @@
 //! and then the petition's id if the console is to host the page. The last word names the node on which the line was written,
 //! because a backup takes the file to other machines. Without the file, the user gets a notice and hosts the page herself.
 
+use djdns_api::user_files::UserFile;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
 };
 use djdns_governance::presence::Presence;
+use djdns_os::clock;
 use djdns_page::name::Name;
 
-use crate::{
-    api::user_files::UserFile,
-    client::{Client, Result, signing},
-    clock, node,
-};
+use crate::{Client, Result, signing};
 
 /// The most requests that are remembered (choice).
 const REMINDERS_MAX: usize = 64;
@@ -28,7 +26,7 @@ const NODE_KEY_PREFIX: &str = " node:";
 
 /// A request to join, until the page is hosted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct JoinReminder {
+pub struct JoinReminder {
     pub page: Id,
     pub key: PublicKey,
     requested: u64,
@@ -49,7 +47,7 @@ pub(super) struct UnfinishedAdmission {
 }
 
 impl JoinReminder {
-    pub(crate) fn parse(line: &str) -> Option<JoinReminder> {
+    pub fn parse(line: &str) -> Option<JoinReminder> {
         let marked = line
             .rsplit_once(NODE_KEY_PREFIX)
             .and_then(|(rest, node)| Some((rest, RawKey(*Id::from_hex(node)?.as_bytes()))));
@@ -85,11 +83,6 @@ fn has_chosen_node(presence: &Presence) -> bool {
 
 impl Client {
     /// The pages that have admitted the user after [`Client::join`] or [`Client::accept_page`], and that still need [`Client::host`].
-    ///
-    /// This is cheap, and sends no request if the user has no open request to join.
-    ///
-    /// # Errors
-    /// If a daemon runs and cannot be reached.
     pub fn pages_to_host(&mut self) -> Result<Vec<Name>> {
         let mut names: Vec<Name> = Vec::new();
         for admission in self.unfinished_admissions()? {
@@ -142,11 +135,11 @@ impl Client {
     }
 
     /// The key of this machine's node, if it has one. This opens no data directory.
-    pub(crate) fn existing_node_key(&mut self) -> Option<RawKey> {
+    pub fn existing_node_key(&mut self) -> Option<RawKey> {
         let key = if self.daemon_runs().ok()? {
             self.node_key()?
         } else {
-            node::key::read_existing_public_key(&self.location().ok()?.data_dir)?
+            djdns_node::key::read_existing_public_key(&self.location().ok()?.data_dir)?
         };
         Some(key.raw())
     }
@@ -171,7 +164,7 @@ impl Client {
     }
 
     /// Remembers a request to join.
-    pub(crate) fn save_join_reminder(
+    pub fn save_join_reminder(
         &mut self,
         name: &Name,
         page: Id,
@@ -190,12 +183,12 @@ impl Client {
     }
 
     /// Forgets the requests to join a page.
-    pub(crate) fn forget_reminders(&self, page: Id) {
+    pub fn forget_reminders(&self, page: Id) {
         self.update_join_reminders(&|rows| rows.retain(|row| row.page != page));
     }
 
     /// The remembered requests, newest first.
-    pub(crate) fn read_join_reminders(&self) -> Vec<JoinReminder> {
+    pub fn read_join_reminders(&self) -> Vec<JoinReminder> {
         let bytes = self.read_user_file(UserFile::Joining);
         let text = String::from_utf8_lossy(&bytes);
         text.lines().filter_map(JoinReminder::parse).take(REMINDERS_MAX).collect()

@@ -9,6 +9,7 @@ use djdns_base::{
     key::{PublicKey, SecretKey},
     util::advice::Advice,
 };
+use djdns_os::random;
 use zeroize::Zeroizing;
 
 use super::{
@@ -17,10 +18,7 @@ use super::{
     people::AddressBook,
     ring::{self, Keyring, StoredKey},
 };
-use crate::{
-    client::{Client, ClientError, Passphrase, Result, signing},
-    random,
-};
+use crate::{Client, ClientError, Passphrase, Result, signing};
 
 /// An identity key of this user, without its secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,9 +49,6 @@ pub type SecretText = Zeroizing<String>;
 
 impl Client {
     /// Returns the user's identity keys, sorted by name. An unusable key file is skipped with a warning.
-    ///
-    /// # Errors
-    /// If the key directory cannot be read, or none of its key files is usable.
     pub fn keys(&self) -> Result<Vec<Identity>> {
         let (keys, mut errors) = Keyring::open(self)?.load_all()?;
         let failure = if keys.is_empty() { errors.pop() } else { None };
@@ -64,9 +59,6 @@ impl Client {
     }
 
     /// Returns the identity key with this name, or the user's only key.
-    ///
-    /// # Errors
-    /// If there is no such key, or there are several keys and no name is given.
     pub fn key(&self, name: Option<&str>) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         name.map_or_else(
@@ -77,14 +69,11 @@ impl Client {
     }
 
     /// Creates an identity key. With a passphrase, its file is encrypted.
-    ///
-    /// # Errors
-    /// If the name is invalid or taken, the passphrase is empty, or the file cannot be written.
     pub fn new_key(&self, name: &str, mut passphrase: Option<Passphrase>) -> Result<Identity> {
         self.new_key_with_passphrase(name, &mut || Ok(passphrase.take()))
     }
 
-    pub(crate) fn new_key_with_passphrase(
+    pub fn new_key_with_passphrase(
         &self,
         name: &str,
         passphrase: PassphraseProvider,
@@ -96,11 +85,6 @@ impl Client {
     }
 
     /// Imports a key that [`Client::export_key`] exported. The text may be wrapped or quoted, as in an email.
-    ///
-    /// The passphrase encrypts the key, unless it is already encrypted.
-    ///
-    /// # Errors
-    /// If the input contains no key; otherwise as [`Client::new_key`].
     pub fn import_key(
         &self,
         name: &str,
@@ -113,7 +97,7 @@ impl Client {
     }
 
     /// As [`Client::import_key`]. `source` names the input in errors.
-    pub(crate) fn import_key_with_passphrase(
+    pub fn import_key_with_passphrase(
         &self,
         name: &str,
         source: &Path,
@@ -147,7 +131,7 @@ impl Client {
             key = key.encrypt(&phrase, &random::bytes(), &random::bytes());
         }
         let stored = ring.add(name, key)?;
-        let mut daemon = Client::new(self.options().clone());
+        let mut daemon = self.factory().create();
         if daemon.daemon_runs().unwrap_or(false) {
             daemon.send_own_keys_to_node();
         }
@@ -155,9 +139,6 @@ impl Client {
     }
 
     /// Returns the text of a key file, including the secret. An encrypted key stays encrypted.
-    ///
-    /// # Errors
-    /// If there is no such key, or its file is unusable.
     pub fn export_key(&self, name: &str) -> Result<SecretText> {
         let file = Keyring::open(self)?.get(name)?.file;
         copies::stop_reminding(self, file.public());
@@ -165,9 +146,6 @@ impl Client {
     }
 
     /// Writes a key, including the secret, to a new file that only the user can read.
-    ///
-    /// # Errors
-    /// As [`Client::export_key`], and if the file exists or cannot be written.
     pub fn export_key_to(&self, name: &str, path: &Path) -> Result<()> {
         let text = self.export_key(name)?;
         ring::write_secret(path, &text)
@@ -175,19 +153,11 @@ impl Client {
     }
 
     /// Returns the names that the user has given to other people's keys.
-    ///
-    /// # Errors
-    /// If the list cannot be read.
     pub fn key_names(&self) -> Result<Vec<(PublicKey, String)>> {
         Ok(AddressBook::open(self)?.rows)
     }
 
     /// Names another person's key, and returns the key. The name then works wherever a key is expected.
-    ///
-    /// `key` is a `did:key:…`, the prefix of a known key, or its present name.
-    ///
-    /// # Errors
-    /// If the key is unknown, or the name is invalid or belongs to another key.
     pub fn name_key(&mut self, name: &str, key: &str) -> Result<PublicKey> {
         let ring = Keyring::open(self)?;
         let mut people = AddressBook::open(self)?;
@@ -205,9 +175,6 @@ impl Client {
     }
 
     /// Removes a name that [`Client::name_key`] gave, and returns its key.
-    ///
-    /// # Errors
-    /// If no key has the name, or the list cannot be written.
     pub fn forget_key_name(&self, name: &str) -> Result<PublicKey> {
         AddressBook::open(self)?.forget(name)
     }

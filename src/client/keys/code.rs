@@ -13,7 +13,7 @@ use djdns_base::{
 use zeroize::Zeroizing;
 
 use super::{actions::SecretText, copies, ring::Keyring};
-use crate::client::{Client, Result, signing};
+use crate::{Client, Result, signing};
 
 const ALPHABET: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const CHECKSUM_BYTES: usize = 5;
@@ -47,7 +47,7 @@ pub struct RecoveryCode {
 
 /// Why a text is not a recovery code. It never contains a part of the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum RecoveryCodeError {
+pub enum RecoveryCodeError {
     #[error(
         "a recovery code has {CODE_CHARS} letters and digits, but this text has {0}\nEnter all 12 groups of the code"
     )]
@@ -62,7 +62,7 @@ pub(crate) enum RecoveryCodeError {
 
 impl RecoveryCodeError {
     /// Whether the text may be the first lines of a code.
-    pub(crate) fn is_incomplete(self) -> bool {
+    pub fn is_incomplete(self) -> bool {
         matches!(self, RecoveryCodeError::Length(length) if (GROUP_CHARS..CODE_CHARS).contains(&length))
     }
 }
@@ -70,9 +70,6 @@ impl RecoveryCodeError {
 impl Client {
     /// Returns the recovery code of the key with this name, or of the user's only key that is a member. While the user replaces a key, the
     /// default is the new key.
-    ///
-    /// # Errors
-    /// If the key cannot be chosen or unlocked.
     pub fn recovery_code(&self, name: Option<&str>) -> Result<RecoveryCode> {
         let ring = Keyring::open(self)?;
         let retired = self.retired_keys().keys.pop();
@@ -114,7 +111,7 @@ fn checksum(seed: &[u8]) -> Vec<u8> {
     Id::hash(&[b"djdns/1/recovery-code/", seed]).as_bytes()[..CHECKSUM_BYTES].to_vec()
 }
 
-pub(crate) fn format_recovery_code(key: &SecretKey) -> SecretText {
+pub fn format_recovery_code(key: &SecretKey) -> SecretText {
     let seed = Zeroizing::new(key.seed());
     let bytes = Zeroizing::new([&seed[..], &checksum(&seed[..])[..]].concat());
     let letters = Zeroizing::new(BASE32.encode(&bytes));
@@ -126,7 +123,7 @@ pub(crate) fn format_recovery_code(key: &SecretKey) -> SecretText {
 ///
 /// Case and separators do not matter. The checksum repairs look-alikes, or one wrong, missing, extra or swapped character, or two
 /// wrong characters of one group.
-pub(crate) fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeError> {
+pub fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeError> {
     let words: Vec<&str> = text
         .split(|letter: char| !letter.is_ascii_alphanumeric())
         .filter(|word| !word.is_empty())
@@ -156,7 +153,7 @@ pub(crate) fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeE
 }
 
 /// Whether a text has a whole recovery code with the right checksum, in groups or in one word. No typo is repaired.
-pub(crate) fn contains_recovery_code(text: &[u8]) -> bool {
+pub fn contains_recovery_code(text: &[u8]) -> bool {
     let is_code = |words: &[&[u8]]| decode(&normalize_letters(words)).is_some();
 
     let mut groups: Vec<&[u8]> = Vec::new();

@@ -3,18 +3,16 @@
 //! The file `recovery` in the key directory has these lists. It has no secret. Without it, the user is reminded again, and
 //! completes a replacement with `djdns host`.
 
+use djdns_api::user_files::UserFile;
 use djdns_base::{id::Id, key::PublicKey};
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
-use crate::{
-    api::user_files::UserFile,
-    client::{Client, Result, user_files::lock::UserFilesLock},
-};
+use crate::{Client, Result, user_files::lock::UserFilesLock};
 
 /// The contents of the file. All lists but the last name only keys that the user has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RecoveryState {
+pub struct RecoveryState {
     /// The keys that have a copy, or whose owner was reminded to make a copy.
     pub reminded: Vec<PublicKey>,
     pub replacements: Vec<PendingReplacement>,
@@ -27,7 +25,7 @@ pub(crate) struct RecoveryState {
 
 /// A proposal to replace a key of the user on one page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PendingReplacement {
+pub struct PendingReplacement {
     pub page: Id,
     pub old: PublicKey,
     pub new: PublicKey,
@@ -56,7 +54,7 @@ pub(crate) fn parse_recovery_state(bytes: &[u8]) -> Option<RecoveryState> {
 }
 
 /// Reads the file. A missing or damaged file is empty.
-pub(crate) fn read_recovery_state(client: &Client) -> RecoveryState {
+pub fn read_recovery_state(client: &Client) -> RecoveryState {
     parse_recovery_state(&client.read_user_file(UserFile::Recovery)).unwrap_or_default()
 }
 
@@ -96,7 +94,7 @@ pub(crate) fn store_recovery_state(
 }
 
 /// Records that a key has a copy, or that its owner was reminded.
-pub(crate) fn stop_reminding(client: &Client, key: PublicKey) {
+pub fn stop_reminding(client: &Client, key: PublicKey) {
     update_recovery_state(client, |state| {
         if !state.reminded.contains(&key) {
             state.reminded.push(key);

@@ -18,13 +18,12 @@ use chacha20poly1305::{
     aead::{Aead, KeyInit, Payload},
 };
 use data_encoding::BASE64URL_NOPAD;
+use djdns_api::text::error::client::WRONG_PASSPHRASE;
 use djdns_base::{
     key::{KeyRefusal, PublicKey, SecretKey},
     util::{pasted, text_file},
 };
 use zeroize::Zeroizing;
-
-use crate::text::error::client::WRONG_PASSPHRASE;
 
 /// The largest key file, in bytes (choice: ten times the typical size).
 pub(crate) const TEXT_BYTES_MAX: u64 = 4096;
@@ -33,7 +32,7 @@ pub(crate) const TEXT_BYTES_MAX: u64 = 4096;
 ///
 /// # Errors
 /// The system's error; [`io::ErrorKind::InvalidData`] if it is no text.
-pub(crate) fn read_text(from: &mut dyn Read) -> io::Result<Zeroizing<String>> {
+pub fn read_text(from: &mut dyn Read) -> io::Result<Zeroizing<String>> {
     // The capacity holds the whole file, so the buffer is never reallocated.
     let mut bytes = Zeroizing::new(Vec::with_capacity(TEXT_BYTES_MAX as usize + 1));
     from.take(TEXT_BYTES_MAX).read_to_end(&mut bytes)?;
@@ -56,7 +55,7 @@ const SALT_BYTES: std::ops::RangeInclusive<usize> = 16..=64;
 
 /// Why a key file is refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum KeyFileError {
+pub enum KeyFileError {
     #[error("this is not a key file: its first line is not `{VERSION}`")]
     NotAKeyFile,
     #[error("line {0} of the key file is invalid. The file may be incomplete")]
@@ -73,7 +72,7 @@ pub(crate) enum KeyFileError {
 
 /// A parsed key file.
 #[derive(Clone)]
-pub(crate) struct KeyFile {
+pub struct KeyFile {
     public: PublicKey,
     secret: StoredSecret,
 }
@@ -96,12 +95,12 @@ struct EncryptedSecret {
 
 impl KeyFile {
     /// A key file whose secret is not encrypted.
-    pub(crate) fn plain(key: &SecretKey) -> KeyFile {
+    pub fn plain(key: &SecretKey) -> KeyFile {
         KeyFile { public: key.public(), secret: StoredSecret::Plain(key.clone()) }
     }
 
     /// The same key, its secret encrypted; an encrypted one stays as it is.
-    pub(crate) fn encrypt(self, passphrase: &str, salt: &[u8; 16], nonce: &[u8; 24]) -> KeyFile {
+    pub fn encrypt(self, passphrase: &str, salt: &[u8; 16], nonce: &[u8; 24]) -> KeyFile {
         let StoredSecret::Plain(key) = &self.secret else { return self };
         let mut encrypted = EncryptedSecret {
             memory_kib: MEMORY_KIB,
@@ -126,7 +125,7 @@ impl KeyFile {
     ///
     /// # Errors
     /// Any [`KeyFileError`] but [`KeyFileError::WrongPassphrase`].
-    pub(crate) fn parse(text: &str) -> Result<KeyFile, KeyFileError> {
+    pub fn parse(text: &str) -> Result<KeyFile, KeyFileError> {
         let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
         if lines.first() != Some(&VERSION) {
             return Err(KeyFileError::NotAKeyFile);
@@ -162,7 +161,7 @@ impl KeyFile {
     }
 
     /// The file's text.
-    pub(crate) fn to_text(&self) -> Zeroizing<String> {
+    pub fn to_text(&self) -> Zeroizing<String> {
         Zeroizing::new(match &self.secret {
             StoredSecret::Plain(key) => {
                 let secret = Zeroizing::new(BASE64URL_NOPAD.encode(&*Zeroizing::new(key.seed())));
@@ -176,17 +175,17 @@ impl KeyFile {
     }
 
     /// The public half.
-    pub(crate) fn public(&self) -> PublicKey {
+    pub fn public(&self) -> PublicKey {
         self.public
     }
 
     /// Whether the secret is encrypted.
-    pub(crate) fn is_encrypted(&self) -> bool {
+    pub fn is_encrypted(&self) -> bool {
         matches!(self.secret, StoredSecret::Encrypted(_))
     }
 
     /// The secret of a file that is not encrypted.
-    pub(crate) fn secret(&self) -> Option<SecretKey> {
+    pub fn secret(&self) -> Option<SecretKey> {
         match &self.secret {
             StoredSecret::Plain(key) => Some(key.clone()),
             StoredSecret::Encrypted(_) => None,

@@ -9,6 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{missing_key::MissingKey, user_files::UserFile};
 use djdns_base::key::PublicKey;
 use djdns_os::file_system;
 
@@ -17,8 +18,8 @@ use super::{
     name::is_valid_key_name,
 };
 use crate::{
-    api::{missing_key::MissingKey, user_files::UserFile},
-    client::{ClientError, Result, user_files::lock::UserFilesLock},
+    ClientError, Result,
+    user_files::{is_damaged, lock::UserFilesLock, read_file, replace_file, user_file_path},
 };
 
 /// The most rows (choice: they fit the file). The oldest rows of keys that are gone give way first.
@@ -80,7 +81,7 @@ impl KnownKeys {
         }
 
         // The list stays as it is, so that `status` names it.
-        if UserFile::KnownKeys.is_damaged(dir) {
+        if is_damaged(UserFile::KnownKeys, dir) {
             return known;
         }
 
@@ -145,8 +146,12 @@ impl KnownKeys {
 
         if known.rows != stored {
             let text: String = known.rows.iter().map(KnownKeyRow::to_line).collect();
-            UserFile::KnownKeys.replace(dir, text.as_bytes()).map_err(|error| {
-                ClientError::from_file_error("written", &UserFile::KnownKeys.path(dir), &error)
+            replace_file(UserFile::KnownKeys, dir, text.as_bytes()).map_err(|error| {
+                ClientError::from_file_error(
+                    "written",
+                    &user_file_path(UserFile::KnownKeys, dir),
+                    &error,
+                )
             })?;
         }
         Ok(known)
@@ -154,7 +159,7 @@ impl KnownKeys {
 
     /// The list with what the directory has now, and the stored rows.
     fn read(dir: &Path) -> (KnownKeys, Vec<KnownKeyRow>) {
-        let bytes = UserFile::KnownKeys.read(dir);
+        let bytes = read_file(UserFile::KnownKeys, dir);
         let text = String::from_utf8_lossy(&bytes);
         let stored: Vec<KnownKeyRow> =
             text.lines().filter_map(KnownKeyRow::parse).take(ROWS_MAX).collect();

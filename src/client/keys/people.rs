@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, io, path::PathBuf};
 
+use djdns_api::{error::action::ActionError, user_files::UserFile};
 use djdns_base::{
     key::PublicKey,
     util::{pasted, text_file},
@@ -12,9 +13,9 @@ use djdns_base::{
 
 use super::{copies, ring::check_name};
 use crate::{
-    api::{error::action::ActionError, user_files::UserFile},
-    client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
+    Client, ClientError, Result,
     limits::PEOPLE_MAX,
+    user_files::{lock::UserFilesLock, replace_file, try_read_file, user_file_path},
 };
 
 /// The names, in the order of their keys.
@@ -33,9 +34,10 @@ impl AddressBook {
     }
 
     fn read_from(dir: PathBuf) -> Result<AddressBook> {
-        let failed =
-            |error| ClientError::from_file_error("read", &UserFile::People.path(&dir), &error);
-        let bytes = UserFile::People.try_read(&dir).map_err(failed)?.unwrap_or_default();
+        let failed = |error| {
+            ClientError::from_file_error("read", &user_file_path(UserFile::People, &dir), &error)
+        };
+        let bytes = try_read_file(UserFile::People, &dir).map_err(failed)?.unwrap_or_default();
         let text = text_file::read(&bytes).map_err(|error| failed(io::Error::other(error)))?;
         Ok(AddressBook { dir, rows: parse_rows(&text) })
     }
@@ -162,9 +164,13 @@ impl AddressBook {
 
     fn save(&mut self) -> Result<()> {
         self.rows.sort();
-        let written = UserFile::People.replace(&self.dir, self.to_text().as_bytes());
+        let written = replace_file(UserFile::People, &self.dir, self.to_text().as_bytes());
         written.map_err(|error| {
-            ClientError::from_file_error("written", &UserFile::People.path(&self.dir), &error)
+            ClientError::from_file_error(
+                "written",
+                &user_file_path(UserFile::People, &self.dir),
+                &error,
+            )
         })
     }
 }

@@ -2,14 +2,14 @@
 
 use std::{fs::File, path::Path};
 
-use djdns_base::key::PublicKey;
-
-use crate::{
-    api::report::{Member, PageSummary, StorageReason},
-    client::{Client, ClientError, Result},
+use djdns_api::{
     control::calls,
-    demo,
+    report::{Member, PageSummary, StorageReason},
 };
+use djdns_base::key::PublicKey;
+use djdns_node::demo;
+
+use crate::{Client, ClientError, Result};
 
 /// An empty file in a data directory whose pages came from a backup.
 const RESTORED_MARKER_FILE: &str = "restored";
@@ -71,10 +71,13 @@ mod tests {
     use djdns_base::key::SecretKey;
 
     use super::*;
-    use crate::client::Options;
+    use crate::Options;
 
     fn client(home: &Path) -> Client {
-        Client::new(Options::default().data_dir(home.join("data")).key_dir(home.join("keys")))
+        Client::new(
+            djdns_base::features::FeatureList::EMPTY,
+            Options::default().data_dir(home.join("data")).key_dir(home.join("keys")),
+        )
     }
 
     #[test]

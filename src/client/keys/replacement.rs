@@ -4,6 +4,12 @@
 //! `djdns host CLUB --as NAME-new`. The old key's file is kept with the ending `.replaced`, to propose the replacement in a club that
 //! arrives later.
 
+use djdns_api::{
+    change::{ChangeContent, OperationEffect},
+    control::calls,
+    report::StorageReason,
+    sentence::ReviewPayload,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -23,22 +29,13 @@ use super::{
     ring::{Keyring, StoredKey},
     standing::is_indispensable,
 };
-use crate::{
-    api::{
-        change::{ChangeContent, OperationEffect},
-        report::StorageReason,
-        sentence::ReviewPayload,
-    },
-    client::{Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup, signing},
-    control::calls,
-};
+use crate::{Change, Choice, Client, ClientError, HostOptions, Result, pages::lookup, signing};
 
 /// Follows the name of the old key in the name of the new key, while both are in use.
 const NEW_KEY_SUFFIX: &str = "-new";
 
 /// The result of [`Client::replace_key`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ReplacedKey {
     /// The new key.
     pub new: Identity,
@@ -49,20 +46,12 @@ pub struct ReplacedKey {
 impl Client {
     /// Creates a new key, and proposes in each of the user's clubs that it replaces the key with this name, or the user's only
     /// key. The new key gets the passphrase of the old key. A second call repeats the proposals with the same new key.
-    ///
-    /// It also requests that the old key's names go to the new key, and proposes to end the names, services and agents of machines
-    /// that were removed as lost. [`Client::status`] lists what is left.
-    ///
-    /// The old key votes until a proposal is final. [`Client::finish_key_replacements`] does the remaining steps.
-    ///
-    /// # Errors
-    /// If the key cannot be chosen or unlocked, or has no vote and no name on this machine. Otherwise as [`Client::propose`].
     pub fn replace_key(&mut self, name: Option<&str>) -> Result<ReplacedKey> {
         self.replace_key_with_answers(name, &TheftAnswers::default())
     }
 
     /// [`Client::replace_key`] with what the user says about her machines.
-    pub(crate) fn replace_key_with_answers(
+    pub fn replace_key_with_answers(
         &mut self,
         name: Option<&str>,
         answers: &TheftAnswers,
@@ -159,14 +148,6 @@ impl Client {
     }
 
     /// Completes the proposals of [`Client::replace_key`] that have become final, and returns the names of their clubs.
-    ///
-    /// The new key then lists the machines that the user has kept. The machine that sealed before keeps sealing if it is among them, and
-    /// otherwise this machine seals. A key with a passphrase needs [`Client::host`] first. After the last club, the new key takes
-    /// the name of the old key, whose file is set aside. On a page that has arrived since, the replacement begins. For a user who
-    /// has never replaced a key, this sends no request.
-    ///
-    /// # Errors
-    /// If the node refuses, or a key file cannot be renamed.
     pub fn finish_key_replacements(&mut self) -> Result<Vec<Name>> {
         let finished = self.finish_replacements_with(None)?;
 
@@ -229,7 +210,7 @@ impl Client {
 
     /// Moves a name that the user gave to a friend's key to the key that has replaced it. Otherwise the friend would have a
     /// namesake for ever. `chosen` are the keys of all members, with the names that they give themselves.
-    pub(crate) fn move_names_to_new_keys(&mut self, chosen: &[(PublicKey, String)]) {
+    pub fn move_names_to_new_keys(&mut self, chosen: &[(PublicKey, String)]) {
         let Ok(mut people) = AddressBook::open(self) else { return };
         for (old, name) in people.rows.clone() {
             let mut namesakes = chosen.iter().filter(|(_, own)| is_namesake(own, &name));
@@ -272,7 +253,7 @@ impl Client {
     }
 
     /// The pages in which a key takes part, among the pages that the user chose to keep.
-    pub(crate) fn list_clubs_of_key(&mut self, key: &PublicKey) -> Result<Vec<Id>> {
+    pub fn list_clubs_of_key(&mut self, key: &PublicKey) -> Result<Vec<Id>> {
         let mut clubs = Vec::new();
         for page in lookup::list_current_pages(self)? {
             if !page.demonstration

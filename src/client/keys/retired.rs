@@ -9,18 +9,16 @@
 //! A light copy cannot be searched for the old key's names. The user fetches the whole page, or clears it with `--keep PAGE`.
 
 pub(crate) mod actions;
-pub(crate) mod review;
+pub mod review;
 
+use djdns_api::user_files::UserFile;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_os::clock;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
-use crate::{
-    api::user_files::UserFile,
-    client::{Client, Result, pages::lookup, signing, user_files::lock::UserFilesLock},
-    clock,
-};
+use crate::{Client, Result, pages::lookup, signing, user_files::lock::UserFilesLock};
 
 /// The most old keys and lost machines that are remembered (choice: more than a person loses).
 const REMEMBERED_MAX: usize = 16;
@@ -225,7 +223,7 @@ impl Client {
     }
 
     /// The names of the other machines that the newest key keeps.
-    pub(crate) fn retained_machine_names(&mut self) -> Vec<String> {
+    pub fn retained_machine_names(&mut self) -> Vec<String> {
         let Some(key) = self.retired_keys().keys.pop() else { return Vec::new() };
         let this = self.own_node_key(&key.old);
 

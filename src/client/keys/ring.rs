@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::text::truncate_with_length;
 use djdns_base::key::PublicKey;
 use djdns_os::{
     file_names, file_system, pending_file::PendingFile, permissions, platform::Platform,
@@ -19,22 +20,19 @@ use super::{
     name::{NAME_CHARS_MAX, is_valid_key_name},
     recovery,
 };
-use crate::{
-    client::{Client, ClientError, Result},
-    text::truncate_with_length,
-};
+use crate::{Client, ClientError, Result};
 
 const EXTENSION: &str = "key";
 
 /// The key files of a user.
-pub(crate) struct Keyring {
+pub struct Keyring {
     dir: PathBuf,
     /// Reaches the node, to choose the advice about a missing key.
     client: Client,
 }
 
 /// A key and its file.
-pub(crate) struct StoredKey {
+pub struct StoredKey {
     pub name: String,
     pub path: PathBuf,
     pub file: KeyFile,
@@ -45,7 +43,7 @@ impl Keyring {
     ///
     /// # Errors
     /// When it is inside the data directory, where identity keys must not be (P4).
-    pub(crate) fn open(client: &Client) -> Result<Keyring> {
+    pub fn open(client: &Client) -> Result<Keyring> {
         let dir = client.key_dir()?;
         // A user without a home may have no data directory.
         let data = client.data_dir().ok().and_then(|data| data.canonicalize().ok());
@@ -62,7 +60,10 @@ impl Keyring {
 
     #[cfg(test)]
     fn at(dir: &Path) -> Keyring {
-        let client = Client::new(crate::client::Options::default().data_dir(dir.join("data")));
+        let client = Client::new(
+            djdns_base::features::FeatureList::EMPTY,
+            crate::Options::default().data_dir(dir.join("data")),
+        );
         Keyring { dir: dir.join("keys"), client }
     }
 
@@ -70,7 +71,7 @@ impl Keyring {
     ///
     /// # Errors
     /// When the directory cannot be read.
-    pub(crate) fn load_all(&self) -> Result<(Vec<StoredKey>, Vec<ClientError>)> {
+    pub fn load_all(&self) -> Result<(Vec<StoredKey>, Vec<ClientError>)> {
         let mut keys = Vec::new();
         let mut errors = Vec::new();
         for name in self.names()? {
@@ -86,7 +87,7 @@ impl Keyring {
     ///
     /// # Errors
     /// When the directory cannot be read.
-    pub(crate) fn names(&self) -> Result<Vec<String>> {
+    pub fn names(&self) -> Result<Vec<String>> {
         let listed = match fs::read_dir(&self.dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             listed => listed.and_then(Iterator::collect::<io::Result<Vec<_>>>),
@@ -107,7 +108,7 @@ impl Keyring {
     ///
     /// # Errors
     /// When its file cannot be read, or may be read by others.
-    pub(crate) fn find(&self, name: &str) -> Result<Option<StoredKey>> {
+    pub fn find(&self, name: &str) -> Result<Option<StoredKey>> {
         if check_name(name).is_err() || check_file_name(Platform::CURRENT, name).is_err() {
             return Ok(None);
         }
@@ -125,12 +126,12 @@ impl Keyring {
     ///
     /// # Errors
     /// That there is none, or as [`Keyring::find`].
-    pub(crate) fn get(&self, name: &str) -> Result<StoredKey> {
+    pub fn get(&self, name: &str) -> Result<StoredKey> {
         self.find(name)?.ok_or_else(|| self.missing_key_error(Some(name)))
     }
 
     /// The error for a missing key with this name, or for having no key at all.
-    pub(crate) fn missing_key_error(&self, name: Option<&str>) -> ClientError {
+    pub fn missing_key_error(&self, name: Option<&str>) -> ClientError {
         let own: Vec<PublicKey> =
             self.load_all().unwrap_or_default().0.iter().map(|key| key.file.public()).collect();
         let is_elsewhere =
@@ -157,7 +158,7 @@ impl Keyring {
     ///
     /// # Errors
     /// As [`Keyring::load_all`]; and when no usable file has the key, but a damaged one may have it.
-    pub(crate) fn find_by_public_key(&self, public: &PublicKey) -> Result<Option<StoredKey>> {
+    pub fn find_by_public_key(&self, public: &PublicKey) -> Result<Option<StoredKey>> {
         let (keys, errors) = self.load_all()?;
         let found = keys.into_iter().find(|key| key.file.public() == *public);
         match (found, errors.into_iter().next()) {
@@ -170,7 +171,7 @@ impl Keyring {
     ///
     /// # Errors
     /// When the name is taken or invalid, or the file cannot be written.
-    pub(crate) fn add(&self, name: &str, file: KeyFile) -> Result<StoredKey> {
+    pub fn add(&self, name: &str, file: KeyFile) -> Result<StoredKey> {
         check_name(name)?;
         check_file_name(Platform::CURRENT, name)?;
         let made = permissions::create_private_dirs(&self.dir);
@@ -204,7 +205,7 @@ impl Keyring {
     }
 
     /// Gives a key another name, which has to be free.
-    pub(crate) fn rename(&self, key: &StoredKey, name: &str) -> Result<()> {
+    pub fn rename(&self, key: &StoredKey, name: &str) -> Result<()> {
         check_name(name)?;
         self.move_file(key, &self.path(name))
     }

@@ -1,8 +1,7 @@
 //! What a page's report says about whether a key can act on this machine.
 
+use djdns_api::report::{PageReport, peers::Alongside};
 use djdns_base::key::PublicKey;
-
-use crate::api::report::{PageReport, peers::Alongside};
 
 /// Whether the other members together have too little power to change the members or to seal, as in a club of two or three (G12).
 pub(crate) fn is_indispensable(page: &PageReport, member: &PublicKey) -> bool {

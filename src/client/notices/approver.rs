@@ -5,6 +5,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    control::calls::{carry_over, owners},
+    error::owner::OwnerNote,
+    owners::UndecidedOwnerPetitions,
+    text::error::action::WATCHER_LOCK_HOLDER,
+    user_files::UserFile,
+};
 use djdns_base::{id::Id, key::SecretKey, time::Tick};
 use djdns_governance::{
     operation::SetEntry,
@@ -17,19 +24,14 @@ use djdns_governance::{
     petition::{Petition, edit::Edit, request},
     statement::Statement,
 };
+use djdns_os::clock;
 use djdns_page::{entry::Rdata, name::Name};
 use djdns_store::lock::{DataDirLock, LockError};
 
 use crate::{
-    api::{error::owner::OwnerNote, owners::UndecidedOwnerPetitions, user_files::UserFile},
-    client::{
-        Client, ClientError, Result, participant,
-        propose::{from_petition, from_petition::ApprovedRequest},
-        signing,
-    },
-    clock,
-    control::calls::{carry_over, owners},
-    text::error::action::WATCHER_LOCK_HOLDER,
+    Client, ClientError, Result, participant,
+    propose::{from_petition, from_petition::ApprovedRequest},
+    signing,
 };
 
 /// The pause after a failure, and while another watcher of the same user approves (choice).
@@ -39,7 +41,7 @@ const RESERVED_SLOTS_DIVISOR: usize = 4;
 /// The rule's own statements about which no notice is sent (choice: more than it signs in an hour).
 const REMEMBERED_STATEMENTS_MAX: usize = 8192;
 
-pub(crate) struct AutoApprover {
+pub struct AutoApprover {
     page: Id,
     name: Name,
     key: SecretKey,
@@ -60,7 +62,7 @@ type DueRequest<'a> = (&'a VerifiedRequest, Vec<SetEntry>);
 
 impl AutoApprover {
     /// Unlocks the key, which has to be a participant of the page.
-    pub(crate) fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<AutoApprover> {
+    pub fn new(client: &mut Client, page: &str, key: Option<&str>) -> Result<AutoApprover> {
         let key = participant::unlock_participant_key(client, page, key)?;
         let draft = signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?;
         Ok(AutoApprover {

@@ -6,15 +6,11 @@ use std::{
     time::Duration,
 };
 
-use djdns_os::{desktop, platform::Platform, process};
+use djdns_api::{problem::notices::NoticeTarget, text::news::Notice};
+use djdns_os::{clock, desktop, platform::Platform, process};
 
 use super::post::{self, NtfyTopic};
-use crate::{
-    api::problem::notices::NoticeTarget,
-    client::{ClientError, Result},
-    clock,
-    text::news::Notice,
-};
+use crate::{ClientError, Result};
 
 /// The time after which a program is ended, and the pause between two checks of it (choice).
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(20);
@@ -24,7 +20,7 @@ const PROGRAM_POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) type ShowNoticeFn<'a> = &'a mut dyn FnMut(&Notice) -> Result<()>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NoticeChannel {
+pub enum NoticeChannel {
     /// The caller's [`ShowNoticeFn`].
     Output,
     Desktop,

@@ -12,14 +12,12 @@ use std::{
 };
 
 use anyhow::anyhow;
+use djdns_api::text::news::Notice;
 use djdns_base::util::mutex::lock;
 use djdns_os::{autostart, desktop};
 
 use super::{channel::NoticeChannel, health};
-use crate::{
-    client::{Client, Result, autostart::to_absolute_path},
-    text::news::Notice,
-};
+use crate::{Client, Result, autostart::to_absolute_path};
 
 /// The most notices that wait for a click (choice: a desktop can keep notices for ever, and each takes a process).
 const WAITING_NOTICES_MAX: usize = 16;

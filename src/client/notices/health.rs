@@ -4,20 +4,17 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use djdns_api::{
+    problem::{InternalProblem, Problem, notices::NoticeProblem},
+    text::error::action::WATCHER_LOCK_HOLDER,
+    user_files::NOTICES_DIR,
+};
 use djdns_base::util::version::compare_minor_versions;
-use djdns_os::{launcher, platform::Platform, process};
+use djdns_os::{clock, launcher, platform::Platform, process};
 use djdns_store::lock::{DataDirLock, LockError, LockHolder};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::{
-        problem::{InternalProblem, Problem, notices::NoticeProblem},
-        user_files::NOTICES_DIR,
-    },
-    client::{Client, ClientError, Result},
-    clock,
-    text::error::action::WATCHER_LOCK_HOLDER,
-};
+use crate::{Client, ClientError, Result};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -83,7 +80,7 @@ pub(super) fn summarize_error(error: &dyn std::fmt::Display) -> String {
 
 impl Client {
     /// Why the notices of the login may be lost. Empty if the user has not turned them on.
-    pub(crate) fn notice_problems(&self) -> Vec<Problem> {
+    pub fn notice_problems(&self) -> Vec<Problem> {
         if !self.watches_at_login() {
             return Vec::new();
         }

@@ -7,6 +7,7 @@ use std::{
 
 use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
+use djdns_api::text::news::Notice;
 use djdns_dns::forward::secure::{CertificateDateCheck, Roots, UpstreamTlsClient};
 use http::{HeaderValue, Request, StatusCode, Uri, header};
 use http_body_util::Full;
@@ -18,10 +19,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{
-    client::{ClientError, Result},
-    text::news::Notice,
-};
+use crate::{ClientError, Result};
 
 /// The time for a connection to one address, and for the response (choice).
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
@@ -34,13 +32,13 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send> HttpStream for T {}
 
 /// An ntfy topic, with the header for a server that needs an access token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NtfyTopic {
+pub struct NtfyTopic {
     pub url: Uri,
     authorization: Option<HeaderValue>,
 }
 
 impl NtfyTopic {
-    pub(crate) fn new(url: &str, token: Option<&str>) -> Result<NtfyTopic> {
+    pub fn new(url: &str, token: Option<&str>) -> Result<NtfyTopic> {
         Ok(NtfyTopic {
             url: parse_topic_url(url)?,
             authorization: token.map(bearer_header).transpose()?,

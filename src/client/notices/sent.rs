@@ -8,18 +8,16 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{
+    news::{ClubNews, NewsItem, NewsKind},
+    text::error::action::WATCHER_LOCK_HOLDER,
+    user_files::UserFile,
+};
 use djdns_base::id::Id;
 use djdns_store::lock::{DataDirLock, LockError};
 
 use super::flatten_news_items;
-use crate::{
-    api::{
-        news::{ClubNews, NewsItem, NewsKind},
-        user_files::UserFile,
-    },
-    client::user_files::{format_id_lines, parse_id_lines},
-    text::error::action::WATCHER_LOCK_HOLDER,
-};
+use crate::user_files::{format_id_lines, parse_id_lines, read_file, replace_file, user_file_path};
 
 /// The most entries that are kept beside the entries of the current news (choice: years of a busy club).
 const PAST_ENTRIES_MAX: usize = 4096;
@@ -51,9 +49,11 @@ fn dedup_key(item: &NewsItem) -> Id {
 impl SentNoticeLog {
     /// Locks and reads a file. Damaged lines are skipped.
     pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<SentNoticeLog, LockError> {
-        let lock =
-            DataDirLock::acquire(&file.path(key_dir).with_extension("lock"), WATCHER_LOCK_HOLDER)?;
-        let order = parse_id_lines(&file.read(key_dir));
+        let lock = DataDirLock::acquire(
+            &user_file_path(file, key_dir).with_extension("lock"),
+            WATCHER_LOCK_HOLDER,
+        )?;
+        let order = parse_id_lines(&read_file(file, key_dir));
         let key_dir = key_dir.to_owned();
         let entries = order.iter().copied().collect();
         Ok(SentNoticeLog { key_dir, file, order, entries, is_changed: false, _lock: lock })
@@ -62,7 +62,7 @@ impl SentNoticeLog {
     /// Begins an empty list with the entries of another file.
     pub(crate) fn seed_from_file(&mut self, file: UserFile) {
         if self.order.is_empty() {
-            for entry in parse_id_lines(&file.read(&self.key_dir)) {
+            for entry in parse_id_lines(&read_file(file, &self.key_dir)) {
                 self.insert(entry);
             }
         }
@@ -111,7 +111,7 @@ impl SentNoticeLog {
         kept.extend(current);
         self.entries = kept.iter().copied().collect();
         self.order = kept;
-        self.file.replace(&self.key_dir, &format_id_lines(&self.order))
+        replace_file(self.file, &self.key_dir, &format_id_lines(&self.order))
     }
 }
 
@@ -132,7 +132,7 @@ mod tests {
     fn only_the_oldest_past_news_is_forgotten() {
         let dir = tempfile::tempdir().unwrap();
         let file = UserFile::SentNotices([1; 4]);
-        std::fs::create_dir(file.path(dir.path()).parent().unwrap()).unwrap();
+        std::fs::create_dir(user_file_path(file, dir.path()).parent().unwrap()).unwrap();
         let mut sent = SentNoticeLog::open(dir.path(), file).unwrap();
         assert!(SentNoticeLog::open(dir.path(), file).is_err());
         let all = votes(0..PAST_ENTRIES_MAX + 3);
@@ -140,7 +140,7 @@ mod tests {
             sent.mark_sent(item);
         }
         sent.save(&votes(0..1)).unwrap();
-        assert_eq!(parse_id_lines(&file.read(dir.path())).len(), PAST_ENTRIES_MAX + 2);
+        assert_eq!(parse_id_lines(&read_file(file, dir.path())).len(), PAST_ENTRIES_MAX + 2);
         let forgotten: Vec<Id> = sent.unsent_items(&all).iter().map(|(_, item)| item.id).collect();
         assert_eq!(forgotten, [all[0].items[1].id, all[0].items[2].id]);
     }

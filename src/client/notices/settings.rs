@@ -3,21 +3,18 @@
 use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
-use djdns_os::permissions;
+use djdns_api::user_files::{NOTICES_DIR, UserFile};
+use djdns_os::{permissions, random};
 use serde::{Deserialize, Serialize};
 
 use super::{
     channel::NoticeChannel,
     post::{self, NtfyTopic},
 };
-use crate::{
-    api::user_files::{NOTICES_DIR, UserFile},
-    client::{Client, ClientError, Result, user_files::lock::UserFilesLock},
-    random,
-};
+use crate::{Client, ClientError, Result, user_files::lock::UserFilesLock};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct NoticeSettings {
+pub struct NoticeSettings {
     /// The address of an ntfy topic.
     pub url: Option<String>,
     /// The access token for the server of `url`.
@@ -44,7 +41,7 @@ fn is_guessable(topic: &str) -> bool {
 const SECRET_PLACEHOLDER: &str = "HIDDEN";
 
 /// An address without the value of `auth`, in which ntfy takes a password or a token.
-pub(crate) fn redact_url(url: &str) -> String {
+pub fn redact_url(url: &str) -> String {
     let Some((topic, query)) = url.split_once('?') else { return url.to_owned() };
 
     let parameters = query.split('&').map(|parameter| match parameter.split_once('=') {
@@ -58,7 +55,7 @@ pub(crate) fn redact_url(url: &str) -> String {
 
 impl NoticeSettings {
     /// The settings as they may be shown.
-    pub(crate) fn without_secrets(&self) -> NoticeSettings {
+    pub fn without_secrets(&self) -> NoticeSettings {
         NoticeSettings {
             url: self.url.as_deref().map(redact_url),
             token: self.token.as_ref().map(|_| SECRET_PLACEHOLDER.to_owned()),
@@ -67,7 +64,7 @@ impl NoticeSettings {
     }
 
     /// Sets the address. The address as it was shown keeps its secret, and the token is never sent to another server.
-    pub(crate) fn set_url(&mut self, url: Option<String>) {
+    pub fn set_url(&mut self, url: Option<String>) {
         if url == self.url.as_deref().map(redact_url) {
             return;
         }
@@ -83,7 +80,7 @@ impl NoticeSettings {
     }
 
     /// Refuses a new topic of the public ntfy server that strangers could guess, and then read. A stored topic stays.
-    pub(crate) fn check_new_topic(&self, before: &NoticeSettings) -> Result<()> {
+    pub fn check_new_topic(&self, before: &NoticeSettings) -> Result<()> {
         let Some(url) = self.url.as_deref().filter(|_| self.url != before.url) else {
             return Ok(());
         };
@@ -116,7 +113,7 @@ impl NoticeSettings {
     }
 
     /// `None` if the bytes are damaged.
-    pub(crate) fn parse(bytes: &[u8]) -> Option<NoticeSettings> {
+    pub fn parse(bytes: &[u8]) -> Option<NoticeSettings> {
         serde_json::from_slice(bytes).ok()
     }
 }
@@ -131,14 +128,14 @@ impl Client {
     }
 
     /// The settings for the start at login. A missing or damaged file gives the defaults.
-    pub(crate) fn notice_settings(&self) -> NoticeSettings {
+    pub fn notice_settings(&self) -> NoticeSettings {
         NoticeSettings::parse(&self.read_user_file(UserFile::NoticeSettings)).unwrap_or_default()
     }
 
     /// Stores what differs from `before`, and keeps the changes of other commands meanwhile.
     ///
     /// A new address or token gets a test notice first, and is refused if that fails.
-    pub(crate) fn save_notice_settings(
+    pub fn save_notice_settings(
         &self,
         before: &NoticeSettings,
         settings: &NoticeSettings,
@@ -149,7 +146,7 @@ impl Client {
         settings.check_new_topic(before)?;
         let has_new_topic = settings.url != before.url || settings.token != before.token;
         if has_new_topic && let Some(channel) = settings.ntfy_channel()? {
-            channel.send(&crate::text::news::Notice::test_notice(), &mut |_| Ok(()))?;
+            channel.send(&djdns_api::text::news::Notice::test_notice(), &mut |_| Ok(()))?;
         }
 
         let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;

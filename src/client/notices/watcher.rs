@@ -7,8 +7,15 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use djdns_api::{
+    control::calls,
+    news::{ClubNews, NewsSection},
+    problem::notices::NoticeProblem,
+    text::news::Notice,
+    user_files::UserFile,
+};
 use djdns_base::{id::Id, key::PublicKey, time::to_millis};
-use djdns_os::{desktop, process};
+use djdns_os::{clock, desktop, process};
 use djdns_store::lock::LockError;
 
 use super::{
@@ -21,16 +28,8 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
-    api::{
-        news::{ClubNews, NewsSection},
-        problem::notices::NoticeProblem,
-        user_files::UserFile,
-    },
-    client::{Client, ClientError, ErrorKind, Result, hooks::ClientHooks, petition::equal_grants},
-    clock,
-    control::calls,
-    hooks::Features,
-    text::news::Notice,
+    Client, ClientError, ErrorKind, Result, hooks::ClientFeature, petition::equal_grants,
+    user_files::user_file_path,
 };
 
 /// The pause before the news is read again (choice: it bounds the daemon's work while changes do not stop).
@@ -58,7 +57,7 @@ struct RunningExecutable {
     stamp: Option<(u64, SystemTime)>,
 }
 
-pub(crate) struct NoticeWatcher<'c> {
+pub struct NoticeWatcher<'c> {
     client: &'c mut Client,
     settings: NoticeSettings,
     outlets: Vec<ChannelSender>,
@@ -70,7 +69,7 @@ pub(crate) struct NoticeWatcher<'c> {
 
 impl<'c> NoticeWatcher<'c> {
     /// A watcher for the channels of the settings, and for `channels`.
-    pub(crate) fn new(
+    pub fn new(
         client: &'c mut Client,
         settings: NoticeSettings,
         channels: Vec<NoticeChannel>,
@@ -81,12 +80,12 @@ impl<'c> NoticeWatcher<'c> {
     }
 
     /// Also approves the requests of owners.
-    pub(crate) fn with_approver(self, approver: Option<AutoApprover>) -> NoticeWatcher<'c> {
+    pub fn with_approver(self, approver: Option<AutoApprover>) -> NoticeWatcher<'c> {
         NoticeWatcher { approver, ..self }
     }
 
     /// The watcher of the login. `None` if it runs already.
-    pub(crate) fn for_login(client: &'c mut Client) -> Result<Option<NoticeWatcher<'c>>> {
+    pub fn for_login(client: &'c mut Client) -> Result<Option<NoticeWatcher<'c>>> {
         let Some(login) = LoginWatcherLock::try_acquire(client)? else { return Ok(None) };
 
         Ok(Some(NoticeWatcher {
@@ -100,7 +99,7 @@ impl<'c> NoticeWatcher<'c> {
     }
 
     /// Sends what is new now. Needs no daemon. Fails if a channel has failed.
-    pub(crate) fn run_once(&mut self, show: ShowNoticeFn<'_>) -> Result<()> {
+    pub fn run_once(&mut self, show: ShowNoticeFn<'_>) -> Result<()> {
         if let Some(approver) = &mut self.approver {
             approver.approve_due_requests(self.client, false)?;
         }
@@ -115,7 +114,7 @@ impl<'c> NoticeWatcher<'c> {
     }
 
     /// Sends notices until the output is closed, or the start at login is removed. Outlasts any failure of the daemon.
-    pub(crate) fn run(&mut self, show: ShowNoticeFn<'_>) -> Result<()> {
+    pub fn run(&mut self, show: ShowNoticeFn<'_>) -> Result<()> {
         let mut known = None;
         let mut timeout = Duration::MAX;
         let mut failures = 0_u32;
@@ -326,7 +325,7 @@ impl ChannelSender {
         else {
             return Ok(Duration::MAX);
         };
-        let path = file.path(&client.key_dir()?);
+        let path = user_file_path(*file, &client.key_dir()?);
         let save = |sent: &mut SentNoticeLog, client: &Client| {
             if let Err(error) = sent.save(clubs) {
                 client.warn(ClientError::from_file_error("written", &path, &error));
@@ -344,12 +343,13 @@ impl ChannelSender {
             SendAction::SendEach => (client.build_notices(&unsent, keys)?, 1),
             SendAction::SendSummary => (vec![Notice::summarize_items(&unsent)], unsent.len()),
         };
-        let link_for = Features::club_links(client)?;
+        let link_for = client
+            .ask_features::<dyn ClientFeature, _>(|feature, client| feature.club_links(client))?;
         let program = program.filter(|_| *channel == NoticeChannel::Desktop);
         let console = program.and_then(|program| ConsoleCommand::new(client, program).ok());
 
         for (mut notice, items) in notices.into_iter().zip(unsent.chunks(items_each)) {
-            notice.link = items.iter().find_map(|(club, _)| link_for(&club.page_id));
+            notice.link = items.iter().find_map(|(club, _)| link_for.as_ref()?(&club.page_id));
 
             let is_shown = console.as_ref().is_some_and(|console| clickable.show(&notice, console));
             let result = if is_shown { Ok(Ok(())) } else { channel.try_send(&notice, show) };
@@ -400,7 +400,11 @@ impl ChannelSender {
                 self.channel.name()
             )),
             Err(LockError::Io(error)) => {
-                return Err(ClientError::from_file_error("written", &self.file.path(&dir), &error));
+                return Err(ClientError::from_file_error(
+                    "written",
+                    &user_file_path(self.file, &dir),
+                    &error,
+                ));
             }
         }
         self.has_tried_lock = true;

@@ -4,11 +4,10 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::operation;
 use djdns_page::name::Name;
 
-use crate::client::{Client, Result, demo_names, signing};
+use crate::{Client, Result, demo_names, signing};
 
 /// The consent of a key to become a participant of a page. It is not secret.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Acceptance {
     /// The page id.
     pub page: Id,
@@ -22,9 +21,6 @@ pub struct Acceptance {
 
 impl Client {
     /// Agrees to become a participant. If `page` is a whole id, the page need not be on this machine.
-    ///
-    /// # Errors
-    /// If the page is not found, or the key cannot be chosen or unlocked.
     pub fn accept_page(&mut self, page: &str, key: Option<&str>) -> Result<Acceptance> {
         let key = demo_names::unlock_applicant(self, key, Some(page))?;
         let (page, name, takes_part) = match Id::from_hex(page) {

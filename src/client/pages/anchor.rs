@@ -7,23 +7,21 @@
 
 mod question;
 
+use djdns_api::{
+    control::calls,
+    page::{FetchState, JoinProgress},
+    report::replacement::{NameSource, ReplacementComparison},
+};
 use djdns_base::id::Id;
 use djdns_discovery::limits::MEETING_PUNCH_DURATION;
+use djdns_os::clock;
 use djdns_page::name::Name;
+use djdns_peers::limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE};
 
-use crate::{
-    api::{
-        page::{FetchState, JoinProgress},
-        report::replacement::{NameSource, ReplacementComparison},
-    },
-    client::{Client, ClientError, Result, Risk, dht_entry, participant, signing::KeyNames},
-    clock,
-    control::calls,
-    limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE},
-};
+use crate::{Client, ClientError, Result, Risk, dht_entry, participant, signing::KeyNames};
 
 /// A page that a name and all names below it are to come from.
-pub(crate) struct NewAnchor<'a> {
+pub struct NewAnchor<'a> {
     pub name: &'a Name,
     pub page: Id,
     /// Whether the user has agreed that another page is replaced (`--replace`).
@@ -41,9 +39,9 @@ pub struct TrustedPage {
     /// The page that the name came from until now.
     pub replaced: Option<Id>,
     /// Whether the replaced page is above the name.
-    pub(crate) replaced_is_above: bool,
+    pub replaced_is_above: bool,
     /// `None` if the page was here before.
-    pub(crate) joining: Option<JoinProgress>,
+    pub joining: Option<JoinProgress>,
 }
 
 impl TrustedPage {
@@ -60,13 +58,6 @@ impl TrustedPage {
 
 impl Client {
     /// Trusts a page for a name and all names below it, and waits up to a minute for the page to arrive.
-    ///
-    /// If the name comes from another page, the two pages are compared first. The other page is replaced only with
-    /// `replace`, or after [`Ui::confirm`](crate::client::Ui::confirm). A note warns if the page replaces names of the public
-    /// DNS or special names.
-    ///
-    /// # Errors
-    /// [`ClientError::WouldReplacePage`] without that consent. Also if the page was founded for another name.
     pub fn trust_page(&mut self, name: &Name, page: Id, replace: bool) -> Result<TrustedPage> {
         self.allow_creating_data_dir();
         check_name(name)?;
@@ -83,7 +74,7 @@ impl Client {
 }
 
 /// Refuses a name that never resolves from a page.
-pub(crate) fn check_name(name: &Name) -> Result<()> {
+pub fn check_name(name: &Name) -> Result<()> {
     if name.labels().last().is_some_and(|label| label == b"localhost") {
         return Err(ClientError::refused(format!(
             "{name} never resolves from a page\n\
@@ -99,7 +90,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// The node's refusal; and when the page would replace another page, and the user did not agree.
-    pub(crate) fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
+    pub fn trust(&self, client: &mut Client) -> Result<TrustedPage> {
         let trusted = self.install_anchor(client)?;
         client.warn_of_name_takeover(self.name);
         if self.name.is_root() {
@@ -151,7 +142,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the page cannot be trusted for the name.
-    pub(crate) fn compare_with_current(
+    pub fn compare_with_current(
         &self,
         client: &mut Client,
     ) -> Result<Option<ReplacementComparison>> {
@@ -172,7 +163,7 @@ impl NewAnchor<'_> {
     ///
     /// # Errors
     /// When the user has not agreed.
-    pub(crate) fn get_consent(
+    pub fn get_consent(
         &self,
         client: &mut Client,
         comparison: &ReplacementComparison,
@@ -218,7 +209,7 @@ impl NewAnchor<'_> {
     }
 
     /// The comparison as lines of text.
-    pub(crate) fn describe_comparison(
+    pub fn describe_comparison(
         &self,
         client: &mut Client,
         comparison: &ReplacementComparison,

@@ -8,14 +8,10 @@ use std::{
     path::Path,
 };
 
+use djdns_api::{control::calls, report::history::AuditRow};
 use djdns_base::{time, util::text_file};
 
-use crate::{
-    api::report::history::AuditRow,
-    client::{Client, ClientError, Result, input::InputLimit, json},
-    control::calls,
-    limits::AUDIT_EXCESS_BYTES_MAX,
-};
+use crate::{Client, ClientError, Result, input::InputLimit, json, limits::AUDIT_EXCESS_BYTES_MAX};
 
 /// The file format of an exported [`AuditLog`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,9 +58,6 @@ impl AuditLog {
 
 impl Client {
     /// Returns the audit log of a page.
-    ///
-    /// # Errors
-    /// If the page is not on this machine, or its log cannot be read.
     pub fn audit_log(&mut self, page: &str) -> Result<AuditLog> {
         let mut rows: Vec<AuditRow> = Vec::new();
         loop {
@@ -81,7 +74,7 @@ impl Client {
 const COLUMN_NAMES: [&str; 8] = ["number", "time", "cause", "kind", "id", "by", "what", "chain"];
 
 /// The limit for a file that is compared with these rows. Twice the length allows for a file saved as UTF-16.
-pub(crate) fn input_size_limit(rows: &[AuditRow]) -> InputLimit<'static> {
+pub fn input_size_limit(rows: &[AuditRow]) -> InputLimit<'static> {
     let longest = |row| {
         format_row(row, AuditFormat::Json).len().max(format_row(row, AuditFormat::Csv).len()) as u64
     };

@@ -14,23 +14,23 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    carry_over::{CarryOverReport, PageReplacement},
+    control::calls,
+    text,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
 use djdns_governance::presence::Presence;
+use djdns_os::clock;
+use djdns_peers::limits::JOIN_LOOKED_EVERY;
 
 use crate::{
-    api::carry_over::{CarryOverReport, PageReplacement},
-    client::{
-        Client, Result,
-        machine_list::add_this_machine,
-        presence::{assign_sealing_node, update_sealing_node},
-    },
-    clock,
-    control::calls,
-    limits::JOIN_LOOKED_EVERY,
-    text,
+    Client, Result,
+    machine_list::add_this_machine,
+    presence::{assign_sealing_node, update_sealing_node},
 };
 
 /// How long a connected sealing machine gets to fetch a successor (choice: an endorsement arrives within a second).
@@ -41,12 +41,12 @@ impl Client {
     ///
     /// Afterwards only the members of the new page have access. This needs no key and changes no trust. It can be repeated,
     /// which also completes an interrupted call. A member's name and machines move with her first presence on the new page.
-    pub(crate) fn carry_over(&mut self, old: Id, new: Id) -> Result<CarryOverReport> {
+    pub fn carry_over(&mut self, old: Id, new: Id) -> Result<CarryOverReport> {
         self.carry_over_by_name(&old.to_string(), &new.to_string())
     }
 
     /// [`Client::carry_over`] for pages as the user names them.
-    pub(crate) fn carry_over_by_name(&mut self, old: &str, new: &str) -> Result<CarryOverReport> {
+    pub fn carry_over_by_name(&mut self, old: &str, new: &str) -> Result<CarryOverReport> {
         let carried =
             self.call(calls::carry_over::CarryOver { old: old.to_owned(), new: new.to_owned() })?;
         self.migrate_notice_settings(&carried.pages)?;
@@ -60,7 +60,7 @@ impl Client {
     }
 
     /// Tells the user what has moved, and what she has to do herself. Says nothing if there is neither.
-    pub(crate) fn show_carried_over(&mut self, carried: &CarryOverReport) {
+    pub fn show_carried_over(&mut self, carried: &CarryOverReport) {
         if let Some(moved) = text::carry_over::describe_moved_items(carried) {
             self.show_note(moved);
         }

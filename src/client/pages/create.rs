@@ -3,9 +3,11 @@
 //! The daemon founds and imports pages at a low priority, so that DNS responses stay fast. While other programs keep all processors busy,
 //! even a small page can take many seconds.
 
+use djdns_api::{control::calls, error::note::ActionNote, text::root_names};
 use djdns_base::{id::Id, key::PublicKey, util::advice::advice};
 use djdns_dns::icann;
 use djdns_governance::founding;
+use djdns_os::{clock, random};
 use djdns_page::{
     entry::Rdata,
     genesis::{Genesis, Parameters, RawGenesis},
@@ -14,15 +16,8 @@ use djdns_page::{
 };
 
 use crate::{
-    api::error::note::ActionNote,
-    client::{
-        Client, ClientError, Page, Result, ZoneFile,
-        pages::{lookup, stage, survival, survival::Survival, zone},
-    },
-    clock,
-    control::calls,
-    random,
-    text::root_names,
+    Client, ClientError, Page, Result, ZoneFile,
+    pages::{lookup, stage, survival, survival::Survival, zone},
 };
 
 /// A page to be founded.
@@ -55,7 +50,6 @@ impl NewPage {
 
 /// A page that was just founded.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct CreatedPage {
     /// The page.
     pub page: Page,
@@ -67,11 +61,6 @@ pub struct CreatedPage {
 
 impl Client {
     /// Founds a page, and creates the data directory if needed.
-    ///
-    /// The page's names resolve after [`Client::trust_page`], or once its parent page links it.
-    ///
-    /// # Errors
-    /// If the participants, the parameters or the zone file are invalid.
     pub fn create_page(&mut self, new: &NewPage) -> Result<CreatedPage> {
         self.create_page_with_slots(new, &|_| new.parameters.open_operations_max, false)
     }
@@ -178,7 +167,7 @@ mod tests {
         let check = |name: &str, expect: Option<&str>| {
             let note = check_name_exists_outside(&Name::parse(name).unwrap());
             let said = note.map(|note| {
-                crate::text::error::note::describe(&note, &PublicKey::stub).to_string()
+                djdns_api::text::error::note::describe(&note, &PublicKey::stub).to_string()
             });
             assert_eq!(said.is_some(), expect.is_some(), "{name}: {said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())), "{name}");

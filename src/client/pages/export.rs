@@ -2,6 +2,10 @@
 
 use std::io::{self, Write};
 
+use djdns_api::{
+    control::calls, draft::PageSelector, error::note::ActionNote, page::PageEntriesChunk,
+    text::change::diff::format_rdata,
+};
 use djdns_base::id::Kind;
 use djdns_governance::{covered::is_covered, seal::SealRecord};
 use djdns_page::{
@@ -14,12 +18,7 @@ use djdns_page::{
 };
 use serde::Serialize;
 
-use crate::{
-    api::{draft::PageSelector, error::note::ActionNote, page::PageEntriesChunk},
-    client::{Client, ClientError, Page, Result},
-    control::calls,
-    text::change::diff::format_rdata,
-};
+use crate::{Client, ClientError, Page, Result};
 
 /// The file format of an export.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -38,7 +37,6 @@ pub enum ExportFormat {
 
 /// Options for [`Client::export_page`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ExportOptions {
     /// The file format.
     pub format: ExportFormat,
@@ -48,7 +46,7 @@ pub struct ExportOptions {
 
 impl ExportOptions {
     /// Refuses a height for the formats that have none.
-    pub(crate) fn check(&self) -> Result<()> {
+    pub fn check(&self) -> Result<()> {
         if self.format == ExportFormat::Bundle && self.height.is_some() {
             return Err(ClientError::invalid(
                 "a bundle always has the whole history. Omit --height, or export a zone file",
@@ -65,9 +63,6 @@ impl ExportOptions {
 
 impl Client {
     /// Writes a page to `out`, in parts.
-    ///
-    /// # Errors
-    /// If the page or the height is not on this machine, or `out` fails. A closed pipe is [`ClientError::Cancelled`].
     pub fn export_page(
         &mut self,
         page: &str,
@@ -118,7 +113,7 @@ impl ExportSource {
 }
 
 /// The records of a page that are served now.
-pub(crate) struct ServedContents {
+pub struct ServedContents {
     pub name: Name,
     pub entries: Vec<(Owner, Vec<RecordSet>)>,
 }
@@ -134,7 +129,7 @@ struct ExportHeader {
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn fetch_all_records(client: &mut Client, page: &str) -> Result<ServedContents> {
+pub fn fetch_all_records(client: &mut Client, page: &str) -> Result<ServedContents> {
     let mut all = Vec::new();
     let source = ExportSource { page: page.to_owned(), height: None };
     let name = for_each_chunk(client, &source, &mut |_, part| {
@@ -148,7 +143,7 @@ pub(crate) fn fetch_all_records(client: &mut Client, page: &str) -> Result<Serve
 ///
 /// # Errors
 /// If `after` is not a name in the page; or the node's refusal.
-pub(crate) fn fetch_records_after(
+pub fn fetch_records_after(
     client: &mut Client,
     page: &Page,
     after: Option<&str>,
@@ -269,14 +264,14 @@ fn export_json(
 }
 
 fn encode_json(value: &impl Serialize) -> Result<Vec<u8>> {
-    crate::client::json::to_string(value)
+    crate::json::to_string(value)
         .map(String::into_bytes)
         .map_err(|error| ClientError::refused(format!("cannot write the page as JSON: {error}")))
 }
 
 /// A record as JSON has it.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct ExportedRecord {
+pub struct ExportedRecord {
     pub name: String,
     #[serde(rename = "type")]
     pub rtype: String,

@@ -1,20 +1,17 @@
 //! Sets how often and how much of a page is synchronized (N8).
 
+use djdns_api::{
+    control::calls,
+    page::{PageCopyState, WishChange},
+    report::FollowReport,
+};
 use djdns_base::id::Id;
 use djdns_sync::Pace;
 
-use crate::{
-    api::{
-        page::{PageCopyState, WishChange},
-        report::FollowReport,
-    },
-    client::{Client, Result},
-    control::calls,
-};
+use crate::{Client, Result};
 
 /// Changes for [`Client::follow_page`]. `None` keeps a setting.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct FollowOptions {
     /// When the page is updated.
     pub pace: Option<Pace>,
@@ -47,17 +44,11 @@ pub struct FollowSettings {
 impl Client {
     /// Sets whether this machine keeps the whole history of a page, or only the recent part. `None` returns to the default.
     /// Returns whether the whole history is kept from here on.
-    ///
-    /// # Errors
-    /// If the page is not on this machine and `page` is not a whole id.
     pub fn keep_history(&mut self, page: &str, is_whole: Option<bool>) -> Result<bool> {
         self.call(calls::KeepHistory { page: page.to_owned(), is_whole })
     }
 
     /// Changes how a page is updated, and returns the settings. Default options change nothing.
-    ///
-    /// # Errors
-    /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
         let (report, _) = self.follow_with_report(page, options)?;
         Ok(FollowSettings {
@@ -70,7 +61,7 @@ impl Client {
     }
 
     /// Also returns which copy the node has after [`FollowOptions::light`].
-    pub(crate) fn follow_with_report(
+    pub fn follow_with_report(
         &mut self,
         page: &str,
         options: &FollowOptions,

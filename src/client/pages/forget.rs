@@ -1,18 +1,17 @@
 //! Deletes a page from this machine, with consent if this may be the only copy.
 
+use djdns_api::{
+    control::calls,
+    report::{ForgetReport, PageSummary},
+    text::error::action::suggest_exporting_copy,
+};
 use djdns_base::{id::Id, util::plural::format_count};
 use djdns_page::name::Name;
 
-use crate::{
-    api::report::{ForgetReport, PageSummary},
-    client::{Client, ClientError, Result, Risk, pages::lookup},
-    control::calls,
-    text::error::action::suggest_exporting_copy,
-};
+use crate::{Client, ClientError, Result, Risk, pages::lookup};
 
 /// Options for [`Client::forget_page`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ForgetOptions {
     /// Also stop trusting the page for its name.
     pub untrust: bool,
@@ -36,7 +35,7 @@ pub struct ForgottenPage {
 
 impl Client {
     /// Removes a page without checking whether it is the only copy.
-    pub(crate) fn forget_page_unchecked(
+    pub fn forget_page_unchecked(
         &mut self,
         page: &str,
         untrust: bool,
@@ -45,9 +44,6 @@ impl Client {
     }
 
     /// Deletes a page from this machine. A page that is still trusted is fetched again.
-    ///
-    /// # Errors
-    /// [`ClientError::OnlyCopy`] if data may exist nowhere else, and neither `force` nor the user allows the deletion.
     pub fn forget_page(&mut self, page: &str, options: &ForgetOptions) -> Result<ForgottenPage> {
         let report = self.forget_with_report(page, options)?;
         Ok(ForgottenPage {
@@ -58,7 +54,7 @@ impl Client {
         })
     }
 
-    pub(crate) fn forget_with_report(
+    pub fn forget_with_report(
         &mut self,
         page: &str,
         options: &ForgetOptions,
@@ -129,8 +125,9 @@ fn describe_unshared_data(page: &PageSummary, own: usize) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::report::peers::Alongside;
+
     use super::*;
-    use crate::api::report::peers::Alongside;
 
     #[test]
     fn own_statements_are_counted_before_deletion() {

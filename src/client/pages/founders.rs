@@ -12,16 +12,14 @@
 
 use std::collections::HashMap;
 
+use djdns_api::text::{plain_text::join_lines, truncate_with_length};
 use djdns_base::{
     key::PublicKey,
     util::{pasted, plural::format_count, text_file},
 };
 use djdns_page::limits::TOTAL_POWER_MAX;
 
-use crate::{
-    client::parse,
-    text::{plain_text::join_lines, truncate_with_length},
-};
+use crate::parse;
 
 /// The headers of the column of powers.
 const POWER_HEADERS: [&str; 4] = ["power", "weight", "votes", "vote"];
@@ -33,7 +31,7 @@ const CELL_CHARS_MAX: usize = 80;
 
 /// Why a file names no founders. Lines count from 1.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum FoundersFileError {
+pub enum FoundersFileError {
     #[error("the file is not text: {0}\nSave a spreadsheet as CSV")]
     NotText(String),
     #[error("the file has no key\nWrite one key on each line. A key begins with did:key:z6Mk")]
@@ -64,7 +62,7 @@ pub(crate) enum FoundersFileError {
 
 /// What a file may have meant otherwise than it is read. Lines count from 1.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum FoundersDoubt {
+pub enum FoundersDoubt {
     #[error(
         "line {line} begins with #, so its key is no founder{}\nIf it should be, remove the #",
         further_lines(*.others)
@@ -97,7 +95,7 @@ fn further_lines(count: usize) -> String {
 
 /// The contents of a file.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Founders {
+pub struct Founders {
     /// Each founder with her power, in the order of the file.
     pub members: Vec<(PublicKey, u32)>,
     /// At most one of each kind.
@@ -160,7 +158,7 @@ impl OtherCells {
     }
 }
 
-pub(crate) fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError> {
+pub fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError> {
     let text =
         text_file::decode(bytes).map_err(|why| FoundersFileError::NotText(why.to_string()))?;
     if text.contains(&0) {

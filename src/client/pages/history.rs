@@ -1,22 +1,19 @@
 //! Reads the history of a page, newest first.
 
-use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
-
-use crate::{
-    api::{
-        draft::PageSelector,
-        excerpt::HistoryQuery,
-        history::{HistoryRow, HistoryRows},
-        report::history::RowKind,
-    },
-    client::{Client, Result},
+use djdns_api::{
     control::calls,
+    draft::PageSelector,
+    excerpt::HistoryQuery,
+    history::{HistoryRow, HistoryRows},
+    report::history::RowKind,
     text::change::diff::lines_to_strings,
 };
+use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
+
+use crate::{Client, Result};
 
 /// Options for [`Client::page_history`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct HistoryOptions {
     /// Include the records that each operation removes and adds.
     pub diff: bool,
@@ -95,9 +92,6 @@ impl HistoryEvent {
 
 impl Client {
     /// Returns the history of a page, newest first.
-    ///
-    /// # Errors
-    /// If the page is not on this machine, or its log cannot be read.
     pub fn page_history(
         &mut self,
         page: &str,
@@ -115,7 +109,7 @@ impl Client {
 const FIRST_CHUNK_EVENTS: usize = 200;
 
 /// Requests the events of a page in parts, newest first.
-pub(crate) struct HistoryPager {
+pub struct HistoryPager {
     page: PageSelector,
     next: HistoryQuery,
     /// The largest number of further events.
@@ -123,7 +117,7 @@ pub(crate) struct HistoryPager {
 }
 
 impl HistoryPager {
-    pub(crate) fn new(
+    pub fn new(
         page: &str,
         &HistoryOptions { diff, limit }: &HistoryOptions,
     ) -> HistoryPager {
@@ -131,12 +125,12 @@ impl HistoryPager {
         HistoryPager { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
     }
 
-    pub(crate) fn has_more(&self) -> bool {
+    pub fn has_more(&self) -> bool {
         self.left > 0
     }
 
     /// All further rows.
-    pub(crate) fn fetch_remaining(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
+    pub fn fetch_remaining(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
         let mut rows = self.fetch_next(client)?;
         while self.has_more() {
             rows.extend(self.fetch_next(client)?);
@@ -144,7 +138,7 @@ impl HistoryPager {
         Ok(rows)
     }
 
-    pub(crate) fn fetch_next(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
+    pub fn fetch_next(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
         let of = HistoryQuery { count: self.next.count.min(self.left), ..self.next };
         let HistoryRows { mut rows, next } = client.fetch_history_chunk(&self.page, of)?;
         rows.truncate(self.left);
@@ -156,7 +150,7 @@ impl HistoryPager {
 
 impl Client {
     /// Some events of a page, newest first.
-    pub(crate) fn fetch_history_chunk(
+    pub fn fetch_history_chunk(
         &mut self,
         page: &str,
         of: HistoryQuery,

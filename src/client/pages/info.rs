@@ -1,21 +1,21 @@
 //! Asks the node about one page.
 
+use djdns_api::{
+    control::calls,
+    report::{PageReport, PageSummary},
+};
 use djdns_base::id::Id;
 
-use crate::{
-    api::report::{PageReport, PageSummary},
-    client::{Client, Result},
-    control::calls,
-};
+use crate::{Client, Result};
 
 impl Client {
     /// A page with all its members.
-    pub(crate) fn page_info(&mut self, page: &str) -> Result<PageReport> {
+    pub fn page_info(&mut self, page: &str) -> Result<PageReport> {
         self.call(calls::ReadPage { page: page.to_owned() })
     }
 
     /// The row of a page in lists.
-    pub(crate) fn page_summary(&mut self, page: &str) -> Result<PageSummary> {
+    pub fn page_summary(&mut self, page: &str) -> Result<PageSummary> {
         Ok(self.call(calls::ReadPage { page: page.to_owned() })?.summary)
     }
 

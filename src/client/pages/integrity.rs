@@ -5,16 +5,14 @@
 
 use std::ops::RangeInclusive;
 
+use djdns_api::{
+    control::calls,
+    report::{FieldReport, ForkChoiceReport, VerifyReport},
+    trust::HistoryGap,
+};
 use djdns_base::id::Id;
 
-use crate::{
-    api::{
-        report::{FieldReport, ForkChoiceReport, VerifyReport},
-        trust::HistoryGap,
-    },
-    client::{Client, Page, Result},
-    control::calls,
-};
+use crate::{Client, Page, Result};
 
 /// The result of checking the stored copy of a page.
 #[derive(Clone, Debug)]
@@ -68,9 +66,6 @@ pub struct ChosenSeal {
 
 impl Client {
     /// Checks the stored copy of a page. With `full`, checks every entry, signature and certificate.
-    ///
-    /// # Errors
-    /// If the page is missing or damaged. A fork is reported in the result.
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
         let VerifyReport {
             page_id,
@@ -91,12 +86,12 @@ impl Client {
         })
     }
 
-    pub(crate) fn verify_with_report(&mut self, page: &str, full: bool) -> Result<VerifyReport> {
+    pub fn verify_with_report(&mut self, page: &str, full: bool) -> Result<VerifyReport> {
         self.call(calls::VerifyPage { page: page.to_owned(), full })
     }
 
     /// The seals that snapshots have skipped.
-    pub(crate) fn skipped_heights(
+    pub fn skipped_heights(
         &mut self,
         verified: &VerifyReport,
     ) -> Result<Vec<RangeInclusive<u64>>> {
@@ -110,9 +105,6 @@ impl Client {
     }
 
     /// Reports whether other nodes confirm that a page is up to date.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
     pub fn attestations(&mut self, page: &str) -> Result<Freshness> {
         let FieldReport {
             fresh: is_fresh,
@@ -133,14 +125,11 @@ impl Client {
         })
     }
 
-    pub(crate) fn attestations_report(&mut self, page: &str) -> Result<FieldReport> {
+    pub fn attestations_report(&mut self, page: &str) -> Result<FieldReport> {
         self.call(calls::ReadAttestations { page: page.to_owned() })
     }
 
     /// Decides between two histories of a forked page. `seal` is at least six digits of the id of the seal to keep.
-    ///
-    /// # Errors
-    /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
         let ForkChoiceReport { page, at, gone } = self.choose_fork_with_report(page, seal)?;
         Ok(ChosenSeal {
@@ -151,7 +140,7 @@ impl Client {
         })
     }
 
-    pub(crate) fn choose_fork_with_report(
+    pub fn choose_fork_with_report(
         &mut self,
         page: &str,
         seal: &str,

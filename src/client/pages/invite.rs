@@ -1,13 +1,10 @@
 //! Makes the line with which people join a page.
 
+use djdns_api::{control::calls, error::action::ActionError, report::PageSummary};
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 
-use crate::{
-    api::{error::action::ActionError, report::PageSummary},
-    client::{Client, HostOptions, Result, dht_entry, participant},
-    control::calls,
-};
+use crate::{Client, HostOptions, Result, dht_entry, participant};
 
 /// An invitation to a page. It is not secret, and gives no vote.
 #[derive(Clone, Debug)]
@@ -25,11 +22,6 @@ pub struct Invitation {
 
 impl Client {
     /// Makes an invitation to a page, and announces the page in the DHT. The line leads to this node only if a daemon runs.
-    ///
-    /// Requests to join go to the nodes that host a page. If there is no such node, this node hosts the page for the user.
-    ///
-    /// # Errors
-    /// If the page is not on this machine or is a demonstration page, or if no node hosts it and the user is no participant.
     pub fn invite(&mut self, page: &str) -> Result<Invitation> {
         let info = self.page_info(page)?;
         let page = &info.summary;
@@ -60,7 +52,7 @@ impl Client {
     }
 
     /// The line of an invitation, and whether it has an address of this node. Announces nothing.
-    pub(crate) fn invitation_line(&mut self, page: &str) -> Result<(String, bool)> {
+    pub fn invitation_line(&mut self, page: &str) -> Result<(String, bool)> {
         self.call(calls::CreateInvitation { page: page.to_owned() })
     }
 }
@@ -69,7 +61,7 @@ impl Client {
 ///
 /// # Errors
 /// When the daemon cannot be asked.
-pub(crate) fn build_invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
+pub fn build_invitation(client: &mut Client, page: &PageSummary) -> Result<Invitation> {
     let name = page.name.clone();
     let id = page.page_id;
     dht_entry::permit_dht(client, Some(id), true);

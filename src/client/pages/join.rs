@@ -1,5 +1,13 @@
 //! Accepts an invitation: trusts and fetches the page, and asks to become a participant.
 
+use djdns_api::{
+    control::calls,
+    error::action::ActionError,
+    text::{
+        display_domain,
+        newcomers::{advise_member_without_node, explain_unchanged_name},
+    },
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -12,37 +20,27 @@ use djdns_governance::{
     operation,
     petition::{JoinPetition, Petition, is_namesake},
 };
+use djdns_os::{clock, random};
 use djdns_page::{entry::Rdata, name::Name};
 
 use crate::{
-    api::error::action::ActionError,
-    client::{
-        Client, ClientError, NoteKind, Result, Silent, TrustedPage, demo_names, dht_entry,
-        keys::{
-            copies,
-            file::KeyFile,
-            people::AddressBook,
-            ring::{Keyring, StoredKey},
-            spelling::{DEFAULT_KEY_NAME, find_chosen_spelling, key_name_for},
-        },
-        pages::{
-            anchor::{NewAnchor, check_name},
-            known_seal,
-        },
-        participant, pending_join, signing,
+    Client, ClientError, NoteKind, Result, Silent, TrustedPage, demo_names, dht_entry,
+    keys::{
+        copies,
+        file::KeyFile,
+        people::AddressBook,
+        ring::{Keyring, StoredKey},
+        spelling::{DEFAULT_KEY_NAME, find_chosen_spelling, key_name_for},
     },
-    clock,
-    control::calls,
-    random,
-    text::{
-        display_domain,
-        newcomers::{advise_member_without_node, explain_unchanged_name},
+    pages::{
+        anchor::{NewAnchor, check_name},
+        known_seal,
     },
+    participant, pending_join, signing,
 };
 
 /// Options for [`Client::join`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct JoinOptions {
     /// The name that the participants see. Default: the name of the key.
     pub name: Option<String>,
@@ -53,7 +51,7 @@ pub struct JoinOptions {
     /// Replace the page that the name comes from now, or names of the public DNS, without asking.
     pub replace: bool,
     /// Also host the page for a member who made no request here, and has signed no presence. A script may name another node.
-    pub(crate) hosts_member: bool,
+    pub hosts_member: bool,
 }
 
 /// The result of [`Client::join`].
@@ -71,7 +69,6 @@ pub struct JoinedPage {
 
 /// A request to become a participant, which the participants have not decided yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct JoinRequest {
     /// The key that asks to join.
     pub key: PublicKey,
@@ -81,11 +78,6 @@ pub struct JoinRequest {
 
 impl Client {
     /// Accepts an invitation: [`Client::trust_invitation`], then [`Client::request_to_join`].
-    ///
-    /// Calling it again is harmless. After the admission it hosts the page, as [`Client::wait_for_admission`] does.
-    ///
-    /// # Errors
-    /// The errors of these two steps.
     pub fn join(&mut self, line: &str, options: &JoinOptions) -> Result<JoinedPage> {
         let mut joined = self.trust_invitation(line, options.replace)?;
         joined.request = self.request_to_join(&joined.trusted, options)?;
@@ -93,11 +85,6 @@ impl Client {
     }
 
     /// Trusts the page of an invitation, as [`Client::trust_page`] does, and fetches it from the inviting node.
-    ///
-    /// # Errors
-    /// If the line is not an invitation, no daemon runs, or another page would be replaced without consent.
-    /// [`ClientError::WouldReplacePublicNames`] for a name of the public DNS or a special name, without `replace` or
-    /// [`Ui::confirm`](crate::client::Ui::confirm).
     pub fn trust_invitation(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
         let invitation = parse_invitation(&[line.to_owned()])?;
         check_name(&invitation.name)?;
@@ -114,7 +101,7 @@ impl Client {
     /// [`Client::trust_invitation`], which waits only some seconds for the page. The daemon continues the search.
     ///
     /// [`Client::confirm_name_takeover`] has to come first.
-    pub(crate) fn trust_and_start_fetch(
+    pub fn trust_and_start_fetch(
         &mut self,
         line: &str,
         replace: bool,
@@ -132,12 +119,6 @@ impl Client {
     }
 
     /// Asks the participants of a trusted page to admit the user, or returns the request that already waits.
-    ///
-    /// If the page has not arrived, the daemon sends the request when it does. Returns `None` for a participant, or with
-    /// [`JoinOptions::only_follow`].
-    ///
-    /// # Errors
-    /// If the key cannot be chosen or unlocked, or the node refuses the petition.
     pub fn request_to_join(
         &mut self,
         trusted: &TrustedPage,
@@ -169,7 +150,7 @@ impl Client {
                 return Ok(None);
             }
             // A request under another name takes the place of the waiting request.
-            let has_name = |waiting: &crate::client::Petition| {
+            let has_name = |waiting: &crate::Petition| {
                 let names = options.name.as_deref().zip(waiting.joins_as.as_deref());
                 names.is_none_or(|(new, old)| is_namesake(new, old)) || waiting.proposal.is_some()
             };
@@ -242,7 +223,7 @@ impl Client {
     /// has to follow.
     ///
     /// Returns `None` if the page is here already or would replace another page. Only [`Client::join`] handles these cases.
-    pub(crate) fn request_join_before_fetch(
+    pub fn request_join_before_fetch(
         &mut self,
         line: &str,
         options: &JoinOptions,
@@ -272,7 +253,7 @@ impl Client {
     }
 
     /// Signs a request to join, and hands it to the daemon. With `lost`, the key asks to take the place of that key.
-    pub(crate) fn send_join_request(
+    pub fn send_join_request(
         &mut self,
         page_name: &Name,
         page: Id,
@@ -395,7 +376,7 @@ pub(crate) fn new_key_name(client: &Client, person: Option<&str>) -> Result<Stri
 ///
 /// # Errors
 /// If they are not an invitation.
-pub(crate) fn parse_invitation(words: &[String]) -> Result<Invitation> {
+pub fn parse_invitation(words: &[String]) -> Result<Invitation> {
     let line = words.join(" ");
     let invitation = line.parse().map_err(|refusal| wrong_command_error(words, refusal))?;
 

@@ -1,21 +1,21 @@
 //! Gives the node the known seal of a page, and guards the stored history (T9).
 
+use djdns_api::{
+    control::calls::trust,
+    text::trust::warn_before_history_switch,
+    trust::{KnownSealComparison, TrustFault, TrustProblem},
+};
 use djdns_base::id::Id;
 use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 
-use crate::{
-    api::trust::{KnownSealComparison, TrustFault, TrustProblem},
-    client::{Client, ClientError, Result, Risk},
-    control::calls::trust,
-    text::trust::warn_before_history_switch,
-};
+use crate::{Client, ClientError, Result, Risk};
 
 /// Makes the node prove a page from a known seal. Call it before the page is trusted or fetched.
 ///
 /// # Errors
 /// If the seal contradicts the stored history and the user does not agree to replace it. Also if a stored copy that is not yet
 /// served is not proved from the seal.
-pub(crate) fn require_known_seal(
+pub fn require_known_seal(
     client: &mut Client,
     page: Id,
     known: KnownSeal,
@@ -60,7 +60,7 @@ fn switch_with_consent(
 ///
 /// # Errors
 /// If neither the stored copy nor a peer proves the seal.
-pub(crate) fn choose_history(
+pub fn choose_history(
     client: &mut Client,
     page: &str,
     known: KnownSeal,
@@ -80,6 +80,6 @@ pub(crate) fn choose_history(
 }
 
 /// The known seal that this machine names. `None` before the first seal.
-pub(crate) fn fetch_own_known_seal(client: &mut Client, page: &str) -> Option<KnownSeal> {
+pub fn fetch_own_known_seal(client: &mut Client, page: &str) -> Option<KnownSeal> {
     client.call_if_possible(trust::ReadKnownSeal { page: page.to_owned() }).flatten()
 }

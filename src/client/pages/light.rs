@@ -1,15 +1,12 @@
 //! Light copies: pages of which this node fetches only the parts that queries need.
 
+use djdns_api::{control::calls, light::LightCopyReport, page::PageCopyState};
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 
 use crate::{
-    api::{light::LightCopyReport, page::PageCopyState},
-    client::{
-        Client, ClientError, Result, TrustedPage, keys::ring::Keyring, pages::anchor::check_name,
-        participant,
-    },
-    control::calls,
+    Client, ClientError, Result, TrustedPage, keys::ring::Keyring, pages::anchor::check_name,
+    participant,
 };
 
 /// A light copy of a page: its newest seal, and the buckets of names that queries needed.
@@ -36,9 +33,6 @@ pub struct LightCopy {
 
 impl Client {
     /// The light copies of this node. [`Client::pages`] lists only whole pages.
-    ///
-    /// # Errors
-    /// When the daemon cannot be reached.
     pub fn light_copies(&mut self) -> Result<Vec<LightCopy>> {
         let copy = |report: LightCopyReport| LightCopy {
             name: report.summary.name,
@@ -53,7 +47,7 @@ impl Client {
     }
 
     /// All light copies, or the copy of one page.
-    pub(crate) fn light_copy_reports(
+    pub fn light_copy_reports(
         &mut self,
         page: Option<&str>,
     ) -> Result<Vec<LightCopyReport>> {
@@ -79,9 +73,6 @@ impl Client {
     }
 
     /// [`Client::trust_page`] with a light copy. A page that is stored whole stays whole.
-    ///
-    /// # Errors
-    /// As [`Client::trust_page`]. Also for the root page, and if the configuration forbids light copies.
     pub fn trust_light_copy(
         &mut self,
         name: &Name,

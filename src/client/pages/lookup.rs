@@ -2,21 +2,19 @@
 //!
 //! If a real page has the name of a demonstration page, the name means the real page. The demonstration page is then found by its id.
 
+use djdns_api::{
+    control::calls, error::action::ActionError, report::PageSummary, text::display_domain,
+};
 use djdns_base::{id::Id, util::plural::join_displayed};
 use djdns_page::name::Name;
 
-use crate::{
-    api::{error::action::ActionError, report::PageSummary},
-    client::{Client, ClientError, Result},
-    control::calls,
-    text::display_domain,
-};
+use crate::{Client, ClientError, Result};
 
 /// The page whose id begins with these digits, which are in lower case.
 ///
 /// # Errors
 /// When no page on this machine has them, or several do. A whole id is always accepted.
-pub(crate) fn find_by_id_prefix(client: &mut Client, digits: &str) -> Result<Id> {
+pub fn find_by_id_prefix(client: &mut Client, digits: &str) -> Result<Id> {
     match_id_prefix(&list_all_pages(client)?, digits)
 }
 
@@ -42,12 +40,12 @@ pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
 ///
 /// # Errors
 /// The node's refusal.
-pub(crate) fn list_all_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
+pub fn list_all_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     client.call(calls::ListPages)
 }
 
 /// The pages for everyday lists: without replaced pages, and without successors that the user has not chosen.
-pub(crate) fn list_current_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
+pub fn list_current_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     let mut pages = list_all_pages(client)?;
     if pages.iter().filter(|page| !page.demonstration).count() > 1 {
         let unlisted = list_hidden_page_ids(client)?;
@@ -57,7 +55,7 @@ pub(crate) fn list_current_pages(client: &mut Client) -> Result<Vec<PageSummary>
 }
 
 /// The ids of the pages that [`list_current_pages`] leaves out.
-pub(crate) fn list_hidden_page_ids(client: &mut Client) -> Result<Vec<Id>> {
+pub fn list_hidden_page_ids(client: &mut Client) -> Result<Vec<Id>> {
     client.call(calls::successors::ListNonCurrentPages)
 }
 
@@ -83,7 +81,7 @@ fn match_id_prefix(pages: &[PageSummary], digits: &str) -> Result<Id> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::ErrorKind;
+    use crate::ErrorKind;
 
     fn page(name: &str, page_id: String) -> PageSummary {
         PageSummary { page_id: Id::from_hex(&page_id).unwrap(), ..PageSummary::example(name) }

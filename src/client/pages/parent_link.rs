@@ -7,6 +7,13 @@
 //! The request to link a successor is also sent if the name's owner is among the lost members. The parent's moderators then approve it in
 //! their inbox, because `requests --approve` skips it. The name keeps its owner. The new link has no known seal, so one is requested.
 
+use djdns_api::{
+    control::calls,
+    error::successor::SuccessorError,
+    links::{NewLink, ParentPage},
+    successors::SuccessorDetailLevel,
+    text::links::{describe_link_requested, describe_seal_requested, new_seal_question},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -18,21 +25,12 @@ use djdns_governance::{
 use djdns_page::{name::Name, record::PageLink};
 
 use crate::{
-    api::{
-        error::successor::SuccessorError,
-        links::{NewLink, ParentPage},
-        successors::SuccessorDetailLevel,
-    },
-    client::{
-        Client, ClientError, Petition, QuestionKind, Result,
-        keys::ring::Keyring,
-        links::LinkSubmission,
-        participant,
-        propose::{entry, proposer::Proposer},
-        signing,
-    },
-    control::calls,
-    text::links::{describe_link_requested, describe_seal_requested, new_seal_question},
+    Client, ClientError, Petition, QuestionKind, Result,
+    keys::ring::Keyring,
+    links::LinkSubmission,
+    participant,
+    propose::{entry, proposer::Proposer},
+    signing,
 };
 
 /// The message of a request for a newer known seal.
@@ -53,7 +51,7 @@ impl Client {
     ///
     /// # Errors
     /// If the user has not switched, or the parent cannot be asked.
-    pub(crate) fn request_parent_link_update(
+    pub fn request_parent_link_update(
         &mut self,
         page: &str,
         key: Option<&str>,
@@ -105,7 +103,7 @@ impl Client {
     ///
     /// A member of the parent would vote by proposing the seal, so she has to agree, and is asked only with `asks`. After a
     /// failure, the next call tries again.
-    pub(crate) fn refresh_weak_link_seals(&mut self, asks: bool) {
+    pub fn refresh_weak_link_seals(&mut self, asks: bool) {
         let keys = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         if keys.is_empty() || !self.daemon_runs().unwrap_or_default() {
             return;

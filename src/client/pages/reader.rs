@@ -1,22 +1,20 @@
 //! Tells a reader of a successor, and checks whether she may follow it in one step (G17).
 
+use djdns_api::{
+    control::calls,
+    error::successor::SuccessorError,
+    news::{ClubNews, NewsItem, NewsKind},
+    problem::{InternalProblem, Problem},
+    reader_news::SuccessorNews,
+    successors::Succession,
+};
 use djdns_base::{id::Id, key::PublicKey};
 
-use crate::{
-    api::{
-        error::successor::SuccessorError,
-        news::{ClubNews, NewsItem, NewsKind},
-        problem::{InternalProblem, Problem},
-        reader_news::SuccessorNews,
-        successors::Succession,
-    },
-    client::{Client, Result},
-    control::calls,
-};
+use crate::{Client, Result};
 
 impl Client {
     /// The trusted pages with a successor, without the pages in which the user takes part.
-    pub(crate) fn successor_news_for_reader(&mut self) -> Result<Vec<SuccessorNews>> {
+    pub fn successor_news_for_reader(&mut self) -> Result<Vec<SuccessorNews>> {
         let keys = self.readable_keys();
         self.call(calls::successors::ListSuccessorNews { keys })
     }
@@ -60,7 +58,7 @@ impl Client {
 }
 
 /// Refuses a successor that is shown as a split, unless the user has agreed (T2).
-pub(crate) fn check_successor_support(
+pub fn check_successor_support(
     succession: &Succession,
     new: Id,
     is_accepted: bool,

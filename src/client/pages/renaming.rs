@@ -3,6 +3,7 @@
 //! If a renaming changes the records of an owned name, the owner's next request is not approved by rule (G15). Members are still asked to
 //! vote on the old page's proposals until the new page has its first seal.
 
+use djdns_api::{control::calls, text, text::display_domain};
 use djdns_base::id::Id;
 use djdns_page::{
     entry::{Entry, Rdata},
@@ -11,16 +12,11 @@ use djdns_page::{
 };
 
 use crate::{
-    client::{
-        Client, ClientError, Result, Risk,
-        pages::{
-            anchor::{NewAnchor, check_name},
-            create, export,
-        },
+    Client, ClientError, Result, Risk,
+    pages::{
+        anchor::{NewAnchor, check_name},
+        create, export,
     },
-    control::calls,
-    text,
-    text::display_domain,
 };
 
 /// Refuses a name that a page cannot change to.

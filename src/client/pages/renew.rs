@@ -2,38 +2,35 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
+use djdns_api::{
+    absence::LockRemedy,
+    control::calls,
+    error::{action::ActionError, successor::SuccessorError},
+    report::PageReport,
+    shares::PowerShares,
+    successors::{SuccessorDetailLevel, TruncatedList},
+    text::{
+        display_domain,
+        successors::{CardLine, CardWriter, warn_if_quorum_unreachable, warn_if_too_few_signers},
+    },
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{seal::quorum, sealing::is_far_ahead};
+use djdns_os::clock;
 use djdns_page::{entry::Rdata, name::Name};
 
 use crate::{
-    api::{
-        absence::LockRemedy,
-        error::{action::ActionError, successor::SuccessorError},
-        report::PageReport,
-        shares::PowerShares,
-        successors::{SuccessorDetailLevel, TruncatedList},
+    Client, ClientError, Page, QuestionKind, Result,
+    links::LinkSubmission,
+    pages::{
+        anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name, stage,
     },
-    client::{
-        Client, ClientError, Page, QuestionKind, Result,
-        links::LinkSubmission,
-        pages::{
-            anchor::NewAnchor, create, parent_link::SuccessorToLink, renaming::check_new_name,
-            stage,
-        },
-        signing,
-        signing::KeyNames,
-    },
-    clock,
-    control::calls,
-    text::{
-        display_domain,
-        successors::{CardLine, CardWriter, warn_if_quorum_unreachable, warn_if_too_few_signers},
-    },
+    signing,
+    signing::KeyNames,
 };
 
 /// The members who are named as left out before a renewal (choice: as on the card of a successor).
@@ -41,7 +38,6 @@ const LEFT_OUT_NAMED_MAX: usize = 12;
 
 /// Options for [`Client::renew_page`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct RenewOptions {
     /// The participants whose keys are lost.
     pub without: Vec<PublicKey>,
@@ -61,24 +57,17 @@ pub struct RenewOptions {
 
 /// A page that takes the place of a locked page.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct RenewedPage {
     /// The new page, which this machine now trusts.
     pub page: Page,
     /// The id of the previous page.
     pub previous: Id,
     /// How the parent page was asked to link the new page.
-    pub(crate) link: Option<LinkSubmission>,
+    pub link: Option<LinkSubmission>,
 }
 
 impl Client {
     /// Founds a new page with the records, parameters and remaining participants of a page, and trusts it.
-    ///
-    /// If the user is one of these participants, she also hosts the new page and endorses it on the old page, where the other
-    /// participants see it.
-    ///
-    /// # Errors
-    /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
         let old = self.page_info(page)?;
         let left = match remaining_participants(&old, options, clock::now(), false) {
@@ -143,7 +132,7 @@ impl Client {
     ///
     /// # Errors
     /// If this machine cannot tell yet whose machines are on, or the page needs no renewal.
-    pub(crate) fn leave_out_inactive(
+    pub fn leave_out_inactive(
         &mut self,
         page: &str,
         options: &mut RenewOptions,
@@ -179,7 +168,7 @@ impl Client {
     }
 
     /// The members with these names or keys. Fails if a name means no member, or several.
-    pub(crate) fn resolve_members(
+    pub fn resolve_members(
         &mut self,
         page: &str,
         names: &[String],

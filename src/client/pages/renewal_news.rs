@@ -1,36 +1,34 @@
 //! Tells a member about the successors of her pages, and offers the old page's later changes again (G16).
 
+use djdns_api::{
+    absence::LockRemedy,
+    control::calls,
+    error::successor::SuccessorError,
+    news::{ClubNews, NewsItem, NewsKind},
+    problem::{
+        InternalProblem, OtherProblem, Problem, ProblemKind,
+        renewal::{RenewalProblem, RenewalState},
+    },
+    successors::{
+        RecordDifference, Succession, Successor, SuccessorDetailLevel, SuccessorEvent,
+        TruncatedList,
+    },
+};
 use djdns_base::id::Id;
 
 use crate::{
-    api::{
-        absence::LockRemedy,
-        error::successor::SuccessorError,
-        news::{ClubNews, NewsItem, NewsKind},
-        problem::{
-            InternalProblem, OtherProblem, Problem, ProblemKind,
-            renewal::{RenewalProblem, RenewalState},
-        },
-        successors::{
-            RecordDifference, Succession, Successor, SuccessorDetailLevel, SuccessorEvent,
-            TruncatedList,
-        },
+    Client, ProposeOptions, Result, participant,
+    propose::{
+        batch::ProposedBatch,
+        diff::EntryDiff,
+        entry,
+        plan::{EditPlan, NameEdit},
     },
-    client::{
-        Client, ProposeOptions, Result, participant,
-        propose::{
-            batch::ProposedBatch,
-            diff::EntryDiff,
-            entry,
-            plan::{EditPlan, NameEdit},
-        },
-    },
-    control::calls,
 };
 
 impl Client {
     /// The pages on which a successor or a missed change waits for the user.
-    pub(crate) fn waiting_successions(&mut self) -> Result<Vec<Succession>> {
+    pub fn waiting_successions(&mut self) -> Result<Vec<Succession>> {
         let mut waiting = Vec::new();
         for summary in self.list_successions(SuccessorDetailLevel::Summary)? {
             if summary.undecided_successors().next().is_some() {
@@ -77,7 +75,7 @@ impl Client {
     }
 
     /// The changes of a replaced page that its successor lacks.
-    pub(crate) fn missed_changes(&mut self, old: Id) -> Result<TruncatedList<RecordDifference>> {
+    pub fn missed_changes(&mut self, old: Id) -> Result<TruncatedList<RecordDifference>> {
         self.call(calls::successors::ListMissedChanges { page: old })
     }
 
@@ -85,7 +83,7 @@ impl Client {
     ///
     /// # Errors
     /// If there is no such change. Otherwise as [`Client::propose`].
-    pub(crate) fn propose_missed_changes(
+    pub fn propose_missed_changes(
         &mut self,
         succession: &Succession,
         key: Option<&str>,
@@ -114,12 +112,12 @@ impl Client {
     }
 
     /// Stops offering the present changes of a replaced page.
-    pub(crate) fn dismiss_missed_changes(&mut self, old: Id) -> Result<()> {
+    pub fn dismiss_missed_changes(&mut self, old: Id) -> Result<()> {
         self.call(calls::successors::DismissMissedChanges { page: old })
     }
 
     /// Stops offering a successor on this machine. The other members are not told.
-    pub(crate) fn decline_successor(&mut self, old: Id, successor: Id) -> Result<()> {
+    pub fn decline_successor(&mut self, old: Id, successor: Id) -> Result<()> {
         self.call(calls::successors::DeclineSuccessor { page: old, successor })
     }
 }

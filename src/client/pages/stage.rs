@@ -1,13 +1,13 @@
 //! Sends a whole page to the node, in parts that fit a message.
 
+use djdns_api::{
+    control::calls,
+    report::{ImportReport, PageSummary},
+};
+use djdns_daemon::limits::CONTROL_PART_BYTES;
 use djdns_page::entry::Rdata;
 
-use crate::{
-    api::report::{ImportReport, PageSummary},
-    client::{Client, Result},
-    control::calls,
-    limits::CONTROL_PART_BYTES,
-};
+use crate::{Client, Result};
 
 /// Sends a page with its history and has the node import it.
 ///

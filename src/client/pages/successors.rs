@@ -1,5 +1,10 @@
 //! Lists the successors of a page, and switches to one of them (G16).
 
+use djdns_api::{
+    control::calls,
+    error::successor::SuccessorError,
+    successors::{Succession, SuccessorDetailLevel},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -7,24 +12,17 @@ use djdns_base::{
 use djdns_page::name::Name;
 
 use crate::{
-    api::{
-        error::successor::SuccessorError,
-        successors::{Succession, SuccessorDetailLevel},
-    },
-    client::{
-        Client, HostOptions, JoinOptions, Result, TrustedPage, dht_entry,
-        keys::ring::Keyring,
-        pages::anchor::{NewAnchor, check_name},
-        participant,
-        presence::update_sealing_node,
-        signing,
-    },
-    control::calls,
+    Client, HostOptions, JoinOptions, Result, TrustedPage, dht_entry,
+    keys::ring::Keyring,
+    pages::anchor::{NewAnchor, check_name},
+    participant,
+    presence::update_sealing_node,
+    signing,
 };
 
 /// Options for [`Client::switch_to_successor`].
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SwitchOptions {
+pub struct SwitchOptions {
     /// The signing key. Default: the user's only key that is a participant.
     pub key: Option<String>,
     /// If the successor's name comes from a third page or from the public DNS, replace that without asking.
@@ -35,7 +33,7 @@ pub(crate) struct SwitchOptions {
 
 /// The result of a switch.
 #[derive(Clone, Debug)]
-pub(crate) struct SwitchOutcome {
+pub struct SwitchOutcome {
     /// The name of the successor.
     pub name: Name,
     /// The user's key, if it is a participant of both pages. Otherwise this machine only follows the successor.
@@ -46,7 +44,7 @@ pub(crate) struct SwitchOutcome {
 
 impl Client {
     /// The successors of a page. For a page without successors that has replaced a page here, the old page is meant.
-    pub(crate) fn fetch_succession(
+    pub fn fetch_succession(
         &mut self,
         page: &str,
         detail: SuccessorDetailLevel,
@@ -56,7 +54,7 @@ impl Client {
     }
 
     /// The user's pages that have successors.
-    pub(crate) fn list_successions(
+    pub fn list_successions(
         &mut self,
         detail: SuccessorDetailLevel,
     ) -> Result<Vec<Succession>> {
@@ -65,7 +63,7 @@ impl Client {
     }
 
     /// The page that the user has left for a page. [`Client::fetch_succession`] does not find it once the new page has successors too.
-    pub(crate) fn find_predecessor_succession(&mut self, new: Id) -> Result<Option<Succession>> {
+    pub fn find_predecessor_succession(&mut self, new: Id) -> Result<Option<Succession>> {
         let all = self.list_successions(SuccessorDetailLevel::Summary)?.into_iter();
         let left = all.filter(|old| old.switched_to == Some(new));
 
@@ -74,7 +72,7 @@ impl Client {
     }
 
     /// Without readable keys the user is a member of no page.
-    pub(crate) fn readable_keys(&self) -> Vec<PublicKey> {
+    pub fn readable_keys(&self) -> Vec<PublicKey> {
         let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         keys.iter().map(|key| key.file.public()).collect()
     }
@@ -83,7 +81,7 @@ impl Client {
     ///
     /// # Errors
     /// If it has not arrived after some seconds.
-    pub(crate) fn fetch_successor(&mut self, old: Id, successor: Id) -> Result<()> {
+    pub fn fetch_successor(&mut self, old: Id, successor: Id) -> Result<()> {
         if self.call(calls::successors::FetchSuccessor { page: old, successor })? {
             return Ok(());
         }
@@ -99,7 +97,7 @@ impl Client {
     ///
     /// # Errors
     /// If the page is not endorsed or has not arrived, the key cannot be unlocked, or a third page would be replaced without consent.
-    pub(crate) fn switch_to_successor(
+    pub fn switch_to_successor(
         &mut self,
         old: Id,
         new: Id,
@@ -147,7 +145,7 @@ impl Client {
     }
 
     /// Follows a successor that has left the user out, and asks its members to admit her under her earlier name.
-    pub(crate) fn rejoin_successor(
+    pub fn rejoin_successor(
         &mut self,
         old: Id,
         new: Id,
@@ -276,7 +274,7 @@ impl Client {
     ///
     /// # Errors
     /// If the user has neither switched nor endorsed, or the key cannot be unlocked.
-    pub(crate) fn switch_back_to_old_page(
+    pub fn switch_back_to_old_page(
         &mut self,
         succession: &Succession,
         key: Option<&str>,

@@ -1,16 +1,14 @@
 //! The pages on this machine and their participants, converted from the reports of the node.
 
+use djdns_api::{
+    control::calls,
+    excerpt::{ExcerptQuery, PageExcerpt},
+    report::{Member, PageReport, PageSummary},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{genesis::Parameters, name::Name};
 
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, PageExcerpt},
-        report::{Member, PageReport, PageSummary},
-    },
-    client::{Client, Result},
-    control::calls,
-};
+use crate::{Client, Result};
 
 /// A page on this machine.
 #[derive(Clone, Debug)]
@@ -44,7 +42,7 @@ pub struct Page {
 }
 
 impl Page {
-    pub(crate) fn from_summary(report: PageSummary) -> Page {
+    pub fn from_summary(report: PageSummary) -> Page {
         Page {
             name: report.name,
             id: report.page_id,
@@ -146,28 +144,22 @@ impl Participant {
 
 impl Client {
     /// Lists the pages on this machine.
-    ///
-    /// # Errors
-    /// If the data directory does not exist or cannot be opened.
     pub fn pages(&mut self) -> Result<Vec<Page>> {
         Ok(self.call(calls::ListPages)?.into_iter().map(Page::from_summary).collect())
     }
 
     /// Returns a page with its participants. `page` is the page's name, or at least six digits of its id.
-    ///
-    /// # Errors
-    /// If no page on this machine matches, or several do.
     pub fn page(&mut self, page: &str) -> Result<PageDetails> {
         self.page_info(page).map(PageDetails::from_report)
     }
 
     /// A part of a page, whose size does not depend on the size of the page.
-    pub(crate) fn fetch_page_excerpt(&mut self, of: ExcerptQuery) -> Result<Box<PageExcerpt>> {
+    pub fn fetch_page_excerpt(&mut self, of: ExcerptQuery) -> Result<Box<PageExcerpt>> {
         self.call(calls::ReadExcerpt { query: of })
     }
 
     /// The row of a page that was just founded, which no peer follows yet.
-    pub(crate) fn new_page_summary(&mut self, page: &Page) -> Result<PageSummary> {
+    pub fn new_page_summary(&mut self, page: &Page) -> Result<PageSummary> {
         Ok(PageSummary { alongside: None, ..self.page_summary(&page.id.to_string())? })
     }
 }

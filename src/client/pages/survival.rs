@@ -14,7 +14,6 @@ use djdns_page::genesis::{Parameters, reaches};
 
 /// The losses that a page survives in the worst case, when the most powerful participants fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Survival {
     /// For changes of names.
     pub track1: Tolerance,
@@ -63,7 +62,7 @@ impl Survival {
     }
 
     /// The lines that `page create` prints.
-    pub(crate) fn describe(self) -> String {
+    pub fn describe(self) -> String {
         let Survival { track1, track2 } = self;
         [
             format!("Name changes {}.", track1.describe_key_loss()),

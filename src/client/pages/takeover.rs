@@ -1,17 +1,17 @@
 //! Gets consent before a page takes over a name of the public DNS, or a special name (T2).
 
+use djdns_api::{
+    control::calls,
+    error::note::ActionNote,
+    text::{founding::warn_if_https_impossible, root_names},
+};
 use djdns_base::id::Id;
 use djdns_page::{
     name::Name,
     outside_use::{OutsideUse, is_reverse_zone},
 };
 
-use crate::{
-    api::error::note::ActionNote,
-    client::{Client, ClientError, QuestionKind, Result, Risk, signing},
-    control::calls,
-    text::{founding::warn_if_https_impossible, root_names},
-};
+use crate::{Client, ClientError, QuestionKind, Result, Risk, signing};
 
 impl Client {
     /// Gets the user's consent for a name that another person chose, if trusting a page for it would take over public or
@@ -19,18 +19,18 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::WouldReplacePublicNames`] without that consent.
-    pub(crate) fn confirm_name_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
+    pub fn confirm_name_takeover(&mut self, name: &Name, replace: bool) -> Result<()> {
         let Some(facts) = self.describe_takeover(name)? else { return Ok(()) };
         self.require_takeover_consent(facts, "--replace", replace)
     }
 
     /// [`Client::confirm_name_takeover`] for a name that the user has typed. A reverse zone is not picked by accident.
-    pub(crate) fn confirm_typed_name(&mut self, name: &Name, replace: bool) -> Result<()> {
+    pub fn confirm_typed_name(&mut self, name: &Name, replace: bool) -> Result<()> {
         self.confirm_name_takeover(name, replace || is_reverse_zone(name))
     }
 
     /// [`Client::confirm_typed_name`] before a page is trusted by its id, unless the user herself decides where its names lead.
-    pub(crate) fn confirm_joined_name(
+    pub fn confirm_joined_name(
         &mut self,
         name: &Name,
         page: Id,
@@ -49,7 +49,7 @@ impl Client {
     }
 
     /// Gets the user's consent before she founds a page whose name hides other names, or rules out https for good.
-    pub(crate) fn confirm_founded_name(&mut self, name: &Name, is_given: bool) -> Result<()> {
+    pub fn confirm_founded_name(&mut self, name: &Name, is_given: bool) -> Result<()> {
         let Some(no_https) = warn_if_https_impossible(name) else { return Ok(()) };
         if self.has_anchor_at_or_above(name)? {
             return Ok(());
@@ -109,7 +109,7 @@ impl Client {
     }
 
     /// Sets whether the trusted root page gives its private reverse names.
-    pub(crate) fn set_reverse_names(&mut self, page: &str, agrees: bool) -> Result<()> {
+    pub fn set_reverse_names(&mut self, page: &str, agrees: bool) -> Result<()> {
         let anchors = self.call(calls::ReadStatus)?.anchors;
         let root = anchors
             .iter()

@@ -1,20 +1,21 @@
 //! Lists the hierarchy of pages, and follows all pages below a name (N14).
 
-use crate::{
-    api::tree::{PageHierarchy, PageStorageState, TreeRow},
-    client::{Client, Result},
+use djdns_api::{
     control::calls::tree,
     text::tree::describe_omitted_pages,
+    tree::{PageHierarchy, PageStorageState, TreeRow},
 };
+
+use crate::{Client, Result};
 
 impl Client {
     /// The trusted pages with the pages below them, and the followed trees.
-    pub(crate) fn fetch_page_hierarchy(&mut self) -> Result<PageHierarchy> {
+    pub fn fetch_page_hierarchy(&mut self) -> Result<PageHierarchy> {
         self.call(tree::ListHierarchy)
     }
 
     /// Says how many linked pages a list over all pages leaves out, if there are any.
-    pub(crate) fn report_omitted_pages(&mut self) -> Result<()> {
+    pub fn report_omitted_pages(&mut self) -> Result<()> {
         let pages = self.fetch_page_hierarchy()?.pages;
         let is_left_out = |row: &TreeRow| {
             row.depth > 0
@@ -33,7 +34,7 @@ impl Client {
     }
 
     /// Keeps every page below a page. `None` keeps the tree's size limit, or sets the default. 0 removes the limit.
-    pub(crate) fn follow_tree(
+    pub fn follow_tree(
         &mut self,
         page: &str,
         max_size: Option<u64>,
@@ -43,7 +44,7 @@ impl Client {
     }
 
     /// Stops following the tree at a page.
-    pub(crate) fn unfollow_tree(&mut self, page: &str) -> Result<PageHierarchy> {
+    pub fn unfollow_tree(&mut self, page: &str) -> Result<PageHierarchy> {
         self.call(tree::UnfollowTree { page: page.to_owned() })
     }
 }

@@ -5,14 +5,11 @@
 
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
+use djdns_api::{control::calls, excerpt::HistoryQuery, report::history::RowKind};
 use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
+use djdns_os::clock;
 
-use crate::{
-    api::{excerpt::HistoryQuery, report::history::RowKind},
-    client::{Client, Proposal, ProposalState, Result},
-    clock,
-    control::calls,
-};
+use crate::{Client, Proposal, ProposalState, Result};
 
 /// The pause between two polls of a daemon (choice: fast enough for a person who waits).
 const DAEMON_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -106,12 +103,6 @@ impl Decision {
 
 impl Client {
     /// Calls `report` with each change of a page from now on, until it returns [`ControlFlow::Break`].
-    ///
-    /// Polls a daemon twice a second. Without a daemon, opens the data directory every two seconds, and unlocks it
-    /// before each call of `report` and each pause.
-    ///
-    /// # Errors
-    /// If the page is not on this machine or is deleted, or the daemon cannot be reached even with a new connection.
     pub fn watch_page(
         &mut self,
         page: &str,

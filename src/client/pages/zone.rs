@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_api::text::name_lists;
 use djdns_base::{limits::PAGES_MEMORY_MAX, util::text_file};
+use djdns_node::{limits::MEMORY_PER_LOG_BYTE, memory, memory::MemoryBudget};
 use djdns_page::{
     entry::Rdata,
     name::Name,
@@ -12,12 +14,7 @@ use djdns_page::{
 use djdns_store::limits::TOO_LARGE_MESSAGE;
 
 use super::file_format::{FormatGuess, NameListFormat};
-use crate::{
-    client::{Client, ClientError, Result, input, input::InputLimit},
-    limits::{MEMORY_PER_LOG_BYTE, PAGE_FILE_BYTES_MAX},
-    node::{memory, memory::MemoryBudget},
-    text::name_lists,
-};
+use crate::{Client, ClientError, Result, input, input::InputLimit, limits::PAGE_FILE_BYTES_MAX};
 
 /// The text of a zone file (RFC 1035).
 #[derive(Clone, Debug)]
@@ -199,7 +196,7 @@ fn report_warnings_with_count(client: &Client, contents: &ZoneContents, entries:
 }
 
 /// The size limit for zone files and bundles.
-pub(crate) const FILE_SIZE_LIMIT: InputLimit<'static> = match PAGES_MEMORY_MAX {
+pub const FILE_SIZE_LIMIT: InputLimit<'static> = match PAGES_MEMORY_MAX {
     None => InputLimit {
         bytes: PAGE_FILE_BYTES_MAX,
         of: "a zone file or a bundle",

@@ -7,6 +7,10 @@ use std::{
     path::PathBuf,
 };
 
+use djdns_api::{
+    error::{link::LinkError, owner::OwnerError},
+    petition::RequestDraft,
+};
 use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::{
     owners::{OwnerRecord, owned_name_for_record, owner_record_name},
@@ -19,20 +23,14 @@ use djdns_page::{
 };
 
 use crate::{
-    api::{
-        error::{link::LinkError, owner::OwnerError},
-        petition::RequestDraft,
-    },
-    client::{
-        Change, Client, ClientError, NewRecord, Result,
-        pages::zone,
-        propose::{entry, entry::EntryRecordSets, plan::EditPlan, typed},
-    },
+    Change, Client, ClientError, NewRecord, Result,
+    pages::zone,
+    propose::{entry, entry::EntryRecordSets, plan::EditPlan, typed},
 };
 
 /// One of the changes in a request.
 #[derive(Clone, Debug)]
-pub(crate) enum RequestedChange {
+pub enum RequestedChange {
     /// `Set`, `Add`, `Delete`, `Link`, `Relink` or `Unlink`. Records of one name and type that a request sets add up.
     Change(Change),
     /// Deletes one record.

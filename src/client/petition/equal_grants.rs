@@ -3,17 +3,14 @@
 //! The daemon has no identity key. So the watcher, the console or `djdns inbox` signs, with keys that have no passphrase.
 //! Otherwise the equal proposal stays in the member's inbox.
 
+use djdns_api::{control::calls, error::request::RequestNote, plan::DuplicateProposal};
 use djdns_base::key::SecretKey;
 use djdns_governance::{ballot::Choice, corrections::REPLACED_REASON};
 
-use crate::{
-    api::{error::request::RequestNote, plan::DuplicateProposal},
-    client::{Client, Result, keys::ring::Keyring, signing},
-    control::calls,
-};
+use crate::{Client, Result, keys::ring::Keyring, signing};
 
 /// Approves each proposal that equals the user's own grant of the same request. After a failure, the next call tries again.
-pub(crate) fn approve_duplicate_proposals(client: &mut Client) {
+pub fn approve_duplicate_proposals(client: &mut Client) {
     let (stored, _) = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
     let keys: Vec<SecretKey> = stored.iter().filter_map(|key| key.file.secret()).collect();
     if keys.is_empty() {

@@ -1,21 +1,18 @@
 //! Withdraws a request: its author signs a refusal of each part (G13).
 
+use djdns_api::{control::calls, petition::PetitionOrigin};
 use djdns_base::key::SecretKey;
 use djdns_governance::petition::{Refusal, RefusalBody};
 use djdns_page::entry::Rdata;
 
-use crate::{
-    api::petition::PetitionOrigin,
-    client::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing},
-    control::calls,
-};
+use crate::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing};
 
 /// The words of a withdrawal, for readers that show it as a refusal.
 const WITHDRAWAL_MESSAGE: &str = "withdrawn by the requester";
 
 impl Client {
     /// Withdraws a request with the key that made it. `key` is only needed for a key that is not stored, as in the demonstration.
-    pub(crate) fn withdraw_request(&mut self, id: &str, key: Option<&str>) -> Result<Petition> {
+    pub fn withdraw_request(&mut self, id: &str, key: Option<&str>) -> Result<Petition> {
         let request = self.petition(id)?;
         if request.is_withdrawn() {
             return Ok(request);

@@ -2,6 +2,10 @@
 
 use std::path::Path;
 
+use djdns_api::{
+    control::calls,
+    error::request::{Objector, RequestError},
+};
 use djdns_base::key::SecretKey;
 use djdns_governance::{
     ballot::Choice,
@@ -12,24 +16,20 @@ use djdns_governance::{
         request::{PARTS_MAX, RequestedEntry, ZONE_FILE_MARK, is_zone_file_message},
     },
 };
+use djdns_os::clock;
 use djdns_page::name::Owner;
 
 use super::RequestOptions;
 use crate::{
-    api::error::request::{Objector, RequestError},
-    client::{
-        Client, Petition, PetitionState, ProposalState, ProposeOptions, Result, demo_names,
-        propose::{apply::FileImport, diff::EntryDiff, hosts::SuffixPolicy, plan::EditPlan},
-        signing::KeyNames,
-    },
-    clock,
-    control::calls,
+    Client, Petition, PetitionState, ProposalState, ProposeOptions, Result, demo_names,
+    propose::{apply::FileImport, diff::EntryDiff, hosts::SuffixPolicy, plan::EditPlan},
+    signing::KeyNames,
 };
 
 /// Returns `None` if the page equals the file. The request replaces the key's earlier requests of this kind.
 ///
 /// It fails if the participants have rejected one of its changes, or have refused the same request.
-pub(crate) fn request_zone(
+pub fn request_zone(
     client: &mut Client,
     page: &str,
     file: &Path,

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{control::calls, draft::Draft, user_files::UserFile};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -18,11 +19,7 @@ use djdns_page::{codec, name::Name};
 use serde::{Deserialize, Serialize};
 
 use super::{assign_sealing_node, drop_departed_delegates, update_sealing_node};
-use crate::{
-    api::{draft::Draft, user_files::UserFile},
-    client::{Client, Result, gone_machines, keys::ring::Keyring, signing},
-    control::calls,
-};
+use crate::{Client, Result, gone_machines, keys::ring::Keyring, signing};
 
 /// The most presences that are remembered (choice: people are in a few clubs).
 const PRESENCES_MAX: usize = 32;
@@ -46,11 +43,6 @@ impl Client {
     /// Signs the user's settings again where another machine of the user has replaced them without knowing them: the list of
     /// machines, the sealing node, the name and the lent vote. It also takes a lent seat back after the end of its loan, and
     /// takes the place of a lost machine in the pages that still list it.
-    ///
-    /// Without `may_ask`, no passphrase is requested. Returns the pages that are left for that reason.
-    ///
-    /// # Errors
-    /// If a key cannot be read, or the node refuses the merged settings.
     pub fn merge_machines(&mut self, may_ask: bool) -> Result<Vec<Name>> {
         gone_machines::replace_gone_machines(self, may_ask)?;
 
@@ -88,7 +80,7 @@ impl Client {
     }
 
     /// [`Client::merge_machines`] beside another action: only with a running daemon, without a question, and without an error.
-    pub(crate) fn merge_machines_silently(&mut self) -> Vec<Name> {
+    pub fn merge_machines_silently(&mut self) -> Vec<Name> {
         let is_idle = self.known_presences().is_empty() && self.retired_keys().gone.is_empty();
         if is_idle || !self.daemon_runs().unwrap_or(false) {
             return Vec::new();
@@ -212,7 +204,7 @@ mod tests {
     use djdns_governance::speakers::OLD_NODE_LOST;
 
     use super::*;
-    use crate::client::machine_list::remove_machine;
+    use crate::machine_list::remove_machine;
 
     /// S2: a merge lets no second node vote, unless the user has called the first node lost.
     #[test]

@@ -1,30 +1,28 @@
 //! Lends a participant's seat with her vote, and takes it back (G6, S2).
 
-pub(crate) mod planned;
+pub mod planned;
 
 use std::cmp::Reverse;
 
+use djdns_api::{
+    control::calls,
+    draft::Draft,
+    problem::{InternalProblem, Problem},
+    seats::{
+        DepartureForecast, DepartureKind, NodePower, SeatLoanPreview, SeatOverview, SeatProblem,
+    },
+    text::{capitalize, seats as text},
+};
 use djdns_base::{key::PublicKey, util::advice::Advice};
 use djdns_governance::{limits::PRESENCE_BEACONS_MAX, presence::Presence};
 
 use super::assign_sealing_node;
 use crate::{
-    api::{
-        draft::Draft,
-        problem::{InternalProblem, Problem},
-        seats::{
-            DepartureForecast, DepartureKind, NodePower, SeatLoanPreview, SeatOverview, SeatProblem,
-        },
-    },
-    client::{
-        Client, ClientError, NoteKind, Result, Risk, Silent, gone_machines,
-        keys::ring::Keyring,
-        machine_list::{add_this_machine, own_node_key},
-        participant, signing,
-        signing::KeyNames,
-    },
-    control::calls,
-    text::{capitalize, seats as text},
+    Client, ClientError, NoteKind, Result, Risk, Silent, gone_machines,
+    keys::ring::Keyring,
+    machine_list::{add_this_machine, own_node_key},
+    participant, signing,
+    signing::KeyNames,
 };
 
 /// The loan of a seat, after its checks.
@@ -50,7 +48,7 @@ impl SeatLoan {
 
 /// What the user chooses to lend her seat with.
 #[derive(Clone, Copy)]
-pub(crate) enum SeatControl {
+pub enum SeatControl {
     /// `--seat`.
     Flag,
     /// A checkbox of the console's form.
@@ -73,7 +71,7 @@ impl SeatControl {
 
 /// The member who is to leave, as the user has named her.
 #[derive(Clone, Copy)]
-pub(crate) enum LeavingMember<'a> {
+pub enum LeavingMember<'a> {
     /// By the name in the page.
     Member(&'a str),
     Key(&'a str),
@@ -84,7 +82,7 @@ pub(crate) enum LeavingMember<'a> {
 }
 
 /// The delegate who gets the seat, which is whole: the first with the largest share.
-pub(crate) fn pick_seat_delegate(to: &[(PublicKey, u16)]) -> Option<PublicKey> {
+pub fn pick_seat_delegate(to: &[(PublicKey, u16)]) -> Option<PublicKey> {
     to.iter().min_by_key(|(_, share)| Reverse(*share)).map(|(delegate, _)| *delegate)
 }
 
@@ -103,7 +101,7 @@ pub(super) fn take_seat_back(draft: &Draft, presence: &mut Presence) -> Result<b
 
 impl Client {
     /// Which node would get the lender's seat, and how much power it would sign for.
-    pub(crate) fn preview_seat_loan(
+    pub fn preview_seat_loan(
         &mut self,
         page: &str,
         lender: PublicKey,
@@ -113,7 +111,7 @@ impl Client {
     }
 
     /// Where the seats of a page are, with the user's loans.
-    pub(crate) fn seat_overview(&mut self, page: &str) -> Result<SeatOverview> {
+    pub fn seat_overview(&mut self, page: &str) -> Result<SeatOverview> {
         let (keys, _) = Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = keys.iter().map(|key| key.file.public()).collect();
         self.call(calls::seats::ListSeats { page: page.to_owned(), own })
@@ -140,7 +138,7 @@ impl Client {
     }
 
     /// What would remain if a member left, or lent to these delegates. `None` if nothing is lent to her.
-    pub(crate) fn forecast_departure(
+    pub fn forecast_departure(
         &mut self,
         page: &str,
         member: PublicKey,
@@ -155,7 +153,7 @@ impl Client {
     }
 
     /// The preview of a member's new key, or without a member of this machine's end. Errors are left to the action.
-    pub(crate) fn preview_key_or_machine_loss(
+    pub fn preview_key_or_machine_loss(
         &mut self,
         page: &str,
         member: Option<PublicKey>,
@@ -170,13 +168,13 @@ impl Client {
             })
             .ok()??;
         Some(
-            crate::text::seats::describe_departure(&departure, KeyNames::load(self).people())
+            djdns_api::text::seats::describe_departure(&departure, KeyNames::load(self).people())
                 .to_string(),
         )
     }
 
     /// Gets consent to a departure after which the page may lack votes or seats. `preview` says what would remain.
-    pub(crate) fn confirm_departure(&self, preview: Option<String>, is_given: bool) -> Result<()> {
+    pub fn confirm_departure(&self, preview: Option<String>, is_given: bool) -> Result<()> {
         let Some(preview) = preview else { return Ok(()) };
         if is_given {
             self.show_note_of_kind(NoteKind::Result, &preview);
@@ -185,7 +183,7 @@ impl Client {
     }
 
     /// The previews of a new key in all clubs: for the named key, or else for all keys of the user.
-    pub(crate) fn preview_new_key(&mut self, name: Option<&str>) -> Option<String> {
+    pub fn preview_new_key(&mut self, name: Option<&str>) -> Option<String> {
         let keys = match name {
             Some(_) => vec![signing::signer_public_key(self, name).ok()?],
             None => self.keys().ok()?.iter().map(|identity| identity.key).collect(),
@@ -201,7 +199,7 @@ impl Client {
     }
 
     /// [`Client::forecast_departure`] before a removal. Errors are left to the removal, which meets them too.
-    pub(crate) fn forecast_removal(
+    pub fn forecast_removal(
         &mut self,
         page: &str,
         leaver: LeavingMember<'_>,
@@ -308,7 +306,7 @@ mod tests {
     use djdns_governance::speakers::OLD_NODE_LOST;
 
     use super::*;
-    use crate::client::signing::tests::draft;
+    use crate::signing::tests::draft;
 
     fn key(n: u8) -> PublicKey {
         SecretKey::from_seed(&[n; 32]).public()

@@ -8,6 +8,11 @@
 
 use std::path::Path;
 
+use djdns_api::{
+    error::plan::{PlanError, PlanNote},
+    text::change::undone_work,
+    timeline::ProposedEntry,
+};
 use djdns_base::util::plural::{singular_or_plural, to_strings};
 use djdns_governance::corrections::import_reason;
 use djdns_page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile};
@@ -20,21 +25,13 @@ use super::{
     plan::{EditPlan, NameEdit},
 };
 use crate::{
-    api::{
-        error::plan::{PlanError, PlanNote},
-        timeline::ProposedEntry,
-    },
-    client::{
-        Client, ClientError, ProposeOptions, Result, Risk,
-        pages::{export, zone},
-        timeline::PossiblyStaleInput,
-    },
-    text::change::undone_work,
+    Client, ClientError, ProposeOptions, Result, Risk,
+    pages::{export, zone},
+    timeline::PossiblyStaleInput,
 };
 
 /// Options of [`Client::apply_zone`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct ApplyOptions {
     /// The signing key and the proposer's vote.
     pub propose: ProposeOptions,
@@ -46,16 +43,6 @@ pub struct ApplyOptions {
 
 impl Client {
     /// Compares a page with the text of a zone file (RFC 1035), and proposes the differences as a batch.
-    ///
-    /// `file` names the text in messages; it is not read. Deleting names and undoing the work of other members need
-    /// consent, by [`ApplyOptions::yes`] or from the [`Ui`](crate::client::Ui). The batch replaces the author's open changes from earlier zone files, and her open
-    /// changes of the names at which the text differs from the served records.
-    ///
-    /// Records of djdns's own types, and names that were granted to their owners, stay unless the text is an export. A hosts file
-    /// only adds records.
-    ///
-    /// # Errors
-    /// [`ClientError::NoConsent`]. If the text is invalid, has no records of the page, or changes a link. Otherwise as [`Client::propose`].
     pub fn apply_zone(
         &mut self,
         page: &str,
@@ -69,7 +56,7 @@ impl Client {
 }
 
 /// A zone file or a hosts file for a page.
-pub(crate) struct FileImport<'a> {
+pub struct FileImport<'a> {
     /// The file's name in messages.
     pub file: &'a Path,
     pub text: &'a [u8],
@@ -79,7 +66,7 @@ pub(crate) struct FileImport<'a> {
 }
 
 impl FileImport<'_> {
-    pub(crate) fn apply(
+    pub fn apply(
         &self,
         client: &mut Client,
         page: &str,

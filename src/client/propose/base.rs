@@ -3,21 +3,18 @@
 //! The command waits up to 5 s for that seal. If a correction needs a slot and no seal can be made yet, the earlier proposal is withdrawn
 //! anyway, and the command lists the changes that have to be repeated after the next seal.
 
+use djdns_api::{control::calls, draft::Draft, plan::NextSealEffects};
 use djdns_base::key::SecretKey;
+use djdns_daemon::limits::BASE_SEAL_TIMEOUT;
 use djdns_governance::{
     limits::BASE_SEAL_AGE_MAX,
     machines::{MachineLane, MachineList},
     operation::Track,
     statement::{Body, Statement},
 };
+use djdns_os::clock;
 
-use crate::{
-    api::{draft::Draft, plan::NextSealEffects},
-    client::{Client, Result, signing},
-    clock,
-    control::calls,
-    limits::{BASE_SEAL_POLL_INTERVAL, BASE_SEAL_TIMEOUT},
-};
+use crate::{Client, Result, limits::BASE_SEAL_POLL_INTERVAL, signing};
 
 /// Causes a seal if the newest seal is old. Returns whether the draft is outdated now.
 pub(super) fn seal_if_base_is_old(

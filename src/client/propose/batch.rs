@@ -1,10 +1,10 @@
 //! The result of changing many names together (G5b).
 
+use djdns_api::change::DiffLine;
 use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_page::name::Name;
 
 use super::diff::EntryDiff;
-use crate::api::change::DiffLine;
 
 /// Names that are listed in a message (choice: two lines).
 const LISTED_NAMES_MAX: usize = 10;
@@ -28,11 +28,11 @@ pub struct ProposedBatch {
     /// Links to subpages that are missing from the zone file. They stay in the page.
     pub kept_links: Vec<String>,
     /// The command that gives a slot to each change, if some have none.
-    pub(crate) raise: Option<String>,
-    pub(crate) has_voted: bool,
+    pub raise: Option<String>,
+    pub has_voted: bool,
     /// The changes that belong together, such as the entries of a long album, counted once: all, and the left out.
-    pub(crate) groups: usize,
-    pub(crate) groups_left_out: usize,
+    pub groups: usize,
+    pub groups_left_out: usize,
     /// The author's earlier operations that these changes replace.
     pub(crate) withdrawn: Vec<Id>,
 }
@@ -64,7 +64,7 @@ pub struct NameChange {
     pub name: String,
     /// Removed records with `-`, then added records with `+`.
     pub diff: Vec<String>,
-    pub(crate) lines: Vec<DiffLine>,
+    pub lines: Vec<DiffLine>,
 }
 
 impl NameChange {
@@ -75,7 +75,7 @@ impl NameChange {
 }
 
 /// The first of these names, and how many more there are.
-pub(crate) fn format_first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
+pub fn format_first_names<'n>(mut names: impl ExactSizeIterator<Item = &'n str>) -> String {
     let mut first: Vec<&str> = names.by_ref().take(LISTED_NAMES_MAX).collect();
     let more = format!("{} more", names.len());
     if names.len() > 0 {

@@ -2,21 +2,17 @@
 //!
 //! The size of a batch is also limited because each seal counts the votes on the rest of the batch again.
 
+use djdns_api::{control::calls, problem::InternalProblem, text::member_batch};
 use djdns_base::{key::PublicKey, util::advice::Advice};
 use djdns_governance::{limits::ROSTER_BATCH_MAX, operation::RosterChange};
 
 use super::members::{roster_fingerprint, slots_for_batch};
 use crate::{
-    api::problem::InternalProblem,
-    client::{
-        Client, ClientError, ProposalState, Result, keys::ring::Keyring, participant, signing,
-    },
-    control::calls,
-    text::member_batch,
+    Client, ClientError, ProposalState, Result, keys::ring::Keyring, participant, signing,
 };
 
 /// How many people one vote covers.
-pub(crate) struct BatchSize {
+pub struct BatchSize {
     /// The people whose change is proposed already, and only gets the author's vote.
     pub open: usize,
     /// The people who take a slot each.
@@ -28,7 +24,7 @@ pub(crate) struct BatchSize {
 }
 
 /// The vanished members whom the next vote removes.
-pub(crate) struct PruningPlan {
+pub struct PruningPlan {
     /// Empty if the author has approved the removal of all of them, or of as many as she has slots.
     pub members: Vec<PublicKey>,
     pub size: BatchSize,
@@ -36,7 +32,7 @@ pub(crate) struct PruningPlan {
 
 impl Client {
     /// Chooses among the vanished members, without the user's keys and the `spared`. `None` if no member has vanished.
-    pub(crate) fn plan_pruning(
+    pub fn plan_pruning(
         &mut self,
         page: &str,
         key: Option<&str>,

@@ -2,7 +2,7 @@
 
 use djdns_page::record::RecordType;
 
-use crate::client::KeyRef;
+use crate::KeyRef;
 
 /// A change of a page.
 ///
@@ -78,7 +78,6 @@ pub enum Change {
 
 /// A record to set or add.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct NewRecord {
     /// The name, as described at [`Change`].
     pub name: String,

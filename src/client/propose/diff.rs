@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{change::DiffLine, error::action::ActionError, text::change::diff::format_records};
 use djdns_base::key::PublicKey;
 use djdns_governance::owners::{OwnerRecord, owned_name_for_record};
 use djdns_page::{
@@ -13,14 +14,10 @@ use djdns_page::{
 };
 
 use super::entry;
-use crate::{
-    api::{change::DiffLine, error::action::ActionError},
-    text::change::diff::format_records,
-};
 
 /// One entry, before and after.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct EntryDiff {
+pub struct EntryDiff {
     pub owner: Owner,
     pub before: Vec<RecordSet>,
     /// Valid for the owner and the page (P8); empty when the entry is deleted.

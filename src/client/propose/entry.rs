@@ -1,5 +1,6 @@
 //! Edits of one entry's record sets, for `set`, `add`, `delete` and `link`.
 
+use djdns_api::error::{action::ActionError, link::LinkError};
 use djdns_base::id::Id;
 use djdns_beacon::{Code, join_link_strings, texts_of_record, web_address::WebAddress};
 use djdns_governance::known_seal::KnownSeal;
@@ -12,13 +13,10 @@ use djdns_page::{
     zonefile::TTL_DEFAULT,
 };
 
-use crate::{
-    api::error::{action::ActionError, link::LinkError},
-    client::{Client, ClientError, Result},
-};
+use crate::{Client, ClientError, Result};
 
 /// The record sets at one owner.
-pub(crate) type EntryRecordSets = Vec<RecordSet>;
+pub type EntryRecordSets = Vec<RecordSet>;
 
 /// The whole entry after an edit.
 ///
@@ -62,7 +60,7 @@ pub(crate) fn validate_records(
 ///
 /// # Errors
 /// A usage error.
-pub(crate) fn parse_owner_with_hint(client: &Client, page: &Name, text: &str) -> Result<Owner> {
+pub fn parse_owner_with_hint(client: &Client, page: &Name, text: &str) -> Result<Owner> {
     let (owner, is_whole) = parse_owner(page, text)?;
     let doubt = Some(text).filter(|text| !is_whole && !text.ends_with('.'));
     let doubt = doubt.and_then(|text| rdata::of_owner(text, page));
@@ -121,7 +119,7 @@ pub(crate) fn warn_of_invalid_beacons(client: &Client, rtype: RecordType, data: 
 }
 
 /// Replaces the records of one type.
-pub(crate) fn set_record(
+pub fn set_record(
     sets: &mut EntryRecordSets,
     rtype: RecordType,
     ttl: Option<u32>,
@@ -134,7 +132,7 @@ pub(crate) fn set_record(
 }
 
 /// Adds a record to those of its type.
-pub(crate) fn add_record(
+pub fn add_record(
     sets: &mut EntryRecordSets,
     rtype: RecordType,
     ttl: Option<u32>,
@@ -149,7 +147,7 @@ pub(crate) fn add_record(
 }
 
 /// Deletes the records of one type, or all.
-pub(crate) fn delete_records(sets: &mut EntryRecordSets, rtype: Option<RecordType>) -> Result<()> {
+pub fn delete_records(sets: &mut EntryRecordSets, rtype: Option<RecordType>) -> Result<()> {
     let gone = |set: &RecordSet| rtype.is_none_or(|rtype| set.rtype == rtype);
     if !sets.iter().any(gone) {
         let what = rtype.map_or("record".to_owned(), |rtype| format!("{rtype} record"));
@@ -216,7 +214,7 @@ fn record_set_or_insert(sets: &mut EntryRecordSets, rtype: RecordType) -> &mut R
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::ErrorKind;
+    use crate::ErrorKind;
 
     fn rdata(bytes: &[u8]) -> Rdata {
         Rdata(bytes.into())

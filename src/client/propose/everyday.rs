@@ -2,6 +2,10 @@
 
 use std::net::IpAddr;
 
+use djdns_api::{
+    plan::PageToChange,
+    text::{change::diff::format_rdata, record_kinds::encode_txt_rdata},
+};
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::{Name, Owner},
@@ -14,16 +18,12 @@ use super::{
     plan::{EditPlan, Submitted},
     typed,
 };
-use crate::{
-    api::plan::PageToChange,
-    client::{Client, ClientError, ProposeOptions, Result},
-    text::{change::diff::format_rdata, record_kinds::encode_txt_rdata},
-};
+use crate::{Client, ClientError, ProposeOptions, Result};
 
 type TypeAndData = (RecordType, Rdata);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EditAction {
+pub enum EditAction {
     Set,
     Add,
     Delete,
@@ -31,7 +31,6 @@ pub(crate) enum EditAction {
 
 /// The options of [`Client::set`] and [`Client::add`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct SetOptions {
     /// The key that signs, and the proposer's own vote.
     pub propose: ProposeOptions,
@@ -55,33 +54,16 @@ impl SetOptions {
 
 impl Client {
     /// Makes a whole name point to a value, as `djdns set` does. The value replaces the name's values of the same kind.
-    ///
-    /// `value` has addresses, such as `["192.0.2.1", "2001:db8::1"]`, or one name, which makes an alias, or at a reverse name
-    /// a PTR record. Or it has a record type with its data, such as `["MX", "10", "mail.example.org"]`. A member proposes the change and votes for it. Any other key sends a
-    /// request to the members.
-    ///
-    /// # Errors
-    /// If the name is in none of this machine's pages, if the value is invalid or could never be served, or if the page refuses
-    /// the change.
     pub fn set(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
         self.change_name(name, EditAction::Set, value, options)
     }
 
     /// Adds a value to a name and keeps the name's other values, as `djdns add` does. See [`Client::set`] for `value`.
-    ///
-    /// # Errors
-    /// As [`Client::set`].
     pub fn add(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
         self.change_name(name, EditAction::Add, value, options)
     }
 
     /// Deletes a value of a name, as `djdns delete` does. The names below the name stay.
-    ///
-    /// `value` is as for [`Client::set`]. A record type alone deletes all records of that type, and an empty `value` deletes all
-    /// records of the name.
-    ///
-    /// # Errors
-    /// As [`Client::set`], and if the name has no such record.
     pub fn delete(
         &mut self,
         name: &Name,
@@ -106,7 +88,7 @@ impl Client {
     }
 
     /// A page that the user has named, and a name within it, which may be relative.
-    pub(crate) fn find_name_in_page(
+    pub fn find_name_in_page(
         &mut self,
         page: &str,
         name: &str,
@@ -117,7 +99,7 @@ impl Client {
     }
 
     /// Changes a name by the plan. `words` are addresses, or a name, or a type with its data.
-    pub(crate) fn edit_records(
+    pub fn edit_records(
         &mut self,
         page: &PageToChange,
         owner: &Owner,

@@ -2,6 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    control::calls,
+    draft::Draft,
+    error::{
+        action::ActionError,
+        owner::{OwnerError, OwnerNote},
+    },
+    links::NewLink,
+};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     ballot::Choice,
@@ -23,18 +32,7 @@ use super::{
     proposer::Proposer,
 };
 use crate::{
-    api::{
-        draft::Draft,
-        error::{
-            action::ActionError,
-            owner::{OwnerError, OwnerNote},
-        },
-        links::NewLink,
-    },
-    client::{
-        Client, ClientError, ErrorKind, PetitionState, Proposal, ProposalState, Result, signing,
-    },
-    control::calls,
+    Client, ClientError, ErrorKind, PetitionState, Proposal, ProposalState, Result, signing,
 };
 
 /// The result of granting requests together.

@@ -5,6 +5,7 @@ mod lines;
 
 use std::{collections::BTreeSet, fmt::Write, path::Path};
 
+use djdns_api::text::name_lists as text;
 use djdns_base::util::{plural::format_count, text_file};
 use djdns_page::{limits::TTL_SECONDS_MAX, name::Name, zonefile, zonefile::TTL_DEFAULT};
 
@@ -13,14 +14,11 @@ use self::{
     lines::{NameListRecord, ParsedNameList, RdataField},
 };
 use super::batch::format_first_names;
-use crate::{
-    client::{Client, ClientError, QuestionKind, Result, pages::file_format::NameListFormat},
-    text::name_lists as text,
-};
+use crate::{Client, ClientError, QuestionKind, Result, pages::file_format::NameListFormat};
 
 /// What happens to the names of a list that end in one public domain.
 #[derive(Clone, Debug)]
-pub(crate) enum SuffixPolicy {
+pub enum SuffixPolicy {
     /// Asks, if the user can answer. Otherwise as [`SuffixPolicy::Report`].
     Ask,
     /// Leaves the names out, and says how to replace their ending.
@@ -32,7 +30,7 @@ pub(crate) enum SuffixPolicy {
 
 impl SuffixPolicy {
     /// The meaning of the options `--ending` and `--yes`.
-    pub(crate) fn from_options(chosen: Option<Name>, skips_questions: bool) -> SuffixPolicy {
+    pub fn from_options(chosen: Option<Name>, skips_questions: bool) -> SuffixPolicy {
         match chosen {
             Some(ending) => SuffixPolicy::Replace(ending),
             None if skips_questions => SuffixPolicy::Report,
@@ -93,7 +91,7 @@ pub(crate) fn convert_to_zone_file(
 }
 
 /// The ending about which [`convert_to_zone_file`] would ask, and the question. For a face that asks before it acts.
-pub(crate) fn find_suffix_prompt(bytes: &[u8], page: &Name) -> Option<(Name, String)> {
+pub fn find_suffix_prompt(bytes: &[u8], page: &Name) -> Option<(Name, String)> {
     let lines = parse_name_list(Path::new(""), bytes, page).ok()??;
     let common = find_common_suffix(&lines.rows, page)?;
     let question = format_suffix_prompt(&common);

@@ -9,6 +9,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use djdns_api::{
+    control::calls, draft::Draft, error::action::SlotIncreaseProposal, report::effect::fingerprint,
+    text::display_domain,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -24,12 +28,7 @@ use djdns_governance::{
 use djdns_page::name::Name;
 
 use super::proposer::Proposer;
-use crate::{
-    api::{draft::Draft, error::action::SlotIncreaseProposal, report::effect::fingerprint},
-    client::{Client, ClientError, ProposeOptions, Result, participant, signing},
-    control::calls,
-    text::display_domain,
-};
+use crate::{Client, ClientError, ProposeOptions, Result, participant, signing};
 
 /// One person's change.
 pub(crate) struct MemberChange {
@@ -39,7 +38,7 @@ pub(crate) struct MemberChange {
 }
 
 /// The result of proposing changes of several people.
-pub(crate) struct ProposedMembers {
+pub struct ProposedMembers {
     pub page: Name,
     /// `None` if at most one operation is new, and the operations are not an open batch.
     pub batch: Option<Id>,
@@ -59,7 +58,7 @@ impl From<RosterChange> for MemberChange {
 
 impl Client {
     /// Proposes to remove these members, who have to be distinct.
-    pub(crate) fn remove_members(
+    pub fn remove_members(
         &mut self,
         page: &str,
         members: &[PublicKey],
@@ -110,7 +109,7 @@ impl Client {
     }
 
     /// Proposes to add these people, who have agreed with their acceptance codes.
-    pub(crate) fn add_members(
+    pub fn add_members(
         &mut self,
         page: &str,
         people: Vec<NewParticipant>,

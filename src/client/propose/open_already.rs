@@ -1,5 +1,6 @@
 //! Approves an open proposal in place of an equal new proposal, since only one of them could take effect.
 
+use djdns_api::error::note::{ActionNote, DuplicateApproval};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     ballot::strip_reason_marks,
@@ -7,10 +8,7 @@ use djdns_governance::{
 };
 use djdns_page::record::RecordType;
 
-use crate::{
-    api::error::note::{ActionNote, DuplicateApproval},
-    client::{Client, Result},
-};
+use crate::{Client, Result};
 
 /// Approves an open operation as its co-author, with the reason `approval`, and says that it was proposed already.
 ///

@@ -15,6 +15,11 @@ mod steps;
 
 use std::collections::BTreeMap;
 
+use djdns_api::{
+    control::calls,
+    error::plan::PlanError,
+    plan::{EntryDraft, PageToChange},
+};
 use djdns_base::{
     key::{PublicKey, SecretKey},
     util::{plural::format_count, sort::CompactSort as _},
@@ -28,22 +33,15 @@ use djdns_page::{
     renaming::open::OpenRename,
 };
 
+pub(crate) use self::request::RequestEdit;
 use self::{proposal::SingleOrBatch, request::PendingRequests, steps::EntryPlanStep};
-pub(crate) use self::{proposal::count_free_slots, request::RequestEdit, steps::NameEdit};
+pub use self::{proposal::count_free_slots, steps::NameEdit};
 use super::{
     batch::{NameChange, ProposedBatch},
     entry::EntryRecordSets,
 };
 use crate::{
-    api::{
-        error::plan::PlanError,
-        plan::{EntryDraft, PageToChange},
-    },
-    client::{
-        Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result, participant,
-        signing,
-    },
-    control::calls,
+    Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result, participant, signing,
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
@@ -53,7 +51,7 @@ const NAMES_PER_DRAFT_MAX: usize = 512;
 pub(crate) type EditFn<'e> = &'e dyn Fn(&mut EntryRecordSets) -> Result<()>;
 
 /// A page, and the way in which this user changes it.
-pub(crate) struct EditPlan {
+pub struct EditPlan {
     pub page: PageToChange,
     pub options: ProposeOptions,
     /// The types to which the change adds records, as `add` does. It replaces the records of any other type.
@@ -75,7 +73,7 @@ enum SubmissionMethod {
 
 /// A name as its author sees it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct NameState {
+pub struct NameState {
     pub basis: RevisionBasis,
     pub open_change: OpenChange,
     /// The reason of her open change.
@@ -84,7 +82,7 @@ pub(crate) struct NameState {
 
 /// What an author has proposed or requested for a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum OpenChange {
+pub enum OpenChange {
     #[default]
     None,
     Records,
@@ -96,7 +94,6 @@ pub(crate) enum OpenChange {
 
 /// What a change of a name has become.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Submitted {
     /// The user is a member, or this machine has claimed the name. The state tells whether the change still needs votes.
     Proposal(Box<Proposal>),
@@ -116,7 +113,7 @@ impl EditPlan {
     }
 
     /// For a whole name, in the page that answers for it.
-    pub(crate) fn for_name(
+    pub fn for_name(
         client: &mut Client,
         name: &Name,
         options: &ProposeOptions,
@@ -127,11 +124,7 @@ impl EditPlan {
     }
 
     /// For a page that the user has named. No other page is changed.
-    pub(crate) fn for_page(
-        client: &mut Client,
-        page: &str,
-        options: &ProposeOptions,
-    ) -> Result<EditPlan> {
+    pub fn for_page(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
         let page = client.call(calls::plan::LocatePage { page: page.to_owned(), key: None })?;
         if page.is_claimed && options.no_vote {
             return Err(ClientError::refused(
@@ -159,11 +152,7 @@ impl EditPlan {
     }
 
     /// [`EditPlan::for_page`] for a plan that only compares. No key is unlocked.
-    pub(crate) fn dry_run(
-        client: &mut Client,
-        page: &str,
-        options: &ProposeOptions,
-    ) -> Result<EditPlan> {
+    pub fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
         let author = match options.key.as_deref() {
             None => {
                 match &participant::own_participant_keys(client, page).unwrap_or_default()[..] {
@@ -203,7 +192,7 @@ impl EditPlan {
     }
 
     /// `None` for the name key, and in a dry run without a key.
-    pub(crate) fn author(&self) -> Option<PublicKey> {
+    pub fn author(&self) -> Option<PublicKey> {
         match &self.way {
             SubmissionMethod::NameKey => None,
             SubmissionMethod::Proposal(key) | SubmissionMethod::Request(key) => Some(key.public()),
@@ -212,7 +201,7 @@ impl EditPlan {
     }
 
     /// The unlocked key of the author.
-    pub(crate) fn key(&self) -> Option<&SecretKey> {
+    pub fn key(&self) -> Option<&SecretKey> {
         match &self.way {
             SubmissionMethod::Proposal(key) | SubmissionMethod::Request(key) => Some(key),
             SubmissionMethod::NameKey | SubmissionMethod::DryRun(_) => None,
@@ -220,7 +209,7 @@ impl EditPlan {
     }
 
     /// Whether the user can only request changes of this page.
-    pub(crate) fn needs_request(&self) -> bool {
+    pub fn needs_request(&self) -> bool {
         matches!(self.way, SubmissionMethod::Request(_))
     }
 
@@ -247,7 +236,7 @@ impl EditPlan {
     }
 
     /// A draft of each of these entries.
-    pub(crate) fn fetch_entry_drafts(
+    pub fn fetch_entry_drafts(
         &self,
         client: &mut Client,
         owners: &[Owner],
@@ -264,7 +253,7 @@ impl EditPlan {
     }
 
     /// The records of these entries, with the author's open proposals. For a request, a light copy is enough.
-    pub(crate) fn fetch_records(
+    pub fn fetch_records(
         &self,
         client: &mut Client,
         owners: &[Owner],
@@ -285,7 +274,7 @@ impl EditPlan {
     }
 
     /// A name with the author's open proposal or request.
-    pub(crate) fn fetch_name_state(&self, client: &mut Client, owner: &Owner) -> Result<NameState> {
+    pub fn fetch_name_state(&self, client: &mut Client, owner: &Owner) -> Result<NameState> {
         let owners = std::slice::from_ref(owner);
         let (draft, rename) = match self.author() {
             Some(_) if !self.page.takes_part => {
@@ -395,11 +384,7 @@ impl EditPlan {
     }
 
     /// Sends one request for changes of several names. If they only take earlier requests back, returns a withdrawn request.
-    pub(crate) fn send_request(
-        &self,
-        client: &mut Client,
-        edits: &[RequestEdit<'_>],
-    ) -> Result<Petition> {
+    pub fn send_request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
         let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
         PendingRequests::load(client, self, &owners)?.request_edits(client, edits, self.message())
     }
@@ -419,7 +404,7 @@ impl EditPlan {
     }
 
     /// Changes one name, and never sends a request. If the edit only takes an open change back, returns that withdrawn proposal.
-    pub(crate) fn change_name(
+    pub fn change_name(
         &self,
         client: &mut Client,
         owner: &Owner,
@@ -438,7 +423,7 @@ impl EditPlan {
     }
 
     /// Changes many names as one batch, as far as the author has slots. It never sends a request.
-    pub(crate) fn change_names(
+    pub fn change_names(
         &self,
         client: &mut Client,
         edits: &[NameEdit<'_>],
@@ -499,7 +484,7 @@ impl EditPlan {
 }
 
 /// The records of a whole name with the user's open changes. No key is unlocked.
-pub(crate) fn records_with_open_changes(
+pub fn records_with_open_changes(
     client: &mut Client,
     name: &Name,
     options: &ProposeOptions,
@@ -512,7 +497,7 @@ pub(crate) fn records_with_open_changes(
 }
 
 /// Whether this machine changes a page with its name key.
-pub(crate) fn is_claimed_page(client: &mut Client, page: &str) -> bool {
+pub fn is_claimed_page(client: &mut Client, page: &str) -> bool {
     client
         .call(calls::plan::LocatePage { page: page.to_owned(), key: None })
         .is_ok_and(|page| page.is_claimed)

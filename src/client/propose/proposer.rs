@@ -1,5 +1,10 @@
 //! Signs and submits one change of participants, parameters or links (Track 2), with the proposer's approval.
 
+use djdns_api::{
+    control::{calls, calls::people},
+    draft::{Draft, PageSelector},
+    report::effect::fingerprint,
+};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     ballot::Choice,
@@ -10,14 +15,7 @@ use djdns_governance::{
 use djdns_page::name::{Name, Owner};
 
 use super::{base, entry, open_already, plan::EditPlan, track2};
-use crate::{
-    api::{
-        draft::{Draft, PageSelector},
-        report::effect::fingerprint,
-    },
-    client::{Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, signing},
-    control::{calls, calls::people},
-};
+use crate::{Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, signing};
 
 /// A page and the identity that proposes there.
 #[derive(Clone)]

@@ -1,5 +1,9 @@
 //! Removes a name together with the names below it.
 
+use djdns_api::{
+    control::calls,
+    excerpt::{ExcerptQuery, ExcerptSubject},
+};
 use djdns_page::name::Owner;
 
 use super::{
@@ -7,18 +11,14 @@ use super::{
     entry,
     plan::{EditPlan, NameEdit},
 };
-use crate::{
-    api::excerpt::{ExcerptQuery, ExcerptSubject},
-    client::{Client, ClientError, ProposeOptions, Result},
-    control::calls,
-};
+use crate::{Client, ClientError, ProposeOptions, Result};
 
 /// Names in one response (choice: few names have more below them).
 const NAMES_PER_REQUEST: usize = 200;
 
 impl Client {
     /// The names below a name, in canonical order. The page itself has none.
-    pub(crate) fn names_below(&mut self, page: &str, name: &Owner) -> Result<Vec<Owner>> {
+    pub fn names_below(&mut self, page: &str, name: &Owner) -> Result<Vec<Owner>> {
         let mut below: Vec<Owner> = Vec::new();
         let mut has_more = !name.is_apex();
         while has_more {
@@ -40,7 +40,7 @@ impl Client {
     }
 
     /// Proposes one batch that deletes a name and all names below it.
-    pub(crate) fn remove_name_recursively(
+    pub fn remove_name_recursively(
         &mut self,
         page: &str,
         name: &Owner,

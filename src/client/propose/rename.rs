@@ -2,6 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::{
+    control::calls,
+    error::plan::{PlanError, PlanNote},
+    text::display_domain,
+};
 use djdns_base::util::{plural::to_strings, sort::CompactSort as _};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::{
@@ -20,12 +25,7 @@ use super::{
     removal::{is_below, served_or_open_names_below},
     typed,
 };
-use crate::{
-    api::error::plan::{PlanError, PlanNote},
-    client::{Client, ClientError, ProposeOptions, Result},
-    control::calls,
-    text::display_domain,
-};
+use crate::{Client, ClientError, ProposeOptions, Result};
 
 /// The old and the new name of a rename, as whole names.
 struct RenamePlan<'a> {
@@ -45,7 +45,7 @@ struct RecordMove {
 
 /// Proposes one batch that renames a name, with its wildcard and its service names such as `_smb._tcp`.
 /// The records that point to them get the new names.
-pub(crate) fn rename(
+pub fn rename(
     client: &mut Client,
     old: &Name,
     new: &str,

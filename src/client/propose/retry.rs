@@ -24,6 +24,15 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_api::{
+    change::EntryChange,
+    control::{calls, calls::people},
+    people::{ProposalSetback, ProposalWithSetback, ProposedChange},
+    text::{
+        change::{diff::format_rdata, format_key},
+        truncate_with_length,
+    },
+};
 use djdns_base::key::PublicKey;
 use djdns_governance::{
     operation::RosterChange, owners::owned_name_for_record, petition::JoinPetition,
@@ -41,18 +50,7 @@ use super::{
     plan::NameEdit,
     proposer::Proposer,
 };
-use crate::{
-    api::{
-        change::EntryChange,
-        people::{ProposalSetback, ProposalWithSetback, ProposedChange},
-    },
-    client::{Client, ClientError, Proposal, Result, Risk, keys::ring::Keyring, signing},
-    control::{calls, calls::people},
-    text::{
-        change::{diff::format_rdata, format_key},
-        truncate_with_length,
-    },
-};
+use crate::{Client, ClientError, Proposal, Result, Risk, keys::ring::Keyring, signing};
 
 /// The longest data of a record in a question (choice: an IPv6 address or a host name fits).
 const RECORD_CHARS_MAX: usize = 60;
@@ -65,7 +63,7 @@ const NOTHING_LEFT_MESSAGE: &str = "nothing was proposed, because the proposal h
     A retry of a deletion keeps the records that other members have added since. To remove these records, delete them";
 
 /// The new proposal.
-pub(crate) enum RetryOutcome {
+pub enum RetryOutcome {
     Operation(Box<Proposal>),
     Batch(Box<ProposedBatch>),
     Members(ProposedMembers),
@@ -74,7 +72,7 @@ pub(crate) enum RetryOutcome {
 impl Client {
     /// The proposals that have failed, or need more than their author expects: of one key, or by default of the user's
     /// keys.
-    pub(crate) fn list_setbacks(&mut self, key: Option<&str>) -> Result<Vec<ProposalWithSetback>> {
+    pub fn list_setbacks(&mut self, key: Option<&str>) -> Result<Vec<ProposalWithSetback>> {
         let authors = if key.is_some() {
             vec![signing::signer_public_key(self, key)?.raw()]
         } else {
@@ -96,7 +94,7 @@ impl Client {
 
     /// Makes a failed proposal again, on top of the present members or records, with the approval of its author.
     /// `key` is the argument of [`Client::list_setbacks`]. `yes` consents to replacing newer records.
-    pub(crate) fn retry_proposal(
+    pub fn retry_proposal(
         &mut self,
         failed: &ProposalWithSetback,
         key: Option<&str>,

@@ -2,6 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    control::calls,
+    effect::{AppliedChanges, IrreversibleReason, LaterChange},
+    error::action::ActionError,
+    limits::REVIEW_VALUES_MAX,
+    report::effect::{ChangedEntry, RevertedEntry, changed_types, undo_entry_change},
+    sentence::{RichText, SentencePart},
+    text::{change::domain_name_part, plain_text::sanitize, sentence::words},
+    undo::UndoBlocker,
+};
 use djdns_base::id::Id;
 use djdns_page::{
     entry::{RecordSet, RecordSets},
@@ -14,23 +24,10 @@ use super::{
     entry::{self, EntryRecordSets},
     plan::{EditPlan, NameEdit},
 };
-use crate::{
-    api::{
-        effect::{AppliedChanges, IrreversibleReason, LaterChange},
-        error::action::ActionError,
-        report::effect::{ChangedEntry, RevertedEntry, changed_types, undo_entry_change},
-        sentence::{RichText, SentencePart},
-        undo::UndoBlocker,
-    },
-    client::{Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames},
-    control::calls,
-    limits::REVIEW_VALUES_MAX,
-    text::{change::domain_name_part, plain_text::sanitize, sentence::words},
-};
+use crate::{Client, ClientError, Proposal, ProposeOptions, Result, parse, signing::KeyNames};
 
 /// The proposal that undoes an earlier change.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Reverted {
     /// One proposal undoes one proposal.
     Proposal(Box<Proposal>),
@@ -40,13 +37,6 @@ pub enum Reverted {
 
 impl Client {
     /// Proposes the opposite of a proposal or batch that took effect. `id` is its id, or the first six or more digits.
-    ///
-    /// `id` may also be a version of a site. The served version is then undone, and an earlier version is brought back.
-    ///
-    /// Records that were changed again later stay as they are. Notes list them.
-    ///
-    /// # Errors
-    /// If nothing can be undone, or the change was not a change of names. Otherwise as [`Client::propose`].
     pub fn revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Reverted> {
         let revert = RevertPlan::prepare(self, page, id, options)?;
         revert.report_unreverted_parts(self)?;
@@ -68,14 +58,14 @@ pub(crate) fn revert_silently(
 }
 
 /// The opposite of a change, before it is proposed.
-pub(crate) struct RevertPlan {
+pub struct RevertPlan {
     plan: EditPlan,
     effect: AppliedChanges,
     reversal: RevertDiff,
 }
 
 impl RevertPlan {
-    pub(crate) fn prepare(
+    pub fn prepare(
         client: &mut Client,
         page: &str,
         id: &str,
@@ -99,7 +89,7 @@ impl RevertPlan {
     }
 
     /// Why nothing can be undone.
-    pub(crate) fn find_blocker(&self) -> Option<UndoBlocker> {
+    pub fn find_blocker(&self) -> Option<UndoBlocker> {
         Some(match self.effect.others.first() {
             _ if !self.reversal.entries.is_empty() => return None,
             _ if !self.reversal.kept.is_empty() => {
@@ -113,7 +103,7 @@ impl RevertPlan {
     }
 
     /// The later changes that stay, such as "ben's change of www.ourclub (25a7c118)".
-    pub(crate) fn describe_later_changes(&self) -> Option<RichText> {
+    pub fn describe_later_changes(&self) -> Option<RichText> {
         let describe = |kept: &OverwrittenRecords| {
             let later = kept.later.first()?;
             Some(words![
@@ -152,7 +142,7 @@ impl RevertPlan {
         Ok(())
     }
 
-    pub(crate) fn propose(self, client: &mut Client) -> Result<Reverted> {
+    pub fn propose(self, client: &mut Client) -> Result<Reverted> {
         let RevertPlan { mut plan, effect, reversal } = self;
         // The reason of her open change is no reason for an undo.
         plan.options.reason.get_or_insert_default();

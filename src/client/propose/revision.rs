@@ -1,5 +1,6 @@
 //! Changes a name as a whole, from the state that its author has seen to the state that she wants.
 
+use djdns_api::error::plan::PlanError;
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{delta::revision::Revision, entry::RecordSets, name::Owner};
 
@@ -8,13 +9,10 @@ use super::{
     plan::{EditPlan, NameEdit, NameState, RequestEdit, Submitted},
     rename,
 };
-use crate::{
-    api::error::plan::PlanError,
-    client::{Client, ClientError, Petition, ProposalState, Result},
-};
+use crate::{Client, ClientError, Petition, ProposalState, Result};
 
 /// What a revision has become.
-pub(crate) enum RevisionOutcome {
+pub enum RevisionOutcome {
     /// The proposal or batch.
     Proposal(Id),
     /// The name is as it is served, so the author's open change is withdrawn.
@@ -35,7 +33,7 @@ impl From<Submitted> for RevisionOutcome {
 }
 
 /// A name with the open change of an author. No key is unlocked.
-pub(crate) fn read_name(
+pub fn read_name(
     client: &mut Client,
     page: &str,
     author: Option<PublicKey>,
@@ -45,7 +43,7 @@ pub(crate) fn read_name(
 }
 
 /// Proposes or requests a revision of the name `owner`, in place of the author's open change of it. Another `new_owner` renames it.
-pub(crate) fn revise_name(
+pub fn revise_name(
     client: &mut Client,
     mut plan: EditPlan,
     owner: &Owner,

@@ -2,23 +2,25 @@
 
 use std::path::Path;
 
+use djdns_api::{
+    control::calls,
+    error::plan::PlanError,
+    lookup::ResponseCode,
+    plan::PageToChange,
+    text::{display_domain, record_kinds::explain_name_outside_pages},
+};
+use djdns_node::demo;
 use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
     zonefile::DeclaredOrigin,
 };
 
-use crate::{
-    api::{error::plan::PlanError, lookup::ResponseCode, plan::PageToChange},
-    client::{Client, ClientError, ProposeOptions, Result},
-    control::calls,
-    demo,
-    text::{display_domain, record_kinds::explain_name_outside_pages},
-};
+use crate::{Client, ClientError, ProposeOptions, Result};
 
 impl Client {
     /// The name that the user means. A single label that is no top-level name yet is in the user's only club.
-    pub(crate) fn qualify_with_club(&mut self, name: &Name) -> Name {
+    pub fn qualify_with_club(&mut self, name: &Name) -> Name {
         let mut in_club = || {
             if name.labels().count() != 1 {
                 return None;
@@ -36,7 +38,7 @@ impl Client {
     }
 
     /// The page that answers for a name, and the name within that page.
-    pub(crate) fn find_page_for_name(
+    pub fn find_page_for_name(
         &mut self,
         name: &Name,
         options: &ProposeOptions,
@@ -68,7 +70,7 @@ impl Client {
     }
 
     /// The page for a file: the page that the user has named, the page whose zone the file is, or else her only page.
-    pub(crate) fn choose_page_for_file(
+    pub fn choose_page_for_file(
         &mut self,
         named: Option<String>,
         text: &[u8],

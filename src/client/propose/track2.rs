@@ -1,14 +1,12 @@
 //! Builds Track 2 operations: participants, parameters, and links of subpages (G4).
 
+use djdns_api::{draft::Draft, error::action::ActionError};
 use djdns_base::{id::Id, key::Signature, util::pasted};
 use djdns_governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance};
 use djdns_page::name::Owner;
 
 use super::entry;
-use crate::{
-    api::{draft::Draft, error::action::ActionError},
-    client::{ClientError, Result},
-};
+use crate::{ClientError, Result};
 
 /// Parses an acceptance code. The node checks its key and page.
 pub(crate) fn parse_acceptance_code(code: &str) -> Result<Signature> {
@@ -61,7 +59,7 @@ mod tests {
     use djdns_page::{genesis::Parameters, name::Name};
 
     use super::*;
-    use crate::client::ErrorKind;
+    use crate::ErrorKind;
 
     fn draft() -> Draft {
         let mut sets = Vec::new();
@@ -76,7 +74,7 @@ mod tests {
             newcomer_version: Id::hash(&[b"open addition"]),
             entries: vec![(Id::hash(&[b"entry"]), sets)],
             parameters: Parameters { track1_bp: 4000, soft_ttl_max: 60, ..Parameters::default() },
-            ..crate::client::signing::tests::draft(1)
+            ..crate::signing::tests::draft(1)
         }
     }
 

@@ -13,10 +13,11 @@
 //! A record that could never be answered is refused: a record below a link, a record that a delegation (NS), a DNAME or the public DNS
 //! hides, and an alias that points to itself. Addresses below a delegation are accepted, because resolvers need them as glue.
 
-pub(crate) mod text;
+pub mod text;
 
 use std::net::IpAddr;
 
+use djdns_api::links::NewLink;
 use djdns_base::util::{
     advice::advice,
     text_file::{LookAlike, look_alike},
@@ -31,10 +32,7 @@ use djdns_page::{
 
 use self::text::TypedText;
 use super::{entry, plan::EditPlan};
-use crate::{
-    api::links::NewLink,
-    client::{Client, ClientError, Result, pages::file_format::is_reverse_zone},
-};
+use crate::{Client, ClientError, Result, pages::file_format::is_reverse_zone};
 
 /// Reads a record for `owner`, and checks that it can answer.
 pub(crate) fn parse_checked_record(
@@ -73,13 +71,13 @@ pub(crate) fn parse_rdata_with_hints(
 }
 
 /// Whether these words are a text, and not the generic form of RFC 3597.
-pub(crate) fn is_text(rtype: RecordType, words: &[String]) -> bool {
+pub fn is_text(rtype: RecordType, words: &[String]) -> bool {
     matches!(rtype, RecordType::TXT | RecordType::SPF)
         && words.first().is_some_and(|first| first != "\\#")
 }
 
 /// Reads a text, and tells the user if readers get another text.
-pub(crate) fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -> Result<Rdata> {
+pub fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -> Result<Rdata> {
     let invalid = |refusal| ClientError::invalid(format!("invalid {rtype} data: {refusal}"));
     if let Some(refusal) = words.iter().find_map(|word| text::explain_ambiguous_escape(word)) {
         return Err(ClientError::invalid(refusal));
@@ -97,7 +95,7 @@ pub(crate) fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -
 }
 
 /// Other data than a text is read as in a zone file, which drops a backslash before a letter.
-pub(crate) fn warn_of_lost_backslash(client: &Client, rtype: RecordType, words: &[String]) {
+pub fn warn_of_lost_backslash(client: &Client, rtype: RecordType, words: &[String]) {
     let is_lost = |word: &&String| {
         let single = word.replace(r"\\", "");
         single.split('\\').skip(1).any(|after| after.starts_with(char::is_alphabetic))
@@ -120,7 +118,7 @@ fn look_alike_in(rtype: RecordType, words: &[String]) -> Option<LookAlike> {
 }
 
 /// Refuses a record that could never answer.
-pub(crate) fn check_record_can_answer(
+pub fn check_record_can_answer(
     client: &mut Client,
     plan: &EditPlan,
     owner: &Owner,
@@ -154,7 +152,7 @@ pub(crate) fn check_link_and_beacons(
 }
 
 /// The words of a record's data, with each target as a zone file has it.
-pub(crate) fn qualify_targets(
+pub fn qualify_targets(
     rtype: RecordType,
     words: &[String],
     page: &Name,
@@ -199,7 +197,7 @@ fn qualify_target(text: &str, page: &Name) -> Result<Option<String>, String> {
 }
 
 /// The name that a record points to. A name without a dot is in the page.
-pub(crate) fn parse_target_name(text: &str, page: &Name) -> Result<Name, String> {
+pub fn parse_target_name(text: &str, page: &Name) -> Result<Name, String> {
     if text.trim_end_matches('.').parse::<IpAddr>().is_ok() {
         return Err("enter a name, not an IP address. First add a name for the address".to_owned());
     }
@@ -214,7 +212,7 @@ pub(crate) fn parse_target_name(text: &str, page: &Name) -> Result<Name, String>
 }
 
 /// A typed host name in ASCII. DNS allows any byte, but here other characters are typing errors.
-pub(crate) fn to_ascii_host_name(text: &str, may_be_wildcard: bool) -> Result<String, String> {
+pub fn to_ascii_host_name(text: &str, may_be_wildcard: bool) -> Result<String, String> {
     let ascii = to_ascii(text).map_err(explain_name_error)?;
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-_.".contains(letter);
     match ascii.chars().find(|letter| !is_allowed(*letter)) {
@@ -225,7 +223,7 @@ pub(crate) fn to_ascii_host_name(text: &str, may_be_wildcard: bool) -> Result<St
     }
 }
 
-pub(crate) fn explain_name_error(refusal: NameRefusal) -> String {
+pub fn explain_name_error(refusal: NameRefusal) -> String {
     match refusal {
         NameRefusal::EmptyLabel => {
             "a name cannot begin with a dot, or have two dots in a row".to_owned()
@@ -244,8 +242,9 @@ pub(crate) fn explain_name_error(refusal: NameRefusal) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::text::change::diff::format_rdata;
+
     use super::*;
-    use crate::text::change::diff::format_rdata;
 
     fn read(record: &str) -> Option<String> {
         let page = Name::parse("mylab").unwrap();

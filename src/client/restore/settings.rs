@@ -1,10 +1,9 @@
 //! Adapts the settings in a backup to the system that restores them.
 
+use djdns_config::paths;
 use djdns_os::platform::Platform;
 use serde::Deserialize;
 use toml::Spanned;
-
-use crate::config::paths;
 
 /// The settings that are paths.
 #[derive(Default, Deserialize)]
@@ -52,8 +51,9 @@ pub(super) fn adapt_to_platform(platform: Platform, text: &str) -> (String, Vec<
 
 #[cfg(test)]
 mod tests {
+    use djdns_config::Config;
+
     use super::*;
-    use crate::config::Config;
 
     #[test]
     fn a_data_directory_of_another_system_is_not_used() {

@@ -6,13 +6,12 @@
 
 use std::time::Duration;
 
-use djdns_base::time::Tick;
-
-use crate::{
-    api::failure::Failure,
-    clock,
+use djdns_api::{
     control::{call::Call, client::Client as Connection, greeting::Greeting},
+    failure::Failure,
 };
+use djdns_base::time::Tick;
+use djdns_os::clock;
 
 /// The pause after which a connection is tested before it is used (choice: shorter than a restart of the daemon).
 const TESTED_AFTER: Duration = Duration::from_secs(1);
@@ -76,8 +75,9 @@ impl DaemonLink {
 mod tests {
     use std::thread;
 
+    use djdns_api::control::{calls, fake_daemon};
+
     use super::*;
-    use crate::control::{calls, fake_daemon};
 
     /// A link to a daemon that responds to so many greetings.
     fn greeted_link(greetings: usize) -> (DaemonLink, thread::JoinHandle<usize>) {

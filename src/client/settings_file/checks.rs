@@ -11,24 +11,19 @@ use std::{
     sync::Arc,
 };
 
-use djdns_os::{path_error, permissions, port_owner, systemd};
+use djdns_api::text::{
+    settings_file as text,
+    settings_file::{AbandonedDataDir, DirState},
+};
+use djdns_config::{Config, ConfigError, limits::CONFIG_BYTES_MAX};
+use djdns_daemon::certificate;
+use djdns_os::{clock, path_error, permissions, port_owner, systemd};
 use djdns_store::{Store, disk::RealDisk};
 
 use super::SettingChange;
 use crate::{
-    client::{
-        Client, ClientError, Result, location::service_dir, session::read_env_var,
-        untouched::has_only_pristine_demo,
-    },
-    clock, config,
-    config::{Config, ConfigError},
-    daemon::certificate,
-    limits::CONFIG_BYTES_MAX,
-    node,
-    text::{
-        settings_file as text,
-        settings_file::{AbandonedDataDir, DirState},
-    },
+    Client, ClientError, Result, location::service_dir, session::read_env_var,
+    untouched::has_only_pristine_demo,
 };
 
 /// The next text of a configuration file.
@@ -70,13 +65,14 @@ impl SettingsDraft<'_> {
             return Err(self.to_refusal_error(format!("it is longer than {limit} KiB")));
         }
 
-        let config = match config::draft::load_unsaved_text(self.path, self.text, &read_env_var) {
-            Ok(config) => config,
-            Err(ConfigError::Wrong { line, message, .. }) => {
-                return Err(self.to_refusal_error(format!("line {line}: {message}")));
-            }
-            Err(error) => return Err(self.to_refusal_error(error)),
-        };
+        let config =
+            match djdns_config::draft::load_unsaved_text(self.path, self.text, &read_env_var) {
+                Ok(config) => config,
+                Err(ConfigError::Wrong { line, message, .. }) => {
+                    return Err(self.to_refusal_error(format!("line {line}: {message}")));
+                }
+                Err(error) => return Err(self.to_refusal_error(error)),
+            };
         config.transfer_rules().map_err(|error| self.to_refusal_error(error))?;
 
         self.check_listeners(&config)?;
@@ -151,7 +147,7 @@ impl SettingsDraft<'_> {
         let Some(new) = self.data_dir(config.data_dir.clone()) else { return Ok(()) };
         // An ordinary user cannot look into the service's directory.
         let is_service = Some(new.as_path()) == service_dir();
-        let has_node = new.join("pages").is_dir() || is_service && !node::is_new(&new);
+        let has_node = new.join("pages").is_dir() || is_service && !djdns_node::is_new(&new);
         if !has_node && let Some(cause) = find_data_dir_obstacle(&new) {
             return Err(self.to_refusal_error(text::describe_unusable_data_dir(&new, &cause)));
         }
@@ -161,10 +157,10 @@ impl SettingsDraft<'_> {
             return Ok(());
         }
 
-        let named = config::data_dir_despite_errors(Some(self.path), &read_env_var);
+        let named = djdns_config::data_dir_despite_errors(Some(self.path), &read_env_var);
         let Some(old) = self.data_dir(named) else { return Ok(()) };
         let is_of_service = Some(old.as_path()) == service_dir();
-        let has_data = old.join("pages").is_dir() || is_of_service && !node::is_new(&old);
+        let has_data = old.join("pages").is_dir() || is_of_service && !djdns_node::is_new(&old);
         let is_same = old.canonicalize().is_ok_and(|old| new.canonicalize().ok() == Some(old));
         // A user's own file does not affect the service.
         if !has_data || is_same || is_of_service && !self.is_file_of_service() {
@@ -197,13 +193,13 @@ impl SettingsDraft<'_> {
         let of_service = service_dir().filter(|dir| self.is_file_of_service() && dir.exists());
         let dir = named
             .or(of_service.map(Path::to_owned))
-            .or_else(|| config::default_data_dir(&read_env_var).ok())?;
+            .or_else(|| djdns_config::default_data_dir(&read_env_var).ok())?;
 
         path::absolute(dir).ok()
     }
 
     fn is_file_of_service(&self) -> bool {
-        self.path == Path::new(config::SYSTEM_FILE)
+        self.path == Path::new(djdns_config::SYSTEM_FILE)
     }
 }
 

@@ -6,27 +6,25 @@
 
 use std::{fs, path::Path};
 
+use djdns_api::user_files::UserFile;
 use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_page::name::Name;
 
-use crate::{
-    api::user_files::UserFile,
-    client::{Client, Result, user_files::lock::UserFilesLock},
-};
+use crate::{Client, Result, user_files::lock::UserFilesLock};
 
 /// The most folders that are kept (choice: far more sites than a person has).
 const FOLDERS_MAX: usize = 1024;
 
 impl Client {
     /// The version that was last copied into this folder. Or the last one published from it, and the one that this was to replace.
-    pub(crate) fn folder_versions(&self, folder: &Path, name: &Name) -> Vec<Id> {
+    pub fn folder_versions(&self, folder: &Path, name: &Name) -> Vec<Id> {
         let key = folder_key(folder, name);
         let row = read_rows(self).into_iter().find(|(other, _)| Some(*other) == key);
         row.map_or_default(|(_, versions)| versions)
     }
 
     /// Records the versions of a folder. The command has done its job by then, so a failure does not end it.
-    pub(crate) fn record_folder_versions(&self, folder: &Path, name: &Name, versions: Vec<Id>) {
+    pub fn record_folder_versions(&self, folder: &Path, name: &Name, versions: Vec<Id>) {
         let Some(key) = folder_key(folder, name) else { return };
         if let Err(error) = save_row(self, key, versions) {
             tracing::debug!("cannot save the version of a folder: {error}");

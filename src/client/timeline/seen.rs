@@ -3,12 +3,10 @@
 //! The file `seen` in the key directory has a page id, a key and a height on each line, newest first. It is a cache: without it,
 //! the inbox lists the changes since her admission again.
 
+use djdns_api::{timeline::SeenHeight, user_files::UserFile};
 use djdns_base::{id::Id, key::PublicKey};
 
-use crate::{
-    api::{timeline::SeenHeight, user_files::UserFile},
-    client::{Client, Result, user_files::lock::UserFilesLock},
-};
+use crate::{Client, Result, user_files::lock::UserFilesLock};
 
 /// The most marks that are kept (choice: far more clubs than a person has).
 const MARKS_MAX: usize = 256;
@@ -20,7 +18,7 @@ pub(super) fn read_seen_heights(client: &Client) -> Vec<SeenHeight> {
 }
 
 /// Stores marks in place of the earlier marks of the same pages and keys.
-pub(crate) fn save_seen_heights(client: &Client, new: &[SeenHeight]) -> Result<()> {
+pub fn save_seen_heights(client: &Client, new: &[SeenHeight]) -> Result<()> {
     if new.is_empty() {
         return Ok(());
     }
@@ -35,17 +33,17 @@ pub(crate) fn save_seen_heights(client: &Client, new: &[SeenHeight]) -> Result<(
 }
 
 /// [`save_seen_heights`] beside another action, which a failure must not end. The changes are then listed again.
-pub(crate) fn save_ignoring_errors(client: &Client, new: &[SeenHeight]) {
+pub fn save_ignoring_errors(client: &Client, new: &[SeenHeight]) {
     if let Err(error) = save_seen_heights(client, new) {
         tracing::debug!("cannot save which changes were seen: {error}");
     }
 }
 
-pub(crate) fn format_line(mark: &SeenHeight) -> String {
+pub fn format_line(mark: &SeenHeight) -> String {
     format!("{} {} {}", mark.page, mark.key, mark.height)
 }
 
-pub(crate) fn parse_line(line: &str) -> Option<SeenHeight> {
+pub fn parse_line(line: &str) -> Option<SeenHeight> {
     let [page, key, height] = Vec::from_iter(line.split_whitespace())[..] else { return None };
     Some(SeenHeight {
         page: Id::from_hex(page)?,

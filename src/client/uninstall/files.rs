@@ -5,20 +5,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{
+    text::error::action::UNINSTALLER_LOCK_HOLDER,
+    user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
+};
 use djdns_base::key::PublicKey;
-use djdns_os::file_system;
+use djdns_os::{clock, file_system};
 use djdns_store::{
     atomic_file::NEW_SUFFIX,
     files::FileSpec,
     lock::{DataDirLock, LockError},
 };
 
-use crate::{
-    api::user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
-    client::{ClientError, Result, session::LOCK_RETRY_DELAY},
-    clock,
-    text::error::action::UNINSTALLER_LOCK_HOLDER,
-};
+use crate::{ClientError, Result, session::LOCK_RETRY_DELAY};
 
 /// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
 const ID_DIGITS_MIN: usize = 16;
@@ -45,7 +44,10 @@ fn is_own_key_dir_file(dir: &Path, path: &str) -> bool {
     // Other programs may have files with these names, so only the contents or an ending of djdns count.
     let (name, ending) = path.split_at(path.find('.').unwrap_or(path.len()));
     let Some(file) = UserFile::from_name(name) else { return false };
-    let is_intact = || fs::read(dir.join(path)).is_ok_and(|bytes| file.is_intact(&bytes));
+    let is_intact = || {
+        fs::read(dir.join(path))
+            .is_ok_and(|bytes| crate::user_files::contents::is_intact(file, &bytes))
+    };
     ending.ends_with(DAMAGED_SUFFIX)
         || (ending.is_empty() || ending.ends_with(NEW_SUFFIX)) && is_intact()
 }
@@ -148,6 +150,7 @@ fn delete_own_files(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::user_files::replace_file;
 
     #[test]
     fn a_replaced_key_is_deleted_with_the_keys() {
@@ -171,7 +174,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let ids = format!("{}\n", "ab".repeat(32));
         for file in [UserFile::Dismissed, UserFile::NoticeSettings, UserFile::SentNotices([7; 4])] {
-            file.replace(dir.path(), ids.as_bytes()).unwrap();
+            replace_file(file, dir.path(), ids.as_bytes()).unwrap();
         }
         for (name, text) in [
             ("dismissed.7.new", &*ids),

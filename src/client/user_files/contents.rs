@@ -1,47 +1,44 @@
 //! Checks the contents of the user's files, and takes the files of a backup.
 
+use djdns_api::user_files::UserFile;
 use djdns_base::{id::Id, util::text_file};
 use djdns_governance::owners::rule::AutoApprovalLog;
 
 use super::lock::UserFilesLock;
 use crate::{
-    api::user_files::UserFile,
-    client::{
-        Client, Result,
-        founding::reminders::JoinReminder,
-        grants::pending::PendingRemoval,
-        keys::{copies, known, people, people::AddressBook, retired::RetiredKeys, ring::Keyring},
-        notices::settings::NoticeSettings,
-        presence::merge,
-        seats::planned,
-        timeline::{folders, seen},
-    },
+    Client, Result,
+    founding::reminders::JoinReminder,
+    grants::pending::PendingRemoval,
+    keys::{copies, known, people, people::AddressBook, retired::RetiredKeys, ring::Keyring},
+    notices::settings::NoticeSettings,
+    presence::merge,
+    seats::planned,
+    timeline::{folders, seen},
+    user_files::{is_damaged, read_file},
 };
 
-impl UserFile {
-    /// Whether all of these bytes can be read as this file.
-    pub(crate) fn is_intact(self, bytes: &[u8]) -> bool {
-        let has_rows = |is_row: fn(&str) -> bool| {
-            let is_fine = |line: &str| line.trim().is_empty() || is_row(line);
-            text_file::read(bytes).is_ok_and(|text| text.lines().all(is_fine))
-        };
-        match self {
-            UserFile::People => has_rows(|line| people::parse_row(line).is_some()),
-            UserFile::KnownKeys => has_rows(|line| known::KnownKeyRow::parse(line).is_some()),
-            UserFile::Joining => has_rows(|line| JoinReminder::parse(line).is_some()),
-            UserFile::Loans => has_rows(|line| planned::PlannedLoanRow::parse(line).is_some()),
-            UserFile::Recovery => copies::parse_recovery_state(bytes).is_some(),
-            UserFile::Retired => RetiredKeys::parse(bytes).is_some(),
-            UserFile::RetiredMark => bytes.is_empty(),
-            UserFile::Presences => merge::is_file_intact(bytes),
-            UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
-            UserFile::Approvals => has_rows(AutoApprovalLog::is_valid_line),
-            UserFile::Seen => has_rows(|line| seen::parse_line(line).is_some()),
-            UserFile::Folders => has_rows(|line| folders::parse_line(line).is_some()),
-            UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
-            UserFile::Dismissed | UserFile::SentNotices(_) => {
-                has_rows(|line| Id::from_hex(line).is_some())
-            }
+/// Whether all of these bytes can be read as this file.
+pub(crate) fn is_intact(file: UserFile, bytes: &[u8]) -> bool {
+    let has_rows = |is_row: fn(&str) -> bool| {
+        let is_fine = |line: &str| line.trim().is_empty() || is_row(line);
+        text_file::read(bytes).is_ok_and(|text| text.lines().all(is_fine))
+    };
+    match file {
+        UserFile::People => has_rows(|line| people::parse_row(line).is_some()),
+        UserFile::KnownKeys => has_rows(|line| known::KnownKeyRow::parse(line).is_some()),
+        UserFile::Joining => has_rows(|line| JoinReminder::parse(line).is_some()),
+        UserFile::Loans => has_rows(|line| planned::PlannedLoanRow::parse(line).is_some()),
+        UserFile::Recovery => copies::parse_recovery_state(bytes).is_some(),
+        UserFile::Retired => RetiredKeys::parse(bytes).is_some(),
+        UserFile::RetiredMark => bytes.is_empty(),
+        UserFile::Presences => merge::is_file_intact(bytes),
+        UserFile::Removals => has_rows(|line| PendingRemoval::parse(line).is_some()),
+        UserFile::Approvals => has_rows(AutoApprovalLog::is_valid_line),
+        UserFile::Seen => has_rows(|line| seen::parse_line(line).is_some()),
+        UserFile::Folders => has_rows(|line| folders::parse_line(line).is_some()),
+        UserFile::NoticeSettings => NoticeSettings::parse(bytes).is_some(),
+        UserFile::Dismissed | UserFile::SentNotices(_) => {
+            has_rows(|line| Id::from_hex(line).is_some())
         }
     }
 }
@@ -81,9 +78,9 @@ impl Client {
             UserFile::Retired if !self.retired_keys().keys.is_empty() => {
                 self.add_retired_keys(RetiredKeys::parse(bytes).unwrap_or_default())
             }
-            _ if file.is_backed_up() && file.is_intact(bytes) => {
+            _ if file.is_backed_up() && is_intact(file, bytes) => {
                 let lock = UserFilesLock::acquire_or_explain(&dir)?;
-                if !file.read(&dir).is_empty() && !file.is_damaged(&dir) {
+                if !read_file(file, &dir).is_empty() && !is_damaged(file, &dir) {
                     return Ok(());
                 }
                 self.write_user_file(file, bytes)?;

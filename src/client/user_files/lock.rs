@@ -8,14 +8,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::user_files::LOCK_FILE;
 use djdns_base::util::mutex;
-use djdns_os::{file_system, permissions};
+use djdns_os::{clock, file_system, permissions};
 
-use crate::{
-    api::user_files::LOCK_FILE,
-    client::{Client, ClientError, Result},
-    clock,
-};
+use crate::{Client, ClientError, Result};
 
 /// Attempts to get the lock, and the pause between them (choice: 30 s, for many commands that each sync a slow disk).
 const LOCK_ATTEMPTS_MAX: usize = 3000;
@@ -25,7 +22,7 @@ const LOCK_RETRY_DELAY: Duration = Duration::from_millis(10);
 static THREAD_LOCK: Mutex<()> = Mutex::new(());
 
 /// Held from reading a file until it is replaced. Do not take it twice, and wait for neither the node nor the user meanwhile.
-pub(crate) struct UserFilesLock {
+pub struct UserFilesLock {
     _file: Option<File>,
     _threads: MutexGuard<'static, ()>,
 }
@@ -35,7 +32,7 @@ impl UserFilesLock {
     ///
     /// # Errors
     /// If another process does not release the lock.
-    pub(crate) fn acquire(dir: &Path) -> io::Result<UserFilesLock> {
+    pub fn acquire(dir: &Path) -> io::Result<UserFilesLock> {
         let _threads = mutex::lock(&THREAD_LOCK);
 
         let path = dir.join(LOCK_FILE);

@@ -1,7 +1,11 @@
 //! Tests of the user's files through damage, a backup and a restore.
 
 use super::*;
-use crate::client::{BackupOptions, Name, NewPage, Options, RestoreOptions, keys::copies};
+use crate::{
+    BackupOptions, Name, NewPage, Options, RestoreOptions,
+    keys::copies,
+    user_files::{read_file, user_file_path},
+};
 
 const SENT: UserFile = UserFile::SentNotices([0, 1, 2, 0xff]);
 
@@ -9,7 +13,10 @@ fn client(home: &Path) -> Client {
     fs::create_dir_all(home).unwrap();
     fs::write(home.join("djdns.toml"), "").unwrap();
     let options = Options::default().data_dir(home.join("data")).key_dir(home.join("keys"));
-    Client::new(options.config_file(home.join("djdns.toml")))
+    Client::new(
+        djdns_base::features::FeatureList::EMPTY,
+        options.config_file(home.join("djdns.toml")),
+    )
 }
 
 /// A user who has every file.
@@ -21,7 +28,7 @@ fn user(home: &Path) -> Client {
     let page = client.create_page(&NewPage::new(name.clone()).participant(old, 1)).unwrap().page.id;
     client.host(&page.to_string(), &Default::default()).unwrap();
     client.save_join_reminder(&name, Id::ZERO, old, None);
-    let choice = crate::client::seats::planned::LoanChoice::new("ben", false).ok();
+    let choice = crate::seats::planned::LoanChoice::new("ben", false).ok();
     client.save_planned_loan(Id::ZERO, old, choice).unwrap();
     let replacement = copies::PendingReplacement { page, old, new, name: None };
     copies::update_recovery_state(&client, |state| state.replacements.push(replacement));
@@ -70,10 +77,10 @@ fn status_names_each_damaged_file() {
     let mut client = user(home.path());
     let dir = home.path().join("keys");
     assert_eq!(reported(&mut client), [""; 0]);
-    assert!(UserFile::list_all(&dir).contains(&SENT));
-    for file in UserFile::list_all(&dir) {
-        let path = file.path(&dir);
-        let whole = file.read(&dir);
+    assert!(list_user_files(&dir).contains(&SENT));
+    for file in list_user_files(&dir) {
+        let path = user_file_path(file, &dir);
+        let whole = read_file(file, &dir);
         fs::write(&path, whole.get(..10).unwrap_or(b"x")).unwrap();
         assert_eq!(reported(&mut client), [path.file_name().unwrap().to_str().unwrap()]);
         fs::write(&path, whole).unwrap();
@@ -104,11 +111,11 @@ fn a_restore_brings_back_every_file() {
         old.backup(&backup, &BackupOptions { keys, ..Default::default() }).unwrap();
         let mut new = client(&home.path().join(keys.to_string()));
         new.restore(&backup, &RestoreOptions::default()).unwrap();
-        for file in UserFile::list_all(&dir)
+        for file in list_user_files(&dir)
             .into_iter()
             .filter(|file| file.is_backed_up() && *file != UserFile::Recovery)
         {
-            let expect = if file.is_secret() && !keys { Vec::new() } else { file.read(&dir) };
+            let expect = if file.is_secret() && !keys { Vec::new() } else { read_file(file, &dir) };
             assert_eq!(new.read_user_file(file), expect, "{file:?}");
         }
         // A replacement belongs to its new key.
@@ -134,7 +141,7 @@ fn a_damaged_file_replaces_no_earlier_backup() {
 fn a_deleted_list_of_retired_keys_is_a_loss() {
     let home = tempfile::tempdir().unwrap();
     let mut client = user(home.path());
-    fs::remove_file(UserFile::Retired.path(&home.path().join("keys"))).unwrap();
+    fs::remove_file(user_file_path(UserFile::Retired, &home.path().join("keys"))).unwrap();
     assert_eq!(reported(&mut client), ["retired"]);
 
     assert!(client.reset_lost_file("retired".to_owned()).unwrap().wanted.is_empty());

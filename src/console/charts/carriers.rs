@@ -1,15 +1,12 @@
 //! The chart of who carries how much of a page's votes. It is a table with a bar in each row, so it needs no separate text.
 
+use djdns_api::{text::vote_flow::format_share, vote_flow::VoteDistribution};
 use djdns_base::util::plural::format_percent;
 use maud::{Html, html};
 
 use crate::{
-    api::vote_flow::VoteDistribution,
-    console::{
-        markup::{StatusTone, badge, format_count, format_number, render_untrusted_text},
-        proposals::SentenceRenderer,
-    },
-    text::vote_flow::format_share,
+    markup::{StatusTone, badge, format_count, format_number, render_untrusted_text},
+    proposals::SentenceRenderer,
 };
 
 pub(crate) fn render_vote_weight_chart(

@@ -5,7 +5,7 @@
 use djdns_base::time::date;
 use maud::{Html, html};
 
-use crate::console::{markup::format_number, ui};
+use crate::{markup::format_number, ui};
 
 /// Hours between two labels of the time axis.
 const HOURS_PER_LABEL: usize = 6;

@@ -3,37 +3,34 @@
 mod rows;
 mod ttls;
 
+use djdns_api::text::{
+    change::full_name, display_domain, record_kinds, record_kinds::RecordFormKind,
+};
 use djdns_base::util::plural::to_strings;
+use djdns_client::{
+    ClientError, Result,
+    propose::{
+        batch::format_first_names,
+        plan::{NameState, OpenChange},
+        revision,
+    },
+};
 use djdns_page::{delta::find_record_set, name::Owner, record::RecordType};
 use maud::{Html, html};
 
 use self::rows::{FormRows, ROWS_SHOWN, RowRenderer};
 use super::DisplayedPage;
 use crate::{
-    client::{
-        ClientError, Result,
-        propose::{
-            batch::format_first_names,
-            plan::{NameState, OpenChange},
-            revision,
-        },
+    Console, ConsoleView, FormFields, OwnKey,
+    form::{FormState, TextInput},
+    markup::{
+        StatusTone, build_url, format_count, render_domain_name, render_untrusted_text, sanitize,
     },
-    console::{
-        Console, ConsoleView, FormFields, OwnKey,
-        form::{FormState, TextInput},
-        hooks::ViewHooks,
-        markup::{
-            StatusTone, build_url, format_count, render_domain_name, render_untrusted_text,
-            sanitize,
-        },
-        name_form,
-        name_form::NameInput,
-        proposals::hidden_field,
-        ui,
-        ui::{Icon, equivalent_command, icon},
-    },
-    hooks::Features,
-    text::{change::full_name, display_domain, record_kinds, record_kinds::RecordFormKind},
+    name_form,
+    name_form::NameInput,
+    proposals::hidden_field,
+    ui,
+    ui::{Icon, equivalent_command, icon},
 };
 
 /// The name that a form edits.
@@ -109,7 +106,7 @@ pub(super) fn render_edit_name_view(
     // A refused form keeps its input, also if another member has removed the name.
     let has_form = can_edit && (!shown.is_empty() || console.form_state("name").is_refused());
 
-    let buttons = Features::name_buttons(console);
+    let buttons = console.load_name_buttons();
     let actions = html! {
         @if let Ok(name) = name.owner.at(&page.info.summary.name) { (buttons.render_all(&name, &has)) }
         a .button .quiet .small href=(build_url("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }

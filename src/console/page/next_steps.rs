@@ -1,17 +1,18 @@
 //! The steps that a page still needs from this user: trust, a request to join, a host.
 
+use djdns_api::{
+    report::{PageReport, PageSummary},
+    text::display_domain_ascii,
+};
 use maud::{Html, html};
 
 use crate::{
-    api::report::{PageReport, PageSummary},
-    console::{
-        Console, OwnKey, founding, invite,
-        markup::{StatusTone, build_url},
-        pages,
-        proposals::{hidden_field, render_signing_fields},
-        ui::{self, equivalent_command},
-    },
-    text::display_domain_ascii,
+    Console, OwnKey, founding, invite,
+    markup::{StatusTone, build_url},
+    pages,
+    proposals::{hidden_field, render_signing_fields},
+    ui,
+    ui::equivalent_command,
 };
 
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.

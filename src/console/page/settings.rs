@@ -1,21 +1,19 @@
 //! The facts about a page, and the forms that leave it and that remove it from this machine.
 
+use djdns_api::report::StorageReason;
 use djdns_base::{key::PublicKey, util::plural::join_displayed};
 use maud::{Html, html};
 
 use super::DisplayedPage;
 use crate::{
-    api::report::StorageReason,
-    console::{
-        Console,
-        form::TextInput,
-        markup::{
-            StatusTone, format_number, render_domain_name, render_timestamp, render_untrusted_text,
-        },
-        proposals::hidden_field,
-        ui,
-        ui::{Icon, equivalent_command, icon},
+    Console,
+    form::TextInput,
+    markup::{
+        StatusTone, format_number, render_domain_name, render_timestamp, render_untrusted_text,
     },
+    proposals::hidden_field,
+    ui,
+    ui::{Icon, equivalent_command, icon},
 };
 
 /// `signers` are some of the `count` participants whose machines signed the newest seal.
@@ -60,7 +58,7 @@ fn render_leave_form(console: &Console<'_>, page: &DisplayedPage) -> Html {
                 form .stack method="post" action="do" {
                     p { "To come back, you have to be admitted again." }
                     (form.render_text_input(TextInput::new("reason", "Reason (optional)")))
-                    (crate::console::seats::render_pruning_offer(&form))
+                    (crate::seats::render_pruning_offer(&form))
                     (page.render_common_fields(&form))
                     div .buttons { button .danger name="act" value="leave" { (icon(Icon::Leave)) "Leave " (render_domain_name(page.title())) } }
                     (equivalent_command(&["people", page.title(), "leave"]))

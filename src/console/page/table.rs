@@ -1,25 +1,21 @@
 //! The table of a page's names, with its search.
 
+use djdns_api::{excerpt::NameRow, text::change::full_name};
+use djdns_client::ListedName;
 use djdns_page::{name::Owner, record::RecordType};
 use maud::{Html, html};
 
 use super::DisplayedPage;
 use crate::{
-    api::excerpt::NameRow,
-    client::ListedName,
-    console::{
-        Console, FormFields,
-        hooks::{NameButtons, ViewHooks},
-        markup::{
-            StatusTone, badge, build_url, format_count, format_number, render_domain_name,
-            render_untrusted_text, sanitize,
-        },
-        proposals::hidden_field,
-        ui,
-        ui::{Icon, equivalent_command, icon},
+    Console, FormFields,
+    hooks::NameButtons,
+    markup::{
+        StatusTone, badge, build_url, format_count, format_number, render_domain_name,
+        render_untrusted_text, sanitize,
     },
-    hooks::Features,
-    text::change::full_name,
+    proposals::hidden_field,
+    ui,
+    ui::{Icon, equivalent_command, icon},
 };
 
 /// Records of one name that the table lists (choice: a name's own view has all of them).
@@ -40,7 +36,7 @@ pub(super) fn render_name_table(
     let is_whole = find.is_empty() && is_first && more == 0;
     let listed = console.client.describe_names(&page.info.summary, names, is_whole);
     let (new, names) = listed.split_at(listed.partition_point(|name| name.records.is_empty()));
-    let buttons = Features::name_buttons(console);
+    let buttons = console.load_name_buttons();
     let can_edit = console.keys.is_some();
     let proposals = format!("{}#proposals", page.view_url(""));
     let takes_folders = page.can_propose();

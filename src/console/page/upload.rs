@@ -1,19 +1,17 @@
 //! The forms that add a site or music from a folder. `assets/upload.js` sends the files.
 
+use djdns_client::propose::revision;
 use djdns_page::name::Owner;
 use maud::{Html, html};
 
 use super::{DisplayedPage, editor};
 use crate::{
-    client::propose::revision,
-    console::{
-        Console, ConsoleView, FormFields,
-        form::FormState,
-        markup::{StatusTone, render_sentence, sanitize},
-        proposals::hidden_field,
-        ui,
-        ui::{Icon, equivalent_command},
-    },
+    Console, ConsoleView, FormFields,
+    form::FormState,
+    markup::{StatusTone, render_sentence, sanitize},
+    proposals::hidden_field,
+    ui,
+    ui::{Icon, equivalent_command},
 };
 
 pub(super) fn site_view(

@@ -4,7 +4,16 @@
 //! votes, the missing votes depend on who votes, so the card has a range or an estimate. A requested album or site can be previewed only
 //! once a member has proposed it.
 
+use djdns_api::{
+    sentence::{ChangeReview, SentencePart},
+    text::{
+        request,
+        review::standing,
+        sentence::{ReaderContext, words},
+    },
+};
 use djdns_base::{key::PublicKey, time::left};
+use djdns_client::{Petition, Proposal, ProposalState};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::name::Owner;
 use maud::{Html, html};
@@ -14,24 +23,13 @@ use super::{
     tally::render_tally,
 };
 use crate::{
-    api::sentence::{ChangeReview, SentencePart},
-    client::{Petition, Proposal, ProposalState},
-    console::{
-        Console,
-        hooks::ViewHooks,
-        markup::{
-            StatusTone, badge, build_url, format_number, is_blank, render_sentence,
-            render_timestamp, render_untrusted_text, strip_root_dot,
-        },
-        requests::render_request_badge,
-        ui::{avatar, collapsible, equivalent_command, notice},
+    Console,
+    markup::{
+        StatusTone, badge, build_url, format_number, is_blank, render_sentence, render_timestamp,
+        render_untrusted_text, strip_root_dot,
     },
-    hooks::Features,
-    text::{
-        request,
-        review::standing,
-        sentence::{ReaderContext, words},
-    },
+    requests::render_request_badge,
+    ui::{avatar, collapsible, equivalent_command, notice},
 };
 
 /// The data that the cards of one page share.
@@ -136,7 +134,7 @@ impl CardRenderer<'_, '_> {
                     p { a href=(build_url("inbox", &[("page", self.place.id), ("batch", &batch.id.to_string())])) { "Read all " (format_number(batch.size())) " changes" } }
                 }
             }
-            (Features::render_proposal_extras(review, self.media))
+            @for feature in self.console.features() { (feature.render_proposal_extras(review, self.media)) }
         }
     }
 

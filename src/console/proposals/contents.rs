@@ -1,25 +1,23 @@
 //! The contents of a proposal besides its sentence: its parts and consequences, and records.
 
+use djdns_api::{
+    change::{ChangeTense, DiffLine, SiteChange},
+    review::VoteSummary,
+    sentence::{ChangeReview, DescriptionNote},
+    text::change::diff,
+};
 use djdns_base::id::Id;
 use djdns_page::change::ChangeKind;
 use maud::{Html, html};
 
 use super::SentenceRenderer;
 use crate::{
-    api::{
-        change::{ChangeTense, DiffLine, SiteChange},
-        review::VoteSummary,
-        sentence::{ChangeReview, DescriptionNote},
-    },
-    console::{
-        markup::{StatusTone, render_untrusted_text},
-        ui::{Icon, icon, notice},
-    },
-    text::change::diff,
+    markup::{StatusTone, render_untrusted_text},
+    ui::{Icon, icon, notice},
 };
 
 /// The heading of a warning about a proposal.
-pub(crate) const WARNING_HEADING: &str = "Check this before you vote";
+pub const WARNING_HEADING: &str = "Check this before you vote";
 
 /// The parts that the sentence summarizes, and the notes. Every view of a sentence must show them.
 pub(crate) fn render_details(voice: SentenceRenderer<'_>, review: &ChangeReview) -> Html {
@@ -87,7 +85,7 @@ pub(crate) fn render_record_changes(
     html! { @if !lines.is_empty() { (render_diff_lines(&lines)) } }
 }
 
-pub(crate) fn render_diff_lines(lines: &[DiffLine]) -> Html {
+pub fn render_diff_lines(lines: &[DiffLine]) -> Html {
     html! {
         ul .diff {
             @for line in lines {

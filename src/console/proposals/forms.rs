@@ -1,18 +1,16 @@
 //! The forms that vote on a proposal and decide a request, and the fields that every signed form has.
 
 use djdns_base::key::PublicKey;
+use djdns_client::Petition;
 use djdns_governance::ballot::Choice;
 use maud::{Html, html};
 
 use super::SentenceRenderer;
 use crate::{
-    client::Petition,
-    console::{
-        Console, OwnKey,
-        form::FormState,
-        markup::{StatusTone, render_untrusted_text},
-        ui::{Icon, icon, labelled_field},
-    },
+    Console, OwnKey,
+    form::FormState,
+    markup::{StatusTone, render_untrusted_text},
+    ui::{Icon, icon, labelled_field},
 };
 
 /// A field that is not shown.

@@ -1,16 +1,16 @@
 //! The votes on a proposal as people: who agreed, who is against, who is missing, and how many more are needed.
 
+use djdns_api::{
+    review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
+    text::sentence::{format_number, format_number_with_noun},
+};
 use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
 use super::{SentenceRenderer, contents::render_voter_reasons};
 use crate::{
-    api::review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
-    console::{
-        markup::render_untrusted_text,
-        ui::{Icon, icon, progress_bar},
-    },
-    text::sentence::{format_number, format_number_with_noun},
+    markup::render_untrusted_text,
+    ui::{Icon, icon, progress_bar},
 };
 
 pub(crate) fn render_tally(voice: SentenceRenderer<'_>, votes: &VoteSummary) -> Html {

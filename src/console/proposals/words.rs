@@ -1,5 +1,9 @@
 //! Renders the daemon's sentences with the names that the user knows.
 
+use djdns_api::{
+    sentence::{ChangeReview, RichText, SentencePart},
+    text::sentence::ReaderContext,
+};
 use djdns_base::{
     key::PublicKey,
     util::{advice::Advice, people::DisplayNames},
@@ -7,13 +11,9 @@ use djdns_base::{
 use maud::{Html, html};
 
 use crate::{
-    api::sentence::{ChangeReview, RichText, SentencePart},
-    console::{
-        Console,
-        markup::{StatusTone, render_sentence, sentence_case},
-        ui::{collapsible, notice},
-    },
-    text::sentence::ReaderContext,
+    Console,
+    markup::{StatusTone, render_sentence, sentence_case},
+    ui::{collapsible, notice},
 };
 
 /// The names by which the console calls people. A user with one key is "you".
@@ -90,12 +90,13 @@ fn to_full_sentence(clause: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::text::sentence::words;
+
     use super::*;
-    use crate::text::sentence::words;
 
     #[test]
     fn text_in_a_record_stays_text() {
-        let ann = crate::text::sentence::tests::key("ann");
+        let ann = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
         let people = DisplayNames::new([(ann, "ann".to_owned())]);
         let quoted = SentencePart::Quoted("<b>did:key:z1\u{202e}".to_owned());
         let text = words![SentencePart::Person(ann), " adds ", quoted];

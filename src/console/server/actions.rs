@@ -7,8 +7,8 @@ mod membership;
 mod names;
 mod people;
 mod portal;
-pub(crate) mod record_fields;
-pub(crate) mod records;
+pub mod record_fields;
+pub mod records;
 pub(crate) mod recovery;
 mod reopen;
 mod requests;
@@ -16,17 +16,18 @@ mod seats;
 mod start;
 mod successors;
 mod undo;
-pub(crate) mod uploads;
+pub mod uploads;
 mod votes;
 mod wanted_records;
+
+use djdns_base::features::FeatureList;
 
 use super::{
     dismissed,
     form_ui::missing_passphrase_message,
-    hooks::ServerHooks,
     submission::{FormAction, FormParseResult, FormRefusal, FormSubmission},
 };
-use crate::{console::OwnKey, hooks::Features};
+use crate::{OwnKey, hooks};
 
 const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
     machines::parse,
@@ -53,6 +54,7 @@ const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
 /// # Errors
 /// A message for the user if a field is missing or invalid.
 pub(crate) fn parse(
+    features: FeatureList,
     form: &mut FormSubmission<'_>,
     keys: &[OwnKey],
 ) -> Result<FormAction, FormRefusal> {
@@ -60,8 +62,10 @@ pub(crate) fn parse(
         "the console has no action `{}`. Reload the page",
         form.get("act")
     ));
-    let mut parts = FORM_PARSERS.iter().chain(Features::ACTIONS);
-    let action = parts.find_map(|part| part(form).transpose()).ok_or(unknown)??;
+    let action = FORM_PARSERS.iter().find_map(|part| part(form).transpose());
+    let of_features =
+        || hooks::features(features).find_map(|feature| feature.parse_form(form).transpose());
+    let action = action.or_else(of_features).ok_or(unknown)??;
     // Checked here, because some actions change something before they sign.
     let encrypted = keys.iter().find(|own| own.locked && own.name == form.get("as"));
     if let (Some(own), None) = (encrypted, form.passphrase()) {
@@ -80,7 +84,7 @@ pub(crate) mod tests {
     use djdns_page::name::Name;
 
     use super::*;
-    use crate::console::FormFields;
+    use crate::FormFields;
 
     /// The equivalent command of a form.
     pub(crate) fn parsed(form: &str) -> Result<String, FormRefusal> {
@@ -93,7 +97,7 @@ pub(crate) mod tests {
         });
         let fields = FormFields::from_urlencoded(form.as_bytes());
         let mut form = FormSubmission::new(&fields, 1_800_000_000);
-        parse(&mut form, &keys).map(|_| form.command_text())
+        parse(FeatureList::EMPTY, &mut form, &keys).map(|_| form.command_text())
     }
 
     #[test]

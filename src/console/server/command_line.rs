@@ -1,23 +1,25 @@
 //! The command that does the same as a form.
 
-use crate::{client::Id, console::shell_quote_line};
+use djdns_client::Id;
+
+use crate::shell_quote_line;
 
 /// The equivalent command of an action. It is shown, and never run.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct CommandLine {
+pub struct CommandLine {
     arguments: Vec<String>,
     options: Vec<String>,
 }
 
 impl CommandLine {
     /// Appends subcommands and positional arguments.
-    pub(crate) fn add_arguments(&mut self, arguments: &[&str]) -> &mut CommandLine {
+    pub fn add_arguments(&mut self, arguments: &[&str]) -> &mut CommandLine {
         self.arguments.extend(arguments.iter().map(|word| (*word).to_owned()));
         self
     }
 
     /// Appends an option, unless its name or its value is empty.
-    pub(crate) fn add_option(&mut self, name: &str, value: &str) -> &mut CommandLine {
+    pub fn add_option(&mut self, name: &str, value: &str) -> &mut CommandLine {
         if !name.is_empty() && !value.is_empty() {
             self.options.push(format!("--{name}={value}"));
         }

@@ -7,15 +7,14 @@
 
 use std::{io, path::Path};
 
+use djdns_api::user_files::UserFile;
+use djdns_client::{
+    Client, Id, user_files,
+    user_files::{lock::UserFilesLock, read_file, replace_file},
+};
+
 use super::submission::{
     FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-};
-use crate::{
-    api::user_files::UserFile,
-    client::{
-        Client, Id,
-        user_files::{self, lock::UserFilesLock},
-    },
 };
 
 /// The most notices that are remembered (choice: a notice every working day for a year).
@@ -44,7 +43,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
 }
 
 fn read_ids(dir: &Path) -> Vec<Id> {
-    user_files::parse_id_lines(&UserFile::Dismissed.read(dir))
+    user_files::parse_id_lines(&read_file(UserFile::Dismissed, dir))
 }
 
 fn add_id(dir: &Path, id: Id) -> io::Result<()> {
@@ -53,18 +52,21 @@ fn add_id(dir: &Path, id: Id) -> io::Result<()> {
     ids.retain(|known| *known != id);
     ids.insert(0, id);
     ids.truncate(IDS_MAX);
-    UserFile::Dismissed.replace(dir, &user_files::format_id_lines(&ids))
+    replace_file(UserFile::Dismissed, dir, &user_files::format_id_lines(&ids))
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_client::user_files::user_file_path;
+
     use super::*;
 
     #[test]
     fn the_newest_ids_stay_despite_damage() {
         let dir = tempfile::tempdir().unwrap();
         let id = |n: usize| Id::hash(&[n.to_string().as_bytes()]);
-        std::fs::write(UserFile::Dismissed.path(dir.path()), b"\xff\xfe damaged\n").unwrap();
+        std::fs::write(user_file_path(UserFile::Dismissed, dir.path()), b"\xff\xfe damaged\n")
+            .unwrap();
         for n in 0..=IDS_MAX {
             add_id(dir.path(), id(n)).unwrap();
         }

@@ -3,12 +3,10 @@
 use std::sync::{Arc, Mutex};
 
 use djdns_base::util::{advice::Advice, mutex::lock};
+use djdns_client::{ClientError, HASHING_TASK, NoteKind, Passphrase, Result, Ui};
 
 use super::uploads::Upload;
-use crate::{
-    client::{ClientError, HASHING_TASK, NoteKind, Passphrase, Result, Ui},
-    console::ActionNotes,
-};
+use crate::ActionNotes;
 
 /// Supplies the form's passphrase and collects notes. It cannot wait for a reply, so consent is deferred.
 ///

@@ -4,12 +4,11 @@
 //! processes. It gives the browser a cookie. Cookies reach every port of a host, so this one belongs to a folder with a
 //! random name, which no other server can make the browser request.
 
+use djdns_os::random;
 use hyper::{
     Method, Request,
     header::{self, HeaderMap},
 };
-
-use crate::random;
 
 /// The access that a request gets.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,20 +10,19 @@ use std::{
 };
 
 use djdns_base::util::mutex::lock;
-
-use crate::{
-    client::{
-        Client, ClientError, ErrorKind, Id, JoinRequest, Options, Result, dht_entry,
-        founding::{newcomer::POLL_INTERVAL, reminders::JoinReminder},
-    },
-    clock,
-    console::PendingJoin,
+use djdns_client::{
+    Client, ClientError, ErrorKind, Id, JoinRequest, Result, dht_entry,
+    founding::{newcomer::POLL_INTERVAL, reminders::JoinReminder},
+    session::ClientFactory,
 };
+use djdns_os::clock;
+
+use crate::PendingJoin;
 
 /// The requests that are in progress. Clones share their state.
 #[derive(Clone)]
 pub(crate) struct JoinWorkers {
-    options: Options,
+    clients: ClientFactory,
     /// By petition.
     states: Arc<Mutex<HashMap<Id, JoinWorkerState>>>,
 }
@@ -38,13 +37,13 @@ enum JoinWorkerState {
 }
 
 impl JoinWorkers {
-    pub(crate) fn new(options: &Options) -> JoinWorkers {
-        JoinWorkers { options: options.clone(), states: Arc::default() }
+    pub(crate) fn new(clients: &ClientFactory) -> JoinWorkers {
+        JoinWorkers { clients: clients.clone(), states: Arc::default() }
     }
 
     /// Starts a thread for each remembered request that has none. The page of `invitation` is trusted and fetched first.
     pub(crate) fn resume_pending_joins(&self, invitation: Option<(Id, String)>) {
-        let reminders = Client::new(self.options.clone()).read_join_reminders();
+        let reminders = self.clients.create().read_join_reminders();
         let mut states = lock(&self.states);
         states.retain(|id, state| {
             matches!(state, JoinWorkerState::Running { .. })
@@ -126,7 +125,7 @@ impl JoinWorkers {
 
     /// Returns when the page is hosted, the user has cancelled the request, or hosting needs a passphrase.
     fn complete_join(&self, row: &JoinReminder, petition: Id) -> Result<()> {
-        let mut client = Client::new(self.options.clone());
+        let mut client = self.clients.create();
         let request = JoinRequest { key: row.key, petition };
         for poll in 0..u32::MAX {
             if let Some(line) = self.take_invitation(petition) {

@@ -7,11 +7,11 @@ use djdns_base::limits::MIB;
 /// Bytes of a form (choice: the largest entry, as it is served, as it is shown, and as it is typed with escapes).
 pub(crate) const FORM_BYTES_MAX: usize = 2 * MIB;
 /// Files of an upload (choice: the largest site).
-pub(crate) const UPLOAD_FILES_MAX: u64 = 50_000;
+pub const UPLOAD_FILES_MAX: u64 = 50_000;
 /// Bytes of an upload (choice: about 25 albums without lossy compression).
 pub(crate) const UPLOAD_BYTES_MAX: u64 = 8192 * MIB as u64;
 /// Bytes of a path in an upload (choice: as in a site).
-pub(crate) const UPLOAD_PATH_BYTES_MAX: usize = 1024;
+pub const UPLOAD_PATH_BYTES_MAX: usize = 1024;
 /// Folders of an upload, which take disk space like files (choice: one for each file).
 pub(crate) const UPLOAD_FOLDERS_MAX: u64 = UPLOAD_FILES_MAX;
 /// Bytes of one request of an upload, which is held in memory (choice: twice what `upload.js` aims at).

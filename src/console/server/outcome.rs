@@ -1,20 +1,18 @@
 //! Says what a vote or a proposal has done, in the sentences that the views use.
 
-use crate::{
-    api::{
-        change::ChangeTense,
-        review::VoteSummary,
-        sentence::{ChangeReview, RichText, SentencePart},
-    },
-    client::{Choice, Client, Id, Petition, ProposalState, signing::KeyNames},
+use djdns_api::{
+    change::ChangeTense,
+    review::VoteSummary,
+    sentence::{ChangeReview, RichText, SentencePart},
     text::{
         review::standing::describe_proposal_state,
         sentence::{ReaderContext, words},
     },
 };
+use djdns_client::{Choice, Client, Id, Petition, ProposalState, signing::KeyNames};
 
 /// "You proposed to …", and what became of the proposal or batch.
-pub(crate) fn describe_new_proposal(client: &mut Client, page: &str, id: Id) -> String {
+pub fn describe_new_proposal(client: &mut Client, page: &str, id: Id) -> String {
     describe_outcome(client, page, id, "You proposed the change.", &|review| {
         words!["You proposed ", review.description.aim(), "."]
     })

@@ -1,23 +1,21 @@
 //! The console at the daemon's own address: it shows, and signs nothing.
 
 use djdns_base::time::Timestamp;
+use djdns_client::{Client, signing::KeyNames};
+use djdns_daemon::handlers::session::NodeSession;
 use djdns_http::PageRequest;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
-use crate::{
-    client::{Client, signing::KeyNames},
-    console::{Console, FormFields, response},
-    daemon::handlers::session::NodeSession,
-};
+use crate::{Console, FormFields, response};
 
 /// The page or file at a path, made with a session of the daemon. `None` if the console has none.
-pub(crate) fn serve_path(
+pub fn serve_path(
     session: NodeSession,
     asked: &PageRequest<'_>,
     now: Timestamp,
 ) -> Option<Response<Full<Bytes>>> {
-    if let Some(file) = response::build_asset_response(asked.path) {
+    if let Some(file) = response::build_asset_response(session.feature_list(), asked.path) {
         return Some(file);
     }
     let mut client = Client::new_inside_daemon(session);

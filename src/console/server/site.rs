@@ -10,10 +10,15 @@ use djdns_base::{
     time::{Tick, Timestamp},
     util::mutex::lock,
 };
+use djdns_client::{
+    Client, DeferredConsent, options::SystemOptions, petition::equal_grants,
+    session::ClientFactory, signing::KeyNames,
+};
 use djdns_http::{
     SiteHandler, limits::HTTP_BODY_BYTES_MAX, plain_text_response, refuse_bad_host_or_prefetch,
     request_host,
 };
+use djdns_os::clock;
 use http_body_util::Full;
 use hyper::{
     Method, Request as HttpRequest, Response, StatusCode,
@@ -22,31 +27,23 @@ use hyper::{
 };
 
 use super::{
-    actions, dismissed,
-    form_ui::{self, FormUi},
+    actions, dismissed, form_ui,
+    form_ui::FormUi,
     gate::{AccessDecision, AccessGate},
-    hooks::ServerHooks,
     joins::JoinWorkers,
     limits::{FORM_BYTES_MAX, UPLOAD_REQUEST_BYTES_MAX},
     submission::{FormRefusal, FormSubmission},
     uploads::Uploads,
 };
 use crate::{
-    client::{
-        Client, DeferredConsent, Options, SystemOptions, petition::equal_grants, signing::KeyNames,
-    },
-    clock,
-    console::{
-        ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, form::CONSENT_FIELD,
-        recovery, response, uninstall,
-    },
-    hooks::Features,
+    ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, form::CONSENT_FIELD, hooks,
+    recovery, response, uninstall,
 };
 
 /// The console of one user.
-pub(crate) struct ConsoleSite {
+pub struct ConsoleSite {
     gate: Mutex<AccessGate>,
-    options: Options,
+    clients: ClientFactory,
     /// The client that reads for pages. Each action has its own client, so that a slow action blocks no page.
     reader: Mutex<Client>,
     joins: JoinWorkers,
@@ -60,14 +57,14 @@ pub(crate) struct ConsoleSite {
 }
 
 impl ConsoleSite {
-    pub(crate) fn new(options: &Options) -> ConsoleSite {
-        let joins = JoinWorkers::new(options);
+    pub fn new(clients: &ClientFactory) -> ConsoleSite {
+        let joins = JoinWorkers::new(clients);
         joins.resume_pending_joins(None);
         ConsoleSite {
             joins,
             gate: Mutex::new(AccessGate::new()),
-            options: options.clone(),
-            reader: Mutex::new(Client::new(options.clone())),
+            clients: clients.clone(),
+            reader: Mutex::new(clients.create()),
             report: Mutex::default(),
             used: Mutex::new(clock::monotonic_now()),
             dht_entered_at: Mutex::default(),
@@ -76,17 +73,17 @@ impl ConsoleSite {
     }
 
     /// The path that lets a browser in, without the first slash.
-    pub(crate) fn login_path(&self) -> String {
+    pub fn login_path(&self) -> String {
         lock(&self.gate).login_path()
     }
 
     /// Deletes the uploads that no action has taken.
-    pub(crate) fn discard_uploads(&self) {
+    pub fn discard_uploads(&self) {
         self.uploads.discard_idle(Tick::NEVER);
     }
 
     /// The time since the browser's last request.
-    pub(crate) fn idle_time(&self) -> Duration {
+    pub fn idle_time(&self) -> Duration {
         clock::monotonic_now().since(*lock(&self.used))
     }
 
@@ -107,7 +104,12 @@ impl ConsoleSite {
         let key_without_copy = path.is_empty().then(|| client.find_key_without_backup()).flatten();
         let keys = load_own_keys(&client);
         let known = KeyNames::load(&mut client);
-        let machine = if path.is_empty() { Features::machine_dns_setup(&mut client) } else { None };
+        let machine = if path.is_empty() {
+            hooks::features(self.clients.features)
+                .find_map(|feature| feature.machine_dns_setup(&mut client))
+        } else {
+            None
+        };
         let joins = self.joins.pending_joins(&mut client);
         let installation = (path == uninstall::PATH)
             .then(|| client.inspect_installation(&SystemOptions::default()));
@@ -116,12 +118,11 @@ impl ConsoleSite {
         let is_update = request.headers().get("x-djdns").is_some_and(|kind| kind == "update");
         let report = if is_update { None } else { lock(&self.report).take() };
         let dismissed = dismissed::load_dismissed_ids(&client);
-        let autostart =
-            (path.is_empty() && !keys.is_empty()).then(|| crate::console::NoticeSettingsState {
-                is_on: client.watches_at_login(),
-                url: client.notice_settings().without_secrets().url.unwrap_or_default(),
-                problems: client.notice_problems(),
-            });
+        let autostart = (path.is_empty() && !keys.is_empty()).then(|| crate::NoticeSettingsState {
+            is_on: client.watches_at_login(),
+            url: client.notice_settings().without_secrets().url.unwrap_or_default(),
+            problems: client.notice_problems(),
+        });
         let dht_entered_at = *lock(&self.dht_entered_at);
         let mut console = Console {
             client: &mut client,
@@ -155,13 +156,17 @@ impl ConsoleSite {
         path: &str,
         request: &HttpRequest<Bytes>,
     ) -> Option<Response<Full<Bytes>>> {
-        let (_, download) = Features::DOWNLOADS.iter().find(|(known, _)| *known == path)?;
+        let download = hooks::features(self.clients.features)
+            .find_map(|feature| feature.find_download(path))?;
         let query =
             FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
-        let mut client = Client::new(self.options.clone());
+        let mut client = self.clients.create();
         Some(download(&mut client, &query).unwrap_or_else(|error| {
             let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
-            response::build_page_response(Console::render_refused_action(&report))
+            response::build_page_response(Console::render_refused_action(
+                self.clients.features,
+                &report,
+            ))
         }))
     }
 
@@ -176,7 +181,7 @@ impl ConsoleSite {
         // A script that sends a form reads the response, and navigates by itself.
         let is_script = request.headers().contains_key("x-djdns");
         let Some(back) = back else {
-            let page = Console::render_refused_action(&report);
+            let page = Console::render_refused_action(self.clients.features, &report);
             let status = if is_script { 200 } else { page.status };
             return response::build_page_response(HtmlPage { status, ..page });
         };
@@ -187,7 +192,7 @@ impl ConsoleSite {
 
     /// Performs the action of a form. Returns its report, and the relative address to show next.
     fn run_form_action(&self, fields: &FormFields) -> (ActionReport, String) {
-        let client = Client::new(self.options.clone());
+        let client = self.clients.create();
         let keys = load_own_keys(&client);
         let mut form = FormSubmission::new(fields, clock::now());
         form.upload = self.uploads.get(fields.get("upload"));
@@ -200,7 +205,7 @@ impl ConsoleSite {
         let agreed = fields.get_all(CONSENT_FIELD).map(str::to_owned).collect();
         client.deferred_consent = Some(DeferredConsent { agreed, ..DeferredConsent::default() });
         let mut command = String::new();
-        let outcome = actions::parse(&mut form, &keys).and_then(|action| {
+        let outcome = actions::parse(self.clients.features, &mut form, &keys).and_then(|action| {
             let outcome = action(&mut client, &mut form);
             command = form.command_text();
             outcome
@@ -292,14 +297,16 @@ impl SiteHandler for ConsoleSite {
                     ))
                 }
                 Method::GET if let Some(download) = self.serve_download(&path, request) => download,
-                Method::GET | Method::HEAD => response::build_asset_response(&path)
-                    .or_else(|| self.serve_page(&path, request))
-                    .unwrap_or_else(|| {
-                        plain_text_response(
-                            StatusCode::NOT_FOUND,
-                            "The console has no such page.\n".to_owned(),
-                        )
-                    }),
+                Method::GET | Method::HEAD => {
+                    response::build_asset_response(self.clients.features, &path)
+                        .or_else(|| self.serve_page(&path, request))
+                        .unwrap_or_else(|| {
+                            plain_text_response(
+                                StatusCode::NOT_FOUND,
+                                "The console has no such page.\n".to_owned(),
+                            )
+                        })
+                }
                 _ => plain_text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET.\n".to_owned()),
             },
         }

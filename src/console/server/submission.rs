@@ -6,29 +6,26 @@ use std::{
 };
 
 use djdns_base::util::advice::Advice;
+use djdns_client::{
+    Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SecretText, SignOptions,
+    parse,
+};
 
 use super::{
     command_line::{CommandLine, abbreviate_if_id},
     uploads::Upload,
 };
-use crate::{
-    client::{
-        Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SecretText,
-        SignOptions, parse,
-    },
-    console::{FormFields, build_url},
-};
+use crate::{FormFields, build_url};
 
 /// The action of a valid form. It returns the result in plain sentences, one on each line.
 pub(crate) type FormAction =
     Box<dyn FnOnce(&mut Client, &mut FormSubmission<'_>) -> Result<String, FormRefusal>>;
 
 /// A form as one part of the console has parsed it. `None`: the form's `act` belongs to another part.
-pub(crate) type FormParseResult = Result<Option<FormAction>, FormRefusal>;
+pub type FormParseResult = Result<Option<FormAction>, FormRefusal>;
 
 /// Accepts a form.
-#[expect(clippy::unnecessary_wraps, reason = "it ends each arm of a parser")]
-pub(crate) fn accept_with_action(
+pub fn accept_with_action(
     run: impl FnOnce(&mut Client, &mut FormSubmission<'_>) -> Result<String, FormRefusal> + 'static,
 ) -> FormParseResult {
     Ok(Some(Box::new(run)))
@@ -36,7 +33,7 @@ pub(crate) fn accept_with_action(
 
 /// Why a form was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FormRefusal {
+pub struct FormRefusal {
     /// The field that the user must correct, if the error is about one field.
     pub field: Option<&'static str>,
     /// The prefix of the field's name, in a form that has several rows with the same fields.
@@ -46,22 +43,22 @@ pub(crate) struct FormRefusal {
 
 impl FormRefusal {
     /// An error of the whole form.
-    pub(crate) fn new(message: impl Display) -> FormRefusal {
+    pub fn new(message: impl Display) -> FormRefusal {
         FormRefusal { field: None, row: String::new(), message: message.to_string() }
     }
 
     /// An error that is shown at a field.
-    pub(crate) fn for_field(field: &'static str, message: impl Display) -> FormRefusal {
+    pub fn for_field(field: &'static str, message: impl Display) -> FormRefusal {
         FormRefusal { field: Some(field), ..FormRefusal::new(message) }
     }
 
     /// Shows the error in the row whose fields have this prefix.
-    pub(crate) fn in_row(self, prefix: &str) -> FormRefusal {
+    pub fn in_row(self, prefix: &str) -> FormRefusal {
         FormRefusal { row: prefix.to_owned(), ..self }
     }
 
     /// Shows the error at this field, unless it has a field.
-    pub(crate) fn with_default_field(self, field: &'static str) -> FormRefusal {
+    pub fn with_default_field(self, field: &'static str) -> FormRefusal {
         FormRefusal { field: self.field.or(Some(field)), ..self }
     }
 }
@@ -78,7 +75,7 @@ impl From<ClientError> for FormRefusal {
 }
 
 /// Assigns an error to a field: `parse::share(text).at("percent")?`.
-pub(crate) trait FieldErrorExt<T> {
+pub trait FieldErrorExt<T> {
     fn at_field(self, field: &'static str) -> Result<T, FormRefusal>;
 }
 
@@ -89,7 +86,7 @@ impl<T, E: Display> FieldErrorExt<T> for Result<T, E> {
 }
 
 /// A submitted form. It has no `Debug`, because it may hold a passphrase.
-pub(crate) struct FormSubmission<'f> {
+pub struct FormSubmission<'f> {
     pub fields: &'f FormFields,
     /// Seconds since 1970.
     pub now: u64,
@@ -114,7 +111,7 @@ pub(crate) struct FormSubmission<'f> {
 }
 
 impl<'f> FormSubmission<'f> {
-    pub(crate) fn new(fields: &'f FormFields, now: u64) -> FormSubmission<'f> {
+    pub fn new(fields: &'f FormFields, now: u64) -> FormSubmission<'f> {
         let back = build_url("page", &[("id", fields.get("page"))]);
         FormSubmission {
             fields,
@@ -132,7 +129,7 @@ impl<'f> FormSubmission<'f> {
     }
 
     /// A field without blanks around it, or an empty text.
-    pub(crate) fn get(&self, name: &str) -> &'f str {
+    pub fn get(&self, name: &str) -> &'f str {
         self.fields.get(name)
     }
 
@@ -140,7 +137,7 @@ impl<'f> FormSubmission<'f> {
         Some(self.get(name)).filter(|value| !value.is_empty()).map(str::to_owned)
     }
 
-    pub(crate) fn required_field(&self, name: &'static str) -> Result<String, FormRefusal> {
+    pub fn required_field(&self, name: &'static str) -> Result<String, FormRefusal> {
         self.optional_field(name)
             .ok_or_else(|| FormRefusal::for_field(name, format!("the field `{name}` is empty")))
     }
@@ -151,12 +148,12 @@ impl<'f> FormSubmission<'f> {
     }
 
     /// A field that may hold a full id, as short as commands accept it.
-    pub(crate) fn abbreviated_field(&self, name: &str) -> String {
+    pub fn abbreviated_field(&self, name: &str) -> String {
         abbreviate_if_id(self.get(name))
     }
 
     /// The field `page`: a page's name or id.
-    pub(crate) fn page_field(&self) -> Result<String, FormRefusal> {
+    pub fn page_field(&self) -> Result<String, FormRefusal> {
         parse::parse_page_selector(&self.required_field("page")?).at_field("page")
     }
 
@@ -166,12 +163,12 @@ impl<'f> FormSubmission<'f> {
     }
 
     /// The name of the signing key.
-    pub(crate) fn signing_key_name(&self) -> Option<String> {
+    pub fn signing_key_name(&self) -> Option<String> {
         self.optional_field("as")
     }
 
     /// The reason for a vote or refusal, or the message of a request.
-    pub(crate) fn reason(&self) -> Option<String> {
+    pub fn reason(&self) -> Option<String> {
         self.optional_field("reason")
     }
 
@@ -184,7 +181,7 @@ impl<'f> FormSubmission<'f> {
         SignOptions { key: self.signing_key_name(), reason: self.reason() }
     }
 
-    pub(crate) fn propose_options(&self) -> ProposeOptions {
+    pub fn propose_options(&self) -> ProposeOptions {
         ProposeOptions {
             key: self.signing_key_name(),
             reason: self.reason(),

@@ -22,12 +22,13 @@ use std::{
 
 use djdns_base::{time::Tick, util::mutex::lock};
 use djdns_http::plain_text_response;
+use djdns_os::random;
 use folder::UploadFolder;
 use http_body_util::Full;
 use hyper::{Method, Request, Response, StatusCode, body::Bytes};
 
 use super::limits::{UPLOAD_IDLE_TIMEOUT, UPLOADS_MAX};
-use crate::{console::FormFields, random};
+use crate::FormFields;
 
 /// The uploads of one console.
 pub(crate) struct Uploads {
@@ -37,7 +38,7 @@ pub(crate) struct Uploads {
 }
 
 /// A folder from the browser. Its files are deleted when it is dropped.
-pub(crate) struct Upload {
+pub struct Upload {
     folder: Mutex<UploadFolder>,
     progress: Mutex<String>,
     /// The time of its last request, in ticks.

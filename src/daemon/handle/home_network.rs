@@ -1,16 +1,14 @@
 //! Reports the part of the network's own resolver and of DNS64, for `status` and `explain`.
 
+use djdns_api::{
+    lookup::AnswerReason,
+    problem::{InternalProblem, Problem, home_network::HomeNetworkProblem},
+    text::answer_source,
+};
 use djdns_base::util::plural::to_strings;
 use djdns_dns::{forward::dns64::Dns64Use, query_name::QueryName};
 
 use super::DaemonHandle;
-use crate::{
-    api::{
-        lookup::AnswerReason,
-        problem::{InternalProblem, Problem, home_network::HomeNetworkProblem},
-    },
-    text::answer_source,
-};
 
 impl DaemonHandle {
     pub(super) fn home_network_problems(&self) -> Vec<Problem> {

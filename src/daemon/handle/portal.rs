@@ -4,20 +4,21 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    limits::PORTAL_DURATION_MAX,
+    public_names::{PortalChange, PortalError, PortalMode},
+};
 use djdns_base::{time::Tick, util::plural::to_strings};
 use djdns_dns::{Forward, forward::PortalUnavailable};
 use djdns_os::{
+    clock,
     interfaces::{DefaultRoute, default_routes},
     runtime::spawn_blocking,
 };
 use tokio::time::sleep;
 
 use super::DaemonHandle;
-use crate::{
-    api::public_names::{PortalChange, PortalError, PortalMode},
-    clock,
-    limits::{PORTAL_CHECK_INTERVAL, PORTAL_DURATION_MAX},
-};
+use crate::limits::PORTAL_CHECK_INTERVAL;
 
 const PORTAL_ENDED_MESSAGE: &str = "portal mode has ended";
 

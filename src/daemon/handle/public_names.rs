@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use djdns_api::{
+    problem::{Problem, ProblemKind},
+    public_names::PublicNamesProblem,
+};
 use djdns_dns::{
     Rcode, Upstream,
     forward::{ValidationFaults, pool::Server},
@@ -10,10 +14,6 @@ use djdns_dns::{
 use djdns_os::interfaces::default_routes;
 
 use super::{ClockReading, DaemonHandle, UpstreamSettings};
-use crate::api::{
-    problem::{Problem, ProblemKind},
-    public_names::PublicNamesProblem,
-};
 
 impl DaemonHandle {
     /// The problems of the upstream resolvers, the worst first.
@@ -153,6 +153,7 @@ fn is_down(problem: &Problem) -> bool {
 mod tests {
     use std::time::Duration;
 
+    use djdns_api::text::problem::summarize_health;
     use djdns_base::{
         time::{Tick, Timestamp},
         util::plural::join_displayed,
@@ -164,7 +165,6 @@ mod tests {
     use djdns_page::{name::Name, record::RecordType};
 
     use super::*;
-    use crate::text::problem::summarize_health;
 
     const CUT_OFF: &str = "page names resolve, but other names do not";
 
@@ -187,7 +187,7 @@ mod tests {
     fn a_tls_outage_points_to_the_certificate() {
         let now = Timestamp(0);
         let upstreams = vec!["tls://192.0.2.1#dns.example".to_owned()];
-        let outage = crate::api::problem::Outage { upstreams, since: now, now, errors: Vec::new() };
+        let outage = djdns_api::problem::Outage { upstreams, since: now, now, errors: Vec::new() };
 
         let problem = Problem::new(ProblemKind::UpstreamsDown { outage, is_refused: false });
         assert!(problem.to_string().contains("matches its certificate"), "{problem}");

@@ -17,6 +17,11 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    absence::{LockRemedy, LockRisk, LockWarning},
+    limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX},
+    problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
+};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
@@ -36,13 +41,6 @@ use super::{
     Api,
     quorum::{NodeAttendance, SeatAvailability},
     survey::NodeSurvey,
-};
-use crate::{
-    api::{
-        absence::{LockRemedy, LockRisk, LockWarning},
-        problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
-    },
-    limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX},
 };
 
 /// A member who is away, or whose seat does not sign.
@@ -509,7 +507,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::daemon::handlers::quorum::tests::{NOW, key, page};
+    use crate::handlers::quorum::tests::{NOW, key, page};
 
     const DAY: u64 = 86_400;
 

@@ -1,5 +1,10 @@
 //! Reports the open operations that admit participants or end the founding of a page (G14).
 
+use djdns_api::{
+    admissions::{DelayedAdmissions, OpenAddition, OpenAdmissions},
+    limits::REVIEW_PEOPLE_MAX,
+    problem::{InternalProblem, Problem},
+};
 use djdns_governance::{
     Governance, Proposal, State,
     ballot::Choice,
@@ -8,13 +13,6 @@ use djdns_governance::{
 };
 
 use super::survey::NodeSurvey;
-use crate::{
-    api::{
-        admissions::{DelayedAdmissions, OpenAddition, OpenAdmissions},
-        problem::{InternalProblem, Problem},
-    },
-    limits::REVIEW_PEOPLE_MAX,
-};
 
 /// The open additions and the founder's handover.
 pub(crate) fn list_open_admissions(page: &Governance) -> OpenAdmissions {

@@ -5,23 +5,20 @@
 //! A backup from before a switch to a successor opens the services to the members who were left out. They close when this node gets the
 //! old page from a member who knows of the switch.
 
+use djdns_api::{
+    files::{OldMachineSetup, is_system_nameserver},
+    grants::{GrantFilter, GrantHolder, GrantProblem, GrantedRight, SEARCHED_PAGE_SIZE_MAX},
+    problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy, RestoreStep},
+    seats::SeatProblem,
+};
 use djdns_base::key::PublicKey;
 use djdns_governance::{Governance, machines::MachineList};
+use djdns_node::Node;
+use djdns_peers::PeersService;
 use djdns_store::files::{FileSpec, OLD_MACHINE};
 
-use super::{Api, grants, hooks::HandlerHooks, survey::NodeSurvey};
-use crate::{
-    api::{
-        files::{OldMachineSetup, is_system_nameserver},
-        grants::{GrantFilter, GrantHolder, GrantProblem, GrantedRight, SEARCHED_PAGE_SIZE_MAX},
-        problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy, RestoreStep},
-        seats::SeatProblem,
-    },
-    daemon::handle::ListenerHooks,
-    hooks::Features,
-    node::Node,
-    peers::PeersService,
-};
+use super::{Api, grants, survey::NodeSurvey};
+use crate::handle::DaemonHandle;
 
 /// The steps that are left. The old machine is forgotten when none is left.
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
@@ -62,15 +59,15 @@ pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> V
     let mut steps = Vec::new();
     if let Some(old) = replaced_node_key(api, old) {
         steps.extend(find_old_machine_listings(api, old));
-        steps.extend(Features::node_key_problems(api));
+        steps.extend(api.features().flat_map(|feature| feature.node_key_problems(api)));
     }
     for file in missing_secrets(api, old) {
         let file = file.name.to_owned();
         steps.push(step_to_problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
     }
     steps.extend(
-        Features::restore_steps(api)
-            .into_iter()
+        api.features()
+            .flat_map(|feature| feature.restore_steps(api))
             .map(|(step, remedy)| step_to_problem(step, remedy)),
     );
     if old.had_daemon && api.daemon.is_none() {
@@ -79,7 +76,7 @@ pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> V
     if old.was_nameserver && !is_system_nameserver() {
         steps.push(step_to_problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
     }
-    if old.had_https && !api.daemon.is_some_and(Features::serves_https) {
+    if old.had_https && !api.daemon.is_some_and(DaemonHandle::serves_https) {
         steps.push(step_to_problem(RestoreStep::NoHttps, Remedy::EnableHttps));
     }
     steps

@@ -2,6 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use djdns_api::{
+    freshness::{FreshnessReason, PageFreshness},
+    problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
+    report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
+};
 use djdns_base::{key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance,
@@ -10,21 +15,14 @@ use djdns_governance::{
     attestations::{Candidate, Picture, Stale, Voice},
     limits::{BASIS_POINTS, SEAL_AHEAD},
 };
+use djdns_node::Node;
 use djdns_page::Head;
 
 use super::{Api, survey::NodeSurvey};
-use crate::{
-    api::{
-        freshness::{FreshnessReason, PageFreshness},
-        problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
-        report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
-    },
-    limits::{FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX},
-    node::Node,
-};
+use crate::limits::{FIELD_ROWS_MAX, FIELD_SEATS_NAMED_MAX};
 
 /// The answer to `djdns attestations`.
-pub(crate) fn build_report(api: Api<'_>, governance: &Governance) -> FieldReport {
+pub fn build_report(api: Api<'_>, governance: &Governance) -> FieldReport {
     let page = governance.page();
     let field = api.node.field(&page.id());
     let picture = field.picture(governance, api.node.now());

@@ -5,6 +5,13 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_api::{
+    change::OperationSubject,
+    failure::Failure,
+    history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
+    report::history::RowKind,
+    text::{change::diff::format_rdata, truncate_with_length},
+};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -16,6 +23,16 @@ use djdns_governance::{
     seal::SealRecord,
     statement::{Body, Statement},
 };
+use djdns_node::{
+    Node,
+    limits::LOG_LOOKUP_BYTES,
+    log::{
+        replay,
+        replay::{Cause, Note},
+        snapshot::decode_leaves,
+    },
+    sentence,
+};
 use djdns_page::{
     bundle,
     entry::{Rdata, RecordSet},
@@ -24,31 +41,12 @@ use djdns_page::{
 use djdns_store::Cursor;
 
 use super::sealed_nodes::SealedNodeTracker;
-use crate::{
-    api::{
-        change::OperationSubject,
-        failure::Failure,
-        history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
-        report::history::RowKind,
-    },
-    limits::LOG_LOOKUP_BYTES,
-    node::{
-        Node,
-        log::{
-            replay,
-            replay::{Cause, Note},
-            snapshot::decode_leaves,
-        },
-        sentence,
-    },
-    text::{change::diff::format_rdata, truncate_with_length},
-};
 
 /// All rows of a page's log, oldest first.
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub(crate) fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<HistoryRow>, Failure> {
+pub fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<HistoryRow>, Failure> {
     let mut reader = RowBuilder::default();
     let read = node.store.read(page, Cursor::START, &mut |record| {
         reader.add_record(record.kind, &record.bytes);

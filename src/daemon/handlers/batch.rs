@@ -2,19 +2,17 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use djdns_api::{
+    proposal::{Batch, Proposal, ProposalState, RivalProposal},
+    report::Power,
+};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance, agenda::AgendaItem, limits::OPERATION_LIFE, statement::Statement, tally::Tally,
 };
+use djdns_node::Node;
 
 use super::{operations, quorum::SeatAvailability};
-use crate::{
-    api::{
-        proposal::{Batch, Proposal, ProposalState, RivalProposal},
-        report::Power,
-    },
-    node::Node,
-};
 
 /// The number of operations that are listed with a batch (choice: a few lines).
 pub(super) const LISTED_OPERATIONS_MAX: usize = 3;

@@ -1,25 +1,22 @@
 //! This node's own beacon (D1), and the beacons at a name (D6).
 //!
-//! It also reminds of published beacons that expire. `crate::peers` finds the addresses; this
+//! It also reminds of published beacons that expire. `djdns_peers` finds the addresses; this
 //! module only signs them.
 
+use djdns_api::{
+    error::seal::SealError,
+    failure::Failure,
+    problem::{Problem, ProblemKind, Remedy},
+    report::BeaconReport,
+};
 use djdns_base::time::Timestamp;
 use djdns_beacon::{Beacon, Short, beacons_of_node, limits::BEACON_LIFE};
 use djdns_governance::Governance;
+use djdns_node::Node;
 use djdns_page::record::RecordType;
 
 use super::Api;
-use crate::{
-    api::{
-        error::seal::SealError,
-        failure::Failure,
-        problem::{Problem, ProblemKind, Remedy},
-        report::BeaconReport,
-    },
-    daemon::handle::DaemonHandle,
-    limits::BEACON_REMINDED,
-    node::Node,
-};
+use crate::{handle::DaemonHandle, limits::BEACON_REMINDED};
 
 impl Api<'_> {
     /// The answer to `djdns beacon`: a newly signed beacon of at most `letters` letters. `port` is used
@@ -27,7 +24,7 @@ impl Api<'_> {
     ///
     /// # Errors
     /// When this node has no usable key.
-    pub(crate) fn beacon_report(self, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
+    pub fn beacon_report(self, port: u16, letters: usize) -> Result<BeaconReport, Failure> {
         let key = self.node.nameable_key().ok_or(SealError::NoKey)?;
         let beacon = self.sign_beacon(letters)?;
         let short = beacon.as_ref().map_or_else(|| Short::of(&key, port), Beacon::short);

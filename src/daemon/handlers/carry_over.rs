@@ -2,34 +2,23 @@
 //!
 //! Every step can be repeated, and the successor is noted last. So a call that was interrupted is completed by the next call.
 
-use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
-use djdns_governance::{Governance, machines::MachineList, presence::Presence};
-
-use super::{Api, grants, light, registry::Handlers, survey::NodeSurvey};
-use crate::{
-    api::{
-        carry_over::{
-            CarryOverLeftovers, CarryOverReport, PageBoundItem, PageReplacement,
-            PredecessorAndSuccessor, PredecessorPresence, SealingMachine,
-        },
-        failure::Failure,
-        grants::GrantPage,
-        problem::{InternalProblem, InternalRemedy, Problem},
+use djdns_api::{
+    carry_over::{
+        CarryOverLeftovers, CarryOverReport, PageBoundItem, PageReplacement,
+        PredecessorAndSuccessor, PredecessorPresence, SealingMachine,
     },
     control::calls::carry_over as calls,
-    demo,
-    hooks::Features,
-    node::{Node, Progress, light::state::CopyChoice, petitions::inbox, select::stored_name},
+    failure::Failure,
+    grants::GrantPage,
+    problem::{InternalProblem, InternalRemedy, Problem},
+};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_governance::{Governance, machines::MachineList, presence::Presence};
+use djdns_node::{
+    Node, Progress, demo, light::state::CopyChoice, petitions::inbox, select::stored_name,
 };
 
-/// Implemented by [`Features`].
-pub(crate) trait CarryOverHooks {
-    /// The settings and stored items of features that belong to the old page.
-    fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem>;
-
-    /// Moves these bindings to the new page, as far as that is possible.
-    fn carry_over(api: Api<'_>, pages: &PageReplacement) -> Result<(), Failure>;
-}
+use super::{Api, grants, light, registry::Handlers, survey::NodeSurvey};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::CarryOver { old, new }| {
@@ -81,11 +70,11 @@ fn move_to_successor(
     let mut before = list_bindings(api, &pages);
     if let Some(from_rival) = &rival {
         before.extend(list_bindings(api, from_rival));
-        Features::carry_over(api, from_rival)?;
+        carry_over_features(api, from_rival)?;
         node.record_predecessor(from_rival.old.id, new, false)?;
     }
 
-    let of_features = Features::carry_over(api, &pages);
+    let of_features = carry_over_features(api, &pages);
     // A repetition must not undo what the user has set for the new page since.
     let is_first = !node.has_migrated(&old, &new);
     let has_settings = is_first && copy_settings(api, &pages, progress)?;
@@ -136,7 +125,8 @@ fn copy_settings(
 /// What belongs to the old page, and would not work for the new page.
 fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem> {
     let PageReplacement { old, new } = pages;
-    let mut found = Features::list_bindings(api, pages);
+    let mut found: Vec<PageBoundItem> =
+        api.features().flat_map(|feature| feature.list_bindings(api, pages)).collect();
 
     let mut granted = grants::list_local_grants(api).listed;
     granted.retain(|grant| grant.page.as_ref() == Some(old));
@@ -238,4 +228,10 @@ fn describe_replacement(node: &Node, old: Id, new: Id) -> Option<PageReplacement
 
 fn find_page_label(node: &Node, id: Id) -> Option<GrantPage> {
     Some(GrantPage { name: stored_name(node, &id)?, id })
+}
+
+fn carry_over_features(api: Api<'_>, pages: &PageReplacement) -> Result<(), Failure> {
+    // One damaged file must not keep the other features open to the members who were left out.
+    let results: Vec<_> = api.features().map(|feature| feature.carry_over(api, pages)).collect();
+    results.into_iter().collect()
 }

@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
+use djdns_api::problem::{Problem, ProblemKind, Remedy};
 use djdns_base::time::Timestamp;
 use djdns_governance::{Governance, sealing::is_far_ahead};
+use djdns_peers::PeersService;
 
 use super::{quorum::SeatAvailability, survey::NodeSurvey};
-use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
-    peers::PeersService,
-};
 
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let ahead = survey.own.iter().filter_map(|page| check_own_seal_ahead(survey, page));

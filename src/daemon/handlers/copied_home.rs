@@ -1,12 +1,12 @@
 //! Asks whether the machine that this data directory was copied from is gone (S5).
 
-use djdns_governance::Governance;
-
-use super::survey::NodeSurvey;
-use crate::api::{
+use djdns_api::{
     copied_home::CopiedHomeStage,
     problem::{InternalProblem, Problem},
 };
+use djdns_governance::Governance;
+
+use super::survey::NodeSurvey;
 
 /// The question, or the step that is left after the answer.
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {

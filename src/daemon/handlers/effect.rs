@@ -2,6 +2,13 @@
 
 mod site_version;
 
+use djdns_api::{
+    change::OperationSubject,
+    effect::{AppliedChanges, IrreversibleReason, LaterChange, PreviousValues},
+    error::proposal::ProposalError,
+    failure::Failure,
+    report::effect::{ChangedEntry, changed_types, undo_entry_change},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance,
@@ -9,21 +16,12 @@ use djdns_governance::{
     operation::{Change, Register, RosterChange},
     statement::Statement,
 };
+use djdns_node::{Node, Progress, log::versions::EntryVersionLog, sentence};
 use djdns_page::{Page, entry::RecordSets};
 
 use self::site_version::SiteVersionMatch;
 use super::operations;
-use crate::{
-    api::{
-        change::OperationSubject,
-        effect::{AppliedChanges, IrreversibleReason, LaterChange, PreviousValues},
-        error::proposal::ProposalError,
-        failure::Failure,
-        report::effect::{ChangedEntry, changed_types, undo_entry_change},
-    },
-    limits::CONTROL_PART_BYTES,
-    node::{Node, Progress, log::versions::EntryVersionLog, sentence},
-};
+use crate::limits::CONTROL_PART_BYTES;
 
 /// Later changes of an entry that are searched for the one that blocks an undo (choice: few names change more often).
 const LATER_CHANGES_MAX: usize = 32;

@@ -5,7 +5,7 @@ use djdns_governance::{Governance, Proposal};
 use djdns_page::{entry::RecordSets, name::Owner};
 
 /// The record sets in a version of an entry.
-pub(crate) fn find_records_at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
+pub fn find_records_at_version(page: &Governance, owner: &Owner, version: Id) -> RecordSets {
     if version == page.page().version(owner) {
         return page.page().entry(owner).map_or_default(|entry| entry.sets);
     }

@@ -1,7 +1,14 @@
 //! Reads a bounded part of a page, in a time that hardly grows with it.
 
+use djdns_api::{
+    control::calls::ReadExcerpt,
+    excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
+    people::ChosenNames,
+    text::change::diff::format_rdata,
+};
 use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::{Governance, RatifiedSets};
+use djdns_node::Node;
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::{Name, Owner},
@@ -11,15 +18,6 @@ use djdns_page::{
 };
 
 use super::{keys, registry::Handlers};
-use crate::{
-    api::{
-        excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
-        people::ChosenNames,
-    },
-    control::calls::ReadExcerpt,
-    node::Node,
-    text::change::diff::format_rdata,
-};
 
 /// Participants that are listed as signers of the newest seal (choice: a line).
 const LISTED_SIGNERS_MAX: usize = 8;

@@ -1,5 +1,13 @@
 //! Finds why a name has its answer, and what is missing until that is final.
 
+use djdns_api::{
+    lookup::{
+        AnswerNote, AnswerReason, AnswerStatus, DnssecVerdict, LookupPathPage, NameExplanation,
+    },
+    problem::{FetchProgress, InternalProblem, Problem, ProblemKind},
+    proposal::{Proposal as Reported, ProposalState},
+    text::answer_source,
+};
 use djdns_dns::{
     Answer, MissingPage, OutsideQuery, Rcode, Source,
     answer::NOT_ASKED,
@@ -9,6 +17,7 @@ use djdns_dns::{
     suffix,
 };
 use djdns_governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register};
+use djdns_node::{Node, recovery::forks, root_names, select::find_answering_page};
 use djdns_page::{
     name::{Name, Owner},
     origin_version,
@@ -17,28 +26,14 @@ use djdns_page::{
 use djdns_sync::error::SyncError;
 
 use super::{
-    Api,
-    hooks::ReviewHooks,
-    operations,
+    Api, hooks, operations,
     quorum::{NodeAttendance, SeatAvailability},
     resolve::{
         fetch_missing_pages, find_answering_entry, light_copy_caveat, list_lookup_steps,
         page_source, to_response_code,
     },
 };
-use crate::{
-    api::{
-        lookup::{
-            AnswerNote, AnswerReason, AnswerStatus, DnssecVerdict, LookupPathPage, NameExplanation,
-        },
-        problem::{FetchProgress, InternalProblem, Problem, ProblemKind},
-        proposal::{Proposal as Reported, ProposalState},
-    },
-    daemon::handle::DaemonHandle,
-    hooks::Features,
-    node::{Node, recovery::forks, root_names, select::find_answering_page},
-    text::answer_source,
-};
+use crate::handle::DaemonHandle;
 
 /// Explains the answer for a name.
 pub(crate) fn explain_name(api: Api<'_>, name: &Name) -> NameExplanation {
@@ -253,7 +248,7 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
             .or_else(|| node.seal_held_back_problem(&id));
         reasons.extend(seal.map(Problem::new).into_iter().chain(here).map(AnswerReason::Problem));
     }
-    Features::add_proposal_details(
+    hooks::add_proposal_details(
         api,
         operations.iter_mut().map(|operation| (page, operation)).collect(),
     );

@@ -1,21 +1,22 @@
 //! Sends the contents, the bundle or the snapshot of a page in parts.
 
+use djdns_api::{
+    control::calls::{ExportBundle, ExportSnapshot, ReadContents},
+    failure::Failure,
+    page::BundlePart,
+};
 use djdns_governance::Governance;
+use djdns_node::{
+    Node,
+    export_snapshot::RecordIterator,
+    log::{replay, snapshot::to_bundle_record},
+    sentence,
+};
 use djdns_page::entry::Rdata;
 use djdns_store::Cursor;
 
 use super::{reading::PageContentsCursor, registry::Handlers, session_state::Transfer};
-use crate::{
-    api::{failure::Failure, page::BundlePart},
-    control::calls::{ExportBundle, ExportSnapshot, ReadContents},
-    limits::CONTROL_PART_BYTES,
-    node::{
-        Node,
-        export_snapshot::RecordIterator,
-        log::{replay, snapshot::to_bundle_record},
-        sentence,
-    },
-};
+use crate::limits::CONTROL_PART_BYTES;
 
 /// Bits of a log position that number the records of one change.
 const RECORD_BITS: u32 = 24;

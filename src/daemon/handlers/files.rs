@@ -1,9 +1,10 @@
 //! Handles requests about the stored files.
 
+use djdns_api::{control::calls, files::FilesReport};
+use djdns_node::sentence;
 use djdns_store::files::OLD_MACHINE;
 
 use super::{Api, after_restore, registry::Handlers};
-use crate::{api::files::FilesReport, control::calls, node::sentence};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::CheckFiles| {

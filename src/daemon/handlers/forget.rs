@@ -1,21 +1,21 @@
 //! The answer to `djdns page forget`: removes a page, and with `--untrust` its trust anchor.
 
+use djdns_api::{
+    draft::PageSelector, error::claim::ClaimError, failure::Failure, report::ForgetReport,
+};
 use djdns_base::id::Id;
+use djdns_node::{known_seals, sentence};
 use djdns_page::name::Name;
 use djdns_store::StoreError;
 
 use super::Api;
-use crate::{
-    api::{draft::PageSelector, error::claim::ClaimError, failure::Failure, report::ForgetReport},
-    node::{known_seals, sentence},
-};
 
 /// Removes a page. With `untrust` its trust anchor is removed too, and the page may be missing.
 /// Without it, an anchor causes the page to be fetched again.
 ///
 /// # Errors
 /// [`Failure`] when there is no such page, or the disk fails.
-pub(crate) fn forget_page(
+pub fn forget_page(
     api: Api<'_>,
     selector: &PageSelector,
     untrust: bool,

@@ -20,6 +20,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::grants::{
+    AccessGrant, GRANTS_MAX, GrantFilter, GrantHolder, GrantList, GrantPage, GrantedRight,
+    SEARCHED_PAGE_SIZE_MAX,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -33,27 +37,14 @@ use djdns_governance::{
     presence::Presence,
     statement::Statement,
 };
+use djdns_node::{
+    Node,
+    limits::{FOLLOW_TTL_SECONDS, NAME_SEAL_INTERVAL_SECONDS},
+    predecessors::CHAIN_MAX,
+};
 use djdns_page::{Page, entry::RecordSets, name::Owner, origin_version, record::RecordType};
 
 use super::Api;
-use crate::{
-    api::grants::{
-        AccessGrant, GRANTS_MAX, GrantFilter, GrantHolder, GrantList, GrantPage, GrantedRight,
-        SEARCHED_PAGE_SIZE_MAX,
-    },
-    hooks::Features,
-    limits::{FOLLOW_TTL_SECONDS, NAME_SEAL_INTERVAL_SECONDS},
-    node::{Node, predecessors::CHAIN_MAX},
-};
-
-/// Implemented by [`Features`].
-pub(crate) trait GrantHooks {
-    /// Reports the rights that the records of features give, such as a name that leads to a service.
-    fn add_recorded_grants(api: Api<'_>, search: &mut GrantSearch<'_>);
-
-    /// Reports the rights that this machine's settings and secrets give.
-    fn add_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>);
-}
 
 /// The grants that this machine knows of.
 pub(crate) fn list_grants(api: Api<'_>, of: &GrantFilter) -> GrantList {
@@ -84,8 +75,12 @@ fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> GrantList {
         search.add_owned_names(&page);
     }
     search.add_own_claims();
-    Features::add_recorded_grants(api, &mut search);
-    Features::add_local_grants(api, &mut search);
+    for feature in api.features() {
+        feature.add_recorded_grants(api, &mut search);
+    }
+    for feature in api.features() {
+        feature.add_local_grants(api, &mut search);
+    }
 
     search.finish()
 }
@@ -94,12 +89,14 @@ fn run(api: Api<'_>, mut search: GrantSearch<'_>) -> GrantList {
 pub(crate) fn list_local_grants(api: Api<'_>) -> GrantList {
     let of = GrantFilter::default();
     let mut search = GrantSearch::new(api.node, &of, SEARCHED_PAGE_SIZE_MAX);
-    Features::add_local_grants(api, &mut search);
+    for feature in api.features() {
+        feature.add_local_grants(api, &mut search);
+    }
     search.finish()
 }
 
 /// Collects grants, and finds the people to whom they belong.
-pub(crate) struct GrantSearch<'a> {
+pub struct GrantSearch<'a> {
     node: &'a Node,
     of: &'a GrantFilter,
     /// Without demonstrations, whose keys are public, replaced pages and unchosen successors.
@@ -146,12 +143,12 @@ impl<'a> GrantSearch<'a> {
     }
 
     /// The pages to search.
-    pub(crate) fn pages(&self) -> Vec<Governance> {
+    pub fn pages(&self) -> Vec<Governance> {
         self.pages.clone()
     }
 
     /// Adds a right that the entry at `owner` gives to a machine.
-    pub(crate) fn add_recorded(
+    pub fn add_recorded(
         &mut self,
         page: &Governance,
         owner: &Owner,
@@ -171,7 +168,7 @@ impl<'a> GrantSearch<'a> {
     }
 
     /// Adds a right that a setting of this machine gives. `person` is its holder's person, if that is known for certain.
-    pub(crate) fn add_local(
+    pub fn add_local(
         &mut self,
         page: Option<Id>,
         right: GrantedRight,
@@ -399,7 +396,7 @@ impl<'a> GrantSearch<'a> {
 }
 
 /// The entries of a page that have records of a type, as they are served.
-pub(crate) fn entries_with_type(
+pub fn entries_with_type(
     page: &Governance,
     rtype: RecordType,
 ) -> impl Iterator<Item = (Owner, RecordSets)> {

@@ -5,35 +5,33 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    change::{EntryChange, OperationSubject},
+    control::calls::{CountOwnStatements, ReadAuditLog, ReadHistory},
+    excerpt::{HistoryCursor, HistoryQuery},
+    failure::Failure,
+    history::{HistoryRow, HistoryRowContents, HistoryRows},
+    report::{
+        SealChoice,
+        history::{AuditRow, RowKind},
+    },
+    text::change::diff,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
     util::{collect::CollectTree as _, people::DisplayNames, plural::to_strings},
 };
 use djdns_governance::{Governance, forks::Decision};
+use djdns_node::{
+    Node,
+    log::{replay::Cause, versions::EntryVersionLog},
+    sentence,
+};
 use djdns_store::Cursor;
 
 use super::{audit_log, registry::Handlers};
-use crate::{
-    api::{
-        change::{EntryChange, OperationSubject},
-        excerpt::{HistoryCursor, HistoryQuery},
-        failure::Failure,
-        history::{HistoryRow, HistoryRowContents, HistoryRows},
-        report::{
-            SealChoice,
-            history::{AuditRow, RowKind},
-        },
-    },
-    control::calls::{CountOwnStatements, ReadAuditLog, ReadHistory},
-    limits::CONTROL_PART_BYTES,
-    node::{
-        Node,
-        log::{replay::Cause, versions::EntryVersionLog},
-        sentence,
-    },
-    text::change::diff,
-};
+use crate::limits::CONTROL_PART_BYTES;
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, ReadHistory { page, query }| {

@@ -1,14 +1,14 @@
 //! Finds the pages in which this host's addresses differ from its settings (D6).
 
-use djdns_governance::{machines::MachineList, presence::Presence, statement::Statement};
-
-use super::survey::NodeSurvey;
-use crate::{
-    api::problem::{PeerProblem, Problem, Remedy},
-    node::Node,
-    peers::PeersService,
+use djdns_api::{
+    problem::{PeerProblem, Problem, Remedy},
     text::display_domain_ascii,
 };
+use djdns_governance::{machines::MachineList, presence::Presence, statement::Statement};
+use djdns_node::Node;
+use djdns_peers::PeersService;
+
+use super::survey::NodeSurvey;
 
 /// The daemon has no participant's key, so it cannot write the addresses itself.
 pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {

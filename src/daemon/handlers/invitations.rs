@@ -1,14 +1,11 @@
 //! Makes and accepts invitations, and permits entering the public DHT (D3, D8).
 
+use djdns_api::{control::calls, failure::Failure};
 use djdns_base::{id::Id, limits::PRESENCE_BEACON_BYTES_MAX};
 use djdns_beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress};
+use djdns_node::{dht_memory::PublicDhtPermission, known_seals};
 
 use super::{Api, registry::Handlers};
-use crate::{
-    api::failure::Failure,
-    control::calls,
-    node::{dht_memory::PublicDhtPermission, known_seals},
-};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers

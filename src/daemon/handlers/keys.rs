@@ -6,9 +6,9 @@ use std::collections::{BTreeSet, HashSet};
 
 use djdns_base::{key::PublicKey, util::folding::fold_lookalikes};
 use djdns_governance::Governance;
+use djdns_node::{Node, petitions::inbox};
 
 use super::{Api, newcomers};
-use crate::node::{Node, petitions::inbox};
 
 /// The largest number of matches (choice: two already show that the prefix is too short).
 const MATCHES_MAX: usize = 6;
@@ -49,7 +49,7 @@ pub(crate) fn list_key_names(node: &Node) -> Vec<(PublicKey, String)> {
 }
 
 /// [`list_key_names`] for the people of one page.
-pub(crate) fn list_key_names_on_page(node: &Node, page: &Governance) -> Vec<(PublicKey, String)> {
+pub fn list_key_names_on_page(node: &Node, page: &Governance) -> Vec<(PublicKey, String)> {
     let named = node.named_participants(page).into_iter();
 
     merge_former_members(

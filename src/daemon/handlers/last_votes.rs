@@ -12,9 +12,8 @@ use djdns_governance::{
     corrections::LastVote,
     statement::Statement,
 };
+use djdns_node::Node;
 use djdns_store::Cursor;
-
-use crate::node::Node;
 
 /// A voter's last choices on these operations with their sequences, individually or in a batch. Reads the whole log.
 pub(super) fn read_last_choices(

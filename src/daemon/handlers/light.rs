@@ -1,26 +1,24 @@
 //! Reports light copies, and changes pages between light and whole (N12).
 
+use djdns_api::{
+    control::calls,
+    draft::PageSelector,
+    error::page::{FullCopyReason, PageError},
+    failure::Failure,
+    light::{LightCopyDetails, LightCopyReport},
+    lookup::{LinkProofResult, LookupPathPage},
+    page::{FetchState, PageCopyState},
+    problem::{Problem, ProblemKind, Remedy, StaleReason},
+    report::{FollowReport, PageSummary},
+};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_dns::MissingPage;
 use djdns_governance::{Governance, limits::BASIS_POINTS};
+use djdns_node::{Progress, follow_policy};
 use djdns_page::{Page, entry::Entry, name::Name};
 use djdns_sync::light_copy::LightCopy;
 
 use super::{Api, registry::Handlers, survey::NodeSurvey};
-use crate::{
-    api::{
-        draft::PageSelector,
-        error::page::{FullCopyReason, PageError},
-        failure::Failure,
-        light::{LightCopyDetails, LightCopyReport},
-        lookup::{LinkProofResult, LookupPathPage},
-        page::{FetchState, PageCopyState},
-        problem::{Problem, ProblemKind, Remedy, StaleReason},
-        report::{FollowReport, PageSummary},
-    },
-    control::calls,
-    node::{Progress, follow_policy},
-};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListLightCopies { page }| {

@@ -4,8 +4,16 @@
 //! of the successor. While nodes with over 30 % of the power still attest the old page, a light copy reports a split where a whole copy
 //! offers the switch.
 
+use djdns_api::{
+    error::page::PageError,
+    failure::Failure,
+    reader_news::{MemberActivity, SuccessorCandidate, SuccessorNews, SuccessorSupport},
+    shares::PowerShares,
+    successors::{StoredSuccessor, Succession, Successor, TruncatedList},
+};
 use djdns_base::id::Id;
 use djdns_governance::{seal::quorum, successors::EndorsedPage};
+use djdns_node::{Node, select::stored_name, successors::SUCCESSORS_MAX};
 use djdns_sync::{endorsements::EndorsementReport, light_copy::LightCopy};
 
 use super::{
@@ -14,16 +22,6 @@ use super::{
         ITEMS_MAX, compare_with_genesis, light_copy_selector, member_vote_shares,
         summarize_light_copy,
     },
-};
-use crate::{
-    api::{
-        error::page::PageError,
-        failure::Failure,
-        reader_news::{MemberActivity, SuccessorCandidate, SuccessorNews, SuccessorSupport},
-        shares::PowerShares,
-        successors::{StoredSuccessor, Succession, Successor, TruncatedList},
-    },
-    node::{Node, select::stored_name, successors::SUCCESSORS_MAX},
 };
 
 /// The successors of a light copy's page, after a request for their endorsements.

@@ -1,18 +1,15 @@
 //! Finds the new links to subpages in proposals and requests, and checks them (P6).
 
+use djdns_api::{
+    links::{CheckedLink, LinkCheck, LinkDefect, NewLink},
+    petition::{Petition, PetitionState},
+};
 use djdns_governance::{Governance, Proposal, State, known_seal::KnownSeal, operation::Change};
+use djdns_node::{demo, select};
 use djdns_page::{entry::RecordSet, name::Owner, record::PageLink};
+use djdns_peers::genesis_lookup::LookupPurpose;
 
 use super::{Api, link_endorsements, link_seals, link_standing, petition_changes};
-use crate::{
-    api::{
-        links::{CheckedLink, LinkCheck, LinkDefect, NewLink},
-        petition::{Petition, PetitionState},
-    },
-    demo,
-    node::select,
-    peers::genesis_lookup::LookupPurpose,
-};
 
 /// The links of one proposal about whose known seals peers are asked (choice: a zone file may have thousands).
 const SEAL_LOOKUPS_MAX: usize = 2;

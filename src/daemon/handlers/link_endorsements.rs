@@ -1,19 +1,17 @@
 //! Shows the voters of a parent page who endorses the page of a new link in place of the linked page (G17).
 
+use djdns_api::{
+    links::{CheckedLink, LinkCheck},
+    reader_news::{ReplacedPage, SuccessorCandidate, SuccessorNews},
+};
 use djdns_base::id::Id;
 use djdns_dns::MissingPage;
 use djdns_governance::Governance;
+use djdns_node::successors::SUCCESSORS_MAX;
 
 use super::{
     Api,
     successor_summary::{summarize_full_page, summarize_light_copy},
-};
-use crate::{
-    api::{
-        links::{CheckedLink, LinkCheck},
-        reader_news::{ReplacedPage, SuccessorCandidate, SuccessorNews},
-    },
-    node::successors::SUCCESSORS_MAX,
 };
 
 /// The links of one review whose endorsements are fetched (choice: each changed link is a proposal of its own).

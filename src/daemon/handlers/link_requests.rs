@@ -1,18 +1,16 @@
 //! Decides for which links a member's client requests a newer known seal by itself (T9).
 
+use djdns_api::{
+    failure::Failure,
+    links::NewLink,
+    petition::{Petition, PetitionState},
+};
 use djdns_base::id::Id;
 use djdns_governance::{Governance, known_seal::KnownSeal};
+use djdns_node::{Node, sentence};
 use djdns_store::page_files::PageFile;
 
 use super::{link_checks::proposed_link, link_seals, petitions};
-use crate::{
-    api::{
-        failure::Failure,
-        links::NewLink,
-        petition::{Petition, PetitionState},
-    },
-    node::{Node, sentence},
-};
 
 /// The links that are to be requested now, each with its parent.
 pub(super) fn list_due_links(node: &Node) -> Result<Vec<(Id, NewLink)>, Failure> {
@@ -96,8 +94,9 @@ impl KnownSeals {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::petition::PetitionState::{Expired, Refused, Waiting};
+
     use super::*;
-    use crate::api::petition::PetitionState::{Expired, Refused, Waiting};
 
     fn is_due(linked: u64, asked: Option<u64>, own: u64, latest: Option<PetitionState>) -> bool {
         let seal = |height| KnownSeal { height, id: Id::ZERO };

@@ -2,22 +2,20 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    links::{KnownSealChange, NewLink, ParentPage},
+    trust::LinkWeakness,
+};
 use djdns_base::id::Id;
 use djdns_dns::MissingPage;
 use djdns_governance::{
     Governance,
     known_seal::{KnownSeal, KnownSealAgreement, has_former_quorum},
 };
+use djdns_node::{Node, history::holes::last_snapshot_seal, known_seals};
 use djdns_page::{Roll, record::PageLink};
 
 use super::Api;
-use crate::{
-    api::{
-        links::{KnownSealChange, NewLink, ParentPage},
-        trust::LinkWeakness,
-    },
-    node::{Node, history::holes::last_snapshot_seal, known_seals},
-};
 
 /// How long a list of proposals waits for one peer (choice: a few round trips).
 const PEER_TIMEOUT: Duration = Duration::from_secs(1);

@@ -5,6 +5,13 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
+use djdns_api::{
+    links::NewLink,
+    petition::{
+        Petition, PetitionState,
+        mark::{LinkRequestStatus, TriageMark},
+    },
+};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
 use djdns_dns::MissingPage;
 use djdns_governance::{
@@ -13,19 +20,10 @@ use djdns_governance::{
     operation::RosterChange,
     owners::{AuthorRelation, owned_name_for_record},
 };
+use djdns_node::{Node, known_seals};
 use djdns_page::{name::Owner, record::PageLink};
 
 use super::{Api, petition_changes};
-use crate::{
-    api::{
-        links::NewLink,
-        petition::{
-            Petition, PetitionState,
-            mark::{LinkRequestStatus, TriageMark},
-        },
-    },
-    node::{Node, known_seals},
-};
 
 /// A request that changes only the known seal of a link.
 struct SealUpdateRequest {

@@ -1,22 +1,20 @@
 //! Fetches the linked page that a command names, by the lookup that queries use (N2).
 
+use djdns_api::{error::page::PageError, failure::Failure};
 use djdns_dns::{Answer, MissingPage, View, query_name::QueryName};
 use djdns_governance::Governance;
+use djdns_node::demo;
 use djdns_page::{
     name::{Name, to_ascii},
     record::RecordType,
 };
+use djdns_peers::limits::JOIN_PATIENCE;
 
 use super::Api;
-use crate::{
-    api::{error::page::PageError, failure::Failure},
-    demo,
-    limits::JOIN_PATIENCE,
-};
 
 impl Api<'_> {
     /// The page that a call names. It is fetched if a link leads to it.
-    pub(crate) fn select_or_fetch_page(self, selector: &str) -> Result<Governance, Failure> {
+    pub fn select_or_fetch_page(self, selector: &str) -> Result<Governance, Failure> {
         self.fetch_linked_pages(selector)?;
         self.node.select(&selector.to_owned())
     }
@@ -25,7 +23,7 @@ impl Api<'_> {
     ///
     /// # Errors
     /// If a linked page does not arrive.
-    pub(crate) fn fetch_linked_pages(self, selector: &str) -> Result<(), Failure> {
+    pub fn fetch_linked_pages(self, selector: &str) -> Result<(), Failure> {
         let Ok(name) = to_ascii(selector).and_then(|ascii| Name::parse(&ascii)) else {
             return Ok(());
         };

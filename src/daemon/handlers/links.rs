@@ -1,5 +1,6 @@
 //! Handles the requests about links to subpages (P6).
 
+use djdns_api::{control::calls::links as calls, failure::Failure, links::ParentPage};
 use djdns_base::id::Id;
 use djdns_beacon::{
     Invitation, beacons_among,
@@ -9,7 +10,13 @@ use djdns_beacon::{
 };
 use djdns_dns::query_name::QueryName;
 use djdns_governance::{Governance, known_seal::KnownSeal, statement::Statement};
+use djdns_node::{Progress, known_seals, select};
+use djdns_os::clock;
 use djdns_page::{name::Name, record::RecordType};
+use djdns_peers::{
+    genesis_lookup::LookupPurpose,
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
+};
 use djdns_sync::limits::PEERS_PORT;
 
 use super::{
@@ -17,14 +24,6 @@ use super::{
     link_checks::{check_links, look_up_linked_pages, proposed_link},
     registry::Handlers,
     resolve,
-};
-use crate::{
-    api::{failure::Failure, links::ParentPage},
-    clock,
-    control::calls::links as calls,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
-    node::{Progress, known_seals, select},
-    peers::genesis_lookup::LookupPurpose,
 };
 
 /// The nodes that a new link names (choice: they are only a first hint, and every reader of the parent stores them).

@@ -2,6 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    failure::Failure,
+    limits::REVIEW_PEOPLE_MAX,
+    report::machines::{MachinesQuery, MachinesReport, NextSealStatus, PageMachines},
+    shares::PowerShares,
+};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
@@ -13,14 +19,6 @@ use super::{
     Api, operations,
     quorum::{NodeAttendance, SeatAvailability},
     status,
-};
-use crate::{
-    api::{
-        failure::Failure,
-        report::machines::{MachinesQuery, MachinesReport, NextSealStatus, PageMachines},
-        shares::PowerShares,
-    },
-    limits::REVIEW_PEOPLE_MAX,
 };
 
 /// The pages, and the participants of each, that are listed (choice: a few screens).

@@ -2,6 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use djdns_api::{
+    failure::Failure,
+    petition::{Petition, PetitionState, mark::RelatedRequest},
+};
 use djdns_base::{
     id::Id,
     time::Timestamp,
@@ -13,18 +17,11 @@ use djdns_governance::{
     petition,
     petition::request::PetitionText,
 };
-use djdns_page::name::Owner;
-
-use crate::{
-    api::{
-        failure::Failure,
-        petition::{Petition, PetitionState, mark::RelatedRequest},
-    },
-    node::{
-        Node,
-        petitions::{inbox, zone_sender},
-    },
+use djdns_node::{
+    Node,
+    petitions::{inbox, zone_sender},
 };
+use djdns_page::name::Owner;
 
 /// The related requests that are named with a request (choice: a line).
 const RELATED_REQUESTS_MAX: usize = 5;
@@ -124,10 +121,10 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::petition::mark::TriageMark;
     use djdns_governance::owners::AuthorRelation;
 
     use super::*;
-    use crate::api::petition::mark::TriageMark;
 
     fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<TriageMark>)> {
         let request = |((author, name), id): (&(u8, &str), u8)| {

@@ -2,21 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::{
+    control::calls::grants as calls,
+    grants::{
+        AccessGrant, GrantFilter, GrantList, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
+        MemberGrants, RemovedMemberGrants, RevocationMethod, SEARCHED_PAGE_SIZE_MAX,
+    },
+    problem::{InternalProblem, InternalRemedy, Problem},
+};
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::{Governance, presence::Presence};
+use djdns_node::state::FormerMember;
 
 use super::{Api, grants, registry::Handlers, survey::NodeSurvey};
-use crate::{
-    api::{
-        grants::{
-            AccessGrant, GrantFilter, GrantList, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
-            MemberGrants, RemovedMemberGrants, RevocationMethod, SEARCHED_PAGE_SIZE_MAX,
-        },
-        problem::{InternalProblem, InternalRemedy, Problem},
-    },
-    control::calls::grants as calls,
-    node::state::FormerMember,
-};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListGrants { filter }| Ok(grants::list_grants(cx.api, &filter)));

@@ -1,17 +1,14 @@
 //! Finds the recent admissions and removals of the user's keys. They are read from the pages, so nothing is stored for them.
 
+use djdns_api::news::{ClubNews, MembershipEvent, NewsItem, NewsKind};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
 };
 use djdns_governance::{Governance, operation::RosterChange};
+use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 
 use super::survey;
-use crate::{
-    api::news::{ClubNews, MembershipEvent, NewsItem, NewsKind},
-    limits::SUPERSEDED_TOLD,
-    node::Node,
-};
 
 /// The pages that are searched (choice: a person is in a few clubs).
 const PAGES_MAX: usize = 32;

@@ -7,8 +7,17 @@ mod owned;
 
 use std::time::Duration;
 
+use djdns_api::{
+    failure::Failure,
+    news::{ClubNews, NameEvent, NewsItem, NewsKind},
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{Governance, history::Outcome};
+use djdns_node::{
+    Node,
+    limits::SUPERSEDED_TOLD,
+    petitions::{hosts, requested},
+};
 use djdns_page::{
     entry::Entry,
     entry_key,
@@ -17,17 +26,6 @@ use djdns_page::{
 use djdns_sync::light_copy::LightCopy;
 
 use super::{petitions, survey};
-use crate::{
-    api::{
-        failure::Failure,
-        news::{ClubNews, NameEvent, NewsItem, NewsKind},
-    },
-    limits::SUPERSEDED_TOLD,
-    node::{
-        Node,
-        petitions::{hosts, requested},
-    },
-};
 
 /// How long a lost link or name is news (choice: longer than a holiday).
 const LOSS_NEWS_LIFETIME: Duration = Duration::from_hours(30 * 24);

@@ -1,7 +1,23 @@
 //! The responses to `djdns name`, and what the status says about names and addresses (U1).
 
+use djdns_api::{
+    control::calls,
+    draft::PageSelector,
+    error::claim::ClaimError,
+    failure::Failure,
+    names::{ClaimReport, ClaimState, FollowedName, Scope},
+    problem::{NameProblem, Problem, ProblemKind, Remedy},
+    text::shell_word::quote_page_name,
+};
 use djdns_base::id::Id;
 use djdns_governance::{Governance, State};
+use djdns_node::{
+    Node, addresses,
+    addresses::OutdatedName,
+    follower,
+    name_keys::{NameKey, sealing_node},
+    sentence,
+};
 use djdns_page::{
     change::RecordUpdate,
     entry::RecordSets,
@@ -12,27 +28,7 @@ use djdns_page::{
 use djdns_store::files;
 
 use super::{Api, registry::Handlers};
-use crate::{
-    api::{
-        draft::PageSelector,
-        error::claim::ClaimError,
-        failure::Failure,
-        names::{ClaimReport, ClaimState, FollowedName, Scope},
-        problem::{NameProblem, Problem, ProblemKind, Remedy},
-    },
-    control::calls,
-    daemon::follower::collect_address_evidence,
-    hooks::Features,
-    node::{
-        Node, addresses,
-        addresses::OutdatedName,
-        follower,
-        hooks::NodeHooks,
-        name_keys::{NameKey, sealing_node},
-        sentence,
-    },
-    text::shell_word::quote_page_name,
-};
+use crate::follower::collect_address_evidence;
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ClaimName { name, parent }| {
@@ -52,7 +48,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         .add(|cx, calls::FollowName { name, scope }| set_address_following(cx.api, &name, scope));
 }
 
-fn claim_name(
+pub fn claim_name(
     node: &Node,
     name: &Name,
     parent: Option<&PageSelector>,
@@ -131,7 +127,7 @@ fn records_to_move(
 }
 
 /// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.
-fn release_name(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
+pub fn release_name(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
     let _one_at_a_time = node.lock_name_claims();
     let key = node
         .name_key_covering(name)?
@@ -159,8 +155,8 @@ fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
     let owners = contents.iter().filter(|(_, sets)| sets.page_link().is_none());
     let names: Vec<Name> = owners.filter_map(|(owner, _)| owner.at(key.name()).ok()).collect();
     for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
-        let changes = part.iter().cloned().map(RecordUpdate::DeleteName).collect();
-        Features::apply_own_changes(node, &key.page(), changes).map_err(|refusal| {
+        let changes: Vec<_> = part.iter().cloned().map(RecordUpdate::DeleteName).collect();
+        node.apply_own_changes(&key.page(), &changes).map_err(|refusal| {
             Failure::refused(format!(
                 "{} is not released, because its records cannot be deleted\n{refusal}",
                 key.name()
@@ -170,7 +166,7 @@ fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
     Ok(())
 }
 
-fn set_address_following(
+pub fn set_address_following(
     api: Api<'_>,
     name: &Name,
     scope: Option<Scope>,
@@ -220,7 +216,7 @@ fn not_claimed_error(name: &Name) -> Failure {
     ClaimError::NotClaimed { name: name.clone() }.into()
 }
 
-fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
+pub fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
     let id = key.page();
     let name = key.name();
     let parent = name.parent().and_then(|parent| node.select(&parent.to_string()).ok());
@@ -271,7 +267,7 @@ fn has_open_link_petition(node: &Node, page: &Id) -> bool {
 }
 
 /// The claimed names that cannot be kept current, and the names that have a lost address.
-pub(super) fn find_problems(node: &Node) -> Vec<Problem> {
+pub fn find_problems(node: &Node) -> Vec<Problem> {
     let mut problems = Vec::new();
     match node.name_keys() {
         // The list of lost files has this problem.
@@ -316,6 +312,3 @@ fn check_lost_address(node: &Node, outdated: &OutdatedName) -> Option<Problem> {
         is_request: !page.is_members_machine(&node.key()),
     }))
 }
-
-#[cfg(test)]
-mod tests;

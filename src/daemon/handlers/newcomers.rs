@@ -14,9 +14,8 @@ use djdns_governance::{
     petition::{JoinPetition, inbox::Fate},
     statement::Statement,
 };
+use djdns_node::{Node, log::rewrite::decode_seal_record, petitions::inbox};
 use djdns_store::Cursor;
-
-use crate::node::{Node, log::rewrite::decode_seal_record, petitions::inbox};
 
 /// The newest changes of the roster in which names are looked for, and the ballots of each (choice: a newcomer has a
 /// presence within days, and a club has few voters).

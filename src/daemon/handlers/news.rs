@@ -7,6 +7,16 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    control::calls,
+    failure::Failure,
+    news::{
+        ClubNews, NewsItem, NewsKind, NewsSection, OwnSealingMachine, ProposalVerdict,
+        RequestOutcome,
+    },
+    petition::{Petition, PetitionState},
+    proposal::ProposalState,
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance, Proposal, State, agenda,
@@ -16,6 +26,7 @@ use djdns_governance::{
     statement::Statement,
     tally::Tally,
 };
+use djdns_node::Node;
 
 use super::{
     Api, absences, membership_news, name_news, objections, overridden_votes,
@@ -24,19 +35,6 @@ use super::{
     quorum::{NodeAttendance, SeatAvailability},
     registry::Handlers,
     survey,
-};
-use crate::{
-    api::{
-        failure::Failure,
-        news::{
-            ClubNews, NewsItem, NewsKind, NewsSection, OwnSealingMachine, ProposalVerdict,
-            RequestOutcome,
-        },
-        petition::{Petition, PetitionState},
-        proposal::ProposalState,
-    },
-    control::calls,
-    node::Node,
 };
 
 /// The longest wait for a change (choice). Expiry raises no event, and the session of a client that has left must end.
@@ -81,7 +79,7 @@ pub(super) fn await_change(node: &Node, known: Option<u64>, milliseconds: u64) -
 }
 
 /// The news for these keys. Without keys, the news for all members.
-pub(crate) fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
+pub fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let node = api.node;
     let mut clubs = Vec::new();
     let setbacks = own_proposals::list_setbacks(api, keys)?;

@@ -2,22 +2,18 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    control::calls,
+    failure::Failure,
+    people::ChosenNames,
+    report::{connections::ConnectionsReport, machines::MachinesQuery},
+};
 use djdns_base::key::PublicKey;
 use djdns_beacon::web_address::WebAddress;
+use djdns_config::peers::Contact;
 
-use super::{explain, hooks::HandlerHooks, keys, machines, registry::Handlers, resolve, stats};
-use crate::{
-    api::{
-        failure::Failure,
-        people::ChosenNames,
-        report::{connections::ConnectionsReport, machines::MachinesQuery},
-    },
-    config::peers::Contact,
-    control::calls,
-    daemon::{handle::DaemonHandle, hours},
-    hooks::Features,
-    limits::LOG_WAIT,
-};
+use super::{explain, keys, machines, registry::Handlers, resolve, stats};
+use crate::{handle::DaemonHandle, hours, limits::LOG_WAIT};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReadStatus| {
@@ -51,8 +47,9 @@ fn register_resolver_calls(handlers: &mut Handlers) {
         Ok(resolve::resolve_name(cx.api, &name, rtype, offline))
     });
     handlers.add(|cx, calls::ExplainName { name }| Ok(explain::explain_name(cx.api, &name)));
-    handlers
-        .add(|cx, calls::FindWebTarget { name }| Ok(Features::browser_destination(cx.api, &name)));
+    handlers.add(|cx, calls::FindWebTarget { name }| {
+        Ok(cx.api.features().find_map(|feature| feature.browser_destination(cx.api, &name)))
+    });
     handlers.add(|cx, calls::IsValidating| {
         Ok(cx.api.daemon.is_some_and(DaemonHandle::is_validating_dnssec))
     });

@@ -8,20 +8,18 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::{
+    failure::Failure,
+    news::{ClubNews, NewsItem, NewsKind},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,
     petition::citation::RequestCitation, statement::Statement,
 };
+use djdns_node::Node;
 
 use super::{review::past::proposal::outvoted_ballots, survey};
-use crate::{
-    api::{
-        failure::Failure,
-        news::{ClubNews, NewsItem, NewsKind},
-    },
-    node::Node,
-};
 
 /// The largest page on which each objection is news by itself (choice: a club whose members know each other).
 const SINGLE_OBJECTIONS_ROSTER_MAX: usize = 30;

@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use djdns_api::report::effect::{OpenAlready, fingerprint};
 use djdns_base::id::Id;
 use djdns_governance::{
     BlockingOperation, Governance, Proposal, State, agenda, agenda::AgendaItem, operation::Change,
     statement::Statement,
 };
 use djdns_page::entry::RecordSets;
-
-use crate::api::report::effect::{OpenAlready, fingerprint};
 
 /// The open operations that propose the changes with these fingerprints.
 pub(crate) fn find_equal_open_operations(page: &Governance, changes: &[Id]) -> OpenAlready {

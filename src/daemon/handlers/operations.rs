@@ -2,6 +2,17 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    change::{ChangeDiff, EntryChange, OperationSubject, PageContext},
+    problem::{Problem, ProblemKind},
+    proposal::{
+        FinalityDelay, Proposal, ProposalState, ProposalStateCause, RivalProposal, Vote,
+        VotesNeeded,
+    },
+    quorum::QuorumWarning,
+    report::{Away, Power},
+    text::change::diff::all_diff_lines,
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Cast, Governance, Proposal as Open, State, agenda,
@@ -15,23 +26,10 @@ use djdns_governance::{
     tally,
     tally::Tally,
 };
+use djdns_node::{Node, recovery::forks, sealing::decision::SealWaitReason};
 use djdns_page::entry::RecordSets;
 
 use super::{Api, entry_version::find_records_at_version, quorum::SeatAvailability, undone};
-use crate::{
-    api::{
-        change::{ChangeDiff, EntryChange, OperationSubject, PageContext},
-        problem::{Problem, ProblemKind},
-        proposal::{
-            FinalityDelay, Proposal, ProposalState, ProposalStateCause, RivalProposal, Vote,
-            VotesNeeded,
-        },
-        quorum::QuorumWarning,
-        report::{Away, Power},
-    },
-    node::{Node, recovery::forks, sealing::decision::SealWaitReason},
-    text::change::diff::all_diff_lines,
-};
 
 pub(super) fn report_open_or_ended(
     node: &Node,

@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::news::{ClubNews, NewsItem, NewsKind};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
 use djdns_governance::{
     Governance,
@@ -19,12 +20,9 @@ use djdns_governance::{
     operation::{Change, Register, Track},
     seal::SealRecord,
 };
+use djdns_node::{Node, log::rewrite::decode_seal_record};
 
 use super::{last_votes::read_last_choices, survey};
-use crate::{
-    api::news::{ClubNews, NewsItem, NewsKind},
-    node::{Node, log::rewrite::decode_seal_record},
-};
 
 /// How long an overridden withdrawal is news (choice: longer than a holiday).
 const NEWS_LIFETIME: Duration = Duration::from_hours(30 * 24);

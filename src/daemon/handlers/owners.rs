@@ -2,6 +2,9 @@
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    control::calls::owners as calls, failure::Failure, owners::UndecidedOwnerPetitions,
+};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance, State,
@@ -11,17 +14,13 @@ use djdns_governance::{
         inbox::{Fate, Row},
     },
 };
+use djdns_node::{
+    Node,
+    petitions::{hosts, inbox, inbox::objections, requested},
+};
 use djdns_page::{entry::Rdata, name::Owner};
 
 use super::registry::Handlers;
-use crate::{
-    api::{failure::Failure, owners::UndecidedOwnerPetitions},
-    control::calls::owners as calls,
-    node::{
-        Node,
-        petitions::{hosts, inbox, inbox::objections, requested},
-    },
-};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReadOwnerRegistry { page, names }| {

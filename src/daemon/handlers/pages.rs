@@ -1,17 +1,14 @@
 //! Handles the calls that report on stored pages, and that change how they are kept.
 
+use djdns_api::{control::calls, draft::PageSelector, failure::Failure, report::ForkChoiceReport};
 use djdns_base::key::PublicKey;
+use djdns_node::{
+    follow_policy,
+    recovery::{resolve_fork, resolve_fork::ForkResolution},
+    verify,
+};
 
 use super::{Api, attestations, forget, history, proofs, registry::Handlers};
-use crate::{
-    api::{draft::PageSelector, failure::Failure, report::ForkChoiceReport},
-    control::calls,
-    node::{
-        follow_policy,
-        recovery::{resolve_fork, resolve_fork::ForkResolution},
-        verify,
-    },
-};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListPages| Ok(cx.api.page_rows()));
@@ -54,7 +51,7 @@ pub(super) fn register(handlers: &mut Handlers) {
 }
 
 /// Decides a fork, and reports the resulting page (T4).
-pub(crate) fn resolve_fork_and_report(
+pub fn resolve_fork_and_report(
     api: Api<'_>,
     page: &PageSelector,
     digits: &str,

@@ -1,5 +1,9 @@
 //! Collects what waits for one participant, on all pages.
 
+use djdns_api::{
+    failure::Failure,
+    inbox::{Inbox, PageInbox},
+};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
@@ -14,20 +18,14 @@ use super::{
     quorum::{NodeAttendance, SeatAvailability},
     removed, survey,
 };
-use crate::{
-    api::{
-        failure::Failure,
-        inbox::{Inbox, PageInbox},
-    },
-    limits::INBOX_OPERATIONS_MAX,
-};
+use crate::limits::INBOX_OPERATIONS_MAX;
 
 impl Api<'_> {
     /// Everything that waits for this participant, on all pages.
     ///
     /// # Errors
     /// [`Failure`] when the key is invalid, or an inbox cannot be read.
-    pub(crate) fn list_inbox(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
+    pub fn list_inbox(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
         let node = self.node;
         let key = PublicKey::admit(key).map_err(Failure::refused)?;
         let (mut pages, mut unsealed, mut unhosted, mut gone) =

@@ -5,10 +5,10 @@ pub(super) mod own_proposals;
 mod redo;
 mod reported;
 
+use djdns_api::{control::calls::people as calls, failure::Failure};
 use djdns_base::key::PublicKey;
 
 use super::{newcomers, registry::Handlers, review::admit_keys};
-use crate::{api::failure::Failure, control::calls::people as calls};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListSetbacks { authors }| {

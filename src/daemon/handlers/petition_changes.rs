@@ -1,10 +1,18 @@
 //! The records that a petition changes (G13).
 
+use djdns_api::{
+    change::{ChangeDiff, EntryChange},
+    failure::Failure,
+};
 use djdns_base::id::Id;
 use djdns_governance::{
     Governance,
     operation::Register,
     petition::{Petition, PetitionBody, edit::Edit, inbox::Fate, request::RequestKey},
+};
+use djdns_node::{
+    Node,
+    petitions::{inbox, outbox, requested},
 };
 use djdns_page::{
     delta::find_record_set,
@@ -15,16 +23,6 @@ use djdns_page::{
 use djdns_sync::outbox::SentFate;
 
 use super::{entry_version, operations};
-use crate::{
-    api::{
-        change::{ChangeDiff, EntryChange},
-        failure::Failure,
-    },
-    node::{
-        Node,
-        petitions::{inbox, outbox, requested},
-    },
-};
 
 /// The entry before and after a petition, as people are shown it.
 ///

@@ -6,6 +6,17 @@ pub(super) mod light;
 
 use std::cmp::Reverse;
 
+use djdns_api::{
+    change::{EntryChange, OperationSubject},
+    error::proposal::ProposalError,
+    failure::Failure,
+    petition::{
+        HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
+        PetitionState, RequestDraft, RequestPart, SignedPetition,
+    },
+    proposal::ProposalState,
+    text::change::diff::all_diff_lines,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -25,6 +36,17 @@ use djdns_governance::{
     },
     seal::quorum,
 };
+use djdns_node::{
+    Node,
+    petitions::{
+        addressee::TargetPage,
+        decided, hosts,
+        hosts::{is_elsewhere, other_hosts},
+        inbox,
+        inbox::{objections, objections::is_outdated_grant},
+        outbox, requested, taken_up,
+    },
+};
 use djdns_page::{entry::Rdata, name::Owner, record::RecordType};
 use djdns_sync::{
     message::PetitionAnswer,
@@ -33,30 +55,6 @@ use djdns_sync::{
 };
 
 use super::{Api, marks::annotate_requests, operations, petition_changes, survey};
-use crate::{
-    api::{
-        change::{EntryChange, OperationSubject},
-        error::proposal::ProposalError,
-        failure::Failure,
-        petition::{
-            HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
-            PetitionState, RequestDraft, RequestPart, SignedPetition,
-        },
-        proposal::ProposalState,
-    },
-    node::{
-        Node,
-        petitions::{
-            addressee::TargetPage,
-            decided, hosts,
-            hosts::{is_elsewhere, other_hosts},
-            inbox,
-            inbox::{objections, objections::is_outdated_grant},
-            outbox, requested, taken_up,
-        },
-    },
-    text::change::diff::all_diff_lines,
-};
 
 /// What a person needs to sign a request to a page, which may be a light copy.
 pub(crate) fn prepare_request_draft(

@@ -13,11 +13,17 @@ mod equal_grants;
 mod next_seal;
 mod renames;
 
+use djdns_api::{
+    control::calls::plan as calls, error::plan::PlanError, failure::Failure, plan::PageToChange,
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance, State, agenda,
     operation::Register,
     owners::{nearest_owner_key, owned_name_for_record},
+};
+use djdns_node::{
+    Node, petitions::inbox::objections::is_outdated_grant, select::find_answering_page,
 };
 use djdns_page::{
     change::RecordUpdate,
@@ -28,15 +34,6 @@ use djdns_page::{
 };
 
 use super::{Api, references::NameReferences, registry::Handlers};
-use crate::{
-    api::{error::plan::PlanError, failure::Failure, plan::PageToChange},
-    control::calls::plan as calls,
-    hooks::Features,
-    node::{
-        Node, hooks::NodeHooks, petitions::inbox::objections::is_outdated_grant,
-        select::find_answering_page,
-    },
-};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::LocatePage { page, key }| locate_named_page(cx.api, page, key));
@@ -106,7 +103,7 @@ fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub(crate) fn find_page_and_owner(
+pub fn find_page_and_owner(
     node: &Node,
     name: &Name,
 ) -> Result<(Governance, Owner), Failure> {
@@ -261,7 +258,7 @@ fn write_with_name_key(
             }
         }
     }
-    Features::apply_own_changes(node, page, updates).map_err(Failure::refused)?;
+    node.apply_own_changes(page, &updates).map_err(Failure::refused)?;
 
     let page = require_stored_page(node, page)?;
     Ok(changes.iter().map(|(owner, _)| page.version(&Register::Entry(owner.clone()))).collect())

@@ -3,24 +3,19 @@
 //! No problem names a queried domain. Missing music files are found at the daemon's start. A damaged music file is noticed only when it
 //! is played, or by `djdns track verify`.
 
+use djdns_api::problem::{InternalProblem, Problem, ProblemKind, Remedy};
 use djdns_governance::{Governance, agenda, agenda::AgendaItem};
+use djdns_node::{Node, petitions::inbox, recovery::forks};
 use djdns_page::name::Name;
 
 use super::{
-    Api, after_restore, attestations, beacon, clock,
-    hooks::HandlerHooks,
-    light, names,
+    Api, after_restore, attestations, beacon, clock, light, names,
     quorum::SeatAvailability,
     stops,
     survey::{NodeSurvey, concerns_user, find_seal_obstacle, waits_for_a_seal},
     unchosen,
 };
-use crate::{
-    api::problem::{InternalProblem, Problem, ProblemKind, Remedy},
-    daemon::handle::DaemonHandle,
-    hooks::Features,
-    node::{Node, petitions::inbox, recovery::forks},
-};
+use crate::handle::DaemonHandle;
 
 /// The functions that find problems. Within an area, problems are listed in this order.
 const PROBLEM_FINDERS: &[fn(&NodeSurvey<'_>) -> Vec<Problem>] = &[
@@ -43,7 +38,9 @@ const PROBLEM_FINDERS: &[fn(&NodeSurvey<'_>) -> Vec<Problem>] = &[
     |survey| beacon::find_problems(survey.node),
     super::host_addresses::find_problems,
     |survey| names::find_problems(survey.node),
-    |survey| Features::setting_problems(survey.api),
+    |survey| {
+        survey.api.features().flat_map(|feature| feature.setting_problems(survey.api)).collect()
+    },
     unchosen::find_special_name_problems,
     find_setting_problems,
     find_anchor_problems,
@@ -57,7 +54,8 @@ const PROBLEM_FINDERS: &[fn(&NodeSurvey<'_>) -> Vec<Problem>] = &[
     |survey| survey.node.fork_problems(),
     super::proofs::find_problems,
     unchosen::find_unchosen_seat_problems,
-    |survey| Features::problems(survey.api),
+    |survey| survey.api.features().flat_map(|feature| feature.problems(survey.api)).collect(),
+    |survey| survey.api.node.task_failures(),
     find_waiting_items,
     |survey| survey.peer_problems.clone(),
     // Last, because the other functions may find a damaged file when they read it.
@@ -75,7 +73,7 @@ pub(super) fn collect_all(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 
 /// The problems that keep changes from becoming final, as far as a node knows them without a daemon. The people of a simulation
 /// follow their remedies.
-pub(crate) fn collect_sealing_problems(node: &Node) -> Vec<Problem> {
+pub fn collect_sealing_problems(node: &Node) -> Vec<Problem> {
     let survey = NodeSurvey::collect(Api::offline(node));
     let sources = [
         find_seal_delays,

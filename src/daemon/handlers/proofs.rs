@@ -2,37 +2,35 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    control::calls::trust as calls,
+    draft::PageSelector,
+    error::claim::ClaimError,
+    failure::Failure,
+    problem::{InternalProblem, Problem},
+    trust::{HistoryGapCause, KnownSealComparison, TrustFault, TrustProblem},
+};
 use djdns_base::id::Id;
 use djdns_dns::MissingPage;
 use djdns_governance::{
     Governance,
     known_seal::{KnownSeal, KnownSealAgreement},
 };
+use djdns_node::{
+    Node, Progress,
+    history::{backfill, holes::LogHoles},
+    known_seals,
+    recovery::{forks, resolve_fork::resolve_fork},
+    retention::choice::PageChooser,
+    select::stored_name,
+    sentence,
+};
+use djdns_os::clock;
 use djdns_page::name::Name;
+use djdns_peers::limits::JOIN_PATIENCE;
 use djdns_sync::limits::ASK_PATIENCE;
 
 use super::{Api, link_requests, link_seals, registry::Handlers, survey::NodeSurvey};
-use crate::{
-    api::{
-        draft::PageSelector,
-        error::claim::ClaimError,
-        failure::Failure,
-        problem::{InternalProblem, Problem},
-        trust::{HistoryGapCause, KnownSealComparison, TrustFault, TrustProblem},
-    },
-    clock,
-    control::calls::trust as calls,
-    limits::JOIN_PATIENCE,
-    node::{
-        Node, Progress,
-        history::{backfill, holes::LogHoles},
-        known_seals,
-        recovery::{forks, resolve_fork::resolve_fork},
-        retention::choice::PageChooser,
-        select::stored_name,
-        sentence,
-    },
-};
 
 /// The pause between two comparisons while a person waits (choice: the inviting node may still be connecting).
 const COMPARISON_PAUSE: Duration = Duration::from_millis(500);

@@ -2,6 +2,11 @@
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    error::proposal::ProposalError,
+    failure::Failure,
+    proposal::{Proposal, ProposalList},
+};
 use djdns_base::id::Id;
 use djdns_governance::{
     Governance, Proposal as Open, State, agenda, agenda::AgendaItem, operation::Register,
@@ -16,11 +21,6 @@ use super::{
     },
     quorum::{NodeAttendance, SeatAvailability},
 };
-use crate::api::{
-    error::proposal::ProposalError,
-    failure::Failure,
-    proposal::{Proposal, ProposalList},
-};
 
 /// Operations in one response (choice: a few megabytes), and in the response for a batch that is not
 /// requested in full.
@@ -33,7 +33,7 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 ///
 /// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
 /// after the first `after`. Batches come with the first answer.
-pub(crate) fn list_proposals(
+pub fn list_proposals(
     api: Api<'_>,
     page: &Governance,
     all: bool,
@@ -109,7 +109,7 @@ fn names_awaiting_votes(item: &AgendaItem<'_>) -> Vec<Owner> {
 ///
 /// # Errors
 /// [`Failure`] when none or several match.
-pub(crate) fn find_proposal_by_prefix(
+pub fn find_proposal_by_prefix(
     api: Api<'_>,
     page: &Governance,
     prefix: &str,

@@ -1,23 +1,20 @@
 //! Handles the requests about proposals, petitions and the inbox.
 
+use djdns_api::{
+    change::OperationSubject,
+    control::calls,
+    failure::Failure,
+    inbox::Inbox,
+    proposal::{Proposal, ProposalList, all_proposals_mut},
+    text::change::diff,
+};
 use djdns_base::id::Id;
 use djdns_governance::Governance;
+use djdns_node::petitions::{early, inbox};
 
 use super::{
-    Api, admissions, effect, hooks::ReviewHooks, link_checks, open_already, petitions,
-    proposal_list, registry::Handlers, statements, undo,
-};
-use crate::{
-    api::{
-        change::OperationSubject,
-        failure::Failure,
-        inbox::Inbox,
-        proposal::{Proposal, ProposalList, all_proposals_mut},
-    },
-    control::calls,
-    hooks::Features,
-    node::petitions::{early, inbox},
-    text::change::diff,
+    Api, admissions, effect, hooks, link_checks, open_already, petitions, proposal_list,
+    registry::Handlers, statements, undo,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -134,10 +131,7 @@ pub(super) fn add_change_details(
                 (OperationSubject::of_entry(&changed), diff::diff_records(&changed, false, true));
         }
     }
-    Features::add_proposal_details(
-        api,
-        open.into_iter().map(|proposal| (page, proposal)).collect(),
-    );
+    hooks::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());
     Ok(list)
 }
 
@@ -151,6 +145,6 @@ fn add_site_files(api: Api<'_>, mut inbox: Inbox) -> Inbox {
                 .map(|proposal| (page, proposal)),
         );
     }
-    Features::add_proposal_details(api, proposals);
+    hooks::add_proposal_details(api, proposals);
     inbox
 }

@@ -2,6 +2,11 @@
 
 use std::{cell::RefCell, collections::BTreeMap, time::Duration};
 
+use djdns_api::{
+    limits::ABSENCE_LONG_AFTER,
+    quorum::{ParticipantSample, QuorumObstacle, QuorumShortfall, QuorumWarning, SealProgress},
+    shares::PowerShares,
+};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -12,21 +17,14 @@ use djdns_governance::{
     Governance, limits::NODE_LOST_AFTER, operation::RosterChange, presence::Presence,
     rounds::waiting::OnlineNodes, seal::quorum, statement::Statement,
 };
+use djdns_node::{Node, liveness::NodeLiveness};
 use djdns_page::genesis::Roster;
+use djdns_peers::PeersService;
 use djdns_store::Cursor;
 use djdns_sync::last_heard::LastSeenTable;
 use imbl::OrdSet;
 
 use super::{Api, seal_progress::SealStatus};
-use crate::{
-    api::{
-        quorum::{ParticipantSample, QuorumObstacle, QuorumShortfall, QuorumWarning, SealProgress},
-        shares::PowerShares,
-    },
-    limits::ABSENCE_LONG_AFTER,
-    node::{Node, liveness::NodeLiveness},
-    peers::PeersService,
-};
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
 /// another room).
@@ -34,7 +32,7 @@ const RECENTLY_SEEN_WINDOW: Duration = Duration::from_secs(60);
 
 /// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]
-pub(crate) struct NodeAttendance<'n> {
+pub struct NodeAttendance<'n> {
     pub(super) own: PublicKey,
     now: Timestamp,
     /// When each other node was last connected. `None` without a daemon or without peers: then nothing is known.
@@ -66,7 +64,7 @@ enum SeatNode {
 
 impl NodeAttendance<'_> {
     /// Collects the current state of a node's peers.
-    pub(crate) fn collect(api: Api<'_>) -> NodeAttendance<'_> {
+    pub fn collect(api: Api<'_>) -> NodeAttendance<'_> {
         let node = api.node;
         let peers = api.peers();
         let met = peers.map(PeersService::all_met);
@@ -93,7 +91,7 @@ impl NodeAttendance<'_> {
 
     /// Whether a node of a page is present: it was connected recently, or its signatures arrive through other peers.
     /// `None` if nothing is known of other nodes.
-    pub(crate) fn is_there(&self, page: &Governance, node: &PublicKey) -> Option<bool> {
+    pub fn is_there(&self, page: &Governance, node: &PublicKey) -> Option<bool> {
         if *node == self.own {
             return Some(true);
         }
@@ -124,12 +122,12 @@ impl NodeAttendance<'_> {
     }
 
     /// Whether this is the local node.
-    pub(crate) fn is_own(&self, node: &PublicKey) -> bool {
+    pub fn is_own(&self, node: &PublicKey) -> bool {
         *node == self.own
     }
 
     /// When another node was last connected or signed for a page, if that is known.
-    pub(crate) fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
+    pub fn last_met(&self, page: &Governance, node: &PublicKey) -> Option<Timestamp> {
         let met = self.met.as_ref().filter(|_| *node != self.own)?.get(node).copied();
         let heard = self.with_last_seen(page, |heard| heard.last_seen(node));
         met.max(heard).max(self.with_liveness(page, |liveness| liveness.last_signed(node)))
@@ -566,7 +564,7 @@ pub(super) mod tests {
             let seats = SeatAvailability::new(page, &attendance);
             assert_eq!((seats.own, seats.held), (1, held));
             let said = (!seats.can_reach_quorum()).then(|| {
-                crate::text::quorum::describe_obstacle(
+                djdns_api::text::quorum::describe_obstacle(
                     &seats.list_unable_signers(page),
                     &djdns_base::util::people::DisplayNames::unnamed(),
                 )
@@ -642,7 +640,7 @@ pub(super) mod tests {
         page.admit(&Statement::sign(&page.page().id(), presence, &key(0)).unwrap()).unwrap();
         let attendance = NodeAttendance { own: here, ..attendance(&page, Some(&[])) };
         let obstacle = SeatAvailability::new(&page, &attendance).list_unable_signers(&page);
-        let said = crate::text::quorum::describe_obstacle(
+        let said = djdns_api::text::quorum::describe_obstacle(
             &obstacle,
             &djdns_base::util::people::DisplayNames::unnamed(),
         )
@@ -662,7 +660,7 @@ pub(super) mod tests {
             let attendance = attendance(page, Some(met));
             let said = SeatAvailability::new(page, &attendance).quorum_warning(page, &change);
             let said = said.map(|warning| {
-                crate::text::quorum::describe_quorum_warning(
+                djdns_api::text::quorum::describe_quorum_warning(
                     &warning,
                     &djdns_base::util::people::DisplayNames::unnamed(),
                 )

@@ -1,19 +1,17 @@
 //! Tells readers of the successors of their trusted pages, and members of a parent that has not followed (G17).
 
+use djdns_api::{
+    links::ParentPage,
+    problem::{InternalProblem, InternalRemedy, Problem},
+    reader_news::{OutdatedLink, SuccessorNews, SuccessorSupport},
+};
 use djdns_base::key::PublicKey;
 use djdns_governance::{Governance, successors::EndorsedPage};
+use djdns_node::Node;
 
 use super::{
     Api, light_successors, link_checks::proposed_link, petitions,
     successor_summary::summarize_full_page, survey::NodeSurvey,
-};
-use crate::{
-    api::{
-        links::ParentPage,
-        problem::{InternalProblem, InternalRemedy, Problem},
-        reader_news::{OutdatedLink, SuccessorNews, SuccessorSupport},
-    },
-    node::Node,
 };
 
 /// The news for a reader with these keys. A member of the old page gets a card in its place.

@@ -1,15 +1,13 @@
 //! Reads the contents of a page in parts.
 
+use djdns_api::{draft::PageSelector, page::PageEntriesChunk};
 use djdns_governance::{Governance, RatifiedSets};
 use djdns_page::{
     name::{Name, Owner},
     zonefile::{Neighbours, servers_of},
 };
 
-use crate::{
-    api::{draft::PageSelector, page::PageEntriesChunk},
-    limits::CONTROL_PART_BYTES,
-};
+use crate::limits::CONTROL_PART_BYTES;
 
 /// A page as it was when a client began to read it. Its records are decoded part by part.
 pub(crate) struct PageContentsCursor {

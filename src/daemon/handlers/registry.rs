@@ -5,18 +5,19 @@
 
 use std::{any::Any, collections::HashMap};
 
-use super::{Api, session_state::SessionState};
-use crate::{
-    api::{error::daemon::DaemonError, failure::Failure},
+use djdns_api::{
     control::{call, call::Call},
-    node::{Node, Progress},
+    error::daemon::DaemonError,
+    failure::Failure,
 };
+use djdns_node::{Node, Progress};
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+use super::{Api, session_state::SessionState};
+
+pub mod fuzz;
 
 /// What a handler works with.
-pub(crate) struct CallContext<'a> {
+pub struct CallContext<'a> {
     pub node: &'a Node,
     pub api: Api<'a>,
     pub session: &'a mut SessionState,
@@ -30,7 +31,6 @@ trait EncodedHandler: Any + Send + Sync {
     fn handle(&self, context: CallContext<'_>, arguments: &[u8]) -> Result<Vec<u8>, Failure>;
 
     /// Decodes arguments as `handle` does, and encodes them again.
-    #[cfg(any(test, feature = "fuzzing"))]
     fn reencode(&self, arguments: &[u8]) -> Result<Vec<u8>, Failure>;
 }
 
@@ -41,7 +41,6 @@ impl<C: Call> EncodedHandler for TypedHandler<C> {
         call::encode(&(self.0)(context, call::decode(arguments)?)?)
     }
 
-    #[cfg(any(test, feature = "fuzzing"))]
     fn reencode(&self, arguments: &[u8]) -> Result<Vec<u8>, Failure> {
         call::encode(&call::decode::<C>(arguments)?)
     }
@@ -49,14 +48,19 @@ impl<C: Call> EncodedHandler for TypedHandler<C> {
 
 /// The handlers by the names of their calls.
 #[derive(Default)]
-pub(crate) struct Handlers(HashMap<&'static str, Box<dyn EncodedHandler>>);
+pub struct Handlers(HashMap<&'static str, Box<dyn EncodedHandler>>);
 
 impl Handlers {
+    /// The names of the calls that have a handler.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.0.keys().copied()
+    }
+
     /// Adds the handler of the call `C`.
     ///
     /// # Panics
     /// If a call of that name has a handler already.
-    pub(crate) fn add<C: Call>(&mut self, handler: Handler<C>) {
+    pub fn add<C: Call>(&mut self, handler: Handler<C>) {
         self.insert(C::NAME, Box::new(TypedHandler(handler)));
     }
 
@@ -92,36 +96,4 @@ impl Handlers {
 
 fn unknown_call_failure(name: &str) -> Failure {
     DaemonError::UnreadableMessage { cause: format!("the call {name} is unknown") }.into()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::{fs, path::Path};
-
-    use crate::daemon::handlers::session::HANDLERS;
-
-    /// Adds the names of the calls that the files below a folder declare.
-    fn collect_declared_calls(path: &Path, names: &mut Vec<String>) {
-        if path.is_dir() {
-            for entry in fs::read_dir(path).unwrap() {
-                collect_declared_calls(&entry.unwrap().path(), names);
-            }
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let text = fs::read_to_string(path).unwrap();
-            let lines = text.lines().skip_while(|line| *line != "declare_calls! {").skip(1);
-            let words = lines.filter_map(|line| line.strip_prefix("    ")?.split(' ').next());
-            names.extend(words.filter(|word| word.starts_with(char::is_uppercase)).map(Into::into));
-        }
-    }
-
-    #[test]
-    fn each_call_has_one_handler() {
-        let mut declared = Vec::new();
-        collect_declared_calls(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &mut declared);
-        declared.sort();
-
-        let mut handled: Vec<&str> = HANDLERS.0.keys().copied().collect();
-        handled.sort_unstable();
-        assert_eq!(declared, handled);
-    }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::report::RemovalReport;
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -15,14 +16,13 @@ use djdns_governance::{
     operation::{Change, RosterChange, SetRoster},
     statement::Statement,
 };
+use djdns_node::{
+    Node,
+    limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
+};
 use djdns_store::Cursor;
 
 use super::operations::read_statement;
-use crate::{
-    api::report::RemovalReport,
-    limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
-    node::Node,
-};
 
 /// The newest operation that removed this key from a page in the last days. `now` is in seconds since 1970.
 pub(crate) fn find_recent_removal(

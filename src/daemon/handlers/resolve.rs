@@ -1,5 +1,12 @@
 //! The answer to `djdns resolve`, with the pages that led to it and their proofs.
 
+use djdns_api::{
+    lookup::{
+        AnswerNote, AnswerOrigin, AnswerRecord, AnswerStatus, ForwardTrace, LinkProofResult,
+        LookupPathPage, LookupResult, ResponseCode,
+    },
+    text::change::diff::format_rdata,
+};
 use djdns_dns::{
     Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
     answer::{ExtendedError, NOT_ASKED, Part},
@@ -10,6 +17,7 @@ use djdns_dns::{
     service::OutsideQuery,
 };
 use djdns_governance::{Governance, operation::Register};
+use djdns_node::select::find_answering_page;
 use djdns_page::{
     entry_key,
     name::{Name, Owner},
@@ -17,17 +25,9 @@ use djdns_page::{
 };
 
 use super::{Api, attestations, light};
-use crate::{
-    api::lookup::{
-        AnswerNote, AnswerOrigin, AnswerRecord, AnswerStatus, ForwardTrace, LinkProofResult,
-        LookupPathPage, LookupResult, ResponseCode,
-    },
-    node::select::find_answering_page,
-    text::change::diff::format_rdata,
-};
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub(crate) fn resolve_name(
+pub fn resolve_name(
     api: Api<'_>,
     name: &Name,
     rtype: RecordType,

@@ -21,6 +21,17 @@ use std::{
     collections::BTreeMap,
 };
 
+use djdns_api::{
+    change::{
+        ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, EntryChange, ThresholdChanges,
+        VoterWarning, WithdrawalKind,
+    },
+    control::calls,
+    failure::Failure,
+    limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_PARTS_MAX},
+    links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
+    sentence::{ChangeReview, ReviewPayload, TimelinePayload},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -35,44 +46,21 @@ use djdns_governance::{
     petition::citation::RequestCitation,
     statement::Statement,
 };
+use djdns_node::{
+    Node,
+    log::versions::EntryVersionLog,
+    petitions::{inbox, requested},
+};
+use djdns_peers::genesis_lookup::LookupPurpose;
 use power::PowerHistogram;
 use serde::Serialize;
 
 use super::{
-    Api,
-    absences::{self, Absences},
-    batch::LISTED_OPERATIONS_MAX,
-    entry_version,
-    hooks::ReviewHooks,
-    link_checks, operations,
-    petition_changes::{self, StoredPetition},
-    petitions,
-    quorum::NodeAttendance,
-    references::NameReferences,
-    registry::Handlers,
+    Api, absences, absences::Absences, batch::LISTED_OPERATIONS_MAX, entry_version, link_checks,
+    operations, petition_changes, petition_changes::StoredPetition, petitions,
+    quorum::NodeAttendance, references::NameReferences, registry::Handlers,
 };
-use crate::{
-    api::{
-        change::{
-            ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, EntryChange, ThresholdChanges,
-            VoterWarning, WithdrawalKind,
-        },
-        failure::Failure,
-        links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
-        sentence::{ChangeReview, ReviewPayload, TimelinePayload},
-    },
-    control::calls,
-    hooks::Features,
-    limits::{
-        CONTROL_MESSAGE_BYTES_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_PARTS_MAX, REVIEWS_MAX,
-    },
-    node::{
-        Node,
-        log::versions::EntryVersionLog,
-        petitions::{inbox, requested},
-    },
-    peers::genesis_lookup::LookupPurpose,
-};
+use crate::limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEWS_MAX};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReviewChanges { page, ids, viewers }| {
@@ -132,7 +120,7 @@ fn fits_message(data: &impl Serialize) -> bool {
 }
 
 /// Describes operations, batches, ballots and petitions. Unknown ids are left out.
-pub(crate) fn describe_changes(
+pub fn describe_changes(
     api: Api<'_>,
     page: &Governance,
     mut ids: Vec<Id>,
@@ -324,7 +312,9 @@ impl<'a> ChangeDescriber<'a> {
         );
 
         let mut changes = self.describe_all(ids, viewers)?;
-        Features::add_change_details(self.api, self.page, &mut changes);
+        for feature in self.api.features() {
+            feature.add_change_details(self.api, self.page, &mut changes);
+        }
         timeline::add_undone_work(self, &mut changes)?;
         Ok(changes)
     }
@@ -539,7 +529,10 @@ impl<'a> ChangeDescriber<'a> {
         let open = ids.iter().zip(&found).filter(|(id, _)| self.has_preview(id));
         let previews = open.filter_map(|(_, found)| {
             let KnownOperation::Entry(entry) = found else { return None };
-            Some((entry.owner.clone(), Features::preview_url(self.api, entry)?))
+            Some((
+                entry.owner.clone(),
+                self.api.features().find_map(|feature| feature.preview_url(self.api, entry))?,
+            ))
         });
         let previews = previews.take(REVIEW_PARTS_MAX).collect();
         let undecided = if tense == ChangeTense::Wants { &found[..] } else { &[] };

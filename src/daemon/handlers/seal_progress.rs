@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::quorum::{AlternativeSigners, NextSigner, SealProgress};
 use djdns_base::{key::RawKey, time::Timestamp, util::collect::CollectTree as _};
 use djdns_governance::{
     Governance,
@@ -10,8 +11,6 @@ use djdns_governance::{
         waiting::OnlineNodes,
     },
 };
-
-use crate::api::quorum::{AlternativeSigners, NextSigner, SealProgress};
 
 /// Participants that are listed by name (choice: one line).
 const NAMED_PARTICIPANTS_MAX: usize = 3;
@@ -89,7 +88,7 @@ mod tests {
     use djdns_base::time::date;
 
     use super::*;
-    use crate::daemon::handlers::quorum::tests::{NOW, key, page};
+    use crate::handlers::quorum::tests::{NOW, key, page};
 
     fn node(n: u8) -> RawKey {
         key(100 + n).public().raw()
@@ -107,7 +106,7 @@ mod tests {
         let report =
             SealStatus { progress, own: node(0), online: online.as_ref(), has_quorum_online }
                 .report(&page(9, &[]));
-        let said = crate::text::quorum::describe_seal_progress(
+        let said = djdns_api::text::quorum::describe_seal_progress(
             &report,
             &djdns_base::util::people::DisplayNames::unnamed(),
         );

@@ -4,6 +4,14 @@ pub(super) mod departure;
 
 use std::cmp::Reverse;
 
+use djdns_api::{
+    control::calls::seats as calls,
+    problem::{InternalProblem, Problem},
+    seats::{
+        NodePower, OwnSeatLoan, SeatLoanObstacle, SeatLoanPreview, SeatLoanProblem, SeatOverview,
+        SeatProblem,
+    },
+};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
@@ -23,16 +31,6 @@ use super::{
     quorum::{NodeAttendance, SeatAvailability, find_unsealed_signing_node},
     registry::Handlers,
     survey::NodeSurvey,
-};
-use crate::{
-    api::{
-        problem::{InternalProblem, Problem},
-        seats::{
-            NodePower, OwnSeatLoan, SeatLoanObstacle, SeatLoanPreview, SeatLoanProblem,
-            SeatOverview, SeatProblem,
-        },
-    },
-    control::calls::seats as calls,
 };
 
 /// Up to this number of members, every seal needs every member by default, so a powerful node is no news.

@@ -1,39 +1,31 @@
 //! The session of one client: it passes each call to its handler, and keeps what lasts from one call to the next.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
-use djdns_os::{control_socket, users};
-
-use super::{
-    Api,
-    hooks::HandlerHooks,
-    registry::{CallContext, Handlers},
-    session_state::SessionState,
-};
-use crate::{
-    api::failure::Failure,
+use djdns_api::{
     control::{
         call::Call,
         greeting::Greeting,
         server::{Session, Takeover},
     },
-    daemon::handle::DaemonHandle,
-    hooks::Features,
-    node::{Node, Progress},
+    failure::Failure,
 };
+use djdns_base::features::FeatureList;
+use djdns_node::{Node, Progress};
+use djdns_os::{control_socket, users};
 
-/// The handlers of the core and of all features.
-pub(super) static HANDLERS: LazyLock<Handlers> = LazyLock::new(|| {
-    let mut handlers = Handlers::default();
-    super::register(&mut handlers);
-    Features::register_handlers(&mut handlers);
-    handlers
-});
+use super::{
+    Api,
+    registry::{CallContext, Handlers},
+    session_state::SessionState,
+};
+use crate::handle::DaemonHandle;
 
 /// A client's session with a node.
 pub struct NodeSession {
     node: Arc<Node>,
     daemon: Option<Arc<DaemonHandle>>,
+    handlers: Arc<Handlers>,
     state: SessionState,
 }
 
@@ -43,10 +35,20 @@ impl NodeSession {
         NodeSession::new(node, None)
     }
 
-    pub(crate) fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
+    pub fn new(node: Arc<Node>, daemon: Option<Arc<DaemonHandle>>) -> NodeSession {
         let mut state = SessionState::default();
         state.user = control_socket::user_number(users::real_id());
-        NodeSession { node, daemon, state }
+        let handlers = node
+            .extensions
+            .cell()
+            .get_or_init(|| Arc::new(Handlers::new(node.feature_list())))
+            .clone();
+        NodeSession { node, daemon, handlers, state }
+    }
+
+    /// The features of the node.
+    pub fn feature_list(&self) -> FeatureList {
+        self.node.feature_list()
     }
 
     /// Executes a call of a client in this process.
@@ -54,7 +56,7 @@ impl NodeSession {
     /// # Errors
     /// The failure of the call's handler.
     pub fn call<C: Call>(&mut self, call: C, progress: Progress) -> Result<C::Reply, Failure> {
-        HANDLERS.handle(self.begin_call(progress), call).map(C::complete)
+        self.handlers.clone().handle(self.begin_call(progress), call).map(C::complete)
     }
 
     fn begin_call<'a>(&'a mut self, progress: Progress<'a>) -> CallContext<'a> {
@@ -81,7 +83,7 @@ impl Session for NodeSession {
         arguments: &[u8],
         progress: Progress,
     ) -> Result<Vec<u8>, Failure> {
-        HANDLERS.handle_encoded(self.begin_call(progress), name, arguments)
+        self.handlers.clone().handle_encoded(self.begin_call(progress), name, arguments)
     }
 
     fn is_transferring(&self) -> bool {
@@ -94,4 +96,4 @@ impl Session for NodeSession {
 }
 
 #[cfg(test)]
-pub(crate) use super::upload::import_and_report;
+pub use super::upload::import_and_report;

@@ -5,16 +5,16 @@ use std::{
     collections::HashMap,
 };
 
-use crate::control::server::Takeover;
+use djdns_api::control::server::Takeover;
 
 /// The state of a transfer that takes several calls. Its type belongs to the handlers of those calls.
-pub(crate) trait Transfer: Any + Send {
+pub trait Transfer: Any + Send {
     /// Whether the client has begun the transfer, and has not finished it.
     fn is_unfinished(&self) -> bool;
 }
 
 #[derive(Default)]
-pub(crate) struct SessionState {
+pub struct SessionState {
     /// The user of the client, by number.
     pub user: u32,
     /// The pipe that the last call has opened.
@@ -24,7 +24,7 @@ pub(crate) struct SessionState {
 
 impl SessionState {
     /// The client's transfer of this type, which is created at its first use.
-    pub(crate) fn transfer<T: Transfer + Default>(&mut self) -> &mut T {
+    pub fn transfer<T: Transfer + Default>(&mut self) -> &mut T {
         let entry = self.transfers.entry(TypeId::of::<T>());
         let transfer: &mut dyn Any = entry.or_insert_with(|| Box::new(T::default())).as_mut();
         transfer.downcast_mut().expect("a transfer is stored under its own type")

@@ -6,6 +6,11 @@
 //! If the others have less than 70 %, a removal passes only after some of these members, or of their lenders, vote. The page can then be
 //! renewed. Removing a delegate strands her lenders: their votes abstain, and their seats stay on her machine, until they lend again.
 
+use djdns_api::{
+    absence::{LockRisk, SilentVoter, SilentVoters},
+    limits::LOAN_NAMES_MAX,
+    problem::{InternalProblem, Problem},
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance,
@@ -15,16 +20,9 @@ use djdns_governance::{
     statement::Statement,
     turnout::Turnout,
 };
+use djdns_node::Node;
 
 use super::{absences::Absences, survey::NodeSurvey};
-use crate::{
-    api::{
-        absence::{LockRisk, SilentVoter, SilentVoters},
-        problem::{InternalProblem, Problem},
-    },
-    limits::LOAN_NAMES_MAX,
-    node::Node,
-};
 
 /// [`Governance::turnout`] by this node's log.
 pub(super) fn turnout(node: &Node, page: &Governance) -> Option<Turnout> {

@@ -2,6 +2,11 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use djdns_api::{
+    draft::{Draft, PageSelector},
+    failure::Failure,
+    proposal::ProposalState,
+};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
@@ -10,17 +15,10 @@ use djdns_governance::{
     Governance, Refusal, State, limits::BATCH_ROWS_MAX, operation::Register, presence::Presence,
     statement::Statement,
 };
+use djdns_node::{Node, log::verify_parallel::admit_all};
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
 
 use super::{Api, operations, quorum};
-use crate::{
-    api::{
-        draft::{Draft, PageSelector},
-        failure::Failure,
-        proposal::ProposalState,
-    },
-    node::{Node, log::verify_parallel::admit_all},
-};
 
 /// A draft without names and slots for each page and author.
 pub(super) fn prepare_drafts(

@@ -2,24 +2,21 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use djdns_api::report::running::{
+    Bucket, ContentStats, ForwardingCounts, HourStats, PageStats, Queries, Stats, Times,
+};
 use djdns_base::util::collect::CollectTree as _;
 use djdns_dns::{
     counters,
     counters::{BOUNDS, CounterSnapshot},
 };
 use djdns_governance::Governance;
+use djdns_node::Node;
 use djdns_os::process;
+use djdns_peers::{PeersService, content::TransferCounters};
 
-use super::{hooks::HandlerHooks, status::in_order};
-use crate::{
-    api::report::running::{
-        Bucket, ContentStats, ForwardingCounts, HourStats, PageStats, Queries, Stats, Times,
-    },
-    daemon::{handle::DaemonHandle, hours},
-    hooks::Features,
-    node::Node,
-    peers::{PeersService, content::TransferCounters},
-};
+use super::{hooks::HandlerFeature, status::in_order};
+use crate::{handle::DaemonHandle, hours};
 
 /// Collects all counters.
 pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
@@ -65,7 +62,9 @@ fn content_stats(node: &Node, peers: Option<&PeersService>) -> ContentStats {
         retrieval_seconds: count(|counts| &counts.retrieval) as f64 / 1000.0,
         peer_discovery_seconds: count(|counts| &counts.discovery) as f64 / 1000.0,
     };
-    Features::complete_stats(node, &mut stats);
+    for feature in node.feature_list().parts::<dyn HandlerFeature>() {
+        feature.complete_stats(node, &mut stats);
+    }
     stats
 }
 

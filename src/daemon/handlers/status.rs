@@ -2,11 +2,22 @@
 
 use std::cmp::Reverse;
 
+use djdns_api::{
+    page::{AwaitedSeal, PageDamage},
+    problem::ProblemKind,
+    report::{
+        FollowReport, Member, PageCount, PageReport, PageSummary, StorageReason,
+        running::EncryptedDoors,
+    },
+    status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
+};
 use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
 use djdns_governance::{
     Governance, limits::LARGE_PAGE_MEMBERS, presence::Presence, statement::Statement,
 };
+use djdns_node::recovery::damage::DamagedPage;
 use djdns_page::name::Name;
+use djdns_peers::PeersService;
 
 pub(crate) use super::survey::in_order;
 use super::{
@@ -15,24 +26,11 @@ use super::{
     quorum::{NodeAttendance, SeatAvailability},
     survey::{NodeSurvey, labels_from_root},
 };
-use crate::{
-    api::{
-        page::{AwaitedSeal, PageDamage},
-        problem::ProblemKind,
-        report::{
-            FollowReport, Member, PageCount, PageReport, PageSummary, StorageReason,
-            running::EncryptedDoors,
-        },
-        status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
-    },
-    daemon::handle::DaemonHandle,
-    node::recovery::damage::DamagedPage,
-    peers::PeersService,
-};
+use crate::handle::DaemonHandle;
 
 impl Api<'_> {
     /// The state of this node, and its problems.
-    pub(crate) fn node_status(self) -> NodeStatus {
+    pub fn node_status(self) -> NodeStatus {
         let node = self.node;
         let daemon = self.daemon;
         let survey = NodeSurvey::collect(self);
@@ -103,12 +101,12 @@ impl Api<'_> {
     }
 
     /// The row of a page in a list.
-    pub(crate) fn page_row(self, governance: &Governance) -> PageSummary {
+    pub fn page_row(self, governance: &Governance) -> PageSummary {
         build_page_row(self, governance, self.node.kept(&governance.page().id()))
     }
 
     /// The details of a page with its most powerful participants.
-    pub(crate) fn page_details(self, governance: &Governance, participants: usize) -> PageReport {
+    pub fn page_details(self, governance: &Governance, participants: usize) -> PageReport {
         let node = self.node;
         let page = governance.page();
         let total = page.roster().total();
@@ -282,14 +280,12 @@ fn count_open_operations(page: &Governance) -> usize {
     page.proposals().filter(|proposal| !page.is_abandoned(proposal)).count()
 }
 
-#[cfg(test)]
 impl Api<'_> {
-    /// The sentences of the node's problems in these areas.
-    pub(crate) fn describe_problems(
-        self,
-        areas: &[crate::api::problem::ProblemArea],
-    ) -> Vec<String> {
+    /// The sentences of the node's problems in these areas, for tests.
+    pub fn describe_problems(self, areas: &[djdns_api::problem::ProblemArea]) -> Vec<String> {
         let problems = self.node_status().problems;
-        crate::text::problem::problems_in_areas(&problems, areas).map(ToString::to_string).collect()
+        djdns_api::text::problem::problems_in_areas(&problems, areas)
+            .map(ToString::to_string)
+            .collect()
     }
 }

@@ -7,17 +7,17 @@
 
 use std::time::Duration;
 
+use djdns_api::problem::{
+    InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall,
+};
 use djdns_base::time::Timestamp;
 use djdns_governance::{Governance, limits::ROUND_NO_QUORUM_TIMEOUT};
+use djdns_node::Node;
 use djdns_page::name::Name;
+use djdns_peers::PeersService;
 use djdns_sync::Stall;
 
 use super::{quorum::SeatAvailability, survey::NodeSurvey};
-use crate::{
-    api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall},
-    node::Node,
-    peers::PeersService,
-};
 
 /// Adds a problem for each page that has stopped, unless `problems` has the cause.
 pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut Vec<Problem>) {

@@ -1,17 +1,14 @@
 //! Summarizes the successors of a whole page or a light copy, for readers and for the voters of its parent (G17).
 
+use djdns_api::{
+    reader_news::{DifferenceCounts, SuccessorCandidate, SuccessorNews},
+    shares::PowerShares,
+    successors::{SuccessorComparison, TruncatedList},
+};
 use djdns_governance::{Governance, successors::EndorsedPage};
+use djdns_node::{Node, successors::SUCCESSORS_MAX};
 use djdns_page::genesis::Genesis;
 use djdns_sync::{endorsements::EndorsementReport, light_copy::LightCopy};
-
-use crate::{
-    api::{
-        reader_news::{DifferenceCounts, SuccessorCandidate, SuccessorNews},
-        shares::PowerShares,
-        successors::{SuccessorComparison, TruncatedList},
-    },
-    node::{Node, successors::SUCCESSORS_MAX},
-};
 
 /// The members in each list of a light copy's card (choice: a screen).
 pub(super) const ITEMS_MAX: usize = 12;

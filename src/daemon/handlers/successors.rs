@@ -9,6 +9,16 @@
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
+use djdns_api::{
+    control::calls::successors as calls,
+    error::page::PageError,
+    failure::Failure,
+    shares::PowerShares,
+    successors::{
+        StoredSuccessor, Succession, Successor, SuccessorComparison, SuccessorDetailLevel,
+        TruncatedList,
+    },
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -19,24 +29,12 @@ use djdns_governance::{
     Governance, limits::NODE_LOST_AFTER, machines::MachineList, seal::quorum, statement::Statement,
     successors::EndorsedPage,
 };
+use djdns_node::{Node, successors::SUCCESSORS_MAX};
 use djdns_page::{Page, codec, genesis::RawGenesis};
 
 use super::{
     Api, light_successors, quorum::NodeAttendance, reader_news, registry::Handlers, silent_voters,
     stops,
-};
-use crate::{
-    api::{
-        error::page::PageError,
-        failure::Failure,
-        shares::PowerShares,
-        successors::{
-            StoredSuccessor, Succession, Successor, SuccessorComparison, SuccessorDetailLevel,
-            TruncatedList,
-        },
-    },
-    control::calls::successors as calls,
-    node::{Node, successors::SUCCESSORS_MAX},
 };
 
 /// The items of each list on a card, and in a full comparison (choice: a screen, and a file that a person can search).

@@ -1,17 +1,15 @@
 //! Reads the pages of a node once for a report, and selects the pages that concern its user.
 
+use djdns_api::{peers::PeerSummary, problem::Problem, quorum::QuorumObstacle};
 use djdns_base::id::Id;
 use djdns_governance::{Governance, State};
+use djdns_node::{Node, retention::choice::PageChooser};
 use djdns_page::name::Name;
+use djdns_peers::PeersService;
 
 use super::{
     Api,
     quorum::{NodeAttendance, SeatAvailability},
-};
-use crate::{
-    api::{peers::PeerSummary, problem::Problem, quorum::QuorumObstacle},
-    node::{Node, retention::choice::PageChooser},
-    peers::PeersService,
 };
 
 /// The state of a node that several functions need, and that is read only once.

@@ -11,27 +11,25 @@ mod scripted_page;
 mod signing;
 mod snapshot;
 
+use djdns_api::{
+    control::calls,
+    failure::{Failure, FailureKind},
+    lookup::{
+        AnswerStatus,
+        AnswerStatus::{Contested, Final, NotFinal, NotFound},
+    },
+    page::ImportOutcome,
+    proposal::ProposalState,
+};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     ballot::Choice::{Approve, Reject, Withdraw},
     limits::SOFT_CHAIN_MAX,
 };
+use djdns_node::demo;
 use djdns_page::{Page, RawPage};
 
 use self::home::{Home, found, key, name};
-use crate::{
-    api::{
-        failure::{Failure, FailureKind},
-        lookup::{
-            AnswerStatus,
-            AnswerStatus::{Contested, Final, NotFinal, NotFound},
-        },
-        page::ImportOutcome,
-        proposal::ProposalState,
-    },
-    control::calls,
-    demo,
-};
 
 const ZONE: &str = "\
 $TTL 3600

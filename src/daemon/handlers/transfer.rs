@@ -1,17 +1,14 @@
 //! Reports whether statements can leave this machine, and serves the export and import of trees and incremental bundles.
 
+use djdns_api::{control::calls::transfer as calls, tree::PageStorageState};
 use djdns_base::id::Id;
+use djdns_node::{known_seals, links::scan_linked_pages, visit};
 use djdns_page::entry::Rdata;
+use djdns_peers::PeersService;
 use djdns_sync::Replica as _;
 
 use super::registry::Handlers;
-use crate::{
-    api::tree::PageStorageState,
-    control::calls::transfer as calls,
-    daemon::handlers::Api,
-    node::{known_seals, links::scan_linked_pages, visit},
-    peers::PeersService,
-};
+use crate::handlers::Api;
 
 /// The attestations of one page in a file (choice: they fit in one message).
 const ATTESTATIONS_MAX: usize = 1024;

@@ -1,24 +1,24 @@
 //! Lists the hierarchy of pages, and sets which trees are followed (N14).
 
+use djdns_api::{
+    control::calls::tree as calls,
+    error::page::PageError,
+    failure::Failure,
+    problem::{InternalProblem, Problem},
+    tree::{PageHierarchy, PageStorageState, TreeRow},
+};
 use djdns_base::time::Timestamp;
+use djdns_node::{
+    Node, follow_policy,
+    limits::TREE_LINKS_MAX,
+    pages_towards,
+    retention::trees::{TreePlan, selection::PageSubtree},
+    root_names,
+};
 use djdns_page::name::Name;
 
 use super::{Api, attestations, registry::Handlers};
-use crate::{
-    api::{
-        error::page::PageError,
-        failure::Failure,
-        problem::{InternalProblem, Problem},
-        tree::{PageHierarchy, PageStorageState, TreeRow},
-    },
-    control::calls::tree as calls,
-    limits::{LEFT_OUT_SUBPAGES_NAMED, TREE_DEFAULT_BYTES, TREE_LINKS_MAX},
-    node::{
-        Node, follow_policy, pages_towards,
-        retention::trees::{TreePlan, selection::PageSubtree},
-        root_names,
-    },
-};
+use crate::limits::{LEFT_OUT_SUBPAGES_NAMED, TREE_DEFAULT_BYTES};
 
 /// One problem for each hosted page whose subpages do not all fit (U1).
 pub(super) fn left_out_subpages(node: &Node) -> Vec<Problem> {

@@ -2,6 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    control::calls,
+    error::page::PageError,
+    failure::Failure,
+    page::JoinProgress,
+    problem::FetchProgress,
+    report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
+};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -12,23 +20,13 @@ use djdns_governance::{
     operation::{Change, RosterChange, SetRoster},
     statement::Statement,
 };
+use djdns_node::{Node, Progress, log::replay, sentence};
 use djdns_page::{Page, name::Name, record::RecordType};
+use djdns_peers::PeersService;
 use djdns_store::Cursor;
 
 use super::{Api, registry::Handlers, resolve};
-use crate::{
-    api::{
-        error::page::PageError,
-        failure::Failure,
-        page::JoinProgress,
-        problem::FetchProgress,
-        report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
-    },
-    control::calls,
-    daemon::handle::DaemonHandle,
-    node::{Node, Progress, log::replay, sentence},
-    peers::PeersService,
-};
+use crate::handle::DaemonHandle;
 
 /// Keys that a comparison lists as signers, and as participants without a signature (choice: a line or two).
 const LISTED_KEYS_MAX: usize = 12;

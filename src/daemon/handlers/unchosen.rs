@@ -1,13 +1,13 @@
 //! Problems with what pages have without the user's choice: seats (N2) and special names (T2).
 
+use djdns_api::{
+    problem::{Problem, ProblemKind, Remedy},
+    report::replacement::NameSource,
+};
 use djdns_governance::Governance;
 use djdns_page::{name::Name, outside_use::RESERVED_TLDS};
 
 use super::survey::NodeSurvey;
-use crate::api::{
-    problem::{Problem, ProblemKind, Remedy},
-    report::replacement::NameSource,
-};
 
 /// One problem for all pages that name this node, and that the user did not choose.
 pub(super) fn find_unchosen_seat_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {

@@ -2,6 +2,11 @@
 
 use std::collections::HashSet;
 
+use djdns_api::{
+    failure::Failure,
+    report::effect::{ChangedEntry, undo_entry_change},
+    undo::{UNDO_BALLOT_REASON, UndoBlocker, UndoCandidate, UndoStep},
+};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
@@ -13,23 +18,16 @@ use djdns_governance::{
     operation::{Change, RosterChange},
     statement::Statement,
 };
+use djdns_node::{
+    Node, Progress,
+    log::{replay, replay::Note},
+    sentence,
+};
 use djdns_page::entry::RecordSet;
 use djdns_store::Cursor;
 
 use super::{Api, effect, review};
-use crate::{
-    api::{
-        failure::Failure,
-        report::effect::{ChangedEntry, undo_entry_change},
-        undo::{UNDO_BALLOT_REASON, UndoBlocker, UndoCandidate, UndoStep},
-    },
-    limits::REVIEW_RECENT_BYTES,
-    node::{
-        Node, Progress,
-        log::{replay, replay::Note},
-        sentence,
-    },
-};
+use crate::limits::REVIEW_RECENT_BYTES;
 
 /// Reads from the end of a log that are searched for a proposal (choice: 64 MB, years of a club).
 const READS_MAX: usize = 256;

@@ -2,23 +2,24 @@
 
 use std::mem;
 
-use djdns_base::id::Kind;
-use djdns_page::{bundle, limits::FOUNDING_ENTRIES_MAX};
-
-use super::{Api, registry::Handlers, session_state::Transfer};
-use crate::{
-    api::{failure::Failure, report::ImportReport},
+use djdns_api::{
     control::{
         calls::{FoundStagedPage, ImportStagedPage, StagePage},
         server,
     },
-    node::{
-        Node, Progress, import,
-        import::BundleImportResult,
-        log::{replay, replay::PageLog},
-        memory,
-    },
+    failure::Failure,
+    report::ImportReport,
 };
+use djdns_base::id::Kind;
+use djdns_node::{
+    Node, Progress, import,
+    import::BundleImportResult,
+    log::{replay, replay::PageLog},
+    memory,
+};
+use djdns_page::{bundle, limits::FOUNDING_ENTRIES_MAX};
+
+use super::{Api, registry::Handlers, session_state::Transfer};
 
 /// The page that a client is uploading.
 impl Transfer for PageLog {
@@ -81,7 +82,7 @@ fn stage_part(node: &Node, staged: &mut PageLog, part: StagePage) -> Result<(), 
 }
 
 /// Imports a bundle, and reports what changed (N8).
-pub(crate) fn import_and_report(
+pub fn import_and_report(
     api: Api<'_>,
     whole: PageLog,
     progress: Progress,

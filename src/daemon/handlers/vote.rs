@@ -15,6 +15,15 @@
 
 mod coverage;
 
+use djdns_api::{
+    control::calls::vote as calls,
+    failure::{Failure, FailureKind},
+    people::ChosenNames,
+    proposal,
+    proposal::{Proposal, ProposalList, ProposalState},
+    report::machines::MachinesQuery,
+    vote::{BallotDraft, NameScope, NotVotableReason, TallyOverview, TallyReport, TallyRequest},
+};
 use djdns_base::key::RawKey;
 use djdns_governance::{Governance, agenda, limits::BALLOT_ROWS_MAX, owners::direct};
 
@@ -25,19 +34,6 @@ use super::{
     review::{self, past},
     statements,
     survey::NodeSurvey,
-};
-use crate::{
-    api::{
-        failure::{Failure, FailureKind},
-        people::ChosenNames,
-        proposal,
-        proposal::{Proposal, ProposalList, ProposalState},
-        report::machines::MachinesQuery,
-        vote::{
-            BallotDraft, NameScope, NotVotableReason, TallyOverview, TallyReport, TallyRequest,
-        },
-    },
-    control::calls::vote as calls,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {

@@ -6,6 +6,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    control::calls::vote_flow as calls,
+    limits::LOAN_NAMES_MAX,
+    vote_flow::{
+        DelegatedVotes, IncomingLoan, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution,
+        VoteHolder,
+    },
+};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
@@ -20,14 +28,7 @@ use super::{
     Api, absences::Absences, problems::proposals_awaiting_votes, quorum::NodeAttendance,
     registry::Handlers, silent_voters, survey,
 };
-use crate::{
-    api::vote_flow::{
-        DelegatedVotes, IncomingLoan, LoanFault, LoanSummary, OutgoingLoan, VoteDistribution,
-        VoteHolder,
-    },
-    control::calls::vote_flow as calls,
-    limits::{CARRIERS_SHOWN_MAX, DELEGATE_SILENT_AFTER, LOAN_NAMES_MAX, LOAN_NEWS_MAX},
-};
+use crate::limits::{CARRIERS_SHOWN_MAX, DELEGATE_SILENT_AFTER, LOAN_NEWS_MAX};
 
 /// The pages that are searched (choice: a person is in a few clubs).
 const PAGES_MAX: usize = 32;

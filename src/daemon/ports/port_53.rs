@@ -10,14 +10,13 @@ use std::{
     path::Path,
 };
 
+use djdns_api::files::SERVICE_DATA_DIR;
 use djdns_dns::{ListenError, Listeners};
 use djdns_os::platform::Platform;
 use djdns_store::{Store, files::PORT_53};
 
-use crate::api::files::SERVICE_DATA_DIR;
-
 /// The service's address beside a resolver that has only 127.0.0.1.
-pub(crate) const SECOND_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 153);
+pub const SECOND_LOOPBACK: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 153);
 
 /// The addresses that the daemon may choose by itself.
 const CANDIDATE_ADDRESSES: [IpAddr; 3] =
@@ -25,7 +24,7 @@ const CANDIDATE_ADDRESSES: [IpAddr; 3] =
 
 /// The addresses whose port 53 is left to other servers.
 #[derive(Debug, Default)]
-pub(crate) struct Port53Conflicts {
+pub struct Port53Conflicts {
     /// Taken at an earlier start.
     stored: BTreeSet<IpAddr>,
     /// Taken for the first time.
@@ -38,7 +37,7 @@ impl Port53Conflicts {
     }
 
     /// Finds the addresses that other servers have now. A process that may not use port 53 finds none, and takes none.
-    pub(crate) fn find_other_servers(&mut self, data_dir: &Path) {
+    pub fn find_other_servers(&mut self, data_dir: &Path) {
         // On Windows the mobile hotspot has the port for a while, and the system can use no other port.
         if Platform::CURRENT != Platform::Linux {
             return;
@@ -70,7 +69,7 @@ impl Port53Conflicts {
     }
 
     /// Whether another server has this address, or had it.
-    pub(crate) fn belongs_to_other_server(&self, ip: IpAddr) -> bool {
+    pub fn belongs_to_other_server(&self, ip: IpAddr) -> bool {
         self.belonged_to_other_server(ip) || self.found.contains(&ip)
     }
 

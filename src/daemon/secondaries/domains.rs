@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::problem::DaemonProblem;
 use djdns_base::limits::NOTE_BYTES_MAX;
 use djdns_dns::{
     Fetch, MissingPage,
@@ -14,16 +15,13 @@ use djdns_dns::{
         public_zone::{PublicZone, SubpageAbsenceReason},
     },
 };
+use djdns_node::{Node, sentence, transferred::IntendedPage};
 use djdns_page::{apex::Nameservers, codec, entry::Rdata, name::Name};
 use djdns_store::{files, files::FileSpec};
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{Notifier, PageChanges};
-use crate::{
-    api::problem::DaemonProblem,
-    limits::{PUBLIC_SAVED_NAMES_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX},
-    node::{Node, sentence, transferred::IntendedPage},
-};
+use crate::limits::{PUBLIC_SAVED_NAMES_BYTES_MAX, PUBLIC_SUBPAGE_FETCHES_MAX};
 
 /// The public domains that the transfer key covers.
 #[derive(Default)]

@@ -10,6 +10,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{problem::DaemonProblem, report::running::MirrorStats};
 use djdns_base::util::{collect::CollectTree as _, mutex::lock};
 use djdns_dns::transfer::{
     Moment, Rules, Secondaries, Transfers,
@@ -17,17 +18,14 @@ use djdns_dns::transfer::{
     secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     serial_checks::{SerialCheckResult, SerialChecks},
 };
+use djdns_os::{clock, random};
 use djdns_page::name::Name;
 use tokio::{net::UdpSocket, sync::Notify, time::sleep};
 
 use super::PendingZoneWork;
-use crate::{
-    api::{problem::DaemonProblem, report::running::MirrorStats},
-    clock, random,
-};
 
 /// Sends NOTIFY, and tracks the state of each secondary.
-pub(crate) struct Notifier {
+pub struct Notifier {
     pub transfers: Transfers,
     /// Lock it before `checks`.
     secondaries: Mutex<Secondaries>,
@@ -63,7 +61,7 @@ impl Notifier {
 
     /// Sets the rules of transfers and the secondaries. Each gets NOTIFY for the newest seal of
     /// every page.
-    pub(crate) fn apply(&self, rules: Option<Rules>, addresses: Vec<SocketAddr>) {
+    pub fn apply(&self, rules: Option<Rules>, addresses: Vec<SocketAddr>) {
         self.transfers.set_rules(rules.clone());
         {
             // The lock is held throughout, so that no new seal is missed.
@@ -79,14 +77,14 @@ impl Notifier {
     }
 
     /// Announces a new serial of a page.
-    pub(crate) fn begin(&self, page: &Name, serial: u32) {
+    pub fn begin(&self, page: &Name, serial: u32) {
         lock(&self.checks).set_newest_serial(page, serial);
         self.secondaries().begin(page, serial, clock::ticks());
         self.woken.notify_one();
     }
 
     /// Forgets pages that were removed.
-    pub(crate) fn forget(&self, pages: &[Name]) {
+    pub fn forget(&self, pages: &[Name]) {
         for page in pages {
             self.secondaries().forget(page);
             lock(&self.checks).forget_page(page);
@@ -136,7 +134,7 @@ impl Notifier {
     }
 
     /// The problems of public domains and of secondaries.
-    pub(crate) fn problems(&self) -> Vec<DaemonProblem> {
+    pub fn problems(&self) -> Vec<DaemonProblem> {
         let mut problems = lock(&self.domain_problems).clone();
         let states = self.secondary_states().into_iter().flatten();
         problems.extend(states.flat_map(|state| state.problems).map(DaemonProblem::Secondary));
@@ -144,7 +142,7 @@ impl Notifier {
     }
 
     /// The state of each secondary, with counts of transfers and refusals.
-    pub(crate) fn numbers(&self) -> Option<MirrorStats> {
+    pub fn numbers(&self) -> Option<MirrorStats> {
         let mirrors = self.secondary_states()?;
         let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
@@ -159,7 +157,7 @@ impl Notifier {
     }
 
     /// Runs as long as the runtime.
-    pub(crate) async fn run(self: Arc<Self>) {
+    pub async fn run(self: Arc<Self>) {
         let (v4, v6) = match (
             bind(Ipv4Addr::UNSPECIFIED.into()),
             bind(Ipv6Addr::UNSPECIFIED.into()),

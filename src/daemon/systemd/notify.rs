@@ -12,13 +12,12 @@ use std::{
 };
 
 use djdns_dns::is_present;
-use djdns_os::service_manager;
+use djdns_os::{clock, service_manager};
 use tokio::{net::UdpSocket, time};
 
 use crate::{
-    clock,
-    daemon::output_queue::OutputQueue,
     limits::{OUTPUT_FLUSH_TIMEOUT, OUTPUT_QUEUE_BYTES_MAX},
+    output_queue::OutputQueue,
 };
 
 /// The states on their way to systemd, whose socket blocks while it is full. `None` without systemd.
@@ -36,7 +35,7 @@ static STATE_QUEUE: LazyLock<Option<OutputQueue>> = LazyLock::new(|| {
 });
 
 /// Reports that DNS is answered, with a status text.
-pub(crate) fn report_ready(status: &str) {
+pub fn report_ready(status: &str) {
     send_state(&format!("READY=1\nSTATUS={}", join_lines(status)));
 }
 
@@ -46,7 +45,7 @@ pub(crate) fn report_reloading() {
 }
 
 /// Pings the watchdog.
-pub(crate) fn ping_watchdog() {
+pub fn ping_watchdog() {
     send_state("WATCHDOG=1");
 }
 
@@ -56,7 +55,7 @@ pub(crate) fn report_stopping() {
 }
 
 /// Waits briefly until all states are sent.
-pub(crate) fn flush() {
+pub fn flush() {
     if let Some(states) = &*STATE_QUEUE {
         states.flush(OUTPUT_FLUSH_TIMEOUT);
     }

@@ -1,9 +1,9 @@
 //! The calls about agents, their messages and their tasks.
 
+use djdns_api::control::call::declare_calls;
 use djdns_base::{id::Id, key::RawKey};
 
 use super::{api::*, policy::PolicyChange};
-use crate::control::call::declare_calls;
 
 declare_calls! {
     /// Creates an agent. The change applies to the default policy.

@@ -19,7 +19,7 @@ use super::limits::{
 
 /// A node, and its addresses if they are known.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeContact {
+pub(crate) struct NodeContact {
     pub key: PublicKey,
     pub beacon: Option<Beacon>,
 }

@@ -8,6 +8,10 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_api::{
+    draft::PageSelector,
+    text::{shell_word::shell_quote, truncate_with_length},
+};
 use djdns_base::{
     time::date,
     util::{
@@ -15,6 +19,20 @@ use djdns_base::{
         plural::{format_count, singular_or_plural},
     },
 };
+use djdns_cli::{
+    args,
+    context::CommandContext,
+    input,
+    input::open_input,
+    json::proposals::ProposalJson,
+    out::OutputDestination,
+    output,
+    output::{TextColor, sanitize},
+    propose,
+    propose::ProposerArgs,
+    table::{TextTable, number_cell, text_cell},
+};
+use djdns_client::{Client, ClientError, Result, input::InputLimit, propose::plan::EditPlan};
 use djdns_os::stdio;
 use serde::Serialize;
 
@@ -30,32 +48,22 @@ use super::{
     },
     limits::MESSAGE_TEXT_BYTES_MAX,
 };
-use crate::{
-    api::draft::PageSelector,
-    cli::{
-        args,
-        context::CommandContext,
-        input,
-        json::proposals::ProposalJson,
-        out::OutputDestination,
-        output,
-        output::{TextColor, sanitize},
-        propose,
-        propose::ProposerArgs,
-        table::{TextTable, number_cell, text_cell},
+use crate::client::{
+    list_agents,
+    listing::propose_agent_record,
+    messages::{clear_messages, list_messages},
+    new_agent,
+    permissions::send_policy_request,
+    tasks::{
+        cancel_task, clear_tasks, list_tasks, read_attachment, read_task, start_task,
+        start_task_from_stream, wait_for_task,
     },
-    client::{
-        Client, ClientError, Result,
-        input::{InputLimit, InputSource},
-        propose::plan::EditPlan,
-    },
-    text::{shell_word::shell_quote, truncate_with_length},
 };
 
 pub(crate) mod confine;
-mod edit;
-mod json;
-mod permissions;
+pub(crate) mod edit;
+pub(crate) mod json;
+pub(crate) mod permissions;
 
 use permissions::PermissionArgs;
 
@@ -266,19 +274,19 @@ impl AgentCommand {
                 create_agent(context, &name, &options, &casting)
             }
             AgentSubcommand::Show { name } => {
-                let report = context.send_policy_request(&name, None)?;
+                let report = send_policy_request(context, &name, None)?;
                 permissions::print_permissions(context, report)
             }
             AgentSubcommand::Restrict(restrict) => restrict.run(context),
             AgentSubcommand::Edit(edit) => edit.run(context),
-            AgentSubcommand::List => list_agents(context),
+            AgentSubcommand::List => print_agents(context),
             AgentSubcommand::Remove { name, yes } => remove_agent(context, &name, yes),
             AgentSubcommand::Find { capability } => find_agents(context, capability.as_deref()),
             AgentSubcommand::Send { to, text, from } => {
                 send_message(context, &to, text, from.name.as_deref())
             }
             AgentSubcommand::Inbox { agent, clear: true, .. } => {
-                let count = context.clear_messages(agent.as_deref())?;
+                let count = clear_messages(context, agent.as_deref())?;
                 print_removed(context, count, "message")
             }
             AgentSubcommand::Inbox { agent, all, .. } => {
@@ -293,12 +301,10 @@ impl AgentCommand {
                 }
                 let options = TaskOptions { to, from: from.name, within };
                 let task = match input {
-                    Some(path) => context.start_task_from_stream(
-                        &capability,
-                        InputSource::open(&path)?,
-                        &options,
-                    )?,
-                    None => context.start_task(&capability, TaskInput::Bytes(&[]), &options)?,
+                    Some(path) => {
+                        start_task_from_stream(context, &capability, open_input(&path)?, &options)?
+                    }
+                    None => start_task(context, &capability, TaskInput::Bytes(&[]), &options)?,
                 };
                 if no_wait {
                     return match context.json {
@@ -313,17 +319,17 @@ impl AgentCommand {
                 wait_and_write_result(context, task, output)
             }
             AgentSubcommand::Tasks { clear: true } => {
-                let count = context.clear_tasks()?;
+                let count = clear_tasks(context)?;
                 print_removed(context, count, "task")
             }
-            AgentSubcommand::Tasks { clear: false } => list_tasks(context),
+            AgentSubcommand::Tasks { clear: false } => print_tasks(context),
             AgentSubcommand::Result { id, output } => {
                 check_output_path(output.as_deref())?;
-                let task = context.task(&id)?;
+                let task = read_task(context, &id)?;
                 wait_and_write_result(context, task, output)
             }
             AgentSubcommand::Cancel { id } => {
-                let task = context.cancel_task(&id)?;
+                let task = cancel_task(context, &id)?;
                 if context.json {
                     return output::print_json(&TaskJson::new(&task));
                 }
@@ -382,9 +388,9 @@ fn create_agent(
         Some(page) => Some(EditPlan::for_page(context, page, &casting.options())?),
         None => None,
     };
-    let agent = context.new_agent(name, new)?;
+    let agent = new_agent(context, name, new)?;
     let operation = match plan {
-        Some(plan) => context.propose_agent_record(&plan, name, &agent)?,
+        Some(plan) => propose_agent_record(context, &plan, name, &agent)?,
         None => None,
     };
     if context.json {
@@ -409,8 +415,8 @@ fn create_agent(
     Ok(())
 }
 
-fn list_agents(context: &mut CommandContext) -> Result<()> {
-    let agents = context.agents()?;
+fn print_agents(context: &mut CommandContext) -> Result<()> {
+    let agents = list_agents(context)?;
     if context.json {
         return output::print_json(&agents);
     }
@@ -432,7 +438,7 @@ fn list_agents(context: &mut CommandContext) -> Result<()> {
 }
 
 fn remove_agent(context: &mut CommandContext, name: &str, yes: bool) -> Result<()> {
-    for AgentOffer { name, page, .. } in &context.remove_agent(name, yes)? {
+    for AgentOffer { name, page, .. } in &crate::client::remove_agent(context, name, yes)? {
         let page = page.trim_end_matches('.');
         let owner = name.strip_suffix(page).unwrap_or(name).trim_end_matches('.');
         let page = if page.is_empty() { "." } else { page };
@@ -448,7 +454,7 @@ fn remove_agent(context: &mut CommandContext, name: &str, yes: bool) -> Result<(
 }
 
 fn find_agents(context: &mut CommandContext, capability: Option<&str>) -> Result<()> {
-    let offers = context.find_agents(capability)?;
+    let offers = crate::client::find_agents(context, capability)?;
     context.report_omitted_pages()?;
     if context.json {
         return output::print_json(&offers);
@@ -486,7 +492,7 @@ fn send_message(
         })?,
         _ => text,
     };
-    let sent = context.send_message(to, &text, from)?;
+    let sent = crate::client::messages::send_message(context, to, &text, from)?;
     if context.json {
         return output::print_json(&sent);
     }
@@ -519,7 +525,7 @@ fn describe_delivery(sent: &Delivery, what: &str) -> String {
 }
 
 fn print_inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> Result<()> {
-    let mailbox = context.messages(agent, all)?;
+    let mailbox = list_messages(context, agent, all)?;
     if context.json {
         return output::print_json(&mailbox);
     }
@@ -595,7 +601,7 @@ fn wait_and_write_result(
             last = state;
         }
     };
-    let task = context.wait_for_task(task, &mut note_change)?;
+    let task = wait_for_task(context, task, &mut note_change)?;
     let result: Option<Attachment> = task.result.clone();
     match &result {
         Some(result) if !context.json || output.is_some() => {
@@ -637,7 +643,7 @@ fn write_result(
         return print_short_result(result);
     }
     let mut out = OutputDestination::open(path)?;
-    context.read_attachment(result, &mut |bytes| out.write(bytes))?;
+    read_attachment(context, result, &mut |bytes| out.write(bytes))?;
     out.finish()
 }
 
@@ -665,8 +671,8 @@ fn shorten_reason(reason: &str) -> String {
     )
 }
 
-fn list_tasks(context: &mut CommandContext) -> Result<()> {
-    let tasks = context.tasks()?;
+fn print_tasks(context: &mut CommandContext) -> Result<()> {
+    let tasks = list_tasks(context)?;
     if context.json {
         return output::print_json(&Vec::from_iter(tasks.iter().map(TaskJson::with_sender)));
     }
@@ -700,11 +706,10 @@ fn list_tasks(context: &mut CommandContext) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_cli::args::{format_duration, size_words};
+
     use super::*;
-    use crate::{
-        cli::args::{format_duration, size_words},
-        features::agents::limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME},
-    };
+    use crate::limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME, TASK_TIME};
 
     #[test]
     fn the_help_has_the_limits() {

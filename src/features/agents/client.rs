@@ -2,6 +2,11 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use djdns_client::{
+    Risk,
+    error::{ClientError, Result},
+    session::Client,
+};
 use djdns_os::file_names;
 use djdns_page::rdata::AgentEntry;
 
@@ -11,25 +16,21 @@ use super::{
     limits::{JOB_MEMORY, JOB_OUTPUT, JOB_TIME},
     policy::PolicyChange,
 };
-use crate::client::{
-    Risk,
-    error::{ClientError, Result},
-    session::Client,
-};
+use crate::client::permissions::resolve_permission_change;
 
-mod attachment;
+pub(crate) mod attachment;
 pub(crate) mod edit;
-mod listing;
-pub(crate) mod messages;
-pub(crate) mod permissions;
-pub(crate) mod tasks;
+pub mod listing;
+pub mod messages;
+pub mod permissions;
+pub mod tasks;
 
 use permissions::AgentPermissions;
 
 /// Interval at which a task or a message is polled (choice).
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The options of [`Client::new_agent`].
+/// The options of [`new_agent`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct AgentOptions {
@@ -85,63 +86,51 @@ impl AgentProgram {
     }
 }
 
-impl Client {
-    /// Creates an agent on this node. Other nodes find it by name once a page has its AGENT record.
-    ///
-    /// # Errors
-    /// If the name, a capability or the program is unusable, the page is not stored here, or this machine cannot confine the program.
-    pub fn new_agent(&mut self, name: &str, options: &AgentOptions) -> Result<Agent> {
-        let new = NewAgent {
-            name: name.to_owned(),
-            page: options.page.clone(),
-            capabilities: match options.capabilities.is_empty() {
-                true => vec![AgentEntry::MESSAGE.to_owned()],
-                false => options.capabilities.clone(),
-            },
-            words: options.description.clone(),
-            program: options.program.as_ref().map(AgentProgram::to_request).transpose()?,
-        };
-        let policy = match &options.program {
-            Some(program) => self.resolve_permission_change(program.permissions.to_change())?,
-            None => PolicyChange::default(),
-        };
-        self.call(super::calls::CreateAgent { new, policy })
-    }
+/// Creates an agent on this node. Other nodes find it by name once a page has its AGENT record.
+pub fn new_agent(client: &mut Client, name: &str, options: &AgentOptions) -> Result<Agent> {
+    let new = NewAgent {
+        name: name.to_owned(),
+        page: options.page.clone(),
+        capabilities: match options.capabilities.is_empty() {
+            true => vec![AgentEntry::MESSAGE.to_owned()],
+            false => options.capabilities.clone(),
+        },
+        words: options.description.clone(),
+        program: options.program.as_ref().map(AgentProgram::to_request).transpose()?,
+    };
+    let policy = match &options.program {
+        Some(program) => resolve_permission_change(client, program.permissions.to_change())?,
+        None => PolicyChange::default(),
+    };
+    client.call(super::calls::CreateAgent { new, policy })
+}
 
-    /// Returns the agents of this node.
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
-    pub fn agents(&mut self) -> Result<Vec<Agent>> {
-        self.call(super::calls::ListAgents)
-    }
+/// Returns the agents of this node.
+pub fn list_agents(client: &mut Client) -> Result<Vec<Agent>> {
+    client.call(super::calls::ListAgents)
+}
 
-    /// Returns the agents that stored pages list: all, or only agents with this capability.
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
-    pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
-        self.call(super::calls::FindAgents { capability: capability.map(str::to_owned) })
-    }
+/// Returns the agents that stored pages list: all, or only agents with this capability.
+pub fn find_agents(client: &mut Client, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
+    client.call(super::calls::FindAgents { capability: capability.map(str::to_owned) })
+}
 
-    /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
-    ///
-    /// Returns the records that still list the agent.
-    ///
-    /// # Errors
-    /// If there is no such agent, or the user does not consent.
-    pub fn remove_agent(&mut self, name: &str, is_confirmed: bool) -> Result<Vec<AgentOffer>> {
-        let key =
-            self.agents()?.into_iter().find(|agent| agent.name == name).map(|agent| agent.key);
-        let risk = Risk::new(
-            format!("the key, messages and tasks of the agent {name} cannot be recovered"),
-            format!("Remove the agent {name}?"),
-        );
-        self.require_consent(&risk, is_confirmed)?;
+/// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
+pub fn remove_agent(
+    client: &mut Client,
+    name: &str,
+    is_confirmed: bool,
+) -> Result<Vec<AgentOffer>> {
+    let key =
+        list_agents(client)?.into_iter().find(|agent| agent.name == name).map(|agent| agent.key);
+    let risk = Risk::new(
+        format!("the key, messages and tasks of the agent {name} cannot be recovered"),
+        format!("Remove the agent {name}?"),
+    );
+    client.require_consent(&risk, is_confirmed)?;
 
-        let mut listed = self.find_agents(None)?;
-        listed.retain(|offer| Some(offer.key) == key);
-        self.call(super::calls::RemoveAgent { name: name.to_owned() })?;
-        Ok(listed)
-    }
+    let mut listed = find_agents(client, None)?;
+    listed.retain(|offer| Some(offer.key) == key);
+    client.call(super::calls::RemoveAgent { name: name.to_owned() })?;
+    Ok(listed)
 }

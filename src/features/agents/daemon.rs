@@ -1,6 +1,6 @@
 //! Works on the tasks of this node's agents, and fetches the results of tasks that they gave to other agents (A4).
 //!
-//! [`crate::features::agents`] decides which task is next. This module fetches its input, runs the program that the agent's owner has chosen,
+//! [`crate`] decides which task is next. This module fetches its input, runs the program that the agent's owner has chosen,
 //! and reports the result.
 
 use std::{
@@ -12,12 +12,15 @@ use std::{
     thread,
 };
 
+use djdns_api::text::plain_text::sanitize;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_content::limits::*;
+use djdns_node::Node;
 use djdns_os::{
     confinement, confinement::ConfinementSupport, permissions, runtime::spawn_blocking,
 };
 use djdns_page::entry::Rdata;
+use djdns_peers::{content::download::DownloadError, handle::PeersHandle, limits::*};
 use djdns_store::content::Pin;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
@@ -29,17 +32,15 @@ use super::{
     jobs::{Assignment, Outcome},
     limits::{ATTACHMENT_INLINE_BYTES_MAX, JOBS_AT_ONCE, REPORT_WORDS_BYTES_MAX},
 };
-use crate::{
-    limits::*,
-    node::Node,
-    peers::{content::download::DownloadError, handle::PeersHandle},
-    text::plain_text::sanitize,
+use crate::node::{
+    agent_state, has_agents, look_after_agents, time_until_task_due,
+    unconfirmed::is_agent_unconfirmed, with_agents,
 };
 
 pub(crate) mod confine;
 mod fetch;
 pub(crate) mod launch;
-pub(crate) mod secrets;
+pub mod secrets;
 
 use confine::{INPUT_FILE, STDERR_FILE, STDOUT_FILE};
 use fetch::fetch_attachment;
@@ -68,18 +69,18 @@ pub(crate) async fn run_task_loop(
     let launcher = Arc::new(launcher);
     let begin_work = move || {
         working.wait_until_loaded();
-        if !working.has_agents() {
+        if !has_agents(&working) {
             return IDLE_POLL_INTERVAL;
         }
-        if let Err(failure) = working.look_after_agents() {
+        if let Err(failure) = look_after_agents(&working) {
             tracing::warn!(%failure, "cannot process agent tasks; trying again later");
         }
         start_ready_jobs(&working, &peers, &launcher, &jobs);
         fetch_results(&working, &peers, &results);
-        working.time_until_task_due()
+        time_until_task_due(&working)
     };
     while let Ok(pause) = spawn_blocking(begin_work.clone()).await {
-        let _ = timeout(pause, node.agent_state().work.notified()).await;
+        let _ = timeout(pause, agent_state(&node).work.notified()).await;
     }
 }
 
@@ -93,10 +94,10 @@ fn start_ready_jobs(
     loop {
         let running: Vec<Id> = lock(busy).iter().copied().collect();
         let now = node.now();
-        let next = node.with_agents(|agents| {
+        let next = with_agents(node, |agents| {
             agents.reject_unauthorized_tasks(&|| node.current_pages(), Timestamp(now));
             agents.reject_tasks_of_closed_agents(
-                &|own| node.is_agent_unconfirmed(own),
+                &|own| is_agent_unconfirmed(node, own),
                 Timestamp(now),
             );
             if running.len() < JOBS_AT_ONCE { agents.next_job(&running, now) } else { None }
@@ -112,11 +113,11 @@ fn start_ready_jobs(
         let started = thread::Builder::new().spawn(move || {
             let outcome = run_job(&node, &peers, &launcher, &assignment);
             let now = node.now();
-            if let Err(failure) = node.with_agents(|agents| agents.end_job(&id, outcome, now)) {
+            if let Err(failure) = with_agents(&node, |agents| agents.end_job(&id, outcome, now)) {
                 tracing::warn!(%failure, "the result of a task cannot be stored");
             }
             lock(&busy).remove(&id);
-            node.agent_state().work.notify_one();
+            agent_state(&node).work.notify_one();
         });
         // Another task may have used up the processes. The next look tries again.
         if started.is_err() {
@@ -128,7 +129,7 @@ fn start_ready_jobs(
 
 /// Starts a thread for each result that is content and not here yet.
 fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<ActiveTaskIds>) {
-    let wanted = node.with_agents(|agents| agents.wanted_results()).unwrap_or_default();
+    let wanted = with_agents(node, |agents| agents.wanted_results()).unwrap_or_default();
     for WantedResult { asked, content, from } in wanted {
         if !lock(busy).insert(asked) {
             continue;
@@ -139,7 +140,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<ActiveTa
         let busy = busy.clone();
         let started = thread::Builder::new().spawn(move || {
             let is_wanted = || {
-                let wanted = node.with_agents(|agents| agents.wanted_results());
+                let wanted = with_agents(&node, |agents| agents.wanted_results());
                 wanted.is_ok_and(|wanted| wanted.iter().any(|wanted_result| wanted_result.asked == asked))
             };
             let fetched = match fetch_attachment(&node, &peers, &content, from.as_ref(), None, &is_wanted)
@@ -155,7 +156,7 @@ fn fetch_results(node: &Arc<Node>, peers: &Arc<PeersHandle>, busy: &Arc<ActiveTa
             let now = node.now();
             if let Some(fetched) = fetched
                 && let Err(failure) =
-                    node.with_agents(|agents| agents.note_result(&asked, fetched, now))
+                    with_agents(&node, |agents| agents.note_result(&asked, fetched, now))
             {
                 tracing::warn!(%failure, "cannot record that the download of a task result has ended");
             }
@@ -202,11 +203,11 @@ fn run_job_in_folder(
     };
     // The agent may have come from another machine, or the kernel may have changed.
     let agent = PublicKey::from_prevalidated(job.agent);
-    let policy = node.with_agents(|agents| agents.policy(&agent)).map_err(io::Error::other)?;
+    let policy = with_agents(node, |agents| agents.policy(&agent)).map_err(io::Error::other)?;
     if let Some(gap) = ConfinementSupport::get().find_gap(!policy.is_offline) {
         return failed(&confinement::refusal().unwrap_or_else(|| gap.advice().fact));
     }
-    let is_wanted = || node.with_agents(|agents| agents.is_wanted(id)).unwrap_or(true);
+    let is_wanted = || with_agents(node, |agents| agents.is_wanted(id)).unwrap_or(true);
     let _ = remove_folder(folder);
     permissions::create_private_dirs(folder)?;
     let input = folder.join(INPUT_FILE);
@@ -221,7 +222,7 @@ fn run_job_in_folder(
         Attachment::Content(content) => {
             let giver = PublicKey::from_prevalidated(job.from);
             let from =
-                node.with_agents(|agents| agents.card_of(&giver).map(|card| card.home().clone()));
+                with_agents(node, |agents| agents.card_of(&giver).map(|card| card.home().clone()));
             let from = from.unwrap_or_default();
             let deadline = Some(Timestamp(job.order.deadline));
             match fetch_attachment(node, peers, content, from.as_ref(), deadline, &is_wanted) {

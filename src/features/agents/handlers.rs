@@ -2,13 +2,16 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
+use djdns_api::failure::Failure;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
     util::collect::CollectTree as _,
 };
+use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_governance::Governance;
+use djdns_node::Node;
 use djdns_os::{confinement, control_socket, permissions, users};
 use djdns_page::name::{Name, Owner, to_ascii};
 use djdns_store::content::Pin;
@@ -29,14 +32,13 @@ use super::{
     policy::{PolicyChange, Sender},
 };
 use crate::{
-    api::failure::Failure,
-    daemon::handlers::{Api, registry::Handlers},
-    node::Node,
+    node::{advance_tasks, agent_state, agents_in_pages, recipient, refresh_agents, with_agents},
+    peers::fetch_cards,
 };
 
 pub(crate) mod grants;
 pub(crate) mod policy;
-pub(crate) mod settings;
+mod settings;
 
 /// The name of the agent that is made for a user without one.
 const DEFAULT_AGENT_NAME: &str = "me";
@@ -85,8 +87,9 @@ pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ChangeAgentPolicy { name, change }| {
         get_or_change_policy(cx.node, RequestingUser(cx.session.user), &name, change)
     });
-    handlers
-        .add(|cx, calls::MarkClosingsReported| cx.node.with_agents(Agents::mark_closings_reported));
+    handlers.add(|cx, calls::MarkClosingsReported| {
+        with_agents(cx.node, Agents::mark_closings_reported)
+    });
     handlers.add(|cx, calls::ListAgents| list_own_agents(cx.node, RequestingUser(cx.session.user)));
     handlers.add(|cx, calls::RemoveAgent { name }| {
         let now = cx.node.now();
@@ -128,7 +131,7 @@ fn register_message_calls(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::ClearMessages { agent }| {
         let own = select_own_agents(cx.node, RequestingUser(cx.session.user), agent.as_deref())?;
-        cx.node.with_agents(|agents| own.iter().map(|agent| agents.clear_read(agent)).sum())
+        with_agents(cx.node, |agents| own.iter().map(|agent| agents.clear_read(agent)).sum())
     });
 }
 
@@ -157,7 +160,7 @@ fn update_agents<T>(
     node: &Node,
     call: impl FnOnce(&mut Agents) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    node.with_agents(call)?
+    with_agents(node, call)?
 }
 
 /// An agent of this user.
@@ -178,10 +181,10 @@ fn add_descriptions(api: Api<'_>, offers: &mut [AgentOffer]) {
     let Some(peers) = api.peers() else { return };
     let found: std::collections::BTreeSet<PublicKey> =
         offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.key).collect_tree();
-    let listed = api.node.agents_in_pages();
+    let listed = agents_in_pages(api.node);
     let wanted = listed.iter().filter(|agent| found.contains(&agent.entry.agent));
 
-    for card in peers.fetch_cards(&mut wanted.map(|agent| api.node.recipient(agent))) {
+    for card in fetch_cards(peers, &mut wanted.map(|agent| recipient(api.node, agent))) {
         let mut texts = card.body().capabilities.iter().map(|capability| &capability.words);
         let description = texts.find(|text| !text.is_empty()).cloned().unwrap_or_default();
         for offer in offers.iter_mut().filter(|offer| offer.key == card.agent()) {
@@ -236,7 +239,7 @@ fn create_agent(
         }
         Ok(())
     })?;
-    node.refresh_agents()?;
+    refresh_agents(node)?;
     let all = list_own_agents(node, user)?;
     all.into_iter()
         .find(|agent| agent.name == name)
@@ -265,10 +268,10 @@ fn get_or_change_policy(
             ));
         }
         policy::check_change(node, &change, agent.page.is_some())?;
-        node.with_agents(|agents| agents.change_policy(&agent, change))?;
+        with_agents(node, |agents| agents.change_policy(&agent, change))?;
     }
 
-    let policy = node.with_agents(|agents| agents.policy(&agent.public()))?;
+    let policy = with_agents(node, |agents| agents.policy(&agent.public()))?;
     let reads_program_folder = find_program_folder(&program.path, &policy).is_some();
     Ok(PolicyReport { policy, reads_program_folder })
 }
@@ -286,9 +289,9 @@ fn check_name_is_free(
     let whole =
         whole.ok_or_else(|| Failure::refused(format!("`{name}` is not a name in {page}")))?;
     let whole = whole.to_string().trim_end_matches('.').to_owned();
-    let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == whole);
+    let listed = agents_in_pages(node).into_iter().find(|agent| agent.name == whole);
     let Some(listed) = listed else { return Ok(()) };
-    let is_same = node.with_agents(|agents| {
+    let is_same = with_agents(node, |agents| {
         agents.named(&name).is_ok_and(|own| user.owns(own) && own.public() == listed.entry.agent)
     })?;
     if is_same {
@@ -337,7 +340,7 @@ fn listed_names_by_agent(listed: &[ListedAgent]) -> BTreeMap<RawKey, Vec<String>
 }
 
 fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<Agent>, Failure> {
-    let names = listed_names_by_agent(&node.agents_in_pages());
+    let names = listed_names_by_agent(&agents_in_pages(node));
     let report = |agents: &Agents, agent: &OwnAgent| Agent {
         name: agent.name.clone(),
         key: agent.public(),
@@ -349,7 +352,7 @@ fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<Agent>, Fail
 
         stored_at: agents.kept_at(&agent.public()),
     };
-    node.with_agents(|agents| {
+    with_agents(node, |agents| {
         let own = agents.own().filter(|agent| user.owns(agent));
         let mut all: Vec<Agent> = own.map(|agent| report(agents, agent)).collect();
         all.sort_by(|left, other| left.name.cmp(&other.name));
@@ -358,11 +361,11 @@ fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<Agent>, Fail
 }
 
 fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<AgentOffer>, Failure> {
-    let listed = node.agents_in_pages();
+    let listed = agents_in_pages(node);
     let is_meant = |agent: &&ListedAgent| {
         capability.is_none_or(|wanted| agent.entry.capabilities.iter().any(|name| name == wanted))
     };
-    node.with_agents(|agents| {
+    with_agents(node, |agents| {
         let offer = |agent: &ListedAgent| {
             let key = agent.entry.agent;
             let card = agents.card_of(&key);
@@ -386,8 +389,8 @@ fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<AgentOffer>,
 
 /// The name on this node of an agent that a page lists as `name`.
 fn find_local_name(node: &Node, name: &str) -> Result<String, Failure> {
-    let listed = node.agents_in_pages().into_iter().find(|agent| agent.name == name);
-    let own = node.with_agents(|agents| {
+    let listed = agents_in_pages(node).into_iter().find(|agent| agent.name == name);
+    let own = with_agents(node, |agents| {
         listed.and_then(|listed| Some(agents.own_agent(&listed.entry.agent)?.name.clone()))
     })?;
     Ok(own.unwrap_or_else(|| name.to_owned()))
@@ -423,7 +426,7 @@ fn find_or_create_sender(
         Ok((key, agents.card_of(&key).is_some()))
     })?;
     if !has_card {
-        node.refresh_agents()?;
+        refresh_agents(node)?;
     }
     Ok(key)
 }
@@ -466,13 +469,13 @@ fn choose_sender(
 
 /// The agent with this key, with this name in a page, or with this name on this node.
 fn resolve_recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
-    let listed = node.agents_in_pages();
+    let listed = agents_in_pages(node);
     if let Ok(key) = PublicKey::parse(to) {
         if let Some(agent) = listed.iter().find(|agent| agent.entry.agent == key) {
-            return Ok(node.recipient(agent));
+            return Ok(recipient(node, agent));
         }
         let hints =
-            node.with_agents(|agents| agents.card_of(&key).map(|card| card.body().nodes.clone()))?;
+            with_agents(node, |agents| agents.card_of(&key).map(|card| card.body().nodes.clone()))?;
         let hints = hints.ok_or_else(|| {
             Failure::not_found(format!(
                 "the location of {} is unknown\n\
@@ -486,9 +489,9 @@ fn resolve_recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
     let name =
         name.map_err(|error| Failure::refused(format!("`{to}` is not a valid name: {error}")))?;
     if let Some(agent) = listed.iter().find(|agent| agent.name == name.trim_end_matches('.')) {
-        return Ok(node.recipient(agent));
+        return Ok(recipient(node, agent));
     }
-    let own = node.with_agents(|agents| agents.named(to).map(OwnAgent::public))?;
+    let own = with_agents(node, |agents| agents.named(to).map(OwnAgent::public))?;
     match own {
         Ok(key) => Ok(Recipient { agent: key.raw(), name: to.to_owned(), hints: Vec::new() }),
         Err(_) => Err(AgentError::NotListed { name: to.to_owned() }.into()),
@@ -513,7 +516,7 @@ fn report_delivery(node: &Node, row: &OutgoingMessage) -> Delivery {
 
 fn look_up_delivery(node: &Node, id: &Id) -> Result<Delivery, Failure> {
     let row =
-        node.with_agents(|agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
+        with_agents(node, |agents| agents.outgoing(id).map(|row| report_delivery(node, row)))?;
     Ok(row.unwrap_or(Delivery {
         id: *id,
         to: String::new(),
@@ -531,7 +534,7 @@ fn read_inbox(
     bytes_max: usize,
 ) -> Result<Mailbox, Failure> {
     let own = select_own_agents(node, user, agent)?;
-    let names = listed_names_by_agent(&node.agents_in_pages());
+    let names = listed_names_by_agent(&agents_in_pages(node));
     let listed_name =
         |row: &ReceivedText| names.get(&row.from).and_then(|names| names.first().cloned());
     let message = |agents: &Agents, row: &ReceivedText| AgentMessage {
@@ -546,10 +549,10 @@ fn read_inbox(
         is_read: row.is_read,
         is_returned: row.is_returned,
     };
-    node.with_agents(|agents| {
+    with_agents(node, |agents| {
         agents.hurry();
         // The task that fetches messages waits for this lock, and so sees the new times.
-        node.agent_state().mail.notify_one();
+        agent_state(node).mail.notify_one();
         let mut rows: Vec<Arc<ReceivedText>> =
             own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
         rows.sort_by_key(|row| row.order());
@@ -606,7 +609,7 @@ fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<Task, F
     let now = node.now();
     let task = super::asked::Task { capability, input, deadline: now.saturating_add(within), only };
     update_agents(node, |agents| agents.ask(&from, task, id, now).map_err(Failure::refused))?;
-    node.advance_tasks()?;
+    advance_tasks(node)?;
     find_task_by_id_prefix(node, user, &id.to_string())
 }
 
@@ -620,13 +623,13 @@ fn input_bytes_max(node: &Node, to: Option<&str>, capability: &str) -> Result<u6
     let candidates: Vec<PublicKey> = match to {
         Some(to) => vec![PublicKey::from_prevalidated(resolve_recipient(node, to)?.agent)],
         None => {
-            let listed = node.agents_in_pages().into_iter().map(|agent| agent.entry);
+            let listed = agents_in_pages(node).into_iter().map(|agent| agent.entry);
             let offering =
                 listed.filter(|entry| entry.capabilities.iter().any(|name| name == capability));
             offering.map(|entry| entry.agent).collect()
         }
     };
-    let longest = node.with_agents(|agents| {
+    let longest = with_agents(node, |agents| {
         let limit = |key| match agents.own_agent(key) {
             Some(own) => own.program.as_ref().map_or(JOB_OUTPUT, |program| program.output),
             None => PLAIN_BYTES_MAX,
@@ -693,8 +696,8 @@ fn is_owned(agents: &Agents, user: RequestingUser, agent: &RawKey) -> bool {
 }
 
 fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<Task>, Failure> {
-    let names = listed_names_by_agent(&node.agents_in_pages());
-    node.with_agents(|agents| {
+    let names = listed_names_by_agent(&agents_in_pages(node));
+    with_agents(node, |agents| {
         let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter().filter(|asked| is_owned(&asked.from));
         let jobs = agents.jobs().into_iter().filter(|(_, job)| is_owned(&job.agent));
@@ -713,7 +716,7 @@ fn find_task_by_id_prefix(
     user: RequestingUser,
     prefix: &str,
 ) -> Result<Task, Failure> {
-    node.with_agents(|agents| {
+    with_agents(node, |agents| {
         let is_meant = |asked: &Arc<RequestedTask>| {
             asked.id.has_hex_prefix(prefix) && is_owned(agents, user, &asked.from)
         };
@@ -737,8 +740,8 @@ fn cancel_task(node: &Node, user: RequestingUser, prefix: &str) -> Result<Task, 
         update_agents(node, |agents| agents.cancel_asked(id, now).map_err(Failure::refused))?;
         return find_task_by_id_prefix(node, user, prefix);
     }
-    let names = listed_names_by_agent(&node.agents_in_pages());
-    let ended = node.with_agents(|agents| {
+    let names = listed_names_by_agent(&agents_in_pages(node));
+    let ended = with_agents(node, |agents| {
         let is_meant = |(id, job): &(Id, Arc<Job>)| {
             let is_its = job.order.id.has_hex_prefix(prefix) && agents.is_wanted(id);
             is_its && is_owned(agents, user, &job.agent)
@@ -753,7 +756,7 @@ fn cancel_task(node: &Node, user: RequestingUser, prefix: &str) -> Result<Task, 
 
 /// Removes the tasks of this user that have ended, with their files.
 fn clear_ended_tasks(node: &Node, user: RequestingUser) -> Result<usize, Failure> {
-    node.with_agents(|agents| {
+    with_agents(node, |agents| {
         let is_owned = |agent: &RawKey| is_owned(agents, user, agent);
         let asked = agents.asked().into_iter();
         let asked = asked.filter(|asked| !asked.is_open() && is_owned(&asked.from));

@@ -12,6 +12,15 @@ use std::{
 
 use data_encoding::BASE64;
 use djdns_base::{time::date, util::mutex::lock};
+use djdns_client::{ClientError, Result};
+use djdns_mcp::{
+    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
+    tools::{
+        Tool, ToolCall, ToolEffect, ToolParameter, ToolParameterType, optional_parameter,
+        required_parameter,
+    },
+};
+use djdns_os::clock;
 use serde_json::{Value, json};
 
 use super::{
@@ -21,14 +30,10 @@ use super::{
     },
     limits::{MCP_WAIT_DEFAULT, MCP_WAIT_MAX, MESSAGE_LIFE},
 };
-use crate::{
-    client::{ClientError, Result},
-    clock,
-    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
-    mcp::tools::{
-        Tool, ToolCall, ToolEffect, ToolParameter, ToolParameterType, optional_parameter,
-        required_parameter,
-    },
+use crate::client::{
+    list_agents,
+    messages::read_messages_up_to,
+    tasks::{list_tasks, read_task, write_task_result},
 };
 
 const TASK_ID_PARAMETER: ToolParameter =
@@ -136,7 +141,7 @@ pub(crate) const TOOLS: &[Tool] = &[
         description: "List the tasks that you gave to agents, newest first.",
         effect: ToolEffect::Reads,
         parameters: &[],
-        run: list_tasks,
+        run: report_tasks,
     },
     Tool {
         name: "cancel_task",
@@ -149,7 +154,7 @@ pub(crate) const TOOLS: &[Tool] = &[
 
 fn find_agents(call: &mut ToolCall) -> Result<Value> {
     let capability = call.text_argument("capability");
-    let offers = call.client.find_agents(capability)?;
+    let offers = crate::client::find_agents(&mut call.client, capability)?;
     call.client.report_omitted_pages()?;
     let agents = offers.iter().take(MCP_ROWS_MAX).map(|offer| {
         json!({
@@ -166,7 +171,7 @@ fn send_message(call: &mut ToolCall) -> Result<Value> {
     let to = call.required_argument("to");
     let text = call.required_argument("text");
     let from = call.toolbox.agent.as_deref();
-    let delivery = call.client.send_message(to, text, from)?;
+    let delivery = crate::client::messages::send_message(&mut call.client, to, text, from)?;
     let state = match delivery.state {
         DeliveryState::Delivered => "delivered",
         DeliveryState::Stored => "stored",
@@ -184,8 +189,8 @@ fn read_messages(call: &mut ToolCall) -> Result<Value> {
     })?;
     let include_read = call.flag_argument("include_read");
     let mailbox =
-        call.client.read_messages_up_to(Some(agent), include_read, MCP_RESULT_BYTES_MAX)?;
-    let own = call.client.agents()?;
+        read_messages_up_to(&mut call.client, Some(agent), include_read, MCP_RESULT_BYTES_MAX)?;
+    let own = list_agents(&mut call.client)?;
     let unread: usize = own.iter().filter(|own| own.name == agent).map(|own| own.unread).sum();
 
     let messages = mailbox.messages.iter().map(|message| {
@@ -216,16 +221,21 @@ fn start_task(call: &mut ToolCall) -> Result<Value> {
         within: call.number_argument("deadline_seconds").map(Duration::from_secs),
     };
     let capability = call.required_argument("capability");
-    let task = call.client.start_task(capability, TaskInput::Bytes(&input), &options)?;
+    let task = crate::client::tasks::start_task(
+        &mut call.client,
+        capability,
+        TaskInput::Bytes(&input),
+        &options,
+    )?;
     lock(&call.toolbox.started_tasks).push(task.id);
     wait_and_describe_task(call, task)
 }
 
 /// The task that the argument `id` names. It is never a task that one of the user's agents received.
 fn find_task_from_argument(call: &mut ToolCall) -> Result<Task> {
-    let id = crate::client::parse::parse_id_prefix(call.required_argument("id"))
+    let id = djdns_client::parse::parse_id_prefix(call.required_argument("id"))
         .map_err(ClientError::invalid)?;
-    let task = call.client.task(&id)?;
+    let task = read_task(&mut call.client, &id)?;
     if !may_see_task(call, &task) {
         return Err(ClientError::refused(
             "this task is the user's, and was not started by this assistant",
@@ -244,8 +254,8 @@ fn get_task(call: &mut ToolCall) -> Result<Value> {
     wait_and_describe_task(call, task)
 }
 
-fn list_tasks(call: &mut ToolCall) -> Result<Value> {
-    let tasks = call.client.tasks()?;
+fn report_tasks(call: &mut ToolCall) -> Result<Value> {
+    let tasks = list_tasks(&mut call.client)?;
     let given = tasks
         .iter()
         .rev()
@@ -256,7 +266,7 @@ fn list_tasks(call: &mut ToolCall) -> Result<Value> {
 
 fn cancel_task(call: &mut ToolCall) -> Result<Value> {
     let id = find_task_from_argument(call)?.id.to_string();
-    Ok(task_to_json(&call.client.cancel_task(&id)?))
+    Ok(task_to_json(&crate::client::tasks::cancel_task(&mut call.client, &id)?))
 }
 
 fn task_to_json(task: &Task) -> Value {
@@ -287,12 +297,12 @@ fn wait_and_describe_task(call: &mut ToolCall, mut task: Task) -> Result<Value> 
         && call.client.daemon_runs()?
     {
         clock::pause(POLL_INTERVAL);
-        task = call.client.task(&task.id.to_string())?;
+        task = read_task(&mut call.client, &task.id.to_string())?;
     }
     let mut described = task_to_json(&task);
     let offset = call.number_argument("offset").unwrap_or(0);
     let mut part = ResultPartWriter { skip: offset, bytes: Vec::new(), has_more: false };
-    let has_result = call.client.write_task_result(&task, &mut part);
+    let has_result = write_task_result(&mut call.client, &task, &mut part);
     if !part.has_more && !has_result? {
         return Ok(described);
     }

@@ -13,10 +13,14 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{carry_over::PageBoundItem, failure::Failure, problem::StorageProblem};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_beacon::{Beacon, Code, beacons_of};
 use djdns_governance::Governance;
+use djdns_music::node::listed_agents;
+use djdns_node::{Node, petitions::hosts, select::is_shadowed, sentence};
 use djdns_page::{name::Owner, rdata::AgentEntry};
+use djdns_peers::limits::IDLE_POLL_INTERVAL;
 use djdns_store::{
     Record, StoreError,
     content::Pin,
@@ -32,16 +36,11 @@ use super::{
     limits::{CARDS_LOOKED_EVERY, MAIL_HOSTS_PER_PAGE, MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM},
     outgoing::Errand,
 };
-use crate::{
-    api::{carry_over::PageBoundItem, failure::Failure, problem::StorageProblem},
-    limits::IDLE_POLL_INTERVAL,
-    node::{Node, petitions::hosts, select::is_shadowed, sentence},
-};
 
-mod seal;
+pub(crate) mod seal;
 #[cfg(test)]
 mod tests;
-mod unconfirmed;
+pub(crate) mod unconfirmed;
 
 /// How long the file of a task stays without a task (choice: far longer than any request takes).
 const ORPHAN_FILE_RETENTION: Duration = Duration::from_secs(3600);
@@ -82,369 +81,368 @@ pub(crate) struct ListedAgent {
     pub entry: AgentEntry,
 }
 
-impl Node {
-    /// Calls `call` with the agents, and stores what it changes. If that fails, nothing has changed.
-    ///
-    /// # Errors
-    /// When the files cannot be read or written.
-    pub(crate) fn with_agents<T>(&self, call: impl FnOnce(&mut Agents) -> T) -> Result<T, Failure> {
-        let mut opened = lock(&self.agent_state().opened);
-        if opened.is_none() {
-            *opened = Some(self.open_agent_store()?);
-        }
-        let Some(AgentStore { agents, log }) = &mut *opened else {
-            return Err(Failure::refused("the agents cannot be read"));
-        };
-        let mut after = agents.clone();
-        let answer = call(&mut after);
-        let changes = after.take_changes();
-        if !changes.is_empty() {
-            self.store_agents(&after, log, &changes)?;
-            self.agent_state().wake_workers();
-        }
-        *agents = after;
-        if log.is_mostly_old() || changes.contains(&Change::Erase) {
-            let records = agents.rows().map(|(row, id, bytes)| row_to_log_record(row, id, bytes));
-            match self.store.rewrite_mail(self.new_log_nonce(), records) {
-                Ok(new) => *log = new,
-                Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
-            }
-        }
-        Ok(answer)
+/// Calls `call` with the agents, and stores what it changes. If that fails, nothing has changed.
+///
+/// # Errors
+/// When the files cannot be read or written.
+pub(crate) fn with_agents<T>(
+    node: &Node,
+    call: impl FnOnce(&mut Agents) -> T,
+) -> Result<T, Failure> {
+    let mut opened = lock(&agent_state(node).opened);
+    if opened.is_none() {
+        *opened = Some(open_agent_store(node)?);
     }
-
-    /// Whether this node has agents of its own, or messages for others.
-    pub(crate) fn has_agents(&self) -> bool {
-        lock(&self.agent_state().opened).is_some()
-            || self.store.has_mail().unwrap_or(true)
-            || self.store.load_secret(AGENTS).map_or(true, |agents| !agents.is_empty())
+    let Some(AgentStore { agents, log }) = &mut *opened else {
+        return Err(Failure::refused("the agents cannot be read"));
+    };
+    let mut after = agents.clone();
+    let answer = call(&mut after);
+    let changes = after.take_changes();
+    if !changes.is_empty() {
+        store_agents(node, &after, log, &changes)?;
+        agent_state(node).wake_workers();
     }
+    *agents = after;
+    if log.is_mostly_old() || changes.contains(&Change::Erase) {
+        let records = agents.rows().map(|(row, id, bytes)| row_to_log_record(row, id, bytes));
+        match node.store.rewrite_mail(node.new_log_nonce(), records) {
+            Ok(new) => *log = new,
+            Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
+        }
+    }
+    Ok(answer)
+}
 
-    fn open_agent_store(&self) -> Result<AgentStore, Failure> {
-        let mut agents = Agents::default();
-        let own = self.store.load_secret(AGENTS).map_err(Failure::refused)?;
-        if !own.is_empty() {
-            agents.restore_own(&own).map_err(|why| {
+/// Whether this node has agents of its own, or messages for others.
+pub(crate) fn has_agents(node: &Node) -> bool {
+    lock(&agent_state(node).opened).is_some()
+        || node.store.has_mail().unwrap_or(true)
+        || node.store.load_secret(AGENTS).map_or(true, |agents| !agents.is_empty())
+}
+
+fn open_agent_store(node: &Node) -> Result<AgentStore, Failure> {
+    let mut agents = Agents::default();
+    let own = node.store.load_secret(AGENTS).map_err(Failure::refused)?;
+    if !own.is_empty() {
+        agents.restore_own(&own).map_err(|why| {
                 Failure::refused(format!(
                     "the file `agents` cannot be read: {why}\n\
                      If an older djdns wrote it, delete the file `format` beside it, and restart djdns"
                 ))
             })?;
-        }
-        let log = match self.load_mail_log(&mut agents) {
-            Err(error @ StoreError::Damaged(_)) => {
-                tracing::warn!("{error}");
-                self.store.quarantine_file(MAIL).map_err(sentence)?;
-                let own = agents.encode_own();
-                agents = Agents::default();
-                agents.restore_own(&own).map_err(Failure::refused)?;
-                self.load_mail_log(&mut agents).map_err(sentence)?
-            }
-            read => read.map_err(sentence)?,
-        };
-        Ok(AgentStore { agents, log })
     }
-
-    fn load_mail_log(&self, agents: &mut Agents) -> Result<MailLog, StoreError> {
-        // The last record with an id counts.
-        let mut rows: BTreeMap<(Row, Id), Vec<u8>> = BTreeMap::new();
-        let log = self.store.open_mail(self.new_log_nonce(), &mut |record| {
-            let Some(row) = Row::from_tag(record.kind & !ROW_REMOVED_MARKER) else { return };
-            match record.kind & ROW_REMOVED_MARKER {
-                0 => _ = rows.insert((row, record.id), record.bytes),
-                _ => _ = rows.remove(&(row, record.id)),
-            }
-        })?;
-        for ((row, id), bytes) in rows {
-            if let Err(why) = agents.restore(row, id, &bytes) {
-                self.add_problem(StorageProblem::MailUnreadable { cause: why.to_string() });
-            }
+    let log = match load_mail_log(node, &mut agents) {
+        Err(error @ StoreError::Damaged(_)) => {
+            tracing::warn!("{error}");
+            node.store.quarantine_file(MAIL).map_err(sentence)?;
+            let own = agents.encode_own();
+            agents = Agents::default();
+            agents.restore_own(&own).map_err(Failure::refused)?;
+            load_mail_log(node, &mut agents).map_err(sentence)?
         }
-        Ok(log)
+        read => read.map_err(sentence)?,
+    };
+    Ok(AgentStore { agents, log })
+}
+
+fn load_mail_log(node: &Node, agents: &mut Agents) -> Result<MailLog, StoreError> {
+    // The last record with an id counts.
+    let mut rows: BTreeMap<(Row, Id), Vec<u8>> = BTreeMap::new();
+    let log = node.store.open_mail(node.new_log_nonce(), &mut |record| {
+        let Some(row) = Row::from_tag(record.kind & !ROW_REMOVED_MARKER) else { return };
+        match record.kind & ROW_REMOVED_MARKER {
+            0 => _ = rows.insert((row, record.id), record.bytes),
+            _ => _ = rows.remove(&(row, record.id)),
+        }
+    })?;
+    for ((row, id), bytes) in rows {
+        if let Err(why) = agents.restore(row, id, &bytes) {
+            node.add_problem(StorageProblem::MailUnreadable { cause: why.to_string() });
+        }
     }
+    Ok(log)
+}
 
-    fn store_agents(
-        &self,
-        after: &Agents,
-        log: &mut MailLog,
-        changes: &[Change],
-    ) -> Result<(), Failure> {
-        if changes.contains(&Change::Restriction) || changes.contains(&Change::Own) {
-            self.store.save_restriction(AGENTS, &after.encode_own()).map_err(sentence)?;
+fn store_agents(
+    node: &Node,
+    after: &Agents,
+    log: &mut MailLog,
+    changes: &[Change],
+) -> Result<(), Failure> {
+    if changes.contains(&Change::Restriction) || changes.contains(&Change::Own) {
+        node.store.save_restriction(AGENTS, &after.encode_own()).map_err(sentence)?;
+    }
+    let records = changes.iter().filter_map(|change| match change {
+        Change::Put(row, id, bytes) => Some(row_to_log_record(*row, *id, bytes.clone())),
+        Change::Remove(row, id) => {
+            Some(Record { kind: *row as u8 | ROW_REMOVED_MARKER, id: *id, bytes: Vec::new() })
         }
-        let records = changes.iter().filter_map(|change| match change {
-            Change::Put(row, id, bytes) => Some(row_to_log_record(*row, *id, bytes.clone())),
-            Change::Remove(row, id) => {
-                Some(Record { kind: *row as u8 | ROW_REMOVED_MARKER, id: *id, bytes: Vec::new() })
-            }
-            Change::Own | Change::Restriction | Change::Forget(_) | Change::Erase => None,
-        });
-        let records: Vec<Record> = records.collect();
-        if !records.is_empty() {
-            self.store.append_mail(log, &records).map_err(sentence)?;
-        }
-        for change in changes {
-            if let Change::Forget(content) = change
-                && let Ok(store) = self.content()
+        Change::Own | Change::Restriction | Change::Forget(_) | Change::Erase => None,
+    });
+    let records: Vec<Record> = records.collect();
+    if !records.is_empty() {
+        node.store.append_mail(log, &records).map_err(sentence)?;
+    }
+    for change in changes {
+        if let Change::Forget(content) = change
+                && let Ok(store) = node.content()
                 // Another agent chooses the hash, and may name a song.
                 && store.get(content).is_some_and(|held| held.pin == Pin::Task)
                 && let Err(error) = store.forget(content)
-            {
-                tracing::warn!(%error, "the file of a task could not be removed");
-            }
-        }
-        Ok(())
-    }
-
-    /// Notes this node's beacon, which the cards of its agents name.
-    pub(crate) fn set_home(&self, beacon: Option<Beacon>) {
-        let mut home = lock(&self.agent_state().home);
-        if *home != beacon {
-            *home = beacon;
-            self.agent_state().refreshed.store(0, Ordering::Relaxed);
-            self.agent_state().work.notify_one();
-        }
-    }
-
-    /// This node as the cards of its agents name it.
-    pub fn home(&self) -> NodeContact {
-        NodeContact { key: self.key(), beacon: lock(&self.agent_state().home).clone() }
-    }
-
-    /// Looks after keys, cards and tasks, where that is due.
-    ///
-    /// # Errors
-    /// When the files cannot be read or written.
-    pub(crate) fn look_after_agents(&self) -> Result<(), Failure> {
-        let refreshed = self.agent_state().refreshed.load(Ordering::Relaxed);
-        if self.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
-            self.refresh_agents()?;
-            self.remove_stray_task_files()?;
-        }
-        match self.with_agents(|agents| agents.has_open_tasks())? {
-            true => self.advance_tasks(),
-            false => Ok(()),
-        }
-    }
-
-    /// Removes the files of tasks that no task names, as a crash can leave them. Nothing else frees their space.
-    fn remove_stray_task_files(&self) -> Result<(), Failure> {
-        let Ok(store) = self.content() else { return Ok(()) };
-        let named = self.with_agents(|agents| agents.task_files())?;
-        let now = self.time_for_expiry();
-        for (content, stored) in store.all() {
-            // A file is stored a moment before its task names it.
-            let is_old = now.since(Timestamp(stored.used)) > ORPHAN_FILE_RETENTION;
-            if stored.pin == Pin::Task
-                && is_old
-                && !named.contains(&content)
-                && let Err(error) = store.forget(&content)
-            {
-                tracing::warn!(%error, "the file of a task could not be removed");
-            }
-        }
-        Ok(())
-    }
-
-    /// The time until [`Node::look_after_agents`] or a task is due, unless `work` is notified before.
-    pub(crate) fn time_until_task_due(&self) -> Duration {
-        let opened = lock(&self.agent_state().opened);
-        if opened.as_ref().is_none_or(|opened| opened.agents.has_unfinished_tasks()) {
-            return MAIL_LOOKED_EVERY;
-        }
-        let passed = self.now().abs_diff(self.agent_state().refreshed.load(Ordering::Relaxed));
-        CARDS_LOOKED_EVERY.saturating_sub(Duration::from_secs(passed)).max(MAIL_LOOKED_EVERY)
-    }
-
-    /// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
-    pub(crate) fn time_until_mail_due(&self, checked: Timestamp) -> Duration {
-        if !self.has_agents() {
-            return IDLE_POLL_INTERVAL;
-        }
-        let opened = lock(&self.agent_state().opened);
-        let next =
-            opened.as_ref().map_or(Some(checked), |store| store.agents.next_request_time(checked));
-        let pause = next.map_or(Duration::MAX, |next| next.since(self.timestamp()));
-        pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
-    }
-
-    /// Renews the keys and cards of the node's agents.
-    ///
-    /// # Errors
-    /// When the files cannot be read or written.
-    pub(crate) fn refresh_agents(&self) -> Result<(), Failure> {
-        let home = self.home();
-        let pages = self.pages();
-        let nodes = |page: Option<&Id>| {
-            let page =
-                pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
-            let hosts = page.map_or_default(|page| self.page_hosts_by_power(page));
-            let others = hosts.into_iter().filter(|place| place.key != home.key);
-            [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_PER_PAGE).collect()
-        };
-        let mut random = || (self.env.random)();
-        let now = self.now();
-        let refreshed = self.with_agents(|agents| {
-            agents.refresh(&nodes, &mut random, now)?;
-            agents.add_home_proofs_to_cards(&self.key, Timestamp(now))
-        })?;
-        self.agent_state().refreshed.store(now, Ordering::Relaxed);
-        self.update_agent_hosts()?;
-        refreshed.map_err(Failure::refused)
-    }
-
-    /// The own agents of a page. A file that cannot be read is a problem of its own.
-    pub(crate) fn agent_bindings(&self, page: &Id) -> Vec<PageBoundItem> {
-        if !self.has_agents() {
-            return Vec::new();
-        }
-
-        let found = self.with_agents(|agents| {
-            let own = agents.own().filter(|agent| agent.page == Some(*page));
-            own.map(|agent| PageBoundItem::Agent { name: agent.name.clone() }).collect::<Vec<_>>()
-        });
-        found.unwrap_or_default()
-    }
-
-    /// Moves the own agents of a page to its successor. Their next cards name the successor's hosts.
-    pub(crate) fn move_agents_to_successor(&self, old: &Id, new: Id) -> Result<(), Failure> {
-        if self.agent_bindings(old).is_empty() {
-            return Ok(());
-        }
-
-        self.with_agents(|agents| agents.move_to_successor_page(old, new))?;
-        self.refresh_agents()
-    }
-
-    /// Records which nodes now host the pages of the other agents that they know (A6).
-    fn update_agent_hosts(&self) -> Result<(), Failure> {
-        let mut listed = self.agents_listed_in_pages();
-        let followed = self.with_agents(|agents| agents.tracked_remote_agents())?;
-        listed.retain(|(.., entry)| followed.contains(&entry.agent));
-        let mut of_page = BTreeMap::new();
-        let mut hosts = BTreeMap::new();
-        for (page, _, entry) in listed {
-            let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
-                let mut hosts = self.page_hosts_by_power(&page);
-                let is_hosted = self.is_hosted(&page);
-                hosts.retain(|host| is_hosted || host.key != self.key());
-                hosts
-            });
-            hosts
-                .entry(entry.agent)
-                .or_insert_with(|| of_page.iter().take(CARD_LOOKUP_NODES_MAX).cloned().collect());
-        }
-        let has_hosts = !hosts.is_empty();
-        self.with_agents(|agents| agents.set_page_hosts(&self.key(), hosts))?;
-        // A new host gets cards and messages, although no stored row has changed.
-        if has_hosts {
-            self.agent_state().mail.notify_one();
-        }
-        Ok(())
-    }
-
-    /// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.
-    fn page_hosts_by_power(&self, page: &Governance) -> Vec<NodeContact> {
-        if page.page().is_demonstration() {
-            return Vec::new();
-        }
-        let beacons = beacons_of(page, &mut self.verified_beacons());
-        let place = |key: PublicKey| {
-            let beacon = beacons.iter().find(|beacon| beacon.key() == key).cloned();
-            NodeContact { key, beacon }
-        };
-        hosts::hosts(page).into_iter().map(place).collect()
-    }
-
-    /// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.
-    pub(super) fn agents_listed_in_pages(&self) -> Vec<(Governance, Owner, AgentEntry)> {
-        let is_real = |page: &Governance| !page.page().is_demonstration();
-        let mut listed = self.listed_agents(is_real);
-        let mut shadowed = BTreeMap::new();
-        listed.retain(|(page, ..)| {
-            let page = page.page();
-            !*shadowed.entry(page.id()).or_insert_with(|| is_shadowed(self, page))
-        });
-        listed
-    }
-
-    /// The agents that pages here list, with their names.
-    pub(crate) fn agents_in_pages(&self) -> Vec<ListedAgent> {
-        let listed = self.agents_listed_in_pages();
-        let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
-            let name = owner.at(page.page().name()).ok()?.to_string();
-            Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })
-        };
-        listed.into_iter().filter_map(named).collect()
-    }
-
-    /// An agent of a page, as something is sent to it.
-    pub(crate) fn recipient(&self, agent: &ListedAgent) -> Recipient {
-        let mut hints = self.page_hosts_by_power(&agent.page);
-        if let Ok(Code::Long(beacon)) = agent.entry.beacon.parse()
-            && hints.iter().all(|place| place.key != beacon.key())
         {
-            hints.insert(0, NodeContact { key: beacon.key(), beacon: Some(beacon) });
+            tracing::warn!(%error, "the file of a task could not be removed");
         }
-        hints.truncate(CARD_LOOKUP_NODES_MAX);
-        Recipient { agent: agent.entry.agent.raw(), name: agent.name.clone(), hints }
     }
+    Ok(())
+}
 
-    /// Answers a request of a peer about cards or messages. `None` if it is malformed.
-    pub(crate) fn serve_agents(
-        &self,
-        peer: PublicKey,
-        address: IpAddr,
-        request: &[u8],
-    ) -> Option<Vec<u8>> {
-        let request = Request::decode(request)?;
-        if !request.brings() && !self.has_agents() {
-            return Some(request.decline());
+/// Notes this node's beacon, which the cards of its agents name.
+pub(crate) fn set_home(node: &Node, beacon: Option<Beacon>) {
+    let mut home = lock(&agent_state(node).home);
+    if *home != beacon {
+        *home = beacon;
+        agent_state(node).refreshed.store(0, Ordering::Relaxed);
+        agent_state(node).work.notify_one();
+    }
+}
+
+/// This node as the cards of its agents name it.
+pub(crate) fn home(node: &Node) -> NodeContact {
+    NodeContact { key: node.key(), beacon: lock(&agent_state(node).home).clone() }
+}
+
+/// Looks after keys, cards and tasks, where that is due.
+///
+/// # Errors
+/// When the files cannot be read or written.
+pub(crate) fn look_after_agents(node: &Node) -> Result<(), Failure> {
+    let refreshed = agent_state(node).refreshed.load(Ordering::Relaxed);
+    if node.now().abs_diff(refreshed) >= CARDS_LOOKED_EVERY.as_secs() {
+        refresh_agents(node)?;
+        remove_stray_task_files(node)?;
+    }
+    match with_agents(node, |agents| agents.has_open_tasks())? {
+        true => advance_tasks(node),
+        false => Ok(()),
+    }
+}
+
+/// Removes the files of tasks that no task names, as a crash can leave them. Nothing else frees their space.
+fn remove_stray_task_files(node: &Node) -> Result<(), Failure> {
+    let Ok(store) = node.content() else { return Ok(()) };
+    let named = with_agents(node, |agents| agents.task_files())?;
+    let now = node.time_for_expiry();
+    for (content, stored) in store.all() {
+        // A file is stored a moment before its task names it.
+        let is_old = now.since(Timestamp(stored.used)) > ORPHAN_FILE_RETENTION;
+        if stored.pin == Pin::Task
+            && is_old
+            && !named.contains(&content)
+            && let Err(error) = store.forget(&content)
+        {
+            tracing::warn!(%error, "the file of a task could not be removed");
         }
-        let node = self.key();
-        let client = Client { peer, address };
-        let is_listed = |agent: &PublicKey| {
-            let listed = self.listed_agents(|page| hosts::is_host(self, page));
-            listed.iter().any(|(.., entry)| entry.agent == *agent)
-        };
-        let now = self.now();
-        let served =
-            self.with_agents(|agents| agents.serve(&request, client, &node, &is_listed, now));
-        Some(served.unwrap_or_else(|failure| {
-            tracing::warn!(%failure, "a message cannot be stored");
-            request.decline()
-        }))
+    }
+    Ok(())
+}
+
+/// The time until [`look_after_agents`] or a task is due, unless `work` is notified before.
+pub(crate) fn time_until_task_due(node: &Node) -> Duration {
+    let opened = lock(&agent_state(node).opened);
+    if opened.as_ref().is_none_or(|opened| opened.agents.has_unfinished_tasks()) {
+        return MAIL_LOOKED_EVERY;
+    }
+    let passed = node.now().abs_diff(agent_state(node).refreshed.load(Ordering::Relaxed));
+    CARDS_LOOKED_EVERY.saturating_sub(Duration::from_secs(passed)).max(MAIL_LOOKED_EVERY)
+}
+
+/// The time until a request may be due that was not due at `checked`, unless `mail` is notified before.
+pub(crate) fn time_until_mail_due(node: &Node, checked: Timestamp) -> Duration {
+    if !has_agents(node) {
+        return IDLE_POLL_INTERVAL;
+    }
+    let opened = lock(&agent_state(node).opened);
+    let next =
+        opened.as_ref().map_or(Some(checked), |store| store.agents.next_request_time(checked));
+    let pause = next.map_or(Duration::MAX, |next| next.since(node.timestamp()));
+    pause.clamp(MAIL_LOOKED_EVERY, MAIL_LOOKED_SELDOM)
+}
+
+/// Renews the keys and cards of the node's agents.
+///
+/// # Errors
+/// When the files cannot be read or written.
+pub(crate) fn refresh_agents(node: &Node) -> Result<(), Failure> {
+    let home = home(node);
+    let pages = node.pages();
+    let nodes = |page: Option<&Id>| {
+        let page = pages.iter().find(|stored_page| Some(stored_page.page().id()) == page.copied());
+        let hosts = page.map_or_default(|page| page_hosts_by_power(node, page));
+        let others = hosts.into_iter().filter(|place| place.key != home.key);
+        [home.clone()].into_iter().chain(others).take(1 + MAIL_HOSTS_PER_PAGE).collect()
+    };
+    let mut random = || (node.env.random)();
+    let now = node.now();
+    let refreshed = with_agents(node, |agents| {
+        agents.refresh(&nodes, &mut random, now)?;
+        agents.add_home_proofs_to_cards(&node.key, Timestamp(now))
+    })?;
+    agent_state(node).refreshed.store(now, Ordering::Relaxed);
+    update_agent_hosts(node)?;
+    refreshed.map_err(Failure::refused)
+}
+
+/// The own agents of a page. A file that cannot be read is a problem of its own.
+pub(crate) fn agent_bindings(node: &Node, page: &Id) -> Vec<PageBoundItem> {
+    if !has_agents(node) {
+        return Vec::new();
     }
 
-    /// The requests about cards and messages that are due. Nodes that are `busy` with earlier ones get none.
-    ///
-    /// # Errors
-    /// When the files cannot be read or written.
-    pub(crate) fn mail_due(&self, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
-        let node = self.key();
-        let now = self.now();
-        let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
-            seal::encrypt_to_key(key, associated, plain, (self.env.random)())
-        };
-        self.with_agents(|agents| agents.due(&node, busy, &mut seal, now))
+    let found = with_agents(node, |agents| {
+        let own = agents.own().filter(|agent| agent.page == Some(*page));
+        own.map(|agent| PageBoundItem::Agent { name: agent.name.clone() }).collect::<Vec<_>>()
+    });
+    found.unwrap_or_default()
+}
+
+/// Moves the own agents of a page to its successor. Their next cards name the successor's hosts.
+pub(crate) fn move_agents_to_successor(node: &Node, old: &Id, new: Id) -> Result<(), Failure> {
+    if agent_bindings(node, old).is_empty() {
+        return Ok(());
     }
 
-    /// Gives open tasks to agents of the pages here.
-    ///
-    /// # Errors
-    /// When the files cannot be read or written.
-    pub(crate) fn advance_tasks(&self) -> Result<(), Failure> {
-        let listed = self.agents_in_pages();
-        let offers = |capability: &str| -> Vec<Recipient> {
-            let offer = |agent: &&ListedAgent| {
-                agent.entry.capabilities.iter().any(|name| name == capability)
-            };
-            listed.iter().filter(offer).map(|agent| self.recipient(agent)).collect()
-        };
-        let mut random = || (self.env.random)();
-        let now = self.now();
-        self.with_agents(|agents| agents.advance(&offers, &mut random, now))
+    with_agents(node, |agents| agents.move_to_successor_page(old, new))?;
+    refresh_agents(node)
+}
+
+/// Records which nodes now host the pages of the other agents that they know (A6).
+fn update_agent_hosts(node: &Node) -> Result<(), Failure> {
+    let mut listed = agents_listed_in_pages(node);
+    let followed = with_agents(node, |agents| agents.tracked_remote_agents())?;
+    listed.retain(|(.., entry)| followed.contains(&entry.agent));
+    let mut of_page = BTreeMap::new();
+    let mut hosts = BTreeMap::new();
+    for (page, _, entry) in listed {
+        let of_page = of_page.entry(page.page().id()).or_insert_with(|| {
+            let mut hosts = page_hosts_by_power(node, &page);
+            let is_hosted = node.is_hosted(&page);
+            hosts.retain(|host| is_hosted || host.key != node.key());
+            hosts
+        });
+        hosts
+            .entry(entry.agent)
+            .or_insert_with(|| of_page.iter().take(CARD_LOOKUP_NODES_MAX).cloned().collect());
     }
+    let has_hosts = !hosts.is_empty();
+    with_agents(node, |agents| agents.set_page_hosts(&node.key(), hosts))?;
+    // A new host gets cards and messages, although no stored row has changed.
+    if has_hosts {
+        agent_state(node).mail.notify_one();
+    }
+    Ok(())
+}
+
+/// The nodes that host a page, those with the most power first. The demonstration never leaves a machine.
+fn page_hosts_by_power(node: &Node, page: &Governance) -> Vec<NodeContact> {
+    if page.page().is_demonstration() {
+        return Vec::new();
+    }
+    let beacons = beacons_of(page, &mut node.verified_beacons());
+    let place = |key: PublicKey| {
+        let beacon = beacons.iter().find(|beacon| beacon.key() == key).cloned();
+        NodeContact { key, beacon }
+    };
+    hosts::hosts(page).into_iter().map(place).collect()
+}
+
+/// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.
+pub(super) fn agents_listed_in_pages(node: &Node) -> Vec<(Governance, Owner, AgentEntry)> {
+    let is_real = |page: &Governance| !page.page().is_demonstration();
+    let mut listed = listed_agents(node, is_real);
+    let mut shadowed = BTreeMap::new();
+    listed.retain(|(page, ..)| {
+        let page = page.page();
+        !*shadowed.entry(page.id()).or_insert_with(|| is_shadowed(node, page))
+    });
+    listed
+}
+
+/// The agents that pages here list, with their names.
+pub(crate) fn agents_in_pages(node: &Node) -> Vec<ListedAgent> {
+    let listed = agents_listed_in_pages(node);
+    let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
+        let name = owner.at(page.page().name()).ok()?.to_string();
+        Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })
+    };
+    listed.into_iter().filter_map(named).collect()
+}
+
+/// An agent of a page, as something is sent to it.
+pub(crate) fn recipient(node: &Node, agent: &ListedAgent) -> Recipient {
+    let mut hints = page_hosts_by_power(node, &agent.page);
+    if let Ok(Code::Long(beacon)) = agent.entry.beacon.parse()
+        && hints.iter().all(|place| place.key != beacon.key())
+    {
+        hints.insert(0, NodeContact { key: beacon.key(), beacon: Some(beacon) });
+    }
+    hints.truncate(CARD_LOOKUP_NODES_MAX);
+    Recipient { agent: agent.entry.agent.raw(), name: agent.name.clone(), hints }
+}
+
+/// Answers a request of a peer about cards or messages. `None` if it is malformed.
+pub(crate) fn serve_agents(
+    local_node: &Node,
+    peer: PublicKey,
+    address: IpAddr,
+    request: &[u8],
+) -> Option<Vec<u8>> {
+    let request = Request::decode(request)?;
+    if !request.brings() && !has_agents(local_node) {
+        return Some(request.decline());
+    }
+    let node = local_node.key();
+    let client = Client { peer, address };
+    let is_listed = |agent: &PublicKey| {
+        let listed = listed_agents(local_node, |page| hosts::is_host(local_node, page));
+        listed.iter().any(|(.., entry)| entry.agent == *agent)
+    };
+    let now = local_node.now();
+    let served =
+        with_agents(local_node, |agents| agents.serve(&request, client, &node, &is_listed, now));
+    Some(served.unwrap_or_else(|failure| {
+        tracing::warn!(%failure, "a message cannot be stored");
+        request.decline()
+    }))
+}
+
+/// The requests about cards and messages that are due. Nodes that are `busy` with earlier ones get none.
+///
+/// # Errors
+/// When the files cannot be read or written.
+pub(crate) fn mail_due(local_node: &Node, busy: &[PublicKey]) -> Result<Vec<Errand>, Failure> {
+    let node = local_node.key();
+    let now = local_node.now();
+    let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
+        seal::encrypt_to_key(key, associated, plain, (local_node.env.random)())
+    };
+    with_agents(local_node, |agents| agents.due(&node, busy, &mut seal, now))
+}
+
+/// Gives open tasks to agents of the pages here.
+///
+/// # Errors
+/// When the files cannot be read or written.
+pub(crate) fn advance_tasks(node: &Node) -> Result<(), Failure> {
+    let listed = agents_in_pages(node);
+    let offers = |capability: &str| -> Vec<Recipient> {
+        let offer =
+            |agent: &&ListedAgent| agent.entry.capabilities.iter().any(|name| name == capability);
+        listed.iter().filter(offer).map(|agent| recipient(node, agent)).collect()
+    };
+    let mut random = || (node.env.random)();
+    let now = node.now();
+    with_agents(node, |agents| agents.advance(&offers, &mut random, now))
 }
 
 /// Marks the removal of a row.
@@ -456,8 +454,6 @@ fn row_to_log_record(row: Row, id: Id, bytes: Vec<u8>) -> Record {
     Record { kind: row as u8, id, bytes }
 }
 
-impl Node {
-    pub(crate) fn agent_state(&self) -> &AgentState {
-        self.features.get_or_default()
-    }
+pub(crate) fn agent_state(node: &Node) -> &AgentState {
+    node.extensions.get_or_default()
 }

@@ -78,7 +78,7 @@ mod tests {
     use djdns_page::entry::Rdata;
 
     use super::*;
-    use crate::features::agents::{
+    use crate::{
         Attachment, Body, Capability, NodeContact, TaskState,
         message::Message,
         own::Program,

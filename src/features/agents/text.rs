@@ -2,12 +2,13 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_api::text::shell_word::shell_quote;
+
 use super::{
     api::{AgentError, AgentNote},
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
     rows::{AgentRefusal, SenderRefusal},
 };
-use crate::text::shell_word::shell_quote;
 
 impl Display for AgentError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -18,7 +19,7 @@ impl Display for AgentError {
                 "{listed_as} already belongs to another agent\n\
                  Choose another name, or propose removing that agent first: `djdns delete {} AGENT --page {}`",
                 shell_quote(name),
-                shell_quote(crate::text::display_domain(page))
+                shell_quote(djdns_api::text::display_domain(page))
             ),
             ProgramNeedsOperator { path } => write!(
                 f,

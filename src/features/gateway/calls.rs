@@ -1,12 +1,12 @@
 //! The calls about the web gateway.
 
+use djdns_api::{control::call::declare_calls, features::gateway::HttpsReport};
 use djdns_page::name::Name;
 
 use super::{
-    api::{GatewayReport, WebLink, https::HttpsReport, public::PublicGatewayReport},
+    api::{GatewayReport, WebLink, public::PublicGatewayReport},
     pass::GatewayScope,
 };
-use crate::control::call::declare_calls;
 
 declare_calls! {
     /// The address of the web gateway. Fails if it has nothing to show for `name`.

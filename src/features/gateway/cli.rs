@@ -1,19 +1,18 @@
 //! `djdns gateway`: checks the public gateway, and prints the configuration of the programs around it.
 
-mod pass;
+pub(crate) mod pass;
 
 use clap::{Args, Subcommand};
+use djdns_api::features::services::share::AdmittedGateway;
+use djdns_cli::{context::CommandContext, output};
+use djdns_client::{ClientError, Result};
 use serde::Serialize;
 
 use super::{
     api::public::{SetupCheckResult, SetupCheckSeverity, SetupError},
     text::public::{format_caddyfile, format_dns_records},
 };
-use crate::{
-    cli::{context::CommandContext, output},
-    client::{ClientError, Result},
-    features::services::share::AdmittedGateway,
-};
+use crate::client::check::{check_gateway, find_public_ip, public_gateway_report};
 
 /// Check this machine's public gateway, which serves a club to phones and guests.
 ///
@@ -78,15 +77,15 @@ impl GatewayCommand {
         if let Some(GatewaySubcommand::Pass(pass)) = self.action {
             return pass.run(context);
         }
-        let report = context.public_gateway_report()?;
+        let report = public_gateway_report(context)?;
         let settings = &report.settings;
         if self.caddyfile {
             return output::print(&format_caddyfile(settings));
         }
-        let address = context.find_public_ip();
+        let address = find_public_ip(context);
         let is_json = context.json;
         let mut steps = Vec::new();
-        context.check_gateway(&report, &mut |finding: SetupCheckResult| {
+        check_gateway(context, &report, &mut |finding: SetupCheckResult| {
             let step = CheckStepJson {
                 step: finding.step_name(),
                 result: finding.severity(),

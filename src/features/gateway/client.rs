@@ -1,66 +1,57 @@
 //! The addresses at which this machine's browsers open sites and services.
 
-mod check;
+pub(crate) mod check;
 pub(super) mod passes;
 
 use std::net::SocketAddr;
 
+use djdns_api::features::gateway::HttpsReport;
+use djdns_client::{
+    error::{ClientError, Result},
+    session::Client,
+};
 use djdns_page::name::Name;
+use djdns_web::host;
 
-use super::{
-    api::{WebLink, https::HttpsReport},
-    notice::OpenNameError,
-};
-use crate::{
-    client::{
-        error::{ClientError, Result},
-        session::Client,
-    },
-    features::web::host,
-};
+use super::{api::WebLink, notice::OpenNameError};
 
-impl Client {
-    /// Returns the URL at which a browser on this machine opens a site or a service, such as
-    /// `http://www.ourclub.localhost:8055/`. The name `djdns` is the built-in introduction.
-    ///
-    /// # Errors
-    /// [`ClientError::NoDaemon`], if the name leads to no site or service, or if the daemon runs with `--web off`.
-    pub fn web_url(&mut self, name: &Name) -> Result<String> {
-        let is_introduction = name.to_host() == "djdns";
-        let report = self.call_daemon(super::calls::LocateGateway {
-            name: (!is_introduction).then(|| name.clone()),
-        })?;
-        let address = report.address.ok_or_else(|| ClientError::refused(OpenNameError::NoPort))?;
-        if is_introduction {
-            return Ok(host::introduction_url(address.port()));
-        }
-        host::name_url(name, address.port()).ok_or_else(|| {
+/// Returns the URL at which a browser on this machine opens a site or a service, such as
+/// `http://www.ourclub.localhost:8055/`. The name `djdns` is the built-in introduction.
+pub fn web_url(client: &mut Client, name: &Name) -> Result<String> {
+    let is_introduction = name.to_host() == "djdns";
+    let report = client.call_daemon(super::calls::LocateGateway {
+        name: (!is_introduction).then(|| name.clone()),
+    })?;
+    let address = report.address.ok_or_else(|| ClientError::refused(OpenNameError::NoPort))?;
+    if is_introduction {
+        return Ok(host::introduction_url(address.port()));
+    }
+    host::name_url(name, address.port()).ok_or_else(|| {
             ClientError::invalid(format!(
                 "a browser cannot open {name}\nA host has only letters, digits, `-` and `_`, and is not below `djdns`"
             ))
         })
-    }
+}
 
-    /// The sites and services of all pages.
-    pub(crate) fn web_links(&mut self) -> Result<Vec<WebLink>> {
-        self.call(super::calls::ListWebLinks)
-    }
+/// The sites and services of all pages.
+pub(crate) fn web_links(client: &mut Client) -> Result<Vec<WebLink>> {
+    client.call(super::calls::ListWebLinks)
+}
 
-    /// The daemon's report on https, if it has one.
-    pub(crate) fn https_report(&mut self) -> Result<Option<HttpsReport>> {
-        if !self.daemon_runs()? {
-            return Ok(None);
-        }
-        Ok(Some(self.call(super::calls::ReadHttps)?).filter(|https| https.address.is_some()))
+/// The daemon's report on https, if it has one.
+pub fn https_report(client: &mut Client) -> Result<Option<HttpsReport>> {
+    if !client.daemon_runs()? {
+        return Ok(None);
     }
+    Ok(Some(client.call(super::calls::ReadHttps)?).filter(|https| https.address.is_some()))
+}
 
-    /// Whether the daemon is set up to serve names by https, even if it lacks the ports.
-    pub(crate) fn has_https(&mut self) -> Result<bool> {
-        Ok(!self.call_daemon(super::calls::ReadHttps)?.labels.is_empty())
-    }
+/// Whether the daemon is set up to serve names by https, even if it lacks the ports.
+pub(crate) fn has_https(client: &mut Client) -> Result<bool> {
+    Ok(!client.call_daemon(super::calls::ReadHttps)?.labels.is_empty())
+}
 
-    /// The address of the gateway's own port, if a daemon runs and has one.
-    pub(crate) fn gateway_address(&mut self) -> Result<Option<SocketAddr>> {
-        Ok(self.call(super::calls::LocateGateway { name: None })?.address)
-    }
+/// The address of the gateway's own port, if a daemon runs and has one.
+pub(crate) fn gateway_address(client: &mut Client) -> Result<Option<SocketAddr>> {
+    Ok(client.call(super::calls::LocateGateway { name: None })?.address)
 }

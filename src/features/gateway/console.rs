@@ -1,24 +1,22 @@
 //! The links by which the console opens sites and services.
 
+use djdns_api::{
+    report::PageSummary,
+    trace::{WebTarget, WebTargetKind},
+};
+use djdns_console::{
+    Console, OwnKey,
+    hooks::NameButtons,
+    markup::{StatusTone, badge, build_url, render_untrusted_text, sanitize},
+    ui,
+    ui::{Icon, equivalent_command, icon},
+};
 use djdns_page::{name::Name, record::RecordType};
+use djdns_sites::console::render_versions_link;
+use djdns_web::host;
 use maud::{Html, html};
 
 use super::api::WebLink;
-use crate::{
-    api::{
-        report::PageSummary,
-        trace::{WebTarget, WebTargetKind},
-    },
-    client::Client,
-    console::{
-        Console, OwnKey,
-        hooks::NameButtons,
-        markup::{StatusTone, badge, build_url, render_untrusted_text, sanitize},
-        ui,
-        ui::{Icon, equivalent_command, icon},
-    },
-    features::{sites::console::render_versions_link, web::host},
-};
 
 pub(crate) mod passes;
 pub(crate) mod server;
@@ -58,7 +56,7 @@ fn gateway_port(console: &mut Console<'_>) -> Option<u16> {
     if !["127.0.0.1", "localhost", "[::1]"].contains(&console.host) {
         return None;
     }
-    Some(console.load_or_default(Client::gateway_address)?.port())
+    Some(console.load_or_default(crate::client::gateway_address)?.port())
 }
 
 /// The link that opens a site or an app in a new tab.
@@ -129,7 +127,7 @@ pub(crate) fn render_home_section(
     clubs: &[(&PageSummary, Vec<OwnKey>)],
 ) -> (Html, Option<String>) {
     let Some((club, _)) = clubs.first() else { return (html! {}, None) };
-    let links = console.load_or_default(Client::web_links);
+    let links = console.load_or_default(crate::client::web_links);
     let first = links.iter().find(|link| link.page == club.page_id && !link.is_service);
     (render_club_sites(console, clubs, &links), first.map(|link| link.name.to_host()))
 }

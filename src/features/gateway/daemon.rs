@@ -10,15 +10,32 @@ use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytes::Bytes;
+use djdns_api::{
+    features::sites::SiteError,
+    problem::{BindFailure, Problem, ProblemKind},
+};
 use djdns_base::id::Id;
+use djdns_daemon::{handle::DaemonHandle, handlers::Api};
 use djdns_dns::{Access, Fetch, MissingPage};
 use djdns_http::RunningServer;
+use djdns_node::Node;
 use djdns_os::{runtime::spawn_blocking, sockets::is_address_missing};
 use djdns_page::{
     name::Name,
     rdata::{ServiceRecord, SiteRecord},
 };
+use djdns_services::{
+    CallerKind, ServiceTarget,
+    visitor_address::{address_at_gateway, visitor_address},
+};
+use djdns_sites::{
+    SiteFile, SiteIndex, SitePart,
+    daemon::{OpenSite, find_site_manager},
+    node::{is_site_hidden, site_settings},
+    rules::SiteRules,
+};
 use djdns_store::files::VISITED;
+use djdns_web::{WebDestination, WebLookupResult, WebName, daemon::set_web_address};
 use hyper::{Response, StatusCode};
 
 use super::{
@@ -28,25 +45,9 @@ use super::{
     },
     notice::GatewayNotice,
 };
-use crate::{
-    api::problem::{BindFailure, Problem, ProblemKind},
-    daemon::{handle::DaemonHandle, handlers::Api},
-    features::{
-        services,
-        services::{
-            CallerKind, ServiceTarget,
-            visitor_address::{address_at_gateway, visitor_address},
-        },
-        sites::{
-            SiteFile, SiteIndex, SitePart, api::SiteError, daemon::OpenSite, rules::SiteRules,
-        },
-        web::{WebDestination, WebLookupResult, WebName},
-    },
-    node::Node,
-};
 
 mod guesses;
-pub(crate) mod https;
+pub mod https;
 pub(crate) mod passes;
 mod players;
 pub(crate) mod public;
@@ -101,7 +102,7 @@ pub(crate) fn start_gateway(
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
     if let Some(first) = listeners.first() {
         // There is one gateway.
-        daemon.set_web_address(first.local_addr()?);
+        set_web_address(daemon, first.local_addr()?);
     }
     let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
     let serving = serving.collect::<io::Result<_>>()?;
@@ -121,7 +122,7 @@ impl NodeBackend {
     fn visitor_to_caller(&self, visitor: &Visitor) -> CallerKind {
         match &visitor.via {
             RequestRoute::Direct => {
-                services::daemon::classify_caller(&self.node, visitor.peer, visitor.local)
+                djdns_services::daemon::classify_caller(&self.node, visitor.peer, visitor.local)
             }
             RequestRoute::Proxy => CallerKind::Proxied,
             RequestRoute::Internet { holder, .. } => {
@@ -138,7 +139,7 @@ fn service_target(record: &ServiceRecord, name: &WebName) -> ServiceTarget {
 #[async_trait]
 impl GatewayBackend for NodeBackend {
     fn look_up_name(&self, name: &Name) -> WebLookupResult {
-        crate::features::web::dns::look_up_web_name(&self.node.view().load(), name)
+        djdns_web::dns::look_up_web_name(&self.node.view().load(), name)
     }
 
     async fn fetch_page(&self, page: Id, name: Name) -> bool {
@@ -156,22 +157,22 @@ impl GatewayBackend for NodeBackend {
     fn list_web_names(&self) -> Vec<WebName> {
         let mut names = super::dns::list_web_names(&self.node.view().load_full());
         names.retain(|found| match &found.destination {
-            WebDestination::Site(record) => !self.node.is_site_hidden(&found.page, record),
+            WebDestination::Site(record) => !is_site_hidden(&self.node, &found.page, record),
             WebDestination::Service(_) | WebDestination::Origin(_) => true,
         });
         names
     }
 
     fn find_proposed_site(&self, label: &str) -> Option<SiteRecord> {
-        self.daemon.sites()?.find_by_preview_label(label)
+        find_site_manager(&self.daemon)?.find_by_preview_label(label)
     }
 
     fn allows_other_hosts(&self) -> bool {
-        self.node.site_settings().allows_other_hosts()
+        site_settings(&self.node).allows_other_hosts()
     }
 
     async fn open_site(&self, record: &SiteRecord) -> Result<Arc<dyn SiteFiles>, SiteFailure> {
-        let Some(sites) = self.daemon.sites() else {
+        let Some(sites) = find_site_manager(&self.daemon) else {
             return Err(SiteFailure {
                 status: StatusCode::SERVICE_UNAVAILABLE,
                 reason: "djdns is still starting".to_owned(),
@@ -194,10 +195,14 @@ impl GatewayBackend for NodeBackend {
         let daemon = self.daemon.clone();
         let shared = target.clone();
         let find = move || {
-            services::handlers::machine::find_service_machine(Api::new(&node, &daemon), &shared)
+            djdns_services::handlers::machine::find_service_machine(
+                Api::new(&node, &daemon),
+                &shared,
+            )
         };
         let machine = async { spawn_blocking(find).await.ok().flatten() };
-        match services::daemon::open_stream(&self.node, &self.daemon, target, caller, machine).await
+        match djdns_services::daemon::open_stream(&self.node, &self.daemon, target, caller, machine)
+            .await
         {
             Ok(stream) => Ok(Box::new(stream)),
             Err(failure) if matches!(caller, CallerKind::Gateway { .. }) => Err(Box::new(
@@ -222,7 +227,7 @@ impl GatewayBackend for NodeBackend {
         let target = service_target(record, name);
         let caller = self.visitor_to_caller(visitor);
         let names =
-            services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
+            djdns_services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }
 
@@ -234,7 +239,7 @@ impl GatewayBackend for NodeBackend {
         let caller = CallerKind::Gateway { has_pass: true };
         let target = service_target(record, name);
         let names =
-            services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
+            djdns_services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);
         names.await.unwrap_or_default()
     }
 

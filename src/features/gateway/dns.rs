@@ -13,12 +13,12 @@ use djdns_dns::{
     view::{Authority, PageView},
 };
 use djdns_page::{apex, record::RecordType};
-
-use super::limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES_SEARCHED_MAX};
-use crate::features::web::{
+use djdns_web::{
     WebLookupResult, WebName,
     dns::{HTTPS_TLSA_PREFIX, look_up_query_name},
 };
+
+use super::limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES_SEARCHED_MAX};
 
 /// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.
 pub(crate) fn list_web_names(view: &View) -> Vec<WebName> {

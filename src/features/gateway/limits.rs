@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-pub(crate) mod https;
+pub mod https;
 pub(crate) mod origins;
 pub(crate) mod passes;
 pub(crate) mod public;

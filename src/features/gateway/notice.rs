@@ -2,10 +2,9 @@
 
 use std::net::IpAddr;
 
+use djdns_config::gateway::public::PublicSettings;
 use djdns_page::name::Name;
-
-use super::public::PublicSettings;
-use crate::features::services::ServiceError;
+use djdns_services::ServiceError;
 
 /// Why a name has no address for a browser.
 #[derive(Debug)]

@@ -12,6 +12,7 @@ use djdns_base::{
     time::Timestamp,
     util::collect::CollectTree as _,
 };
+use djdns_config::gateway::public::start_page_url;
 use djdns_page::name::Name;
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
@@ -20,17 +21,16 @@ use zeroize::Zeroizing;
 
 use super::{
     limits::passes::{PASS_CLOCK_SKEW_MAX, PASS_LIFETIME, PASS_MEMBERS_MAX, PASSES_TRIED_MAX},
-    public::{PASS_COOKIE, start_page_url},
+    public::PASS_COOKIE,
 };
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+pub mod fuzz;
 
 /// What a public gateway serves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GatewayScope {
     pub(crate) domain: Name,
-    pub(crate) pages: Vec<Id>,
+    pub pages: Vec<Id>,
 }
 
 /// A pass that is not verified yet. It is a secret, so it has no `Debug`.

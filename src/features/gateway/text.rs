@@ -8,25 +8,11 @@ use std::{
     net::SocketAddr,
 };
 
-use djdns_base::{
-    time::date,
-    util::advice::{Advice, advice, display_advice},
-};
-use djdns_os::platform::Platform;
+use djdns_api::{features::gateway::HttpsReport, text::features::gateway::https_command};
+use djdns_services::ServiceError;
+use djdns_web::host::introduction_url;
 
-use super::{
-    api::https::{HttpsProblem, HttpsReport},
-    notice::{GatewayNotice, OpenNameError},
-};
-use crate::features::{services::ServiceError, web::host::introduction_url};
-
-/// `djdns system https` with these words, as it is run with privileges on this system.
-pub(crate) fn https_command(words: &str) -> String {
-    match Platform::CURRENT {
-        Platform::Windows => format!("`djdns system https {words}` as administrator"),
-        Platform::Linux | Platform::MacOs => format!("`djdns system https {words}`"),
-    }
-}
+use super::notice::{GatewayNotice, OpenNameError};
 
 /// The cause of [`HttpsProblem::PortsUnavailable`] if the daemon listens, but connections do not arrive.
 pub(crate) fn describe_unreachable_gateway(destination: SocketAddr) -> String {
@@ -35,41 +21,6 @@ pub(crate) fn describe_unreachable_gateway(destination: SocketAddr) -> String {
          Its address or its nftables rule is missing, or a firewall is in the way\n\
          If you have a firewall, let it accept all traffic on the interface lo"
     )
-}
-
-display_advice!(HttpsProblem);
-
-impl HttpsProblem {
-    pub(crate) fn advice(&self) -> Advice {
-        use HttpsProblem::*;
-        let on = https_command;
-        let off = |label| https_command(&format!("--off {label}"));
-        match self {
-            SettingsUnreadable { file, cause } => advice!(
-                "https is off, because {file} cannot be read";
-                "Cause: {cause}\nRun {}", on("LABEL --force")
-            ),
-            LabelRefused { label, cause } => advice!(""; "Run {}", off(label)).quote(cause),
-            KeyUnusable { label, file, cause } => advice!(
-                "https is off for `{label}`, because its key cannot be used";
-                "{file}: {}\n\
-                 Run {}, then {}",
-                cause.as_deref().unwrap_or("it does not match the certificate"), off(label), on(label)
-            ),
-            HelperSilent { label, cause } => advice!(
-                "https is off, because the helper that opens ports 80 and 443 does not respond";
-                "Cause: {cause}\nTo start it, run {}", on(label)
-            ),
-            PortsUnavailable { label, cause } => {
-                advice!("https is off: "; "Then run {}", on(label)).quote(cause)
-            }
-            NotServed { cause } => advice!("https is off: ").quote(cause),
-            RootExpiring { label, expires } => advice!(
-                "the https root for `{label}` needs renewal; it is valid for ten years until {}", date(*expires);
-                "Check the clock, then run {}", on(label)
-            ),
-        }
-    }
 }
 
 impl Display for OpenNameError {

@@ -2,9 +2,7 @@
 
 pub(crate) mod catalog;
 pub(crate) mod copies;
-mod error;
-mod problem;
-pub(crate) mod review;
+pub(crate) mod error;
 
 use std::net::SocketAddr;
 
@@ -12,11 +10,8 @@ use djdns_base::id::Id;
 use djdns_page::{entry::RecordSet, name::Owner};
 use serde::{Deserialize, Serialize};
 
+pub use self::catalog::{Album, Catalog, Track, TrackState};
 pub(crate) use self::error::{MusicError, MusicNote};
-pub use self::{
-    catalog::{Album, Catalog, Track, TrackState},
-    problem::MusicProblem,
-};
 
 /// A part of the entries whose music open proposals would change.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,5 +1,6 @@
 //! The calls about stored content: music, and the attachments of tasks.
 
+use djdns_api::control::call::declare_calls;
 use djdns_base::{id::Id, key::RawKey};
 use djdns_page::{entry::Rdata, name::Owner};
 
@@ -7,7 +8,6 @@ use super::api::{
     copies::{ForgetResult, KeepResult, LastCopyPolicy},
     *,
 };
-use crate::control::call::declare_calls;
 
 declare_calls! {
     /// The albums of a page or of all pages.

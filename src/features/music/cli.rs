@@ -6,7 +6,16 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
+use djdns_api::{draft::PageSelector, grants::StoredAccess};
 use djdns_base::util::plural::{singular_or_plural, size};
+use djdns_cli::{
+    args,
+    context::CommandContext,
+    output,
+    propose::{ProposerArgs, batch},
+};
+use djdns_client::{Client, ClientError, Result};
+use djdns_daemon::certificate::machine_addresses;
 use serde::Serialize;
 
 use super::{
@@ -14,20 +23,17 @@ use super::{
     client::{AddOptions, PlayerLogin, Verification},
 };
 use crate::{
-    api::{draft::PageSelector, grants::StoredAccess},
-    cli::{
-        args,
-        context::CommandContext,
-        output,
-        propose::{ProposerArgs, batch},
+    client::{
+        add::store_music,
+        copies::{forget_music_with_prompt, keep_music_with_prompt},
+        music_player, pin_music,
+        unlist::{correct_album, unlist_music},
+        verify_music,
     },
-    client::{Client, ClientError, Result},
-    daemon::certificate::machine_addresses,
-    features::music::correction::AlbumCorrection,
-    hooks::Features,
+    correction::AlbumCorrection,
 };
 
-mod get;
+pub(crate) mod get;
 mod list;
 
 /// The advice for albums that did not fit.
@@ -217,11 +223,11 @@ impl TrackCommand {
             }
             TrackSubcommand::Verify { name } => verify_tracks(context, name.as_deref()),
             TrackSubcommand::Forget { which, yes } => {
-                let tracks = context.forget_music_with_prompt(&which.name, yes)?;
+                let tracks = forget_music_with_prompt(context, &which.name, yes)?;
                 print_changed_tracks(context, &tracks, "is removed from this machine")
             }
             TrackSubcommand::Pin { which, off } => {
-                let tracks = context.pin_music(&which.name, !off)?;
+                let tracks = pin_music(context, &which.name, !off)?;
                 print_changed_tracks(
                     context,
                     &tracks,
@@ -234,7 +240,7 @@ impl TrackCommand {
             }
             TrackSubcommand::Edit { album, title, remove, order, renumber, casting } => {
                 let correction = AlbumCorrection { title, remove, order, renumber };
-                let proposed = context.correct_album(&album, &correction, &casting.options())?;
+                let proposed = correct_album(context, &album, &correction, &casting.options())?;
                 if proposed.changes.is_empty() && !context.json {
                     context.show_note("the album is like that already. Nothing to propose");
                     return Ok(());
@@ -242,7 +248,7 @@ impl TrackCommand {
                 batch::show(context, &proposed, false)
             }
             TrackSubcommand::Unlist { which, casting } => {
-                let proposed = context.unlist_music(&which.name, &casting.options())?;
+                let proposed = unlist_music(context, &which.name, &casting.options())?;
                 batch::show(context, &proposed, false)
             }
             TrackSubcommand::Keep { page, copies, max_size, yes } => {
@@ -259,7 +265,7 @@ fn add_music(
     paths: &[PathBuf],
     options: &AddOptions,
 ) -> Result<()> {
-    let proposed = context.add_music(page, paths, options)?;
+    let proposed = crate::client::add::add_music(context, page, paths, options)?;
     if options.dry_run {
         context.warn_of_omissions();
     }
@@ -277,7 +283,7 @@ fn add_music(
 
 /// Stores files, and prints their records.
 fn store_and_print_records(context: &mut CommandContext, paths: &[PathBuf]) -> Result<()> {
-    let lines = context.store_music(paths)?;
+    let lines = store_music(context, paths)?;
     match context.json {
         true => output::print_json(&lines),
         false => output::print(&(lines.join("\n") + "\n")),
@@ -306,7 +312,7 @@ struct VerifyJson {
 }
 
 fn verify_tracks(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
-    let Verification { correct, damaged } = context.verify_music(name)?;
+    let Verification { correct, damaged } = verify_music(context, name)?;
     let checked =
         VerifyJson { correct: content_hashes(&correct), damaged: content_hashes(&damaged) };
     let titles = damaged.iter().zip(&checked.damaged);
@@ -337,7 +343,7 @@ fn configure_copies(
 ) -> Result<()> {
     let policy = if yes { LastCopyPolicy::Delete } else { LastCopyPolicy::Stop };
     let KeepResult { copies, bytes_max, freed, .. } =
-        context.keep_music_with_prompt(&page, copies, max_size, policy)?;
+        keep_music_with_prompt(context, &page, copies, max_size, policy)?;
     if context.json {
         let kept = serde_json::json!({ "page": page, "copies": copies, "max_size": bytes_max });
         return output::print_json(&kept);
@@ -370,15 +376,21 @@ struct PlayerJson {
     gateway: Option<String>,
 }
 
-/// What `djdns track player` needs from later features. Implemented by [`Features`].
-pub(crate) trait PlayerHooks {
+/// What `djdns track player` needs to know of a later feature that serves players.
+pub trait PlayerServer: Sync {
     /// The URL at which this node serves players on the internet, if it does.
-    fn public_server(client: &mut Client) -> Result<Option<String>>;
+    fn public_server(&self, _client: &mut Client) -> Result<Option<String>> {
+        Ok(None)
+    }
 }
 
 fn print_player_login(context: &mut CommandContext) -> Result<()> {
-    let gateway = if context.daemon_runs()? { Features::public_server(context)? } else { None };
-    let PlayerLogin { address, user, password } = context.music_player()?;
+    let gateway = if context.daemon_runs()? {
+        context.ask_features(<dyn PlayerServer>::public_server)?
+    } else {
+        None
+    };
+    let PlayerLogin { address, user, password } = music_player(context)?;
     context.note_unconfirmed(&|access| *access == StoredAccess::PlayerPassword)?;
     let url = |address: SocketAddr| format!("http://{address}");
     let servers: Vec<String> =

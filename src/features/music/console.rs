@@ -1,27 +1,26 @@
 //! The albums of all pages, and the songs of one album.
 
+use djdns_api::features::music::review::ProposedAlbum;
+use djdns_client::{Result, pages::lookup};
+use djdns_console::{
+    Console, ConsoleView, FeatureView, FormFields, NavigationPlacement,
+    markup::{
+        StatusTone, build_url, format_count, render_domain_name, render_untrusted_text,
+        strip_root_dot,
+    },
+    ui::{
+        Icon, back_link, collapsible, empty_state, equivalent_command, icon, notice, page_header,
+    },
+};
 use maud::{Html, html};
+use player::{PlayerSong, render_cover};
 
 use super::{
-    api::{Album, Track, review::ProposedAlbum},
+    api::{Album, Track},
     client::catalog::format_duration,
     search::SearchQuery,
 };
-use crate::{
-    client::{Result, pages::lookup},
-    console::{
-        Console, ConsoleView, FeatureView, FormFields, NavigationPlacement,
-        markup::{
-            StatusTone, build_url, format_count, render_domain_name, render_untrusted_text,
-            strip_root_dot,
-        },
-        ui::{
-            Icon, back_link, collapsible, empty_state, equivalent_command, icon, notice,
-            page_header,
-        },
-    },
-};
-use player::{PlayerSong, render_cover};
+use crate::{client::catalog::music, console::player::content_server_url};
 
 pub(crate) mod player;
 pub(crate) mod server;
@@ -38,8 +37,8 @@ pub(crate) const STYLE: &str = include_str!("console/music.css");
 pub(crate) const SCRIPT: &str = include_str!("console/music.js");
 
 fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
-    let albums = console.client.music(None)?.albums;
-    let base = console.content_server_url();
+    let albums = music(console.client, None)?.albums;
+    let base = content_server_url(console);
     let base = base.as_deref();
     let chosen = query.get("album");
     if let Some(album) = albums.iter().find(|album| album.id.to_string() == chosen) {

@@ -9,17 +9,27 @@ use std::{
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use djdns_api::{
+    features::music::MusicProblem,
+    problem::{BindFailure, Problem},
+};
 use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_config::{content::USUAL, door::HttpListen};
 use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_daemon::handle::DaemonHandle;
 use djdns_dns::Access;
 use djdns_http::{Http, RunningServer};
-use djdns_os::runtime::{spawn_blocking, spawn_blocking_with_permit};
+use djdns_node::Node;
+use djdns_os::{
+    random,
+    runtime::{spawn_blocking, spawn_blocking_with_permit},
+};
 use djdns_page::rdata::Track;
+use djdns_peers::content::download::DownloadHandle;
 use djdns_store::content::Pin;
 use tokio::sync::Semaphore;
 
 use super::{
-    api::MusicProblem,
     http::{
         gateway::{Library, PeerRow, PeersFuture, ReadFuture, Source},
         server::serve_music,
@@ -29,13 +39,12 @@ use super::{
     listening::PlayerFile,
 };
 use crate::{
-    api::problem::{BindFailure, Problem},
-    config::{content::USUAL, door::HttpListen},
-    daemon::handle::DaemonHandle,
     limits::CONTENT_SOURCE_PATIENCE,
-    node::Node,
-    peers::content::download::DownloadHandle,
-    random,
+    node::{
+        find_proposed_file, is_player_password_unconfirmed, load_shelf, player_password,
+        read_player_file, shelf_for_pages, write_player_file,
+    },
+    peers::available,
 };
 
 /// How long a player waits for a machine that has a song (choice: enough to call a machine that is not connected).
@@ -108,19 +117,19 @@ impl Source for NodeContentSource {
 
 impl Library for NodeLibrary {
     fn shelf(&self) -> Arc<Shelf> {
-        let selected = |pages: &ServedPagesFn| self.node.shelf_for_pages(&pages());
-        self.selection.as_ref().map_or_else(|| self.node.shelf(), selected)
+        let selected = |pages: &ServedPagesFn| shelf_for_pages(&self.node, &pages());
+        self.selection.as_ref().map_or_else(|| load_shelf(&self.node), selected)
     }
 
     fn proposed(&self, content: &Id) -> Option<ListedTrack> {
-        self.node.find_proposed_file(content)
+        find_proposed_file(&self.node, content)
     }
 
     fn me(&self) -> PeerRow {
         let address = self.daemon.content().unwrap_or(USUAL);
         let host = address.ip().to_string();
         let port = address.port();
-        let shelf = self.node.shelf();
+        let shelf = load_shelf(&self.node);
         let is_here = |track: &Track| {
             is_audio(&track.media_type)
                 && self.node.content().is_ok_and(|store| store.get(&track.content).is_some())
@@ -136,7 +145,8 @@ impl Library for NodeLibrary {
             };
             static READING: Semaphore = Semaphore::const_new(1);
             let node = self.node.clone();
-            let Ok(shelf) = spawn_blocking_with_permit(&READING, move || node.shelf()).await else {
+            let Ok(shelf) = spawn_blocking_with_permit(&READING, move || load_shelf(&node)).await
+            else {
                 return Vec::new();
             };
             let tracks = shelf.all().iter().map(|listed| &listed.track);
@@ -148,7 +158,7 @@ impl Library for NodeLibrary {
                 port: address.port(),
                 available_tracks,
             };
-            peers.available(tracks).await.into_iter().map(row).collect()
+            available(peers, tracks).await.into_iter().map(row).collect()
         })
     }
 
@@ -165,7 +175,7 @@ impl Library for NodeLibrary {
     }
 
     fn password(&self) -> Option<String> {
-        self.node.player_password().ok().filter(|_| !self.node.is_player_password_unconfirmed())
+        player_password(&self.node).ok().filter(|_| !is_player_password_unconfirmed(&self.node))
     }
 }
 
@@ -179,11 +189,11 @@ impl SubsonicEnvironment for NodeLibrary {
     }
 
     fn read_file(&self, file: PlayerFile) -> Result<Option<Vec<u8>>, String> {
-        Ok(Some(self.node.read_player_file(file)))
+        Ok(Some(read_player_file(&self.node, file)))
     }
 
     fn write_file(&self, file: PlayerFile, content: &[u8]) -> Result<(), String> {
-        self.node.write_player_file(file, content).map_err(|error| error.to_string())
+        write_player_file(&self.node, file, content).map_err(|error| error.to_string())
     }
 }
 
@@ -209,7 +219,7 @@ pub(crate) fn bind_player_socket(
 }
 
 /// The Subsonic API for the music of some pages, in which players can save nothing.
-pub(crate) fn read_only_subsonic_api(
+pub fn read_only_subsonic_api(
     node: &Arc<Node>,
     daemon: &Arc<DaemonHandle>,
     pages: ServedPagesFn,

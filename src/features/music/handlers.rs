@@ -2,30 +2,35 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    failure::Failure,
+    features::music::MusicProblem,
+    problem::{BindFailure, BindReason, Problem},
+    report::peers::PEERS_OFF_MESSAGE,
+};
 use djdns_base::{id::Id, util::collect::CollectTree as _};
 use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_daemon::{
+    handle::DaemonHandle,
+    handlers::{Api, registry::Handlers},
+};
+use djdns_node::{Node, Progress};
 use djdns_page::{entry::Rdata, rdata::Track};
+use djdns_peers::{PeersService, content::download::DownloadError};
 use djdns_store::content::Pin;
 
 use super::{
-    api::{Catalog, Download, MusicError, MusicProblem, PlayerLogin, TrackState},
+    api::{Catalog, Download, MusicError, PlayerLogin, TrackState},
     calls,
     http::subsonic::USER,
     library::{AlbumRelease, ListedTrack, is_audio},
 };
 use crate::{
-    api::{
-        failure::Failure,
-        problem::{BindFailure, BindReason, Problem},
-        report::peers::PEERS_OFF_MESSAGE,
-    },
-    daemon::{
-        handle::DaemonHandle,
-        handlers::{Api, registry::Handlers},
-    },
     limits::CONTENT_SOURCE_PATIENCE,
-    node::{Node, Progress},
-    peers::{PeersService, content::download::DownloadError},
+    node::{
+        copies::{configured_keep_policy, music_without_copy, set_keep_policy},
+        load_shelf, player_password,
+    },
 };
 
 pub(crate) mod albums;
@@ -44,7 +49,7 @@ pub(crate) fn register(handlers: &mut Handlers) {
         Ok(PlayerLogin {
             address: cx.api.daemon.and_then(DaemonHandle::content),
             user: USER.to_owned(),
-            password: cx.node.player_password()?,
+            password: player_password(cx.node)?,
         })
     });
     handlers.add(|cx, calls::FetchContent { content }| {
@@ -90,7 +95,7 @@ fn list_albums(api: Api<'_>, page: Option<String>) -> Result<Catalog, Failure> {
     let node = api.node;
     let store = api.node.content()?;
     let name = page.map(|page| api.select_or_fetch_page(&page)).transpose()?;
-    let shelf = node.shelf();
+    let shelf = load_shelf(node);
     let is_meant =
         |album: &&AlbumRelease| name.as_ref().is_none_or(|of| album.page == *of.page().name());
     let albums = shelf.releases().iter().filter(is_meant);
@@ -109,12 +114,12 @@ fn list_albums(api: Api<'_>, page: Option<String>) -> Result<Catalog, Failure> {
 
 /// Keeps copies of a successor's content in place of the old page's content.
 pub(crate) fn move_copies_to_successor(api: Api<'_>, old: &Id, new: &Id) -> Result<(), Failure> {
-    let Some(keep) = api.node.configured_keep_policy(old) else { return Ok(()) };
+    let Some(keep) = configured_keep_policy(api.node, old) else { return Ok(()) };
 
-    if api.node.configured_keep_policy(new).is_none() {
-        api.node.set_keep_policy(new, Some(keep))?;
+    if configured_keep_policy(api.node, new).is_none() {
+        set_keep_policy(api.node, new, Some(keep))?;
     }
-    api.node.set_keep_policy(old, None)?;
+    set_keep_policy(api.node, old, None)?;
 
     copies::schedule_copy_check(api);
     Ok(())
@@ -127,7 +132,7 @@ fn require_peers(api: Api<'_>) -> Result<&PeersService, Failure> {
 
 /// The record of a content, from any page.
 fn find_listed_content(node: &Node, content: &Id) -> Result<ListedTrack, Failure> {
-    node.shelf()
+    load_shelf(node)
         .track(content)
         .cloned()
         .ok_or_else(|| MusicError::NotListed { content: *content }.into())
@@ -162,7 +167,7 @@ fn fetch_content(
 
 /// The listed tracks that are sound, without covers and other files.
 pub(crate) fn track_count(node: &Node) -> u64 {
-    node.shelf().all().iter().filter(|listed| is_audio(&listed.track.media_type)).count() as u64
+    load_shelf(node).all().iter().filter(|listed| is_audio(&listed.track.media_type)).count() as u64
 }
 
 /// The problems with the stored files and with the default address for players.
@@ -176,7 +181,7 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
 
     let mut problems = Vec::from_iter(files);
     problems.extend(default_port_problem(api.node, daemon));
-    for (page, tracks) in api.node.music_without_copy() {
+    for (page, tracks) in music_without_copy(api.node) {
         problems.push(MusicProblem::NoCopy { page, tracks });
     }
     problems.into_iter().map(Problem::from).collect()
@@ -185,14 +190,14 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
 fn lost_files_problem(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
     lost.first()?;
     let listed: BTreeSet<Id> =
-        node.shelf().all().iter().map(|listed| listed.track.content).collect_tree();
+        load_shelf(node).all().iter().map(|listed| listed.track.content).collect_tree();
     lost.retain(|content| listed.contains(content));
     Some(MusicProblem::FilesLost { count: lost.len(), first: *lost.first()? })
 }
 
 /// Another program on the default address matters only where there is music. Another node there serves players itself.
 fn default_port_problem(node: &Node, daemon: &DaemonHandle) -> Option<MusicProblem> {
-    let DefaultAddressBindError(failure) = daemon.features.cell().get()?;
+    let DefaultAddressBindError(failure) = daemon.extensions.cell().get()?;
     let is_node =
         matches!(&failure.reason, BindReason::Taken(Some(by)) if by.name.contains("djdns"));
     (!is_node && track_count(node) > 0).then(|| MusicProblem::NoPlayers(failure.clone()))

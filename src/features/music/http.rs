@@ -1,6 +1,6 @@
 //! Serves music to players: audio files, M3U playlists and the Subsonic API.
 
-pub(crate) mod gateway;
+pub mod gateway;
 mod playlist;
 pub(crate) mod server;
-pub(crate) mod subsonic;
+pub mod subsonic;

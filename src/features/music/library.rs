@@ -19,7 +19,7 @@ use super::album::{self, AlbumTrack, DecodedEntry, ListedAlbum};
 
 /// A track, and where a page lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ListedTrack {
+pub struct ListedTrack {
     pub page: Name,
     pub owner: Owner,
     pub track: Track,
@@ -27,7 +27,7 @@ pub(crate) struct ListedTrack {
 
 /// All albums, sorted by artist, date and title.
 #[derive(Debug, Default)]
-pub(crate) struct Shelf {
+pub struct Shelf {
     releases: Vec<AlbumRelease>,
     tracks: Vec<ListedTrack>,
     by_content: HashMap<Id, usize>,
@@ -38,9 +38,7 @@ pub(crate) struct Shelf {
 
 impl Shelf {
     /// Arranges what entries list. Tracks of an album without an ALBUM record are sorted by title.
-    pub(crate) fn new<'e>(
-        entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>,
-    ) -> Shelf {
+    pub fn new<'e>(entries: impl Iterator<Item = (&'e Name, &'e Owner, &'e RecordSets)>) -> Shelf {
         let mut shelf = Shelf::default();
         let mut pages: BTreeMap<&Name, Vec<DecodedEntry<'e>>> = BTreeMap::new();
         for (page, owner, sets) in entries {
@@ -78,7 +76,7 @@ impl Shelf {
     }
 
     /// The albums, with all that is known about them and their songs.
-    pub(crate) fn releases(&self) -> &[AlbumRelease] {
+    pub fn releases(&self) -> &[AlbumRelease] {
         &self.releases
     }
 
@@ -101,12 +99,12 @@ impl Shelf {
     }
 
     /// Every content that a page lists, pictures included, once.
-    pub(crate) fn all(&self) -> &[ListedTrack] {
+    pub fn all(&self) -> &[ListedTrack] {
         &self.tracks
     }
 
     /// The record of a content.
-    pub(crate) fn track(&self, content: &Id) -> Option<&ListedTrack> {
+    pub fn track(&self, content: &Id) -> Option<&ListedTrack> {
         self.by_content.get(content).map(|at| &self.tracks[*at])
     }
 
@@ -181,7 +179,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::features::music::details;
+    use crate::details;
 
     fn track(title: &str, album: &str, media_type: &str) -> Track {
         Track {

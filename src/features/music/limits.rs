@@ -7,8 +7,6 @@ use std::time::Duration;
 use djdns_base::limits::MIB;
 use djdns_page::limits::ENTRY_BYTES_MAX;
 
-use crate::limits::CONTENT_PICTURE_BYTES_MAX;
-
 /// Items in a list of albums or of random songs (the Subsonic API's own limit).
 pub(crate) const PLAYER_LIST_ITEMS_MAX: usize = 500;
 /// Bytes of the body of a request (choice: the ids of the longest playlist take 770 kB).
@@ -59,3 +57,18 @@ pub(crate) const REVIEW_COVER_BYTES_MAX: u64 = 8 * MIB as u64;
 pub(crate) const MUSIC_COPIES_DEFAULT: usize = 3;
 /// Removed files of which a keeper takes no copy. The oldest entry is dropped first (choice: a thousand albums, in 740 kB).
 pub(crate) const MUSIC_DECLINED_MAX: usize = 10_000;
+
+/// How long a command waits until a peer has the content that it wants (choice: three rounds of questions).
+pub(crate) const CONTENT_SOURCE_PATIENCE: Duration = Duration::from_secs(15);
+/// Interval at which it is checked whether enough copies of a page's content exist (choice).
+pub(crate) const CONTENT_COPIES_EVERY: Duration = Duration::from_secs(30);
+/// The shortest pause between two such looks (choice: peers often come one after the other).
+pub const CONTENT_COPIES_REST: Duration = Duration::from_secs(2);
+/// How long a peer that left still counts as having its copies (choice: a restart takes less).
+pub(crate) const CONTENT_GONE: Duration = Duration::from_secs(300);
+/// Bytes of a picture of an album (choice: most have a tenth).
+pub(crate) const CONTENT_PICTURE_BYTES_MAX: usize = 16 * MIB;
+/// Connections of the content server at a time (choice: a few players, each with some).
+pub(crate) const CONTENT_CONNECTIONS_MAX: usize = 64;
+/// Silence after which the content server closes a connection (choice: a player that is paused opens another one).
+pub(crate) const CONTENT_IDLE: Duration = Duration::from_secs(120);

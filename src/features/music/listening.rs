@@ -19,7 +19,7 @@ use super::{
 
 /// A file in the data directory. They are separate so that saving a playback position does not rewrite all playlists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum PlayerFile {
+pub enum PlayerFile {
     Stars,
     History,
     Playlists,
@@ -28,10 +28,10 @@ pub(crate) enum PlayerFile {
 
 impl PlayerFile {
     /// In the order of the variants.
-    pub(crate) const NAMES: [&str; 4] =
+    pub const NAMES: [&str; 4] =
         ["player-stars", "player-history", "player-playlists", "player-queue"];
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         PlayerFile::NAMES[self as usize]
     }
 }

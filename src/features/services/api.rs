@@ -2,16 +2,13 @@
 
 use std::net::SocketAddr;
 
+use djdns_api::features::services::{share::Share, url::UrlHost, visit::ServiceFault};
 use djdns_base::key::RawKey;
 use djdns_os::{interfaces, tcp_owner, tcp_owner::ListenerId};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    share::Share,
-    url::UrlHost,
-    visit::{ServiceFault, Visit},
-};
+use super::visit::Visit;
 
 /// Why a request about services fails.
 #[derive(Debug)]
@@ -51,25 +48,6 @@ pub(crate) enum ShareError {
     NotAService(Name),
 }
 
-/// Why a service is no longer shared, although its owner has not run `unshare`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum ShareEnd {
-    /// The owner has taken back her proposal of the name, or has proposed the name's removal.
-    Withdrawn,
-    NameRemoved,
-    /// The owner's proposal was replaced, or has failed.
-    NotProposed,
-    /// The name may have been removed and brought back in seals that this node has skipped.
-    HistoryMissing,
-}
-
-impl ShareEnd {
-    /// Whether only a new `share` brings the service back.
-    pub(crate) fn is_final(self) -> bool {
-        matches!(self, ShareEnd::Withdrawn | ShareEnd::NameRemoved)
-    }
-}
-
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
 pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
@@ -96,9 +74,9 @@ pub struct ShareReport {
     /// `None` if the page is not stored here.
     pub(crate) page_name: Option<Name>,
     /// The key of this node.
-    pub(crate) node: RawKey,
+    pub node: RawKey,
     /// Whether the name leads to this node, by a ratified SERVICE record of the share's page.
-    pub(crate) is_named: bool,
+    pub is_named: bool,
     /// Whether a program listens on the port. For a URL: whether no connection is known to have failed.
     pub(crate) is_listening: bool,
     /// The result of a trial. `None` for requests without a trial, and for a share that is never tried.

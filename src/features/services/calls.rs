@@ -1,10 +1,10 @@
 //! The calls about shared services.
 
+use djdns_api::{control::call::declare_calls, features::services::share::Share};
 use djdns_base::key::PublicKey;
 use djdns_page::name::Name;
 
-use super::{api::ShareReport, share::Share, visit::Visit};
-use crate::control::call::declare_calls;
+use super::{api::ShareReport, visit::Visit};
 
 declare_calls! {
     /// Checks that a service can be shared, fills in its page and its pin, and tries it. Changes nothing.

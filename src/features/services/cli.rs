@@ -1,31 +1,31 @@
 //! `djdns share` and `djdns unshare`: offer a local port or a URL to other nodes under a name.
 
 use clap::{Args, Subcommand};
+use djdns_api::{
+    features::{
+        services::{
+            share::{AdmittedGateway, Proxy, Share},
+            url::ServiceUrl,
+        },
+        web::is_certifiable,
+    },
+    grants::StoredAccess,
+    text::{display_domain, shell_word::quote_page_name},
+};
+use djdns_cli::{
+    args, context::CommandContext, json::proposals::ProposalJson, output, propose,
+    propose::ProposerArgs, table, table::TextTable,
+};
+use djdns_client::{ClientError, Name, Result};
 use serde::Serialize;
 
 use super::{
     api::{ShareError, reject_djdns_port},
-    client::{ShareChange, ShareOptions, SharedService, forward::ServiceHooks},
-    share::{self, AdmittedGateway, Proxy},
+    client::{ShareChange, ShareOptions, SharedService, forward::WebNames},
     text::visit::VISITORS_LOOK_LOCAL_WARNING,
-    url::ServiceUrl,
     visit::Visit,
 };
-use crate::{
-    api::grants::StoredAccess,
-    cli::{
-        args,
-        context::CommandContext,
-        json::proposals::ProposalJson,
-        output,
-        propose::{self, ProposerArgs},
-        table::{self, TextTable},
-    },
-    client::{ClientError, Name, Result},
-    features::web::host::is_certifiable,
-    hooks::Features,
-    text::{display_domain, shell_word::quote_page_name},
-};
+use crate::client::{share_service_with_consent, shared_services, unshare};
 
 pub(crate) mod forward;
 pub(crate) mod pipe;
@@ -205,9 +205,9 @@ impl ShareCommand {
         };
         reject_djdns_port(&share).map_err(ClientError::refused)?;
         let propose = (!self.no_propose).then(|| self.casting.options());
-        let earlier = context.shared_services().unwrap_or_default();
+        let earlier = shared_services(context).unwrap_or_default();
         let earlier = earlier.into_iter().find(|service| service.name == share.name);
-        let change = context.share_service_with_consent(share, propose.as_ref(), self.yes).inspect_err(|error| {
+        let change = share_service_with_consent(context, share, propose.as_ref(), self.yes).inspect_err(|error| {
             if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
                 context.show_note(
                     "note: with --no-propose, a member can propose the name on another machine\n\
@@ -273,7 +273,9 @@ impl ShareCommand {
             None => {}
         }
         for origin in self.allow_origin.iter().map(Name::to_host) {
-            if !Features::is_web_host(context, &origin)? {
+            if !context.any_feature::<dyn WebNames>(|feature, client| {
+                feature.is_web_host(client, &origin)
+            })? {
                 context.show_note(format!(
                     "note: the allowed origin {origin} is no site or service yet"
                 ));
@@ -287,13 +289,13 @@ impl ShareCommand {
     }
 
     /// The share that the arguments describe.
-    fn to_share(&self, place: &PortOrUrl, name: Name) -> Result<share::Share> {
+    fn to_share(&self, place: &PortOrUrl, name: Name) -> Result<Share> {
         let host = self.host.clone();
         let omits_forwarding = self.no_forwarded_headers;
         let pin = self.pin.as_ref().map(|pin| pin.replace(':', "").to_ascii_lowercase());
         let share = match place {
             PortOrUrl::Url(url) => {
-                share::Share::of_url(name, Proxy { url: url.clone(), host, omits_forwarding, pin })
+                Share::of_url(name, Proxy { url: url.clone(), host, omits_forwarding, pin })
             }
             PortOrUrl::Port(port) if host.is_some() || omits_forwarding || pin.is_some() => {
                 return Err(ClientError::invalid(format!(
@@ -301,10 +303,10 @@ impl ShareCommand {
                      Give http://localhost:{port} in place of {port}"
                 )));
             }
-            PortOrUrl::Port(port) => share::Share::of_port(name, *port),
+            PortOrUrl::Port(port) => Share::of_port(name, *port),
         };
         let allowed_origins = self.allow_origin.clone();
-        Ok(share::Share {
+        Ok(Share {
             is_public: self.public,
             is_unchecked: self.no_check,
             allowed_origins,
@@ -316,7 +318,7 @@ impl ShareCommand {
 
 /// Tries services. A failure is only a note, because the services are still shared and listed.
 fn try_services(context: &mut CommandContext) -> Option<Vec<SharedService>> {
-    let tried = context.try_services(None);
+    let tried = crate::client::try_services(context, None);
     tried.inspect_err(|error| context.show_note(format!("note: no visit was tried: {error}"))).ok()
 }
 
@@ -334,7 +336,7 @@ impl UnshareCommand {
         let no_propose = self.no_propose;
         let propose = self.casting.options();
         let options = ShareOptions { public: false, no_propose, propose };
-        let change = context.unshare(&self.name, &options)?;
+        let change = unshare(context, &self.name, &options)?;
         print_share_change(context, &change)?;
         let place = change.service.share().describe_port_or_url();
         let name = quote_page_name(&self.name);
@@ -357,7 +359,7 @@ fn print_share_change(
 }
 
 fn list_services(context: &mut CommandContext) -> Result<()> {
-    let mut services = context.shared_services()?;
+    let mut services = shared_services(context)?;
     let closed =
         context.note_unconfirmed(&|access| matches!(access, StoredAccess::Share { .. }))?;
     if !services.is_empty() {

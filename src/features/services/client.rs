@@ -1,10 +1,22 @@
 //! Shares ports and URLs under names, and connects to the services that other machines share.
 
-pub(crate) mod forward;
+pub mod forward;
 
 use std::io::{self, Read, Write};
 
+use djdns_api::{
+    features::services::{share::Share, visit::ServiceFault},
+    text::features::services::visit::describe_skipped_login,
+};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_client::{
+    Client, ClientError, Proposal, ProposeOptions, Result, Risk,
+    propose::{
+        entry,
+        entry::EntryRecordSets,
+        plan::{EditPlan, records_with_open_changes},
+    },
+};
 use djdns_page::{
     delta::find_record_set,
     entry::{Rdata, rdata_for_type},
@@ -17,20 +29,11 @@ use super::{
     api::{ShareError, ShareReport},
     control::{PipeEnd, PipeMessage},
     limits::SERVICE_BUFFER_BYTES,
-    share::Share,
-    text::visit::{describe_name_without_share, describe_skipped_login},
-    visit::{ServiceFault, Visit},
-};
-use crate::client::{
-    Client, ClientError, Proposal, ProposeOptions, Result, Risk,
-    propose::{
-        entry,
-        entry::EntryRecordSets,
-        plan::{EditPlan, records_with_open_changes},
-    },
+    text::visit::describe_name_without_share,
+    visit::Visit,
 };
 
-/// Options of [`Client::share`] and [`Client::unshare`].
+/// Options of [`share`] and [`unshare`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ShareOptions {
@@ -94,7 +97,7 @@ impl SharedService {
         &self.share
     }
 
-    /// The result of the trial in [`Client::share_service`] or [`Client::try_services`]. `None` if the service was not tried, or nothing listens on its port.
+    /// The result of the trial in [`share_service`] or [`try_services`]. `None` if the service was not tried, or nothing listens on its port.
     pub fn visit(&self) -> Option<&Visit> {
         self.visit.as_ref()
     }
@@ -110,154 +113,135 @@ pub struct ShareChange {
     pub proposal: Option<Proposal>,
 }
 
-impl Client {
-    /// [`Client::share_service`] for a TCP port of this machine.
-    ///
-    /// # Errors
-    /// As [`Client::share_service`].
-    pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let share = Share { is_public: options.public, ..Share::of_port(name.clone(), port) };
-        self.share_service(share, options.propose_options())
+/// [`share_service`] for a TCP port of this machine.
+pub fn share(
+    client: &mut Client,
+    port: u16,
+    name: &Name,
+    options: &ShareOptions,
+) -> Result<ShareChange> {
+    let share = Share { is_public: options.public, ..Share::of_port(name.clone(), port) };
+    share_service(client, share, options.propose_options())
+}
+
+/// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
+pub fn share_service(
+    client: &mut Client,
+    share: Share,
+    propose: Option<&ProposeOptions>,
+) -> Result<ShareChange> {
+    share_service_with_consent(client, share, propose, false)
+}
+
+/// [`share_service`]. `yes`: the user consents in advance, should the application skip its login now.
+pub(crate) fn share_service_with_consent(
+    client: &mut Client,
+    share: Share,
+    propose: Option<&ProposeOptions>,
+    yes: bool,
+) -> Result<ShareChange> {
+    let mut checked = client.call(super::calls::PrepareShare { share })?;
+    if checked.visit == Some(Visit::Fails(ServiceFault::SkipsLogin)) {
+        let risk = Risk::new(describe_skipped_login(&checked.share), "Share it anyway?");
+        client.require_consent(&risk, yes)?;
+        let share = Share { allows_skipped_login: true, ..checked.share };
+        checked = client.call(super::calls::PrepareShare { share })?;
     }
 
-    /// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
-    ///
-    /// It first tries the service as a visitor would. If the application then skips its login, the user is asked, unless
-    /// [`Share::allows_skipped_login`] is set. The share ends when the user takes its name back, or the name's removal is final.
-    ///
-    /// # Errors
-    /// [`ClientError::NoConsent`]. If no page has the name, if the port belongs to djdns, if the URL is not allowed, or as [`Client::propose`]. Nothing is shared then.
-    pub fn share_service(
-        &mut self,
-        share: Share,
-        propose: Option<&ProposeOptions>,
-    ) -> Result<ShareChange> {
-        self.share_service_with_consent(share, propose, false)
-    }
-
-    /// [`Client::share_service`]. `yes`: the user consents in advance, should the application skip its login now.
-    pub(crate) fn share_service_with_consent(
-        &mut self,
-        share: Share,
-        propose: Option<&ProposeOptions>,
-        yes: bool,
-    ) -> Result<ShareChange> {
-        let mut checked = self.call(super::calls::PrepareShare { share })?;
-        if checked.visit == Some(Visit::Fails(ServiceFault::SkipsLogin)) {
-            let risk = Risk::new(describe_skipped_login(&checked.share), "Share it anyway?");
-            self.require_consent(&risk, yes)?;
-            let share = Share { allows_skipped_login: true, ..checked.share };
-            checked = self.call(super::calls::PrepareShare { share })?;
+    let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
+    let edit = |sets: &mut EntryRecordSets| {
+        if sets.iter().any(|set| set.rtype == RecordType::SITE) {
+            return Err(ClientError::refused(ShareError::IsSite(checked.share.name.clone())));
         }
+        entry::set_record(sets, RecordType::SERVICE, None, data.clone())
+    };
 
-        let data = Rdata(ServiceRecord { node: checked.node }.to_rdata().into());
-        let edit = |sets: &mut EntryRecordSets| {
-            if sets.iter().any(|set| set.rtype == RecordType::SITE) {
-                return Err(ClientError::refused(ShareError::IsSite(checked.share.name.clone())));
-            }
-            entry::set_record(sets, RecordType::SERVICE, None, data.clone())
-        };
-
-        let mut proposal = None;
-        let mut proposer = None;
-        if let Some(options) = propose
-            && !(checked.is_named && will_name_lead_here(self, &checked, options))
-        {
-            let (plan, owner) = EditPlan::for_name(self, &checked.share.name, options)?;
-            proposal = Some(plan.change_name(self, &owner, &edit)?);
-            proposer = plan.author();
-        }
-        let name = checked.share.name.clone();
-        let shared = self.call(super::calls::StartShare {
-            share: checked.share,
-            proposer,
-            visit: checked.visit,
-        });
-        let shared = shared.inspect_err(|_| {
-            if proposal.is_some() {
-                self.show_note(describe_name_without_share(&name));
-            }
-        })?;
-        Ok(ShareChange { service: SharedService::from_report(shared)?, proposal })
+    let mut proposal = None;
+    let mut proposer = None;
+    if let Some(options) = propose
+        && !(checked.is_named && will_name_lead_here(client, &checked, options))
+    {
+        let (plan, owner) = EditPlan::for_name(client, &checked.share.name, options)?;
+        proposal = Some(plan.change_name(client, &owner, &edit)?);
+        proposer = plan.author();
     }
+    let name = checked.share.name.clone();
+    let shared = client.call(super::calls::StartShare {
+        share: checked.share,
+        proposer,
+        visit: checked.visit,
+    });
+    let shared = shared.inspect_err(|_| {
+        if proposal.is_some() {
+            client.show_note(describe_name_without_share(&name));
+        }
+    })?;
+    Ok(ShareChange { service: SharedService::from_report(shared)?, proposal })
+}
 
-    /// Stops sharing a service, which ends its open connections. Then proposes to delete the SERVICE record, if that names
-    /// this node. A failure of that proposal is only a note or a warning.
-    ///
-    /// # Errors
-    /// If nothing is shared under the name.
-    pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
-        let removed = self.call(super::calls::EndShare { name: name.clone() })?;
-        let mut proposal = None;
-        if let Some(options) = options.propose_options()
-            && (removed.is_named || will_name_lead_here(self, &removed, options))
-        {
-            match propose_record_removal(self, &removed, options) {
-                Ok(proposed) => proposal = Some(proposed),
-                Err(error) => {
-                    let message = format!(
-                        "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
-                    );
-                    // Without a member's key, or on a full disk, closing is all that this machine can do.
-                    match error {
-                        ClientError::NoFreeSlot { .. } | ClientError::WrongPassphrase { .. } => {
-                            self.report_omission(message);
-                        }
-                        _ => self.show_hint(message),
+/// Stops sharing a service, which ends its open connections. Then proposes to delete the SERVICE record, if that names
+/// this node. A failure of that proposal is only a note or a warning.
+pub fn unshare(client: &mut Client, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
+    let removed = client.call(super::calls::EndShare { name: name.clone() })?;
+    let mut proposal = None;
+    if let Some(options) = options.propose_options()
+        && (removed.is_named || will_name_lead_here(client, &removed, options))
+    {
+        match propose_record_removal(client, &removed, options) {
+            Ok(proposed) => proposal = Some(proposed),
+            Err(error) => {
+                let message = format!(
+                    "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
+                );
+                // Without a member's key, or on a full disk, closing is all that this machine can do.
+                match error {
+                    ClientError::NoFreeSlot { .. } | ClientError::WrongPassphrase { .. } => {
+                        client.report_omission(message);
                     }
+                    _ => client.show_hint(message),
                 }
             }
         }
-        Ok(ShareChange { service: SharedService::from_report(removed)?, proposal })
     }
+    Ok(ShareChange { service: SharedService::from_report(removed)?, proposal })
+}
 
-    /// Stops admitting a gateway to a service, and keeps its other options.
-    pub(crate) fn revoke_gateway(&mut self, name: &Name, gateway: &PublicKey) -> Result<()> {
-        let shares = self.call(super::calls::ListShares)?.into_iter().map(|report| report.share);
+/// Stops admitting a gateway to a service, and keeps its other options.
+pub(crate) fn revoke_gateway(client: &mut Client, name: &Name, gateway: &PublicKey) -> Result<()> {
+    let shares = client.call(super::calls::ListShares)?.into_iter().map(|report| report.share);
 
-        for mut share in shares.filter(|share| share.name == *name) {
-            share.gateways.retain(|admitted| admitted.node != *gateway);
-            self.call(super::calls::StartShare { share, proposer: None, visit: None })?;
-        }
-        Ok(())
+    for mut share in shares.filter(|share| share.name == *name) {
+        share.gateways.retain(|admitted| admitted.node != *gateway);
+        client.call(super::calls::StartShare { share, proposer: None, visit: None })?;
     }
+    Ok(())
+}
 
-    /// The services that this machine shares.
-    ///
-    /// # Errors
-    /// If the node cannot be reached.
-    pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
-        self.call(super::calls::ListShares)?.into_iter().map(SharedService::from_report).collect()
-    }
+/// The services that this machine shares.
+pub fn shared_services(client: &mut Client) -> Result<Vec<SharedService>> {
+    client.call(super::calls::ListShares)?.into_iter().map(SharedService::from_report).collect()
+}
 
-    /// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
-    ///
-    /// # Errors
-    /// If nothing is shared under the name.
-    pub fn try_services(&mut self, name: Option<&Name>) -> Result<Vec<SharedService>> {
-        let tried = self.call(super::calls::TryShares { name: name.cloned() })?;
-        tried.into_iter().map(SharedService::from_report).collect()
-    }
+/// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
+pub fn try_services(client: &mut Client, name: Option<&Name>) -> Result<Vec<SharedService>> {
+    let tried = client.call(super::calls::TryShares { name: name.cloned() })?;
+    tried.into_iter().map(SharedService::from_report).collect()
+}
 
-    /// Opens a byte stream to the service of a name. Its two halves may be used by different threads.
-    ///
-    /// # Errors
-    /// If no daemon runs, the name is no service, or the service cannot be reached or does not admit this node.
-    pub fn pipe(&mut self, name: &Name) -> Result<(PipeReader, PipeWriter)> {
-        self.require_daemon()?;
-        self.call(super::calls::OpenPipe { name: name.clone() })?;
-        let connection = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
-        let ends =
-            PipeEnd::new(connection.into_stream()).and_then(|end| Ok((end.try_clone()?, end)));
-        let (reading, writing) = ends.map_err(ClientError::refused)?;
-        let reader = PipeReader {
-            end: reading,
-            unread: io::Cursor::default(),
-            has_ended: false,
-            is_stopped: false,
-        };
-        Ok((reader, PipeWriter(writing)))
-    }
+/// Opens a byte stream to the service of a name. Its two halves may be used by different threads.
+pub fn pipe(client: &mut Client, name: &Name) -> Result<(PipeReader, PipeWriter)> {
+    client.require_daemon()?;
+    client.call(super::calls::OpenPipe { name: name.clone() })?;
+    let connection = client.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
+    let ends = PipeEnd::new(connection.into_stream()).and_then(|end| Ok((end.try_clone()?, end)));
+    let (reading, writing) = ends.map_err(ClientError::refused)?;
+    let reader = PipeReader {
+        end: reading,
+        unread: io::Cursor::default(),
+        has_ended: false,
+        is_stopped: false,
+    };
+    Ok((reader, PipeWriter(writing)))
 }
 
 /// Whether the name leads to this node once the user's open changes have taken effect.

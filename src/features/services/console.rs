@@ -1,24 +1,23 @@
 //! The console's actions that share an app, and stop sharing it.
 
+use djdns_api::text::record_kinds::RecordFormKind;
+use djdns_client::Client;
+use djdns_console::{
+    name_form,
+    server::{
+        actions::{
+            record_fields,
+            records::{TargetName, action_on_name, adds_service, confirm_addition},
+        },
+        outcome,
+        submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission},
+    },
+};
 use djdns_page::{name::Name, record::RecordType};
+use djdns_sites::console::server::check_web_name;
 
 use super::client::ShareOptions;
-use crate::{
-    client::Client,
-    console::{
-        name_form,
-        server::{
-            actions::{
-                record_fields,
-                records::{TargetName, action_on_name, adds_service, confirm_addition},
-            },
-            outcome,
-            submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission},
-        },
-    },
-    features::sites::console::server::check_web_name,
-    text::record_kinds::RecordFormKind,
-};
+use crate::client::{share, unshare};
 
 /// Parses the form that adds a name for an app.
 pub(crate) fn parse_share_form(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -45,7 +44,7 @@ fn share_app(
 
     let options = ShareOptions { propose: form.propose_options(), ..ShareOptions::default() };
     let shared =
-        client.share(port, &name, &options).map_err(|error| match FormRefusal::from(error) {
+        share(client, port, &name, &options).map_err(|error| match FormRefusal::from(error) {
             refusal if refusal.field.is_some() => refusal,
             refusal => refusal.with_default_field("port").in_row(&row),
         })?;
@@ -63,5 +62,5 @@ fn share_app(
 /// Stops sharing the app of a name, without a proposal. Returns whether this machine shared it.
 pub(crate) fn stop_sharing(client: &mut Client, name: &Name) -> bool {
     let options = ShareOptions { no_propose: true, ..ShareOptions::default() };
-    client.unshare(name, &options).is_ok()
+    unshare(client, name, &options).is_ok()
 }

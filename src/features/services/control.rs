@@ -2,10 +2,9 @@
 
 use std::io;
 
+use djdns_api::control::{read_message, write_message};
 use djdns_os::control_socket::Stream;
 use serde::{Deserialize, Serialize};
-
-use crate::control::{read_message, write_message};
 
 /// A message of a pipe, in either direction.
 #[derive(Debug, Serialize, Deserialize)]

@@ -11,6 +11,14 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use djdns_api::{
+    control::{server::Takeover, socket_path},
+    failure::Failure,
+    text::capitalize,
+    trace::{MachineState, ServiceMachine},
+};
+use djdns_daemon::{handle::DaemonHandle, handlers::Api};
+use djdns_node::Node;
 use djdns_os::control_socket;
 use djdns_page::name::Name;
 use tokio::{
@@ -33,16 +41,7 @@ use super::{
     origins::{self, StreamPurpose},
     peers::LocalServiceHost,
 };
-use crate::{
-    api::{
-        failure::Failure,
-        trace::{MachineState, ServiceMachine},
-    },
-    control::{server::Takeover, socket_path},
-    daemon::{handle::DaemonHandle, handlers::Api},
-    node::Node,
-    text::capitalize,
-};
+use crate::{node::shared_services, peers::open_service};
 
 /// The limits on the streams that a daemon opens for its own machine.
 pub(crate) struct LocalStreamLimits {
@@ -61,7 +60,7 @@ impl Default for LocalStreamLimits {
 
 /// The rights of the program that has connected from `peer` to the gateway at `local`. A user who may use the control socket has
 /// the rights of the node, since `djdns pipe` gives them to that user anyway.
-pub(crate) fn classify_caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> CallerKind {
+pub fn classify_caller(node: &Node, peer: SocketAddr, local: SocketAddr) -> CallerKind {
     match control_socket::is_open_to_tcp_client(&socket_path(node.data_dir()), peer, local) {
         true => CallerKind::Participant,
         false => CallerKind::Guest,
@@ -69,14 +68,14 @@ pub(crate) fn classify_caller(node: &Node, peer: SocketAddr, local: SocketAddr) 
 }
 
 /// Why a service was not opened, and the machine that is the cause.
-pub(crate) struct OpenServiceError {
+pub struct OpenServiceError {
     pub error: ServiceError,
     machine: Option<ServiceMachine>,
 }
 
 impl OpenServiceError {
     /// The failure, and the cause with its remedy.
-    pub(crate) fn failure_and_advice(&self) -> (String, String) {
+    pub fn failure_and_advice(&self) -> (String, String) {
         let error = self.error;
         let advice = self.error.advice();
         let Some(machine) = &self.machine else { return (error.to_string(), advice.to_owned()) };
@@ -90,7 +89,7 @@ impl OpenServiceError {
 }
 
 /// Opens a stream to a service, on this machine or another. `machine` is awaited only if that takes long or fails.
-pub(crate) async fn open_stream(
+pub async fn open_stream(
     node: &Node,
     daemon: &DaemonHandle,
     target: ServiceTarget,
@@ -143,10 +142,10 @@ async fn connect_once(
 ) -> Result<ServiceStream, ServiceError> {
     if target.node != node.key().raw() {
         let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
-        return peers.open_service(target, caller, StreamPurpose::Connection).await;
+        return open_service(peers, target, caller, StreamPurpose::Connection).await;
     }
     let ports = daemon
-        .features
+        .extensions
         .get_or_default::<LocalStreamLimits>()
         .ports
         .get_or_init(|| LocalServiceHost::new(node))
@@ -161,14 +160,14 @@ async fn connect_once(
 }
 
 /// The names that a service allows as origins. Its machine tells them only to a caller whom it admits.
-pub(crate) async fn fetch_allowed_origins(
+pub async fn fetch_allowed_origins(
     node: &Node,
     daemon: &DaemonHandle,
     target: ServiceTarget,
     caller: CallerKind,
 ) -> Result<Vec<Name>, ServiceError> {
     if target.node == node.key().raw() {
-        let table = node.shared_services().subscribe();
+        let table = shared_services(node).subscribe();
         return table
             .borrow()
             .allowed_origins(VisitingNode::Own(node.key()), &StreamRequest::new(&target, caller))
@@ -176,7 +175,7 @@ pub(crate) async fn fetch_allowed_origins(
     }
 
     let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
-    let stream = peers.open_service(target, caller, StreamPurpose::Origins).await?;
+    let stream = open_service(peers, target, caller, StreamPurpose::Origins).await?;
     let mut stream = stream.take(origins::LIST_BYTES_MAX);
     let mut list = Vec::new();
     let Ok(Ok(_)) = timeout(SERVICE_REQUEST_TIMEOUT, stream.read_to_end(&mut list)).await else {
@@ -192,7 +191,7 @@ pub(crate) fn open_pipe(
     target: &ServiceTarget,
 ) -> Result<Takeover, Failure> {
     let permit = daemon
-        .features
+        .extensions
         .get_or_default::<LocalStreamLimits>()
         .pipes
         .clone()

@@ -1,14 +1,16 @@
-//! The fuzz target for the first bytes of a service's stream, and for the `UrlHost` that a visitor sends to a shared URL.
+//! The fuzz target for the first bytes of a service's stream, and for the `Host` that a visitor sends to a shared URL.
+
+use djdns_api::features::services::url::UrlHost;
 
 use super::*;
 
 /// A request is refused, or is written back with the same meaning. Only one status opens a stream.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     if let Some(status) = bytes.first() {
         assert_eq!(StreamRefusal::from_status(*status).is_none(), *status == STATUS_OPEN);
     }
-    if let Ok((host, _)) = url::UrlHost::parse_with_port(&String::from_utf8_lossy(bytes)) {
-        assert_eq!(url::UrlHost::parse_with_port(&host.to_string()), Ok((host, None)));
+    if let Ok((host, _)) = UrlHost::parse_with_port(&String::from_utf8_lossy(bytes)) {
+        assert_eq!(UrlHost::parse_with_port(&host.to_string()), Ok((host, None)));
     }
     let read = |bytes: &[u8]| {
         let (head, rest) = bytes.split_first_chunk::<{ StreamRequest::HEAD_BYTES }>()?;
@@ -21,9 +23,8 @@ pub(crate) fn run(bytes: &[u8]) {
     }
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    let name = Name::parse("films.ourclub").unwrap();
+pub fn seeds() -> Vec<Vec<u8>> {
+    let name = Name::parse("films.ourclub").expect("it is a name");
     let request = |is_guest| {
         StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }
             .encode()

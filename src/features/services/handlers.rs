@@ -1,11 +1,20 @@
 //! Handles requests about shared services (W4).
 
 pub(crate) mod grants;
-pub(crate) mod machine;
+pub mod machine;
 pub(crate) mod shares;
 pub(crate) mod trials;
 
+use djdns_api::{
+    failure::Failure,
+    features::services::share::Share,
+    problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
+};
+use djdns_daemon::handlers::{Api, registry::Handlers, resolve};
+use djdns_node::select;
+use djdns_os::clock;
 use djdns_page::{name::Name, record::RecordType};
+use djdns_web::{WebDestination, WebLookupResult, WebName};
 
 use self::shares::{is_removal_proposed, last_fault, look_up_name, report_share};
 use super::{
@@ -14,18 +23,8 @@ use super::{
     calls,
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
     peers::connector::ShareConnector,
-    share::Share,
 };
-use crate::{
-    api::{
-        failure::Failure,
-        problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
-    },
-    clock,
-    daemon::handlers::{Api, registry::Handlers, resolve},
-    features::web::{WebDestination, WebLookupResult, WebName},
-    node::select,
-};
+use crate::node::{shared_services, unconfirmed::confirm_repeated_share};
 
 pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::PrepareShare { share }| {
@@ -45,9 +44,9 @@ pub(crate) fn register(handlers: &mut Handlers) {
             return Err(ShareError::Moved(share.name).into());
         }
 
-        let services = cx.node.shared_services();
+        let services = shared_services(cx.node);
         let previous = services.set_share(cx.node, &share.name, Some(share.clone()), proposer)?;
-        cx.node.confirm_repeated_share(previous.as_ref(), &share)?;
+        confirm_repeated_share(cx.node, previous.as_ref(), &share)?;
         if let Some(visit) = visit {
             services.record_visit(&share, visit, clock::monotonic_now());
         }
@@ -55,11 +54,11 @@ pub(crate) fn register(handlers: &mut Handlers) {
         Ok(ShareReport { visit, ..report_share(cx.node, share) })
     });
     handlers.add(|cx, calls::EndShare { name }| {
-        let removed = cx.node.shared_services().set_share(cx.node, &name, None, None)?;
+        let removed = shared_services(cx.node).set_share(cx.node, &name, None, None)?;
         Ok(report_share(cx.node, removed.ok_or(ShareError::NotShared(name))?))
     });
     handlers.add(|cx, calls::ListShares| {
-        let shares = cx.node.shared_services().list().into_iter();
+        let shares = shared_services(cx.node).list().into_iter();
         Ok(shares.map(|share| report_share(cx.node, share)).collect())
     });
     handlers.add(|cx, calls::TryShares { name }| try_shares(cx.api, name));
@@ -73,7 +72,7 @@ pub(crate) fn register(handlers: &mut Handlers) {
 
 fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {
     let node = api.node;
-    let services = api.node.shared_services();
+    let services = shared_services(api.node);
     let shares = match name {
         Some(name) => vec![services.get(&name).ok_or(ShareError::NotShared(name))?],
         None => services.list(),
@@ -115,7 +114,7 @@ fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if !share
         .gateways
         .iter()
-        .all(|gateway| crate::features::web::host::is_valid_gateway_domain(&gateway.domain))
+        .all(|gateway| djdns_api::features::web::is_valid_gateway_domain(&gateway.domain))
     {
         return Err(ShareError::InvalidGateway);
     }
@@ -143,7 +142,7 @@ fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
 
 /// The shared services whose programs do not run, or whose last visit has failed. Old visits are repeated afterwards.
 pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
-    let services = api.node.shared_services();
+    let services = shared_services(api.node);
     // Without a daemon nothing is shared.
     let shares = api.daemon.map_or_default(|_| services.list());
     if !shares.is_empty() {
@@ -170,7 +169,7 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
 /// The names that lead to this node, although their shares have ended.
 pub(crate) fn ended_share_problems(api: Api<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for (share, cause) in api.node.shared_services().list_ended() {
+    for (share, cause) in shared_services(api.node).list_ended() {
         let report = report_share(api.node, share);
         if report.is_named && !is_removal_proposed(api.node, &report.share) {
             let service = report.share.name.clone();
@@ -184,7 +183,7 @@ pub(crate) fn ended_share_problems(api: Api<'_>) -> Vec<Problem> {
 /// A step for each share whose name does not lead to this node after a restore.
 pub(crate) fn restore_steps(api: Api<'_>) -> impl Iterator<Item = (RestoreStep, Remedy)> {
     let reports =
-        api.node.shared_services().list().into_iter().map(|share| report_share(api.node, share));
+        shared_services(api.node).list().into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| !report.is_named).map(|ShareReport { share, .. }| {
         (
             RestoreStep::ServiceElsewhere { service: share.name.clone() },

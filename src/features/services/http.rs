@@ -4,16 +4,25 @@
 //! application, which no other stream uses. The visitor decides how long it waits: the proxy ends with its stream.
 
 pub(crate) mod heads;
-pub(crate) mod tls;
+pub mod tls;
 
 use std::{
     convert::Infallible,
     sync::{Arc, Mutex},
 };
 
+use djdns_api::features::services::{share::Proxy, visit::ServiceFault};
 use djdns_base::util::mutex::lock;
 use djdns_http::upstream::BackendConnection;
 use djdns_page::name::Name;
+use djdns_web::{
+    http::{
+        AsyncStream,
+        body::{Body, BodyError, from_bytes},
+        headers::{has_unsupported_transfer_coding, is_websocket},
+    },
+    limits::WEB_BUFFER_BYTES,
+};
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::{
@@ -30,16 +39,8 @@ use tokio::io::{DuplexStream, copy_bidirectional_with_sizes};
 use self::heads::HeaderRewriter;
 use super::{
     limits::{SERVICE_BUFFER_BYTES, SERVICE_REQUEST_HEAD_TIMEOUT},
-    share::{Proxy, VisitorIdentity},
-    visit::{ProxyError, ServiceFault},
-};
-use crate::features::web::{
-    http::{
-        AsyncStream,
-        body::{Body, BodyError, from_bytes},
-        headers::{has_unsupported_transfer_coding, is_websocket},
-    },
-    limits::WEB_BUFFER_BYTES,
+    share::VisitorIdentity,
+    visit::ProxyError,
 };
 
 /// The application behind one stream.

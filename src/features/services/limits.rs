@@ -12,18 +12,18 @@ pub(crate) const SERVICE_ORIGINS_MAX: usize = 32;
 pub(crate) const SERVICE_GATEWAYS_MAX: usize = 8;
 
 /// Open streams on one connection (choice: a browser opens 6 for each name, and its WebSockets).
-pub(crate) const SERVICE_STREAMS_MAX: u32 = 128;
+pub const SERVICE_STREAMS_MAX: u32 = 128;
 /// Streams of this machine's programs to one service (choice: a stalled service leaves streams for the machine's other services).
 pub(crate) const STREAMS_PER_SERVICE_MAX: u32 = 112;
 /// The limit that QUIC enforces. It is higher, since quinn returns the credit of closed streams only after an eighth of it is
 /// due, and a visitor would wait for that.
 pub(crate) const SERVICE_STREAM_CREDIT: u32 = SERVICE_STREAMS_MAX * 5 / 4;
 /// Connections of a public gateway to one sharing node (choice: with the connection of its own programs, as many as that node accepts).
-pub(crate) const SERVICE_GATEWAY_CONNECTIONS: usize = SERVICE_CONNECTIONS_PER_PEER_MAX - 1;
+pub const SERVICE_GATEWAY_CONNECTIONS: usize = SERVICE_CONNECTIONS_PER_PEER_MAX - 1;
 /// Open streams of a sharing node: of participants' nodes, and of all other nodes (choice: each needs a file descriptor and
 /// two buffers). The guests of admitted gateways have the second number again.
 pub(crate) const SERVICE_PARTICIPANT_STREAMS_MAX: usize = 1024;
-pub(crate) const SERVICE_STRANGER_STREAMS_MAX: usize = 256;
+pub const SERVICE_STRANGER_STREAMS_MAX: usize = 256;
 /// Connections that a sharing node accepts: of participants' nodes, and of all other nodes (choice: with their windows,
 /// strangers can fill at most 256 MiB).
 pub(crate) const SERVICE_PARTICIPANT_CONNECTIONS_MAX: usize = 64;

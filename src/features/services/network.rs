@@ -42,11 +42,11 @@ use super::{
 };
 
 pub(crate) mod calls;
-mod socket;
-mod stream;
+pub(crate) mod socket;
+pub(crate) mod stream;
 #[cfg(test)]
 mod tests;
-pub(crate) mod visitors;
+mod visitors;
 mod window;
 
 /// The protocol's name in the handshake. A refused handshake does not count as a fault.

@@ -5,7 +5,7 @@
 
 mod ending;
 mod lifetime;
-mod unconfirmed;
+pub(crate) mod unconfirmed;
 pub(crate) mod visits;
 
 use std::{
@@ -13,6 +13,11 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use djdns_api::{
+    carry_over::{PageBoundItem, PageReplacement},
+    failure::Failure,
+    features::services::share::Share,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -21,6 +26,7 @@ use djdns_base::{
 };
 use djdns_dns::{Answer, OutsideQuery, View};
 use djdns_governance::{Governance, machines::MachineList, statement::Statement};
+use djdns_node::{Node, sentence, state::NodeState};
 use djdns_page::{name::Name, renaming::rebase_name};
 use djdns_store::{Store, files::SERVICES};
 use tokio::sync::watch;
@@ -35,18 +41,12 @@ use super::{
     api::ShareError,
     limits::SERVICES_MAX,
     share::{
-        GatewayOwners, Share, VisitorIdentity, encode_gateway_owners, encode_shares,
-        parse_gateway_owners, parse_shares,
+        GatewayOwners, VisitorIdentity, encode_gateway_owners, encode_shares, parse_gateway_owners,
+        parse_shares,
     },
     visit::Visit,
 };
-use crate::{
-    api::{
-        carry_over::{PageBoundItem, PageReplacement},
-        failure::Failure,
-    },
-    node::{Node, sentence, state::NodeState},
-};
+use crate::node::unconfirmed::{keep_renamed_share_unconfirmed, select_unconfirmed_shares};
 
 /// The shared services of a node.
 pub(crate) struct SharedServices {
@@ -480,7 +480,7 @@ impl SharedServices {
             let allowed_origins =
                 origins.filter_map(|origin| pages.map_to_new_name(origin)).collect();
 
-            node.keep_renamed_share_unconfirmed(&share.name, &name)?;
+            keep_renamed_share_unconfirmed(node, &share.name, &name)?;
             let lifetime = lifetimes.remove(&share.name);
             lifetimes.remove(&name);
             lifetimes.extend(lifetime.map(|lifetime| (name.clone(), lifetime.for_successor())));
@@ -514,7 +514,7 @@ impl SharedServices {
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
         let pages = stored.shares.values().filter_map(page).collect_tree();
         let earlier = self.table.borrow().earlier.clone();
-        let unconfirmed = node.select_unconfirmed_shares(&stored.shares);
+        let unconfirmed = select_unconfirmed_shares(node, &stored.shares);
         let mut table =
             AdmissionTable { stored, unconfirmed, pages, earlier, later: HashMap::new() };
         table.update_successors(node, &|id| state.page(id).cloned());
@@ -522,18 +522,16 @@ impl SharedServices {
     }
 }
 
-impl Node {
-    pub(crate) fn shared_services(&self) -> &SharedServices {
-        self.features.cell().get_or_init(|| SharedServices::load(&self.store))
-    }
+pub(crate) fn shared_services(node: &Node) -> &SharedServices {
+    node.extensions.cell().get_or_init(|| SharedServices::load(&node.store))
 }
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::features::services::share::AdmittedGateway;
     use djdns_base::key::SecretKey;
 
     use super::*;
-    use crate::features::services::share::AdmittedGateway;
 
     const PAGE: Id = Id::from_bytes([1; 32]);
 

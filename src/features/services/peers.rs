@@ -7,14 +7,21 @@ pub(crate) mod trial;
 
 use std::sync::Arc;
 
+use djdns_api::features::services::{
+    share::{Proxy, Share},
+    visit::ServiceFault,
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_network::Peer;
+use djdns_node::Node;
 use djdns_os::{
-    runtime,
+    clock, runtime,
     runtime::{AbortOnDropTask, spawn_blocking},
 };
 use djdns_page::name::Name;
+use djdns_peers::{PeersContext, PeersService};
 use djdns_sync::{Replica, limits::*};
+use djdns_web::http::AsyncStream;
 use futures_util::future::BoxFuture;
 use tokio::{
     io::duplex,
@@ -24,24 +31,19 @@ use tokio::{
 
 use self::{connector::ShareConnector, trial::ShareTrial};
 use super::{
-    CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
-    http::{self, ProxiedApplication},
+    CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest, http,
+    http::ProxiedApplication,
     limits::{
         SERVICE_BUFFER_BYTES, SERVICE_OPEN_TIMEOUT, SERVICE_PARTICIPANT_STREAMS_MAX,
         SERVICE_REQUEST_TIMEOUT, SERVICE_STRANGER_STREAMS_MAX,
     },
-    network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream, calls::open_service},
+    network::{AdmittedConnection, ServiceHost, ServiceSocket, ServiceStream, calls},
     node::{AdmissionTable, VisitingNode, visits::LastVisits},
     origins::StreamPurpose,
-    share::{Proxy, Share, VisitorIdentity},
-    visit::{ServiceFault, Visit},
+    share::VisitorIdentity,
+    visit::Visit,
 };
-use crate::{
-    clock,
-    features::web::http::AsyncStream,
-    node::Node,
-    peers::{PeersContext, PeersService},
-};
+use crate::node::shared_services;
 
 /// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
 #[derive(Clone)]
@@ -58,8 +60,8 @@ pub(crate) struct LocalServiceHost {
 impl LocalServiceHost {
     pub(crate) fn new(node: &Node) -> LocalServiceHost {
         LocalServiceHost {
-            table: node.shared_services().subscribe(),
-            visits: node.shared_services().visits.clone(),
+            table: shared_services(node).subscribe(),
+            visits: shared_services(node).visits.clone(),
             participants: Arc::new(Semaphore::new(SERVICE_PARTICIPANT_STREAMS_MAX)),
             strangers: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
             gateway_guests: Arc::new(Semaphore::new(SERVICE_STRANGER_STREAMS_MAX)),
@@ -215,46 +217,46 @@ impl ServiceHost for LocalServiceHost {
     }
 }
 
-impl PeersService {
-    /// Opens a stream to a service of another node. May be called on any runtime.
-    pub(crate) async fn open_service(
-        &self,
-        target: ServiceTarget,
-        caller: CallerKind,
-        purpose: StreamPurpose,
-    ) -> Result<ServiceStream, ServiceError> {
-        let shared = self.shared.clone();
-        // A connection runs on the runtime that opens it.
-        let opening = self.shared.runtime.spawn(async move {
-            let network = shared.network().ok_or(ServiceError::PeersOff)?;
-            let reach = |key| -> BoxFuture<'static, Option<Peer>> {
-                Box::pin(shared.clone().connect_to_sharing_node(key, target.page))
-            };
-            let opened = timeout(
-                SERVICE_OPEN_TIMEOUT,
-                open_service(network, &target, caller, purpose, &reach),
-            );
-            opened.await.unwrap_or(Err(ServiceError::Unreachable))
-        });
-        // A visitor who has left must not take a stream.
-        let mut opening = AbortOnDropTask(opening);
-        (&mut opening.0).await.unwrap_or(Err(ServiceError::PeersOff))
-    }
+/// Opens a stream to a service of another node. May be called on any runtime.
+pub(crate) async fn open_service(
+    peers: &PeersService,
+    target: ServiceTarget,
+    caller: CallerKind,
+    purpose: StreamPurpose,
+) -> Result<ServiceStream, ServiceError> {
+    let shared = peers.shared.clone();
+    // A connection runs on the runtime that opens it.
+    let opening = peers.shared.runtime.spawn(async move {
+        let network = shared.network().ok_or(ServiceError::PeersOff)?;
+        let reach = |key| -> BoxFuture<'static, Option<Peer>> {
+            Box::pin(connect_to_sharing_node(shared.clone(), key, target.page))
+        };
+        let opened = timeout(
+            SERVICE_OPEN_TIMEOUT,
+            calls::open_service(network, &target, caller, purpose, &reach),
+        );
+        opened.await.unwrap_or(Err(ServiceError::Unreachable))
+    });
+    // A visitor who has left must not take a stream.
+    let mut opening = AbortOnDropTask(opening);
+    (&mut opening.0).await.unwrap_or(Err(ServiceError::PeersOff))
 }
 
-impl PeersContext {
-    /// [`PeersContext::connect_by_key`] with the node's beacon in the page of its service.
-    async fn connect_to_sharing_node(self: Arc<Self>, key: PublicKey, page: Id) -> Option<Peer> {
-        let network = self.network()?;
-        // A stranger's site can make a browser request many services, and must not use up the user's introductions.
-        let kept = if network.is_own_node(&key) { 0 } else { INTRODUCTIONS_KEPT };
+/// [`PeersContext::connect_by_key`] with the node's beacon in the page of its service.
+async fn connect_to_sharing_node(
+    peers: Arc<PeersContext>,
+    key: PublicKey,
+    page: Id,
+) -> Option<Peer> {
+    let network = peers.network()?;
+    // A stranger's site can make a browser request many services, and must not use up the user's introductions.
+    let kept = if network.is_own_node(&key) { 0 } else { INTRODUCTIONS_KEPT };
 
-        let mut beacon = None;
-        if network.peers().iter().all(|peer| peer.key != key) {
-            let node = self.node.clone();
-            let beacons = spawn_blocking(move || Replica::beacons(&*node, &page)).await.ok()?;
-            beacon = beacons.into_iter().find(|beacon| beacon.key() == key);
-        }
-        self.connect_by_key(key, beacon, kept).await
+    let mut beacon = None;
+    if network.peers().iter().all(|peer| peer.key != key) {
+        let node = peers.node.clone();
+        let beacons = spawn_blocking(move || Replica::beacons(&*node, &page)).await.ok()?;
+        beacon = beacons.into_iter().find(|beacon| beacon.key() == key);
     }
+    peers.connect_by_key(key, beacon, kept).await
 }

@@ -14,13 +14,13 @@ use zeroize::Zeroizing;
 
 /// The address of the visitors whose node has this key. All bits after the prefix depend on the key, because applications
 /// often ban a whole /64 or /48.
-pub(crate) fn visitor_address(node: &RawKey) -> Ipv6Addr {
+pub fn visitor_address(node: &RawKey) -> Ipv6Addr {
     address_from_hash(&Id::hash(&[b"djdns visitor address", &node.0]))
 }
 
 /// The address that a public gateway gives a visitor. `visitor` is a member's key, or the text of a guest's address. Without
 /// the secret, an application could find that address by trying all IPv4 addresses.
-pub(crate) fn address_at_gateway(gateway: &SecretKey, visitor: &[u8]) -> Ipv6Addr {
+pub fn address_at_gateway(gateway: &SecretKey, visitor: &[u8]) -> Ipv6Addr {
     let seed = Zeroizing::new(gateway.seed());
     address_from_hash(&Id::hash(&[b"djdns internet visitor", seed.as_slice(), visitor]))
 }

@@ -1,8 +1,8 @@
 //! Reports about sites (W1).
 
 pub(crate) mod error;
-mod problem;
 
+use djdns_api::features::sites::SiteRefusal;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_page::{
     entry::RecordSet,
@@ -11,13 +11,10 @@ use djdns_page::{
 };
 use serde::{Deserialize, Serialize, Serializer};
 
-pub use self::problem::MissingPart;
-use super::SiteRefusal;
-
 /// A version of a site that can be copied.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SiteVersion {
-    pub(crate) record: SiteRecord,
+    pub record: SiteRecord,
     pub state: VersionState,
     /// When this node stopped serving it.
     pub replaced: Option<Timestamp>,
@@ -59,7 +56,7 @@ pub struct SiteList {
     /// The served and the proposed versions, sorted by name.
     pub sites: Vec<Site>,
     /// The number of sites that are not listed.
-    pub(crate) more: usize,
+    pub more: usize,
     /// The disk space of all sites, including previous versions.
     pub stored_bytes: u64,
     /// The limit of that space, if there is one.
@@ -72,7 +69,7 @@ pub struct SiteList {
 pub struct Site {
     /// The site's name.
     pub name: Name,
-    pub(crate) page: Name,
+    pub page: Name,
     /// Identifies this version.
     pub version: Id,
     /// The number of files.
@@ -86,10 +83,10 @@ pub struct Site {
     pub is_complete: bool,
     /// Bytes of the files that are on this machine.
     pub(crate) stored_bytes: u64,
-    pub(crate) copy: SiteCopyState,
+    pub copy: SiteCopyState,
     /// Why the version is invalid.
     #[serde(serialize_with = "serialize_refusal")]
-    pub(crate) error: Option<SiteRefusal>,
+    pub error: Option<SiteRefusal>,
     /// The address of the site, or of the preview of a proposed version. `None` if the gateway is off.
     pub url: Option<String>,
 }
@@ -108,7 +105,7 @@ fn serialize_refusal<S: Serializer>(
 /// The state of this machine's copy of a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum SiteCopyState {
+pub enum SiteCopyState {
     Complete,
     Fetching,
     #[serde(rename = "on demand")]
@@ -117,27 +114,4 @@ pub(crate) enum SiteCopyState {
     #[serde(rename = "too large")]
     TooLarge,
     Invalid,
-}
-
-/// Why a site or one of its files cannot be read.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum SiteError {
-    #[error("the site is not on this machine yet, and {0}")]
-    Unavailable(MissingPart),
-    #[error("the site is invalid: {0}")]
-    Invalid(#[from] SiteRefusal),
-}
-
-impl SiteError {
-    /// The status of a response that reports it.
-    pub(crate) fn http_status(&self) -> u16 {
-        match self {
-            SiteError::Unavailable(_) => 504,
-            SiteError::Invalid(_) => 502,
-        }
-    }
-
-    pub(super) fn shutting_down() -> SiteError {
-        SiteError::Unavailable(MissingPart::Stopping)
-    }
 }

@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, ops::Range, sync::LazyLock};
 
+use djdns_demo::HELLO_FILES;
 use djdns_page::rdata::SiteRecord;
 
 use super::{
@@ -13,13 +14,7 @@ use super::{
 };
 
 /// The name that has the site.
-pub(crate) const HOST: &str = "hello";
-
-/// The paths and bytes of the files, sorted by path. Stored roots have their hash, so they must not change.
-const FILES: [(&str, &[u8]); 2] = [
-    ("index.html", include_bytes!("../../../pages/hello/index.html")),
-    ("style.css", include_bytes!("../../../pages/hello/style.css")),
-];
+pub const HOST: &str = "hello";
 
 /// The version with the bytes of all its parts, including the manifest.
 struct BuiltInSite {
@@ -30,8 +25,8 @@ struct BuiltInSite {
 static SITE: LazyLock<Option<BuiltInSite>> = LazyLock::new(build_site);
 
 fn build_site() -> Option<BuiltInSite> {
-    let files =
-        FILES.map(|(path, bytes)| SourceFile { path: path.to_owned(), size: bytes.len() as u64 });
+    let files = HELLO_FILES
+        .map(|(path, bytes)| SourceFile { path: path.to_owned(), size: bytes.len() as u64 });
     let layout = SiteLayout::from_files(&files, &mut read_file_range).ok()?;
 
     let mut parts = BTreeMap::new();
@@ -44,7 +39,7 @@ fn build_site() -> Option<BuiltInSite> {
 }
 
 fn read_file_range(file: &SourceFile, range: Range<u64>, out: &mut Vec<u8>) -> Result<(), String> {
-    let found = FILES.iter().find(|(path, _)| *path == file.path);
+    let found = HELLO_FILES.iter().find(|(path, _)| *path == file.path);
     let bytes = found.and_then(|(_, bytes)| bytes.get(range.start as usize..range.end as usize));
 
     out.extend_from_slice(bytes.ok_or("the demonstration has no such file")?);
@@ -57,14 +52,14 @@ pub(crate) fn find_part(part: &SitePart) -> Option<&'static [u8]> {
 }
 
 /// Whether the program has all parts of a version. A club can publish the same files.
-pub(crate) fn has_version(record: &SiteRecord) -> bool {
+pub fn has_version(record: &SiteRecord) -> bool {
     SITE.as_ref().is_some_and(|site| site.record == *record)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::sites::Manifest;
+    use crate::Manifest;
 
     #[test]
     fn the_root_has_the_record_of_these_files() {

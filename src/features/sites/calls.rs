@@ -1,5 +1,6 @@
 //! The calls about sites.
 
+use djdns_api::control::call::declare_calls;
 use djdns_base::id::Id;
 use djdns_page::{
     entry::Rdata,
@@ -7,7 +8,6 @@ use djdns_page::{
 };
 
 use super::api::{SiteList, SiteLocation, SiteVersion};
-use crate::control::call::declare_calls;
 
 declare_calls! {
     /// The served and the proposed sites.

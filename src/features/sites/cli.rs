@@ -1,14 +1,26 @@
 //! `djdns site`: publishes a folder as the site of a name, lists sites, and removes them.
 
-mod get;
+pub(crate) mod get;
 
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
+use djdns_api::text::{display_domain, shell_word::quote_page_name};
 use djdns_base::{
     id::Id,
     util::plural::{format_count, size},
 };
+use djdns_cli::{
+    args,
+    context::CommandContext,
+    json::proposals::ProposalJson,
+    output,
+    output::sanitize,
+    propose,
+    propose::ProposerArgs,
+    table::{TextTable, number_cell, text_cell},
+};
+use djdns_client::Result;
 use djdns_page::name::Name;
 use serde::Serialize;
 
@@ -17,20 +29,7 @@ use super::{
     client::{LeftOutReason, PublishOptions, PublishedSite},
     findings::SiteFindings,
 };
-use crate::{
-    cli::{
-        args,
-        context::CommandContext,
-        json::proposals::ProposalJson,
-        output,
-        output::sanitize,
-        propose,
-        propose::ProposerArgs,
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::Result,
-    text::{display_domain, shell_word::quote_page_name},
-};
+use crate::client::{list_sites, locate_site, publish_site, unpublish_site};
 
 /// Publish a folder as a web site, or list, get and remove sites.
 ///
@@ -138,7 +137,7 @@ impl SiteCommand {
                     yes,
                     allowed_secrets: allow_secret,
                 };
-                let published = context.publish_site(&folder, &name, &options)?;
+                let published = publish_site(context, &folder, &name, &options)?;
                 match context.json {
                     true => output::print_json(&published_to_json(&name, &published)),
                     false => print_published_site(context, &name, &published, dry_run),
@@ -147,7 +146,7 @@ impl SiteCommand {
             SiteSubcommand::Get(get) => get.run(context),
             SiteSubcommand::Versions(versions) => versions.run(context),
             SiteSubcommand::List => {
-                let report = context.sites()?;
+                let report = list_sites(context)?;
                 if context.json {
                     return output::print_json(&report);
                 }
@@ -160,10 +159,10 @@ impl SiteCommand {
                 context.print_paged(&format_site_list(&report, context))
             }
             SiteSubcommand::Unpublish { name, casting } => {
-                let Some(proposal) = context.unpublish_site(&name, &casting.options())? else {
+                let Some(proposal) = unpublish_site(context, &name, &casting.options())? else {
                     return if context.json { output::print_json(&()) } else { Ok(()) };
                 };
-                let page = context.locate_site(&name)?.selector;
+                let page = locate_site(context, &name)?.selector;
                 propose::print_proposal(context, &page, &proposal)
             }
         }
@@ -213,7 +212,7 @@ fn print_published_site(
         ));
     }
     let Some(proposal) = &published.proposal else { return Ok(()) };
-    let page = context.locate_site(name)?.selector;
+    let page = locate_site(context, name)?.selector;
     propose::print_proposal(context, &page, proposal)?;
     if proposal.votes_needed.is_some() {
         let page = quote_page_name(&page);

@@ -1,7 +1,7 @@
 //! Publishes folders as sites, lists sites, and removes them (W1).
 
-mod folder;
-mod get;
+pub(crate) mod folder;
+pub(crate) mod get;
 mod secret_search;
 
 use std::{
@@ -9,6 +9,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_agents::daemon::secrets;
+use djdns_api::{
+    failure::Failure,
+    features::sites::ExternalHosts,
+    text::{display_domain, plain_text::sanitize, shell_word::quote_page_name},
+    timeline::ProposedEntry,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -16,6 +23,15 @@ use djdns_base::{
         advice::advice,
         plural::{format_count, size},
     },
+};
+use djdns_client::{
+    Client, ClientError, HASHING_TASK, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
+    propose::{
+        entry,
+        entry::EntryRecordSets,
+        plan::{EditPlan, records_with_open_changes},
+    },
+    timeline::PossiblyStaleInput,
 };
 use djdns_page::{
     entry::{Rdata, RecordSet},
@@ -33,27 +49,11 @@ use super::{
         error::{SiteActionError, SiteNote},
     },
     findings::SiteFindings,
-    hosts::ExternalHosts,
     layout::SiteLayout,
     limits::{SITE_NOTE_ITEMS_MAX, SITE_PART_BYTES_MAX},
 };
-use crate::{
-    api::{failure::Failure, timeline::ProposedEntry},
-    client::{
-        Client, ClientError, HASHING_TASK, NoteKind, Proposal, ProposalState, ProposeOptions,
-        Result,
-        propose::{
-            entry,
-            entry::EntryRecordSets,
-            plan::{EditPlan, records_with_open_changes},
-        },
-        timeline::PossiblyStaleInput,
-    },
-    features::agents::daemon::secrets,
-    text::{display_domain, plain_text::sanitize, shell_word::quote_page_name},
-};
 
-/// Options of [`Client::publish_site`].
+/// Options of [`publish_site`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct PublishOptions {
@@ -68,7 +68,7 @@ pub struct PublishOptions {
     pub allowed_secrets: Vec<PathBuf>,
 }
 
-/// The result of [`Client::publish_site`].
+/// The result of [`publish_site`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct PublishedSite {
@@ -94,189 +94,161 @@ impl From<SiteActionError> for ClientError {
     }
 }
 
-impl Client {
-    /// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
-    ///
-    /// Hidden files and links are left out. Notes name them, and also other hosts that the files mention, links that do not
-    /// work, and rules that are not supported. Undoing another member's change needs consent. A name that this machine has claimed needs no vote.
-    ///
-    /// # Errors
-    /// If the folder is empty, too large or unreadable, has paths that a site cannot have, or has keys or data of djdns,
-    /// a private key or a recovery code.
-    /// If the name is an alias or a
-    /// service. Otherwise as [`Client::propose`].
-    pub fn publish_site(
-        &mut self,
-        folder: &Path,
-        name: &Name,
-        options: &PublishOptions,
-    ) -> Result<PublishedSite> {
-        let path = folder;
-        let folder = SiteFolder::scan(path)?;
-        let mut own = secrets::known_secret_paths(&self.data_dir()?);
-        own.extend(self.key_dir().ok());
-        folder.refuse_secrets(&own)?;
-        let place = self.locate_site(name)?;
-        check_conflicting_records(self, name, &place)?;
-        // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
-        self.release_data_dir();
-        folder.refuse_secret_files(&options.allowed_secrets)?;
-        let findings = SiteFindings::from_files(&folder.files, &mut |file, range, bytes| {
-            folder.read_file_range(file, range, bytes)
-        });
-        let findings = findings.map_err(ClientError::refused)?;
-        report_omissions(self, &folder, &place);
-        report_findings(self, &findings);
-        let plan = match options.dry_run {
-            true => None,
-            false => Some(EditPlan::for_name(self, name, &options.propose)?),
-        };
-        self.release_data_dir();
-        let layout = compute_layout(self, &folder)?;
-        let mut published = PublishedSite {
-            version: layout.record.root,
-            files: folder.files.len(),
-            bytes: folder.bytes,
-            new_bytes: 0,
-            left_out: folder.left_out.clone(),
-            proposal: None,
-            findings,
-        };
-        let author = match &plan {
-            Some((plan, _)) => plan.author(),
-            None => EditPlan::dry_run(self, &place.selector, &options.propose)
-                .ok()
-                .and_then(|plan| plan.author()),
-        };
-        confirm_undone_work(
-            self,
-            name,
-            path,
-            &place,
-            author,
-            &layout,
-            options.yes || options.dry_run,
-        )?;
-        let Some((plan, owner)) = plan else { return Ok(published) };
+/// Stores the files of a folder on this node, and proposes them as the site of a name. Other records of the name stay.
+pub fn publish_site(
+    client: &mut Client,
+    folder: &Path,
+    name: &Name,
+    options: &PublishOptions,
+) -> Result<PublishedSite> {
+    let path = folder;
+    let folder = SiteFolder::scan(path)?;
+    let mut own = secrets::known_secret_paths(&client.data_dir()?);
+    own.extend(client.key_dir().ok());
+    folder.refuse_secrets(&own)?;
+    let place = locate_site(client, name)?;
+    check_conflicting_records(client, name, &place)?;
+    // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
+    client.release_data_dir();
+    folder.refuse_secret_files(&options.allowed_secrets)?;
+    let findings = SiteFindings::from_files(&folder.files, &mut |file, range, bytes| {
+        folder.read_file_range(file, range, bytes)
+    });
+    let findings = findings.map_err(ClientError::refused)?;
+    report_omissions(client, &folder, &place);
+    report_findings(client, &findings);
+    let plan = match options.dry_run {
+        true => None,
+        false => Some(EditPlan::for_name(client, name, &options.propose)?),
+    };
+    client.release_data_dir();
+    let layout = compute_layout(client, &folder)?;
+    let mut published = PublishedSite {
+        version: layout.record.root,
+        files: folder.files.len(),
+        bytes: folder.bytes,
+        new_bytes: 0,
+        left_out: folder.left_out.clone(),
+        proposal: None,
+        findings,
+    };
+    let author = match &plan {
+        Some((plan, _)) => plan.author(),
+        None => EditPlan::dry_run(client, &place.selector, &options.propose)
+            .ok()
+            .and_then(|plan| plan.author()),
+    };
+    confirm_undone_work(
+        client,
+        name,
+        path,
+        &place,
+        author,
+        &layout,
+        options.yes || options.dry_run,
+    )?;
+    let Some((plan, owner)) = plan else { return Ok(published) };
 
-        published.new_bytes = self.store_site(&folder, &layout, &place)?;
-        let data = Rdata(layout.record.to_rdata().into());
-        let has_version =
-            |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
-        let is_served = place.sets.iter().any(has_version);
-        let is_intended = plan
-            .fetch_records(self, std::slice::from_ref(&owner))?
-            .iter()
-            .flatten()
-            .any(has_version);
+    published.new_bytes = store_site(client, &folder, &layout, &place)?;
+    let data = Rdata(layout.record.to_rdata().into());
+    let has_version =
+        |set: &RecordSet| set.rtype == RecordType::SITE && set.rdata == [data.clone()];
+    let is_served = place.sets.iter().any(has_version);
+    let is_intended =
+        plan.fetch_records(client, std::slice::from_ref(&owner))?.iter().flatten().any(has_version);
 
-        if is_served && is_intended {
-            self.show_note_of_kind(
-                NoteKind::Result,
-                format!("{} already has exactly these files", display_domain(name)),
-            );
-        } else if plan.needs_request() {
-            suggest_petition(self, name, &place, layout.record);
-        } else {
-            let proposal = plan.change_name(self, &owner, &|sets| {
-                entry::set_record(sets, RecordType::SITE, None, data.clone())
-            })?;
-            published.proposal = proposal_unless_claimed(self, &plan, proposal, name, "is served")
-                .filter(|proposal| proposal.state != ProposalState::Withdrawn);
-        }
-
-        // The proposal may fail, so the version that it replaces counts too.
-        let served = place
-            .sets
-            .iter()
-            .filter(|set| set.rtype == RecordType::SITE)
-            .flat_map(|set| &set.rdata);
-        let served = served.filter_map(|data| Some(SiteRecord::from_rdata(&data.0)?.root));
-        self.record_folder_versions(path, name, served.chain([layout.record.root]).collect());
-        if !self.daemon_runs()? {
-            self.show_hint(SiteNote::NoDaemon);
-        }
-        Ok(published)
-    }
-
-    /// Proposes to remove the site of a name. Other records of the name stay.
-    ///
-    /// Returns `None` if this machine has claimed the name: its site is removed without a vote.
-    ///
-    /// # Errors
-    /// If the name has no site. Otherwise as [`Client::propose`].
-    pub fn unpublish_site(
-        &mut self,
-        name: &Name,
-        options: &ProposeOptions,
-    ) -> Result<Option<Proposal>> {
-        let place = self.locate_site(name)?;
-        let has_site =
-            |sets: &EntryRecordSets| sets.iter().any(|set| set.rtype == RecordType::SITE);
-        if !has_site(&place.sets) && !has_site(&records_with_open_changes(self, name, options)?) {
-            return Err(SiteActionError::NoSite { name: name.clone() }.into());
-        }
-
-        let (plan, owner) = EditPlan::for_name(self, name, options)?;
-        let proposal = plan.change_name(self, &owner, &|sets| {
-            entry::delete_records(sets, Some(RecordType::SITE))
+    if is_served && is_intended {
+        client.show_note_of_kind(
+            NoteKind::Result,
+            format!("{} already has exactly these files", display_domain(name)),
+        );
+    } else if plan.needs_request() {
+        suggest_petition(client, name, &place, layout.record);
+    } else {
+        let proposal = plan.change_name(client, &owner, &|sets| {
+            entry::set_record(sets, RecordType::SITE, None, data.clone())
         })?;
-        Ok(proposal_unless_claimed(self, &plan, proposal, name, "is removed"))
+        published.proposal = proposal_unless_claimed(client, &plan, proposal, name, "is served")
+            .filter(|proposal| proposal.state != ProposalState::Withdrawn);
     }
 
-    /// Lists the served and the proposed sites of all pages on this machine.
-    ///
-    /// # Errors
-    /// If the data directory cannot be opened.
-    pub fn sites(&mut self) -> Result<SiteList> {
-        let mut list = self.call(super::calls::ListSites)?;
-        for site in &mut list.sites {
-            site.is_complete = site.copy == SiteCopyState::Complete;
+    // The proposal may fail, so the version that it replaces counts too.
+    let served =
+        place.sets.iter().filter(|set| set.rtype == RecordType::SITE).flat_map(|set| &set.rdata);
+    let served = served.filter_map(|data| Some(SiteRecord::from_rdata(&data.0)?.root));
+    client.record_folder_versions(path, name, served.chain([layout.record.root]).collect());
+    if !client.daemon_runs()? {
+        client.show_hint(SiteNote::NoDaemon);
+    }
+    Ok(published)
+}
+
+/// Proposes to remove the site of a name. Other records of the name stay.
+pub fn unpublish_site(
+    client: &mut Client,
+    name: &Name,
+    options: &ProposeOptions,
+) -> Result<Option<Proposal>> {
+    let place = locate_site(client, name)?;
+    let has_site = |sets: &EntryRecordSets| sets.iter().any(|set| set.rtype == RecordType::SITE);
+    if !has_site(&place.sets) && !has_site(&records_with_open_changes(client, name, options)?) {
+        return Err(SiteActionError::NoSite { name: name.clone() }.into());
+    }
+
+    let (plan, owner) = EditPlan::for_name(client, name, options)?;
+    let proposal = plan
+        .change_name(client, &owner, &|sets| entry::delete_records(sets, Some(RecordType::SITE)))?;
+    Ok(proposal_unless_claimed(client, &plan, proposal, name, "is removed"))
+}
+
+/// Lists the served and the proposed sites of all pages on this machine.
+pub fn list_sites(client: &mut Client) -> Result<SiteList> {
+    let mut list = client.call(super::calls::ListSites)?;
+    for site in &mut list.sites {
+        site.is_complete = site.copy == SiteCopyState::Complete;
+    }
+    Ok(list)
+}
+
+/// The page that is authoritative for a name, and the name's records.
+pub(crate) fn locate_site(client: &mut Client, name: &Name) -> Result<SiteLocation> {
+    client.call(super::calls::LocateSite { name: name.clone() })
+}
+
+/// Sends the parts that the node is missing. Returns their size.
+fn store_site(
+    client: &mut Client,
+    folder: &SiteFolder,
+    layout: &SiteLayout,
+    place: &SiteLocation,
+) -> Result<u64> {
+    let record = Rdata(layout.record.to_rdata().into());
+    let manifest = Rdata(layout.manifest.clone().into());
+    let begin = super::calls::BeginSiteVersion {
+        page: place.page,
+        owner: place.owner.clone(),
+        record,
+        manifest,
+    };
+    let missing = client.call(begin)?;
+    let mut missing: HashSet<Id> = missing.into_iter().collect();
+    let parts: Vec<_> =
+        layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
+    let total = parts.iter().map(|(part, _)| u64::from(part.size)).sum();
+    let mut progress = client.start_progress();
+    let mut done = 0;
+    for (part, source) in parts {
+        let read = source
+            .read(&folder.files, &mut |file, range, out| folder.read_file_range(file, range, out));
+        let bytes = read.map_err(ClientError::refused)?;
+        if !part.matches_bytes(&bytes) {
+            return Err(ClientError::refused(folder::file_changed_message()));
         }
-        Ok(list)
+        client.call(super::calls::StoreSitePart { bytes: Rdata(bytes.into()) })?;
+        done += u64::from(part.size);
+        progress.update("storing", done, total);
     }
-
-    /// The page that is authoritative for a name, and the name's records.
-    pub(crate) fn locate_site(&mut self, name: &Name) -> Result<SiteLocation> {
-        self.call(super::calls::LocateSite { name: name.clone() })
-    }
-
-    /// Sends the parts that the node is missing. Returns their size.
-    fn store_site(
-        &mut self,
-        folder: &SiteFolder,
-        layout: &SiteLayout,
-        place: &SiteLocation,
-    ) -> Result<u64> {
-        let record = Rdata(layout.record.to_rdata().into());
-        let manifest = Rdata(layout.manifest.clone().into());
-        let begin = super::calls::BeginSiteVersion {
-            page: place.page,
-            owner: place.owner.clone(),
-            record,
-            manifest,
-        };
-        let missing = self.call(begin)?;
-        let mut missing: HashSet<Id> = missing.into_iter().collect();
-        let parts: Vec<_> =
-            layout.parts.iter().filter(|(part, _)| missing.remove(&part.root)).collect();
-        let total = parts.iter().map(|(part, _)| u64::from(part.size)).sum();
-        let mut progress = self.start_progress();
-        let mut done = 0;
-        for (part, source) in parts {
-            let read = source.read(&folder.files, &mut |file, range, out| {
-                folder.read_file_range(file, range, out)
-            });
-            let bytes = read.map_err(ClientError::refused)?;
-            if !part.matches_bytes(&bytes) {
-                return Err(ClientError::refused(folder::file_changed_message()));
-            }
-            self.call(super::calls::StoreSitePart { bytes: Rdata(bytes.into()) })?;
-            done += u64::from(part.size);
-            progress.update("storing", done, total);
-        }
-        Ok(total)
-    }
+    Ok(total)
 }
 
 /// The proposal, unless the name key has made the change. Then a note says what has become of the site.

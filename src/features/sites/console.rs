@@ -1,25 +1,24 @@
 //! The versions of a site, each with its download.
 
-pub(crate) mod server;
+pub mod server;
 
+use djdns_api::{
+    change::{DiffLine, FileChanges, SiteChange, SiteExternalHosts},
+    sentence::ChangeReview,
+    text::change::diff,
+};
+use djdns_client::{ClientError, Result};
+use djdns_console::{
+    Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
+    markup::{StatusTone, build_url, render_sentence, render_untrusted_text, sanitize},
+    proposals::contents::{WARNING_HEADING, render_diff_lines},
+    ui,
+    ui::{Icon, collapsible, equivalent_command, icon, notice},
+};
 use djdns_page::name::Name;
 use maud::{Html, html};
 
-use crate::{
-    api::{
-        change::{DiffLine, FileChanges, SiteChange, SiteExternalHosts},
-        sentence::ChangeReview,
-    },
-    client::{ClientError, Result},
-    console::{
-        Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
-        markup::{StatusTone, build_url, render_sentence, render_untrusted_text, sanitize},
-        proposals::contents::{WARNING_HEADING, render_diff_lines},
-        ui,
-        ui::{Icon, collapsible, equivalent_command, icon, notice},
-    },
-    text::change::diff,
-};
+use crate::client::get::{available_site_versions, require_site_versions};
 
 pub(crate) const VIEW: FeatureView = FeatureView {
     path: "site",
@@ -31,7 +30,7 @@ pub(crate) const VIEW: FeatureView = FeatureView {
 pub(crate) const DOWNLOAD_PATH: &str = "site.zip";
 
 /// The link to the versions of a site.
-pub(crate) fn render_versions_link(host: &str) -> Html {
+pub fn render_versions_link(host: &str) -> Html {
     html! {
         a .button .quiet .small href=(build_url(VIEW.path, &[("name", host)])) {
             (icon(Icon::Folder)) "Get the files" span .visually-hidden { " of " (sanitize(host)) }
@@ -42,7 +41,7 @@ pub(crate) fn render_versions_link(host: &str) -> Html {
 fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleView> {
     let name = Name::parse(query.get("name")).map_err(ClientError::refused)?;
     let host = name.to_host();
-    let versions = console.client.available_site_versions(&name)?;
+    let versions = available_site_versions(console.client, &name)?;
     let title = format!("Files of {host}");
     let lead = html! { "A download is a ZIP archive. Double-click it to get the site's folder." };
     let main = html! {
@@ -73,7 +72,7 @@ fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleV
 /// The notice for a name without a site, if versions of an earlier site are kept.
 pub(crate) fn render_old_versions_notice(console: &mut Console<'_>, name: &Name) -> Html {
     html! {
-        @if console.client.require_site_versions(name).is_ok() {
+        @if require_site_versions(console.client, name).is_ok() {
             (notice(StatusTone::Dim, "This name has no site now, but versions of a site are kept", render_versions_link(&name.to_host())))
         }
     }

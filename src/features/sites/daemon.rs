@@ -1,6 +1,6 @@
 //! Reads sites for the gateway and for voters: from the disk, or else from peers. Every byte is verified (W1).
 
-mod contents;
+pub(crate) mod contents;
 mod fetches;
 pub(crate) mod hosting;
 mod verified;
@@ -15,22 +15,27 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_api::features::sites::{MissingPart, SiteError, SiteRefusal};
 use djdns_base::{id::Id, util::mutex::lock};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_node::Node;
 use djdns_os::runtime::{Spawner, spawn_blocking};
 use djdns_page::rdata::SiteRecord;
+use djdns_peers::handle::PeersHandle;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 
 use super::{
-    Manifest, SiteFile, SiteIndex, SitePart, SiteRefusal,
-    api::{MissingPart, SiteError},
-    built_in,
+    Manifest, SiteFile, SiteIndex, SitePart, built_in,
     limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
 };
-use crate::{daemon::handle::DaemonHandle, node::Node, peers::handle::PeersHandle};
+use crate::{
+    node::{read_site_part, site_store, write_fetched_site_part},
+    peers::fetch_site_part,
+};
 
 /// The sites of a daemon.
-pub(crate) struct SiteManager {
+pub struct SiteManager {
     parts: Arc<PartLoader>,
     /// Open sites, and invalid sites, so that no index is checked for each request.
     open: Mutex<SizedLruCache<SiteRecord, Result<Arc<OpenSite>, SiteRefusal>>>,
@@ -41,7 +46,7 @@ pub(crate) struct SiteManager {
 }
 
 /// One version of a site. It stays the same while the name moves on to another version.
-pub(crate) struct OpenSite {
+pub struct OpenSite {
     parts: Arc<PartLoader>,
     /// The root of the manifest.
     root: Id,
@@ -52,7 +57,7 @@ pub(crate) struct OpenSite {
 
 impl SiteManager {
     /// Starts to keep the sites of the node's pages, on the current runtime.
-    pub(crate) fn start(
+    pub fn start(
         runtime: &Spawner,
         node: &Arc<Node>,
         peers: &Arc<PeersHandle>,
@@ -74,10 +79,7 @@ impl SiteManager {
     }
 
     /// Opens a version. Fetches its manifest and its index if they are missing.
-    pub(crate) async fn open_version(
-        &self,
-        record: &SiteRecord,
-    ) -> Result<Arc<OpenSite>, SiteError> {
+    pub async fn open_version(&self, record: &SiteRecord) -> Result<Arc<OpenSite>, SiteError> {
         if let Some(known) = lock(&self.open).get(record) {
             return Ok(known?);
         }
@@ -127,12 +129,12 @@ impl SiteManager {
     }
 
     /// Why a version is invalid, if it was opened recently and is.
-    pub(crate) fn cached_refusal(&self, record: &SiteRecord) -> Option<SiteRefusal> {
+    pub fn cached_refusal(&self, record: &SiteRecord) -> Option<SiteRefusal> {
         lock(&self.open).get(record)?.err()
     }
 
     /// The version of an open proposal whose preview has this label.
-    pub(crate) fn find_by_preview_label(&self, label: &str) -> Option<SiteRecord> {
+    pub fn find_by_preview_label(&self, label: &str) -> Option<SiteRecord> {
         lock(&self.proposed).get(label).copied()
     }
 
@@ -143,23 +145,23 @@ impl SiteManager {
 }
 
 impl OpenSite {
-    pub(crate) fn index(&self) -> &SiteIndex {
+    pub fn index(&self) -> &SiteIndex {
         &self.index
     }
 
     /// The verified file of a part. `None` if the part has to be fetched.
-    pub(crate) async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File> {
-        let path = self.parts.node.site_store().path(&part);
+    pub async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File> {
+        let path = site_store(&self.parts.node).path(&part);
         self.parts.verified.open(part, path).await
     }
 
     /// How many reads have got their part from a peer.
-    pub(crate) fn fetched_part_count(&self) -> usize {
+    pub fn fetched_part_count(&self) -> usize {
         self.fetched_parts.load(Relaxed)
     }
 
     /// Reads at most `max` bytes of a file, and at most to the end of a part. Empty at the end of the file.
-    pub(crate) async fn read_file_range(
+    pub async fn read_file_range(
         &self,
         file: &SiteFile,
         offset: u64,
@@ -225,8 +227,8 @@ impl PartLoader {
         let node = self.node.clone();
         let verified = self.verified.clone();
         let read = move || {
-            let path = node.site_store().path(&part);
-            verified.read(part, &path, || node.read_site_part(&part))
+            let path = site_store(&node).path(&part);
+            verified.read(part, &path, || read_site_part(&node, &part))
         };
         spawn_blocking(read).await.ok().flatten().map(Bytes::from)
     }
@@ -248,7 +250,7 @@ impl PartLoader {
 
         let bytes = match built_in::find_part(&part) {
             // Peers need a stored copy only if a club has published the same files.
-            Some(bytes) if !self.node.site_store().is_retained(&part.root) => {
+            Some(bytes) if !site_store(&self.node).is_retained(&part.root) => {
                 return Ok(Bytes::from_static(bytes));
             }
             Some(bytes) => Bytes::from_static(bytes),
@@ -256,7 +258,7 @@ impl PartLoader {
                 let peers =
                     self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
                 Bytes::from(
-                    peers.fetch_site_part(site, part).await.map_err(SiteError::Unavailable)?,
+                    fetch_site_part(peers, site, part).await.map_err(SiteError::Unavailable)?,
                 )
             }
         };
@@ -264,7 +266,7 @@ impl PartLoader {
         let node = self.node.clone();
         let copy = bytes.clone();
         if let Ok(Err(error)) =
-            spawn_blocking(move || node.write_fetched_site_part(part, &copy)).await
+            spawn_blocking(move || write_fetched_site_part(&node, part, &copy)).await
         {
             tracing::debug!("a part of a site is served without being stored: {error}");
         }
@@ -299,11 +301,9 @@ impl<K: Hash + Eq, V: Clone> SizedLruCache<K, V> {
     }
 }
 
-impl DaemonHandle {
-    /// The sites, which are set before any HTTP listener starts.
-    pub(crate) fn sites(&self) -> Option<&Arc<SiteManager>> {
-        self.features.cell().get()
-    }
+/// The sites, which are set before any HTTP listener starts.
+pub fn find_site_manager(daemon: &DaemonHandle) -> Option<&Arc<SiteManager>> {
+    daemon.extensions.cell().get()
 }
 
 #[cfg(test)]

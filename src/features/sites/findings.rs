@@ -3,27 +3,29 @@
 //! Links are checked in HTML, SVG and CSS. Links to other hosts, and links that scripts make, are not checked. A finding never refuses
 //! a site. `site publish --json` lists them in `findings`.
 
-mod base_path;
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
-
-pub(crate) use base_path::BasePath;
+pub(crate) mod base_path;
+pub mod fuzz;
 
 use std::{
     collections::{BTreeSet, HashMap},
     mem,
 };
 
+pub(crate) use base_path::BasePath;
+use djdns_api::features::sites::{ExternalHosts, ListExcerpt, SITE_PATH_BYTES_MAX};
 use serde::Serialize;
 
 use self::base_path::BasePathSearch;
 use super::{
-    hosts::{ExternalHosts, HostSearch, ListExcerpt},
+    hosts::HostSearch,
     layout::{ReadRangeFn, SourceFile},
-    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_PATH_BYTES_MAX, SITE_RULES_BYTES_MAX},
-    paths::{self, PathLookup},
-    references::{self, UrlUsage, starts_with_ignore_case},
-    rules::{self, HEADERS_FILE, IgnoredRule, REDIRECTS_FILE, RoutingDecision, SiteRules},
+    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_RULES_BYTES_MAX},
+    paths,
+    paths::PathLookup,
+    references,
+    references::{UrlUsage, starts_with_ignore_case},
+    rules,
+    rules::{HEADERS_FILE, IgnoredRule, REDIRECTS_FILE, RoutingDecision, SiteRules},
 };
 
 /// The results of the check, also in `site publish --json`.
@@ -248,7 +250,6 @@ fn resolve_link(base: &str, url: &str) -> Option<String> {
 }
 
 /// Checks files in memory.
-#[cfg(any(test, feature = "fuzzing"))]
 fn check_in_memory(files: &[(&str, &[u8])]) -> SiteFindings {
     let source = |(path, bytes): &(&str, &[u8])| SourceFile {
         path: (*path).to_owned(),

@@ -4,7 +4,7 @@ use super::*;
 
 /// The input is the number of files, the length of the manifest, the manifest and an index part. An index that is accepted
 /// has only valid paths, and locates every byte of its files inside a part.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let [files, length, rest @ ..] = bytes else { return };
     let Some((manifest, part)) = rest.split_at_checked(usize::from(*length)) else { return };
     // The publisher signs the record, and so can give it the totals of any manifest.
@@ -34,10 +34,9 @@ pub(crate) fn run(bytes: &[u8]) {
     assert_eq!(changes::diff_versions(None, &index).len(), usize::from(*files));
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     let seed = |files: &[(&str, &[u8])]| {
-        let built = tests::Built::from_files(files);
+        let built = testing::SampleSite::from_files(files);
         let manifest = codec::encode(&built.manifest());
         let index = &built.parts[&built.manifest().index[0]];
         [&[files.len() as u8, manifest.len() as u8][..], &manifest, index].concat()

@@ -4,15 +4,27 @@
 //! running daemon, and a peer that has the files.
 
 pub(crate) mod undone_files;
-pub(crate) mod versions;
+pub mod versions;
 
 use std::{
     sync::{Arc, mpsc},
     time::Duration,
 };
 
+use djdns_api::{
+    change::{FileChanges, SiteChange, SiteExternalHosts},
+    error::plan::PlanError,
+    failure::Failure,
+    features::sites::{MissingPart, SiteError},
+    text::change::diff,
+    totals::ChangeCounts,
+};
 use djdns_base::id::Id;
+use djdns_daemon::handlers::{
+    Api, entry_version::find_records_at_version, plan::find_page_and_owner, registry::Handlers,
+};
 use djdns_governance::{Governance, State, operation::Change};
+use djdns_node::Node;
 use djdns_page::{
     change::ChangeKind,
     name::{Name, Owner},
@@ -20,12 +32,13 @@ use djdns_page::{
     record::RecordType,
     relations::find_occluding_type,
 };
+use djdns_web::{daemon::web_address, host};
 use futures_util::future::{OptionFuture, join, join_all};
 use tokio::time::timeout;
 
 use super::{
     SiteIndex, SitePart,
-    api::{MissingPart, Site, SiteCopyState, SiteError, SiteList, SiteLocation},
+    api::{Site, SiteCopyState, SiteList, SiteLocation},
     built_in, calls, changes,
     daemon::{OpenSite, SiteManager},
     limits::{
@@ -36,22 +49,10 @@ use super::{
     retention::ListedVersion,
 };
 use crate::{
-    api::{
-        change::{FileChanges, SiteChange, SiteExternalHosts},
-        error::plan::PlanError,
-        failure::Failure,
-        totals::ChangeCounts,
+    daemon::find_site_manager,
+    node::{
+        add_site_part, begin_site_version, is_site_hidden, listed_sites, site_settings, site_store,
     },
-    daemon::{
-        handle::DaemonHandle,
-        handlers::{
-            Api, entry_version::find_records_at_version, plan::find_page_and_owner,
-            registry::Handlers,
-        },
-    },
-    features::web::host,
-    node::Node,
-    text::change::diff,
 };
 
 pub(crate) fn register(handlers: &mut Handlers) {
@@ -71,9 +72,9 @@ pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::BeginSiteVersion { page, owner, record, manifest }| {
         let record = SiteRecord::from_rdata(&record.0)
             .ok_or_else(|| Failure::refused("the SITE record is malformed"))?;
-        cx.node.begin_site_version(page, owner, record, &manifest.0)
+        begin_site_version(cx.node, page, owner, record, &manifest.0)
     });
-    handlers.add(|cx, calls::StoreSitePart { bytes }| cx.node.add_site_part(&bytes.0));
+    handlers.add(|cx, calls::StoreSitePart { bytes }| add_site_part(cx.node, &bytes.0));
 }
 
 /// The page that is authoritative for a name.
@@ -96,17 +97,17 @@ fn locate_site(node: &Node, name: &Name) -> Result<SiteLocation, Failure> {
         sets: page.ratified(&owner).0.into_vec(),
         owner,
         is_claimed: node.name_key(&page.page().id()).is_some(),
-        host_bytes_max: node.site_settings().host_bytes_max(),
+        host_bytes_max: site_settings(node).host_bytes_max(),
     })
 }
 
 fn report_sites(api: Api<'_>) -> SiteList {
-    let mut listed = api.node.listed_sites();
+    let mut listed = listed_sites(api.node);
     listed.retain(|version| {
-        version.proposal.is_some() || !api.node.is_site_hidden(&version.page, &version.record)
+        version.proposal.is_some() || !is_site_hidden(api.node, &version.page, &version.record)
     });
 
-    let settings = api.node.site_settings();
+    let settings = site_settings(api.node);
     let hosted = retention::select_versions_to_prefetch(
         &listed,
         settings.host_bytes_max(),
@@ -119,7 +120,7 @@ fn report_sites(api: Api<'_>) -> SiteList {
     SiteList {
         sites,
         more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
-        stored_bytes: api.node.site_store().total_disk_bytes(),
+        stored_bytes: site_store(api.node).total_disk_bytes(),
         max_bytes: Some(settings.bytes_max()).filter(|max| *max < u64::MAX),
     }
 }
@@ -128,12 +129,12 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
     let ListedVersion { page, owner, record, proposal, is_hosted, is_of_subpage } = listed;
     let page = api.node.page(page)?.page().name().clone();
     let name = owner.at(&page).ok()?;
-    let store = api.node.site_store();
+    let store = site_store(api.node);
     let manifest = store.read_manifest(record);
     let stored = manifest.iter().flat_map(|manifest| &manifest.data).filter(|part| store.has(part));
     let stored_bytes: u64 = stored.map(|part| u64::from(part.size)).sum();
     let is_built_in = built_in::has_version(record);
-    let sites = api.daemon.and_then(DaemonHandle::sites);
+    let sites = api.daemon.and_then(find_site_manager);
     let error = SitePart::for_manifest(record).err().or_else(|| sites?.cached_refusal(record));
     let copy = match &manifest {
         _ if error.is_some() => SiteCopyState::Invalid,
@@ -145,10 +146,7 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
     };
     let url = match proposal {
         Some(_) => preview_url(api, *record),
-        None => api
-            .daemon
-            .and_then(DaemonHandle::web_address)
-            .and_then(|web| host::name_url(&name, web.port())),
+        None => api.daemon.and_then(web_address).and_then(|web| host::name_url(&name, web.port())),
     };
     Some(Site {
         name,
@@ -168,14 +166,14 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
 /// The address of the preview of a proposed version. It works as soon as it is shown.
 pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
-    daemon.sites()?.register_preview(record);
-    Some(host::preview_url(&record.preview_label(), daemon.web_address()?.port()))
+    find_site_manager(daemon)?.register_preview(record);
+    Some(host::preview_url(&record.preview_label(), web_address(daemon)?.port()))
 }
 
 /// The address of the preview of an entry's site, if the change has a new version.
 pub(crate) fn entry_preview_url(
     api: Api<'_>,
-    entry: &crate::api::change::EntryChange,
+    entry: &djdns_api::change::EntryChange,
 ) -> Option<String> {
     preview_url(
         api,
@@ -193,7 +191,7 @@ struct ProposedSiteVersions {
 /// Adds the changed files and the address of the preview to each of these proposals that changes a site of its page.
 pub(crate) fn add_changed_files(
     api: Api<'_>,
-    proposals: Vec<(&Governance, &mut crate::api::proposal::Proposal)>,
+    proposals: Vec<(&Governance, &mut djdns_api::proposal::Proposal)>,
 ) {
     let (sites, proposals): (Vec<_>, Vec<_>) = proposals
         .into_iter()
@@ -226,7 +224,7 @@ fn find_proposed_versions(page: &Governance, id: &Id) -> Option<ProposedSiteVers
 pub(crate) fn add_site_diffs(
     api: Api<'_>,
     page: &Governance,
-    changes: &mut [crate::api::change::ChangeDetails],
+    changes: &mut [djdns_api::change::ChangeDetails],
 ) {
     let diffs = changes.iter_mut().flat_map(|change| &mut change.diffs);
     let (sites, diffs): (Vec<_>, Vec<_>) =
@@ -267,7 +265,8 @@ fn compare_files(
 ) -> Vec<(FileChanges, SiteExternalHosts)> {
     let pairs = proposed.iter().filter_map(|site| Some((site.before, site.after?, site.is_open)));
     let pairs: Vec<_> = pairs.take(SITE_REVIEWS_MAX).collect();
-    let running = api.daemon.and_then(|daemon| Some((daemon.runtime(), daemon.sites()?.clone())));
+    let running =
+        api.daemon.and_then(|daemon| Some((daemon.runtime(), find_site_manager(daemon)?.clone())));
     let Some((runtime, sites)) = running.filter(|_| !pairs.is_empty()) else { return Vec::new() };
     let (sender, opened) = mpsc::channel();
     runtime.spawn(async move {

@@ -4,57 +4,17 @@
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
-use serde::{Deserialize, Serialize};
+use djdns_api::features::sites::{ExternalHosts, ListExcerpt};
 use url::Url;
 
 use super::{
-    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_FINDINGS_LISTED_MAX},
-    references::{self, UrlUsage, starts_with_ignore_case},
+    limits::SITE_FINDINGS_COUNTED_MAX,
+    references,
+    references::{UrlUsage, starts_with_ignore_case},
 };
 
 /// Bytes of a host name (RFC 1035).
 const HOST_BYTES_MAX: usize = 253;
-
-/// The beginning of a list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ListExcerpt<T> {
-    pub first: Vec<T>,
-    /// The number of further items.
-    pub more: usize,
-}
-
-impl<T> Default for ListExcerpt<T> {
-    fn default() -> ListExcerpt<T> {
-        ListExcerpt { first: Vec::new(), more: 0 }
-    }
-}
-
-impl<T> ListExcerpt<T> {
-    pub(crate) fn push(&mut self, item: T) {
-        if self.first.len() < SITE_FINDINGS_LISTED_MAX {
-            self.first.push(item);
-        } else {
-            self.more += 1;
-        }
-    }
-
-    pub(crate) fn total_count(&self) -> usize {
-        self.first.len() + self.more
-    }
-}
-
-/// The hosts in the files of one version. They are sorted, in ASCII and in lower case.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ExternalHosts {
-    /// Pages or style sheets make the browser load from these hosts.
-    pub loaded: ListExcerpt<String>,
-    /// The hosts of links, and the hosts in scripts and other text.
-    pub mentioned: ListExcerpt<String>,
-    /// Hosts with another port, from which pages or style sheets try to load. The gateway's policy forbids that.
-    pub blocked: ListExcerpt<String>,
-    /// The number of text files that are too large, or are compressed in another format than gzip.
-    pub unsearched_files: usize,
-}
 
 /// Collects the hosts of one file after the other.
 #[derive(Default)]
@@ -161,6 +121,8 @@ fn parse_url_authority(text: &str) -> Option<(String, Option<u16>)> {
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::features::sites::SITE_FINDINGS_LISTED_MAX;
+
     use super::*;
 
     fn search(files: &[(&str, &str)]) -> ExternalHosts {

@@ -6,12 +6,13 @@
 
 use std::{cmp::Reverse, ops::Range};
 
+use djdns_api::features::sites::{SITE_INDEX_BYTES_MAX, SiteRefusal};
 use djdns_base::id::Id;
 use djdns_page::{codec, rdata::SiteRecord};
 
 use super::{
-    FORMAT_VERSION, Manifest, SiteIndexEntry, SitePart, SiteRefusal, is_large, large_file_hash,
-    limits::{SITE_INDEX_BYTES_MAX, SITE_PART_BYTES_MAX},
+    FORMAT_VERSION, Manifest, SiteIndexEntry, SitePart, is_large, large_file_hash,
+    limits::SITE_PART_BYTES_MAX,
 };
 
 const PART_BYTES_MAX: u64 = SITE_PART_BYTES_MAX as u64;

@@ -6,21 +6,15 @@ use djdns_base::limits::{KIB, MIB};
 use djdns_content::limits::CONTENT_PIECE_BYTES;
 
 /// Bytes of a part (choice: a change replaces at most two parts of the files and two of the index, besides its own bytes).
-pub(crate) const SITE_PART_BYTES_MAX: usize = 512 * KIB;
+pub const SITE_PART_BYTES_MAX: usize = 512 * KIB;
 /// Bytes of a manifest, which is fetched as one piece.
 pub(crate) const SITE_MANIFEST_BYTES_MAX: usize = CONTENT_PIECE_BYTES;
-/// Files of a site (choice: the index is held in memory, with about 150 bytes for a file).
-pub(crate) const SITE_FILES_MAX: usize = 50_000;
-/// Bytes of all files of a site (choice: its parts fill less than half of a manifest).
-pub(crate) const SITE_BYTES_MAX: u64 = 2048 * MIB as u64;
+
 /// Bytes of an unpacked archive that are searched for secrets (choice: seconds of work for a file that unpacks without end).
 pub(crate) const SITE_UNPACKED_BYTES_MAX: u64 = 1024 * MIB as u64;
 /// Layers of archives and compression that are searched for secrets (choice: a compressed tar file in a ZIP archive).
 pub(crate) const SITE_ARCHIVE_DEPTH_MAX: usize = 3;
-/// Bytes of a file's path (choice: `PATH_MAX` of macOS).
-pub(crate) const SITE_PATH_BYTES_MAX: usize = 1024;
-/// Bytes of an index (choice: the most files, with paths of 120 bytes).
-pub(crate) const SITE_INDEX_BYTES_MAX: usize = 8 * MIB;
+
 /// Bytes of memory for the indexes of open sites (choice: four of the largest sites, or thousands of small sites).
 pub(crate) const SITE_OPEN_BYTES_MAX: usize = 64 * MIB;
 /// Bytes of memory for verified parts (choice: a part holds many small files, which a browser requests together).
@@ -44,7 +38,7 @@ pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
 /// Parts that are fetched at a time for all sites (choice: three sites at full speed).
 pub(crate) const SITE_FETCHES_MAX: usize = 24;
 /// Fetches that belong to one version (choice: they fill a connection's window, and leave most fetches to other sites).
-pub(crate) const SITE_FETCHES_PER_VERSION_MAX: usize = 8;
+pub const SITE_FETCHES_PER_VERSION_MAX: usize = 8;
 /// How long a fetch continues without a caller (choice: on a slow line it outlasts the reload of the gateway's error page).
 pub(crate) const SITE_FETCH_LINGER: Duration = Duration::from_secs(20);
 /// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
@@ -77,8 +71,7 @@ pub(crate) const SITE_SEARCHED_FILE_BYTES_MAX: u64 = 8 * MIB as u64;
 pub(crate) const SITE_SEARCHED_BYTES_MAX: u64 = 64 * MIB as u64;
 /// How long that search continues after a look at the proposal (choice: the most bytes arrive in this time).
 pub(crate) const SITE_HOST_SCAN_TIMEOUT: Duration = Duration::from_secs(25);
-/// Hosts, links or rules of each kind that are listed (choice: a few lines of hosts).
-pub(crate) const SITE_FINDINGS_LISTED_MAX: usize = 30;
+
 /// Different hosts or links of each kind that are counted (choice: a few megabytes of memory).
 pub(crate) const SITE_FINDINGS_COUNTED_MAX: usize = 10_000;
 /// Segments of a base path that publishing recognises (choice: `/GROUP/SUBGROUP/PROJECT/VERSION/`).

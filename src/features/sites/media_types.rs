@@ -31,7 +31,7 @@ pub(crate) fn essence_for_path(path: &str) -> &'static str {
 }
 
 /// The `Content-Type` of the file at this path.
-pub(crate) fn for_path(path: &str) -> HeaderValue {
+pub fn for_path(path: &str) -> HeaderValue {
     match essence_for_path(path) {
         // An XML file names its own encoding, which a charset would override.
         "text/xml" => HeaderValue::from_static("application/xml"),

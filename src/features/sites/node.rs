@@ -6,32 +6,29 @@ use std::{
     sync::{Mutex, MutexGuard, OnceLock},
 };
 
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
+use djdns_config::sites::SiteSettings;
 use djdns_content::budget::RetentionPriority;
 use djdns_governance::{Governance, State, operation::Register};
+use djdns_music::node::PageEntryIndex;
+use djdns_node::{Node, demo, sentence};
 use djdns_page::{Page, codec, name::Owner, rdata::SiteRecord, record::RecordType};
 use djdns_store::files::SITE_VERSIONS;
 use tokio::sync::Notify;
 
 use super::{
-    Manifest, SitePart, built_in,
-    config::SiteSettings,
-    retention,
+    Manifest, SitePart, built_in, retention,
     retention::{ListedVersion, RetainedVersion},
     store::{PartStore, SiteStoreError, decode_versions},
 };
-use crate::{
-    api::failure::Failure,
-    demo,
-    features::music::node::PageEntryIndex,
-    hooks::Features,
-    node::{Node, sentence},
-};
 
-/// What sites need from later features. Implemented by [`Features`].
-pub(crate) trait SiteHooks {
+/// What sites need to know of a later feature that serves them to the public.
+pub trait PublicServer: Sync {
     /// Whether the node serves a page to the public. Its sites then have to be here while their publishers are away.
-    fn serves_publicly(node: &Node, page: &Page) -> bool;
+    fn serves_publicly(&self, _node: &Node, _page: &Page) -> bool {
+        false
+    }
 }
 
 /// A node's state of sites.
@@ -68,7 +65,7 @@ struct RetainedSites {
     priorities: Option<Vec<(SiteRecord, RetentionPriority)>>,
 }
 
-/// The result of [`Node::update_site_retention`].
+/// The result of [`update_site_retention`].
 pub(crate) struct SiteHostingPlan {
     /// The versions to fetch in advance.
     pub hosted: Vec<SiteRecord>,
@@ -78,272 +75,261 @@ pub(crate) struct SiteHostingPlan {
     pub next_expiry: Option<Timestamp>,
 }
 
-impl Node {
-    /// The stored parts.
-    pub(crate) fn site_store(&self) -> &PartStore {
-        self.site_state().store.get_or_init(|| PartStore::open(&self.data_dir))
+/// The stored parts.
+pub(crate) fn site_store(node: &Node) -> &PartStore {
+    site_state(node).store.get_or_init(|| PartStore::open(&node.data_dir))
+}
+
+pub fn site_settings(node: &Node) -> SiteSettings {
+    *lock(&site_state(node).settings)
+}
+
+/// Applies the settings. Returns whether they have changed.
+pub fn set_site_settings(node: &Node, settings: SiteSettings) -> bool {
+    let before = mem::replace(&mut *lock(&site_state(node).settings), settings);
+    site_state(node).wake.notify_one();
+    before != settings
+}
+
+/// Notes that a page was added, changed or removed. The node may be locked.
+pub(crate) fn mark_page_sites_changed(node: &Node, page: Id) {
+    lock(&site_state(node).changed).insert(page);
+    site_state(node).wake.notify_one();
+}
+
+/// Waits until [`update_site_retention`] may have work.
+pub(crate) async fn wait_for_site_change(node: &Node) {
+    site_state(node).wake.notified().await;
+}
+
+/// Waits until a stored part turns out to be damaged.
+pub(crate) async fn wait_for_site_damage(node: &Node) {
+    site_state(node).damage.notified().await;
+}
+
+/// Reads and verifies a stored part.
+pub(crate) fn read_site_part(node: &Node, part: &SitePart) -> Option<Vec<u8>> {
+    let was_stored = site_store(node).has(part);
+    let bytes = site_store(node).read(part);
+    if was_stored && !site_store(node).has(part) {
+        tracing::warn!(part = %part.root.short(), "a damaged part of a site was removed");
+        site_state(node).damage.notify_one();
     }
+    bytes
+}
 
-    pub(crate) fn site_settings(&self) -> SiteSettings {
-        *lock(&self.site_state().settings)
-    }
+/// Stores the verified bytes of a downloaded part.
+pub(crate) fn write_fetched_site_part(
+    node: &Node,
+    part: SitePart,
+    bytes: &[u8],
+) -> Result<(), SiteStoreError> {
+    // An earlier version of a site gives way only within the limit for sites.
+    let highest = site_store(node).priority(&part.root).min(RetentionPriority::Spare);
+    let _space = node.make_space(bytes.len() as u64, highest)?;
+    write_site_part(node, part, bytes)
+}
 
-    /// Applies the settings. Returns whether they have changed.
-    pub(crate) fn set_site_settings(&self, settings: SiteSettings) -> bool {
-        let before = mem::replace(&mut *lock(&self.site_state().settings), settings);
-        self.site_state().wake.notify_one();
-        before != settings
-    }
+/// Stores the verified bytes of a part.
+fn write_site_part(node: &Node, part: SitePart, bytes: &[u8]) -> Result<(), SiteStoreError> {
+    node.store.check_same_dir()?;
+    site_store(node).write(part, bytes, site_settings(node).bytes_max())
+}
 
-    /// Notes that a page was added, changed or removed. The node may be locked.
-    pub(crate) fn mark_page_sites_changed(&self, page: Id) {
-        lock(&self.site_state().changed).insert(page);
-        self.site_state().wake.notify_one();
-    }
-
-    /// Waits until [`Node::update_site_retention`] may have work.
-    pub(crate) async fn wait_for_site_change(&self) {
-        self.site_state().wake.notified().await;
-    }
-
-    /// Waits until a stored part turns out to be damaged.
-    pub(crate) async fn wait_for_site_damage(&self) {
-        self.site_state().damage.notified().await;
-    }
-
-    /// Reads and verifies a stored part.
-    pub(crate) fn read_site_part(&self, part: &SitePart) -> Option<Vec<u8>> {
-        let was_stored = self.site_store().has(part);
-        let bytes = self.site_store().read(part);
-        if was_stored && !self.site_store().has(part) {
-            tracing::warn!(part = %part.root.short(), "a damaged part of a site was removed");
-            self.site_state().damage.notify_one();
-        }
-        bytes
-    }
-
-    /// Stores the verified bytes of a downloaded part.
-    pub(crate) fn write_fetched_site_part(
-        &self,
-        part: SitePart,
-        bytes: &[u8],
-    ) -> Result<(), SiteStoreError> {
-        // An earlier version of a site gives way only within the limit for sites.
-        let highest = self.site_store().priority(&part.root).min(RetentionPriority::Spare);
-        let _space = self.make_space(bytes.len() as u64, highest)?;
-        self.write_site_part(part, bytes)
-    }
-
-    /// Stores the verified bytes of a part.
-    fn write_site_part(&self, part: SitePart, bytes: &[u8]) -> Result<(), SiteStoreError> {
-        self.store.check_same_dir()?;
-        self.site_store().write(part, bytes, self.site_settings().bytes_max())
-    }
-
-    /// The served and the proposed versions of all pages.
-    pub(crate) fn listed_sites(&self) -> Vec<ListedVersion> {
-        let SitesByPage { all: pages, with_sites } = &mut *lock(&self.site_state().pages);
-        let changed = mem::take(&mut *lock(&self.site_state().changed));
-        for id in changed {
-            with_sites.remove(&id);
-            let Some(page) = self.page(&id) else {
-                pages.remove(&id);
-                continue;
-            };
-            let sites = pages.entry(id).or_insert_with(|| PageSites {
-                listing: PageEntryIndex::new(page.page().name(), &[RecordType::SITE]),
-                listed: Vec::new(),
-            });
-            sites.listing.update(&page);
-            sites.listed = list_page_versions(&page, &sites.listing);
-            with_sites.extend((!sites.listed.is_empty()).then_some(id));
-        }
-        let listing = self.pages_for_features_among(with_sites);
-        let mut all = Vec::new();
-        for page in &listing {
-            // The user's choice can change while the page stays the same.
-            let is_hosted = self.is_hosted(page) || Features::serves_publicly(self, page.page());
-            let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
-            let is_subpage = !is_hosted && self.is_retained_subpage(&page.page().id());
-            all.extend(listed.map(|version| {
-                let is_of_subpage = is_subpage && version.proposal.is_none();
-                ListedVersion { is_hosted, is_of_subpage, ..version.clone() }
-            }));
-        }
-        all
-    }
-
-    /// Whether lists of sites leave out a version. The demonstration's site is listed only until the node has a real page.
-    pub(crate) fn is_site_hidden(&self, page: &Id, record: &SiteRecord) -> bool {
-        is_demonstration_site(page, record)
-            && self.pages().iter().any(|held| !held.page().is_demonstration())
-    }
-
-    fn lock_retained_sites(&self) -> MutexGuard<'_, Option<RetainedSites>> {
-        let mut kept = lock(&self.site_state().kept);
-        let versions = || decode_versions(&self.store.load(SITE_VERSIONS));
-        kept.get_or_insert_with(|| RetainedSites { versions: versions(), priorities: None });
-        kept
-    }
-
-    /// The versions of a name that this node keeps, newest first.
-    pub(crate) fn retained_site_versions(&self, page: Id, owner: &Owner) -> Vec<RetainedVersion> {
-        let kept = self.lock_retained_sites();
-        let versions = kept.iter().flat_map(|kept| &kept.versions);
-        versions
-            .filter(|version| version.page == page && version.owner == *owner)
-            .cloned()
-            .collect()
-    }
-
-    /// Whether a page has versions that were published here.
-    pub(crate) fn has_own_sites(&self, page: &Id) -> bool {
-        let kept = self.lock_retained_sites();
-        kept.iter()
-            .flat_map(|kept| &kept.versions)
-            .any(|version| version.page == *page && version.is_own)
-    }
-
-    /// Lets the versions that were published here belong to a page's successor, so that they stay in backups.
-    pub(crate) fn move_sites_to_successor(&self, old: &Id, new: Id) -> Result<(), Failure> {
-        let mut guard = self.lock_retained_sites();
-        let Some(kept) = &mut *guard else { return Ok(()) };
-        let (own, mut versions): (Vec<RetainedVersion>, Vec<RetainedVersion>) = kept
-            .versions
-            .iter()
-            .cloned()
-            .partition(|version| version.page == *old && version.is_own);
-        if own.is_empty() {
-            return Ok(());
-        }
-
-        for version in own {
-            let is_same = |other: &&mut RetainedVersion| {
-                (other.page, &other.owner, other.record) == (new, &version.owner, version.record)
-            };
-            match versions.iter_mut().find(is_same) {
-                Some(same) => same.is_own = true,
-                None => versions.push(RetainedVersion { page: new, ..version }),
-            }
-        }
-
-        self.save_site_versions(&versions)?;
-        *kept = RetainedSites { versions, priorities: None };
-        self.mark_page_sites_changed(new);
-        Ok(())
-    }
-
-    fn save_site_versions(&self, versions: &[RetainedVersion]) -> Result<(), Failure> {
-        self.store.save(SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
-    }
-
-    /// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
-    pub(crate) fn update_site_retention(&self) -> SiteHostingPlan {
-        // A page that is still loading would look as if it had no sites.
-        self.wait_until_loaded();
-        // Without these files it is unknown which sites the user wants.
-        let keeps_all = self.store.is_file_lost(SITE_VERSIONS) || !self.are_page_choices_known();
-        let mut kept = self.lock_retained_sites();
-        let mut listed = self.listed_sites();
-        // The program has these files, and a restore replaces only a data directory without sites.
-        listed.retain(|version| {
-            version.proposal.is_some() || !is_demonstration_site(&version.page, &version.record)
+/// The served and the proposed versions of all pages.
+pub fn listed_sites(node: &Node) -> Vec<ListedVersion> {
+    let SitesByPage { all: pages, with_sites } = &mut *lock(&site_state(node).pages);
+    let changed = mem::take(&mut *lock(&site_state(node).changed));
+    for id in changed {
+        with_sites.remove(&id);
+        let Some(page) = node.page(&id) else {
+            pages.remove(&id);
+            continue;
+        };
+        let sites = pages.entry(id).or_insert_with(|| PageSites {
+            listing: PageEntryIndex::new(page.page().name(), &[RecordType::SITE]),
+            listed: Vec::new(),
         });
-        let now = self.time_for_expiry();
-        let settings = self.site_settings();
-        let hosted = retention::select_versions_to_prefetch(
-            &listed,
-            settings.host_bytes_max(),
-            settings.subpage_bytes_max(),
-        );
-        let mut next_expiry = None;
-        if let Some(kept) = &mut *kept {
-            // It is unknown which sites a page lists that is not loaded, so its versions stay.
-            let (unloaded, loaded): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
-                kept.versions.iter().cloned().partition(|version| self.is_damaged(&version.page));
-            let mut versions = retention::update_retained_versions(&loaded, &listed, now);
-            versions
-                .extend(unloaded.into_iter().filter(|version| version.unused_since().is_none()));
-            if versions != kept.versions
-                && let Err(error) = self.save_site_versions(&versions)
-            {
-                tracing::warn!("{error}");
-            }
-            let priority = |version: &RetainedVersion| {
-                if self.is_damaged(&version.page) {
-                    RetentionPriority::Needed
-                } else {
-                    version.priority(&hosted, now)
-                }
-            };
-            let priorities: Vec<_> =
-                versions.iter().map(|version| (version.record, priority(version))).collect();
-            if kept.priorities.as_ref() != Some(&priorities) && self.store.check_same_dir().is_ok()
-            {
-                self.site_store().retain_versions(&priorities, keeps_all);
-            }
-            let expiries =
-                versions.iter().filter_map(RetainedVersion::expires_at).filter(|at| *at > now);
-            next_expiry = expiries.min().map(|at| at + self.timestamp().since(now));
-            *kept = RetainedSites { versions, priorities: Some(priorities) };
-        }
-        let proposed = listed
-            .iter()
-            .filter(|version| version.proposal.is_some())
-            .map(|version| version.record);
-        SiteHostingPlan { hosted, proposed: proposed.collect(), next_expiry }
+        sites.listing.update(&page);
+        sites.listed = list_page_versions(&page, &sites.listing);
+        with_sites.extend((!sites.listed.is_empty()).then_some(id));
+    }
+    let listing = node.pages_for_features_among(with_sites);
+    let mut all = Vec::new();
+    for page in &listing {
+        // The user's choice can change while the page stays the same.
+        let is_hosted = node.is_hosted(page)
+            || node
+                .feature_list()
+                .parts::<dyn PublicServer>()
+                .any(|feature| feature.serves_publicly(node, page.page()));
+        let listed = pages.get(&page.page().id()).into_iter().flat_map(|sites| &sites.listed);
+        let is_subpage = !is_hosted && node.is_retained_subpage(&page.page().id());
+        all.extend(listed.map(|version| {
+            let is_of_subpage = is_subpage && version.proposal.is_none();
+            ListedVersion { is_hosted, is_of_subpage, ..version.clone() }
+        }));
+    }
+    all
+}
+
+/// Whether lists of sites leave out a version. The demonstration's site is listed only until the node has a real page.
+pub fn is_site_hidden(node: &Node, page: &Id, record: &SiteRecord) -> bool {
+    is_demonstration_site(page, record)
+        && node.pages().iter().any(|held| !held.page().is_demonstration())
+}
+
+fn lock_retained_sites(node: &Node) -> MutexGuard<'_, Option<RetainedSites>> {
+    let mut kept = lock(&site_state(node).kept);
+    let versions = || decode_versions(&node.store.load(SITE_VERSIONS));
+    kept.get_or_insert_with(|| RetainedSites { versions: versions(), priorities: None });
+    kept
+}
+
+/// The versions of a name that this node keeps, newest first.
+pub(crate) fn retained_site_versions(node: &Node, page: Id, owner: &Owner) -> Vec<RetainedVersion> {
+    let kept = lock_retained_sites(node);
+    let versions = kept.iter().flat_map(|kept| &kept.versions);
+    versions.filter(|version| version.page == page && version.owner == *owner).cloned().collect()
+}
+
+/// Whether a page has versions that were published here.
+pub(crate) fn has_own_sites(node: &Node, page: &Id) -> bool {
+    let kept = lock_retained_sites(node);
+    kept.iter()
+        .flat_map(|kept| &kept.versions)
+        .any(|version| version.page == *page && version.is_own)
+}
+
+/// Lets the versions that were published here belong to a page's successor, so that they stay in backups.
+pub(crate) fn move_sites_to_successor(node: &Node, old: &Id, new: Id) -> Result<(), Failure> {
+    let mut guard = lock_retained_sites(node);
+    let Some(kept) = &mut *guard else { return Ok(()) };
+    let (own, mut versions): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
+        kept.versions.iter().cloned().partition(|version| version.page == *old && version.is_own);
+    if own.is_empty() {
+        return Ok(());
     }
 
-    /// Begins to store a version that is published here. Returns the roots of the parts that are missing or damaged.
-    pub(crate) fn begin_site_version(
-        &self,
-        page: Id,
-        owner: Owner,
-        record: SiteRecord,
-        manifest_bytes: &[u8],
-    ) -> Result<Vec<Id>, Failure> {
-        let invalid = |refusal| Failure::refused(format!("the site is invalid: {refusal}"));
-        let part = SitePart::for_manifest(&record).map_err(invalid)?;
-        if !part.matches_bytes(manifest_bytes) {
-            return Err(Failure::refused("the site's manifest does not match its record"));
+    for version in own {
+        let is_same = |other: &&mut RetainedVersion| {
+            (other.page, &other.owner, other.record) == (new, &version.owner, version.record)
+        };
+        match versions.iter_mut().find(is_same) {
+            Some(same) => same.is_own = true,
+            None => versions.push(RetainedVersion { page: new, ..version }),
         }
-        let manifest = Manifest::decode_and_check(&record, manifest_bytes).map_err(invalid)?;
-        // Without a daemon, nothing else frees the space of old versions.
-        self.update_site_retention();
-        self.site_store()
-            .check_space(&manifest, self.site_settings().bytes_max())
-            .map_err(Failure::refused)?;
-        if let Some(RetainedSites { versions, priorities }) = &mut *self.lock_retained_sites() {
-            let is_same = |version: &RetainedVersion| {
-                (version.page, &version.owner, version.record) == (page, &owner, record)
-            };
-            let old = versions.iter().position(is_same).map(|at| versions.remove(at));
-            let was_served = old.is_some_and(|old| old.was_served);
-            let unused_since = self.time_for_expiry();
-            let is_own = true;
-            versions.insert(
-                0,
-                RetainedVersion { page, owner, record, is_own, was_served, unused_since },
-            );
-            *priorities = None;
-            self.save_site_versions(versions)?;
-            self.site_store().mark_version_needed(&record, &manifest);
-            self.site_store().read(&part);
-            self.write_site_part(part, manifest_bytes).map_err(Failure::refused)?;
-        }
-        self.site_state().wake.notify_one();
-        let missing = manifest.parts().filter(|part| self.site_store().read(part).is_none());
-        Ok(missing.map(|part| part.root).collect())
     }
 
-    /// Stores a part of a version that [`Node::begin_site_version`] has announced.
-    pub(crate) fn add_site_part(&self, bytes: &[u8]) -> Result<(), Failure> {
-        let part =
-            SitePart::from_bytes(bytes).filter(|part| self.site_store().is_retained(&part.root));
-        let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
-        self.restore_disk_reserve();
-        self.write_site_part(part, bytes).map_err(Failure::refused)
+    save_site_versions(node, &versions)?;
+    *kept = RetainedSites { versions, priorities: None };
+    mark_page_sites_changed(node, new);
+    Ok(())
+}
+
+fn save_site_versions(node: &Node, versions: &[RetainedVersion]) -> Result<(), Failure> {
+    node.store.save(SITE_VERSIONS, &codec::encode(&versions)).map_err(sentence)
+}
+
+/// Follows the pages: updates the list of kept versions, and removes the parts of all other versions.
+pub(crate) fn update_site_retention(node: &Node) -> SiteHostingPlan {
+    // A page that is still loading would look as if it had no sites.
+    node.wait_until_loaded();
+    // Without these files it is unknown which sites the user wants.
+    let keeps_all = node.store.is_file_lost(SITE_VERSIONS) || !node.are_page_choices_known();
+    let mut kept = lock_retained_sites(node);
+    let mut listed = listed_sites(node);
+    // The program has these files, and a restore replaces only a data directory without sites.
+    listed.retain(|version| {
+        version.proposal.is_some() || !is_demonstration_site(&version.page, &version.record)
+    });
+    let now = node.time_for_expiry();
+    let settings = site_settings(node);
+    let hosted = retention::select_versions_to_prefetch(
+        &listed,
+        settings.host_bytes_max(),
+        settings.subpage_bytes_max(),
+    );
+    let mut next_expiry = None;
+    if let Some(kept) = &mut *kept {
+        // It is unknown which sites a page lists that is not loaded, so its versions stay.
+        let (unloaded, loaded): (Vec<RetainedVersion>, Vec<RetainedVersion>) =
+            kept.versions.iter().cloned().partition(|version| node.is_damaged(&version.page));
+        let mut versions = retention::update_retained_versions(&loaded, &listed, now);
+        versions.extend(unloaded.into_iter().filter(|version| version.unused_since().is_none()));
+        if versions != kept.versions
+            && let Err(error) = save_site_versions(node, &versions)
+        {
+            tracing::warn!("{error}");
+        }
+        let priority = |version: &RetainedVersion| {
+            if node.is_damaged(&version.page) {
+                RetentionPriority::Needed
+            } else {
+                version.priority(&hosted, now)
+            }
+        };
+        let priorities: Vec<_> =
+            versions.iter().map(|version| (version.record, priority(version))).collect();
+        if kept.priorities.as_ref() != Some(&priorities) && node.store.check_same_dir().is_ok() {
+            site_store(node).retain_versions(&priorities, keeps_all);
+        }
+        let expiries =
+            versions.iter().filter_map(RetainedVersion::expires_at).filter(|at| *at > now);
+        next_expiry = expiries.min().map(|at| at + node.timestamp().since(now));
+        *kept = RetainedSites { versions, priorities: Some(priorities) };
     }
+    let proposed =
+        listed.iter().filter(|version| version.proposal.is_some()).map(|version| version.record);
+    SiteHostingPlan { hosted, proposed: proposed.collect(), next_expiry }
+}
+
+/// Begins to store a version that is published here. Returns the roots of the parts that are missing or damaged.
+pub(crate) fn begin_site_version(
+    node: &Node,
+    page: Id,
+    owner: Owner,
+    record: SiteRecord,
+    manifest_bytes: &[u8],
+) -> Result<Vec<Id>, Failure> {
+    let invalid = |refusal| Failure::refused(format!("the site is invalid: {refusal}"));
+    let part = SitePart::for_manifest(&record).map_err(invalid)?;
+    if !part.matches_bytes(manifest_bytes) {
+        return Err(Failure::refused("the site's manifest does not match its record"));
+    }
+    let manifest = Manifest::decode_and_check(&record, manifest_bytes).map_err(invalid)?;
+    // Without a daemon, nothing else frees the space of old versions.
+    update_site_retention(node);
+    site_store(node)
+        .check_space(&manifest, site_settings(node).bytes_max())
+        .map_err(Failure::refused)?;
+    if let Some(RetainedSites { versions, priorities }) = &mut *lock_retained_sites(node) {
+        let is_same = |version: &RetainedVersion| {
+            (version.page, &version.owner, version.record) == (page, &owner, record)
+        };
+        let old = versions.iter().position(is_same).map(|at| versions.remove(at));
+        let was_served = old.is_some_and(|old| old.was_served);
+        let unused_since = node.time_for_expiry();
+        let is_own = true;
+        versions
+            .insert(0, RetainedVersion { page, owner, record, is_own, was_served, unused_since });
+        *priorities = None;
+        save_site_versions(node, versions)?;
+        site_store(node).mark_version_needed(&record, &manifest);
+        site_store(node).read(&part);
+        write_site_part(node, part, manifest_bytes).map_err(Failure::refused)?;
+    }
+    site_state(node).wake.notify_one();
+    let missing = manifest.parts().filter(|part| site_store(node).read(part).is_none());
+    Ok(missing.map(|part| part.root).collect())
+}
+
+/// Stores a part of a version that [`begin_site_version`] has announced.
+pub(crate) fn add_site_part(node: &Node, bytes: &[u8]) -> Result<(), Failure> {
+    let part = SitePart::from_bytes(bytes).filter(|part| site_store(node).is_retained(&part.root));
+    let part = part.ok_or_else(|| Failure::refused("the data is no part of a known site"))?;
+    node.restore_disk_reserve();
+    write_site_part(node, part, bytes).map_err(Failure::refused)
 }
 
 /// Whether this is the site that the demonstration's root has from the start.
@@ -375,8 +361,6 @@ fn list_page_versions(page: &Governance, listing: &PageEntryIndex) -> Vec<Listed
     served.chain(proposed).collect()
 }
 
-impl Node {
-    pub(crate) fn site_state(&self) -> &SiteState {
-        self.features.get_or_default()
-    }
+pub(crate) fn site_state(node: &Node) -> &SiteState {
+    node.extensions.get_or_default()
 }

@@ -22,7 +22,7 @@ const START_PAGES: [&str; 10] = [
 ];
 
 /// The extensions of precompressed files with their content codings, in the order of preference.
-pub(crate) const CONTENT_CODINGS: [(&str, &str); 3] =
+pub const CONTENT_CODINGS: [(&str, &str); 3] =
     [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
 
 /// Looks up the file that has exactly this path.
@@ -72,7 +72,7 @@ pub(crate) fn split_precompressed_path(path: &str) -> Option<(&str, &'static str
 }
 
 /// False for the paths that remain of archives such as `notes.gz` and `source.tar.gz`.
-pub(crate) fn may_be_precompressed(path: &str) -> bool {
+pub fn may_be_precompressed(path: &str) -> bool {
     !matches!(extension(path), "" | "tar")
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn normalize_nfc(path: &str) -> Cow<'_, str> {
 }
 
 /// The path of a request without its first slash, repeated slashes and percent escapes. `None` if no browser sends such a path.
-pub(crate) fn decode_request_path(encoded: &str) -> Option<String> {
+pub fn decode_request_path(encoded: &str) -> Option<String> {
     let path = merge_slashes(percent_decode(encoded.strip_prefix('/')?)?);
     (!path.split('/').any(|segment| matches!(segment, "." | ".."))).then_some(path)
 }

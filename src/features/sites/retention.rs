@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::features::sites::{SITE_INDEX_BYTES_MAX, SITE_PATH_BYTES_MAX};
 use djdns_base::{id::Id, time::Timestamp, util::collect::CollectTree as _};
 use djdns_content::budget::RetentionPriority;
 use djdns_page::{name::Owner, rdata::SiteRecord};
 use serde::{Deserialize, Serialize};
 
 use super::limits::{
-    SITE_DRAFT_PROTECTION_PERIOD, SITE_INDEX_BYTES_MAX, SITE_PATH_BYTES_MAX,
-    SITE_PREVIOUS_VERSIONS_MAX, SITE_UNUSED_RETENTION, SITE_VERSIONS_MAX,
+    SITE_DRAFT_PROTECTION_PERIOD, SITE_PREVIOUS_VERSIONS_MAX, SITE_UNUSED_RETENTION,
+    SITE_VERSIONS_MAX,
 };
 
 /// A version that a page serves or that an open proposal names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ListedVersion {
+pub struct ListedVersion {
     pub page: Id,
     pub owner: Owner,
     pub record: SiteRecord,

@@ -2,8 +2,7 @@
 //!
 //! Both are a stranger's text. A line that is not supported has no effect, and the publisher is told.
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+pub mod fuzz;
 mod headers;
 mod pattern;
 mod redirects;
@@ -31,7 +30,7 @@ const NOT_FOUND_PAGE: &str = "404.html";
 /// Why a line has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum IgnoredRuleReason {
+pub enum IgnoredRuleReason {
     #[error("the file is larger than {}, so none of it applies", format_exact_byte_size(SITE_RULES_BYTES_MAX as u64))]
     LargeFile,
     #[error("the file is not UTF-8, so none of it applies. Save it as UTF-8")]
@@ -62,7 +61,7 @@ pub(crate) enum IgnoredRuleReason {
 
 /// A line that has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct IgnoredRule {
+pub struct IgnoredRule {
     pub file: &'static str,
     /// Counted from 1.
     pub line: usize,
@@ -79,7 +78,7 @@ impl IgnoredRule {
 
 /// The response for a path.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum RoutingDecision<'a, T> {
+pub enum RoutingDecision<'a, T> {
     File { path: Cow<'a, str>, file: T, status: u16 },
     Redirect { status: u16, location: String },
     Nothing,
@@ -87,7 +86,7 @@ pub(crate) enum RoutingDecision<'a, T> {
 
 /// The rules of one version.
 #[derive(Debug)]
-pub(crate) struct SiteRules {
+pub struct SiteRules {
     redirects: Vec<redirects::RedirectRule>,
     headers: Vec<headers::HeaderBlock>,
     /// The hash of `_headers`.
@@ -96,7 +95,7 @@ pub(crate) struct SiteRules {
 
 impl SiteRules {
     /// Reads both files. Of a file that is too large, the caller needs to pass only one byte more than the limit.
-    pub(crate) fn parse(
+    pub fn parse(
         redirects: &[u8],
         headers: &[u8],
         ignore: &mut dyn FnMut(IgnoredRule),
@@ -117,7 +116,7 @@ impl SiteRules {
     }
 
     /// Chooses the response for a decoded path. A file comes before every rule that is not forced.
-    pub(crate) fn route_path<'a, T>(
+    pub fn route_path<'a, T>(
         &self,
         path: &'a str,
         query: Option<&str>,
@@ -166,7 +165,7 @@ impl SiteRules {
     }
 
     /// Sets the site's headers for a request of `path`, which the file at `file_path` answers.
-    pub(crate) fn set_headers(&self, path: &str, file_path: &str, response: &mut HeaderMap) {
+    pub fn set_headers(&self, path: &str, file_path: &str, response: &mut HeaderMap) {
         if !self.headers.is_empty() {
             let path = paths::normalize_nfc(path);
             let file_path = paths::normalize_nfc(file_path);
@@ -197,7 +196,7 @@ impl SiteRules {
     }
 
     /// The hash for a file's entity tag. It changes with `_headers`, because browsers keep the headers of an unchanged file.
-    pub(crate) fn entity_tag_hash(&self, file: Id) -> Id {
+    pub fn entity_tag_hash(&self, file: Id) -> Id {
         if self.headers.is_empty() {
             return file;
         }

@@ -31,7 +31,7 @@ use djdns_store::{
     atomic_file,
     backup::{SITE_VERSIONS_FILE, SITES_DIR},
     disk::{RealDisk, sync_dir},
-    files::ledger::FileOnDisk,
+    files::{SITE_VERSIONS, ledger::FileOnDisk},
 };
 
 use super::{
@@ -39,7 +39,6 @@ use super::{
     limits::{SITE_MANIFEST_BYTES_MAX, SITE_PART_DISK_BYTES_MIN},
     retention::RetainedVersion,
 };
-use djdns_store::files::SITE_VERSIONS;
 
 /// Why a part or the list of versions cannot be stored.
 #[derive(Debug, thiserror::Error)]
@@ -362,21 +361,21 @@ pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::sites::tests::Built;
+    use crate::testing::SampleSite;
 
     const KIB: u64 = 1024;
 
-    fn write(store: &PartStore, site: &Built, max: u64) -> Result<(), SiteStoreError> {
+    fn write(store: &PartStore, site: &SampleSite, max: u64) -> Result<(), SiteStoreError> {
         site.parts.iter().try_for_each(|(part, bytes)| store.write(*part, bytes, max))
     }
 
-    fn has(store: &PartStore, site: &Built) -> bool {
+    fn has(store: &PartStore, site: &SampleSite) -> bool {
         site.parts.keys().all(|part| store.has(part))
     }
 
     /// Three parts, which count for 4 KiB each.
-    fn site(text: &str) -> Built {
-        Built::from_files(&[("index.html", text.as_bytes())])
+    fn site(text: &str) -> SampleSite {
+        SampleSite::from_files(&[("index.html", text.as_bytes())])
     }
 
     #[test]

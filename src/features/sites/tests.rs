@@ -1,51 +1,10 @@
-//! Tests of the format of sites, and a site in memory for the tests of other modules.
-
-use std::collections::BTreeMap;
+//! Tests of the format of sites.
 
 use djdns_page::change::ChangeKind;
 
-use super::{
-    changes::diff_versions,
-    layout::{SiteLayout, SourceFile},
-    *,
-};
+use super::{changes::diff_versions, testing::SampleSite, *};
 
-/// A version with the bytes of all its parts, including the manifest.
-pub(crate) struct Built {
-    pub record: SiteRecord,
-    pub parts: BTreeMap<SitePart, Vec<u8>>,
-}
-
-impl Built {
-    pub(crate) fn from_files(files: &[(&str, &[u8])]) -> Built {
-        let bytes: BTreeMap<&str, &[u8]> = files.iter().copied().collect();
-        let source = |(path, bytes): (&&str, &&[u8])| SourceFile {
-            path: (*path).to_owned(),
-            size: bytes.len() as u64,
-        };
-        let files: Vec<SourceFile> = bytes.iter().map(source).collect();
-        let mut read = |file: &SourceFile, range: Range<u64>, out: &mut Vec<u8>| {
-            out.extend_from_slice(&bytes[&*file.path][range.start as usize..range.end as usize]);
-            Ok(())
-        };
-        let SiteLayout { record, manifest, parts } =
-            SiteLayout::from_files(&files, &mut read).unwrap();
-        let parts =
-            parts.iter().map(|(part, source)| (*part, source.read(&files, &mut read).unwrap()));
-        Built {
-            record,
-            parts: parts.chain([(SitePart::for_manifest(&record).unwrap(), manifest)]).collect(),
-        }
-    }
-
-    pub(crate) fn manifest(&self) -> Manifest {
-        Manifest::decode_and_check(
-            &self.record,
-            &self.parts[&SitePart::for_manifest(&self.record).unwrap()],
-        )
-        .unwrap()
-    }
-
+impl SampleSite {
     fn index(&self) -> SiteIndex {
         let manifest = self.manifest();
         let parts: Vec<&[u8]> = manifest.index.iter().map(|part| &self.parts[part][..]).collect();
@@ -62,7 +21,7 @@ impl Built {
     }
 
     /// The bytes that a node with `before` fetches.
-    fn moved_since(&self, before: &Built) -> u32 {
+    fn moved_since(&self, before: &SampleSite) -> u32 {
         self.parts
             .keys()
             .filter(|part| !before.parts.contains_key(part))
@@ -93,7 +52,7 @@ fn every_file_of_a_site_is_read_back() {
         ("index.html", b"hello"),
         ("\u{fc} ?#.txt", b""),
     ];
-    let site = Built::from_files(&files);
+    let site = SampleSite::from_files(&files);
     let index = site.index();
     for (path, bytes) in files {
         assert!(site.read(&index, path) == bytes, "{path}");
@@ -102,7 +61,7 @@ fn every_file_of_a_site_is_read_back() {
     assert_eq!(index.find("index.html").unwrap().hash, Id::hash(&[b"hello"]));
     assert_eq!(["b", "Index.html", "b/../a"].map(|path| index.find(path)), [None; 3]);
     assert_eq!(["b", "a", "b/l"].map(|path| index.is_folder(path)), [true, false, false]);
-    assert_eq!(Built::from_files(&[("empty", b"")]).index().files().count(), 1);
+    assert_eq!(SampleSite::from_files(&[("empty", b"")]).index().files().count(), 1);
 }
 
 /// W1 refuses: forbidden paths, wrong totals, false hashes, and files that do not lie in their parts.
@@ -156,11 +115,11 @@ fn a_false_site_index_is_refused() {
 #[test]
 fn an_insertion_into_a_large_site_file_moves_little() {
     let mut bytes = noise(3, 3 << 20);
-    let before = Built::from_files(&[("film", &bytes)]);
-    assert!(Built::from_files(&[("renamed", &bytes)]).moved_since(&before) < 2000);
+    let before = SampleSite::from_files(&[("film", &bytes)]);
+    assert!(SampleSite::from_files(&[("renamed", &bytes)]).moved_since(&before) < 2000);
     bytes.insert(100, 7);
     assert!(
-        Built::from_files(&[("film", &bytes)]).moved_since(&before)
+        SampleSite::from_files(&[("film", &bytes)]).moved_since(&before)
             < 2 * SITE_PART_BYTES_MAX as u32
     );
 }
@@ -171,10 +130,10 @@ fn a_change_among_many_site_files_moves_little() {
     let bytes = noise(4, 20_000);
     let mut files: Vec<(&str, &[u8])> =
         paths.iter().enumerate().map(|(n, path)| (&**path, &bytes[n..n + 10_000])).collect();
-    let before = Built::from_files(&files);
+    let before = SampleSite::from_files(&files);
     files[1].1 = &bytes;
     files[0].0 = "page-000-new";
-    let after = Built::from_files(&files);
+    let after = SampleSite::from_files(&files);
     assert!(after.moved_since(&before) < 2 * SITE_PART_BYTES_MAX as u32);
     let before = before.index();
     let after = after.index();

@@ -2,6 +2,16 @@
 
 use std::fmt;
 
+use djdns_api::{
+    features::sites::ListExcerpt,
+    text::{
+        change::diff,
+        display_domain,
+        plain_text::sanitize,
+        shell_word::{quote_page_name, shell_quote},
+        truncate_with_length,
+    },
+};
 use djdns_base::{
     time::{Timestamp, lasted},
     util::{
@@ -14,20 +24,12 @@ use djdns_page::{name::Name, rdata, rdata::Style, record::RecordType};
 
 use super::{
     api::{
-        MissingPart, SiteError, SiteVersion, VersionState,
+        SiteVersion, VersionState,
         error::{SecretKind, SiteActionError, SiteNote},
     },
     findings::{BadLink, BasePath, MisnamedFile},
-    hosts::ListExcerpt,
     limits::SITE_NOTE_ITEMS_MAX,
     rules::IgnoredRule,
-};
-use crate::text::{
-    change::diff,
-    display_domain,
-    plain_text::sanitize,
-    shell_word::{quote_page_name, shell_quote},
-    truncate_with_length,
 };
 
 /// Characters of a link or a path in a note (choice: two fit into a line of a wide terminal).
@@ -52,37 +54,6 @@ impl SiteVersion {
         facts.extend(age.map(|age| format!("replaced {age} ago")));
         facts.extend((!self.is_complete).then(|| "needs files from other machines".to_owned()));
         facts.join(", ")
-    }
-}
-
-impl fmt::Display for MissingPart {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        use MissingPart::*;
-        match self {
-            Stopping => write!(f, "the daemon is stopping"),
-            PeersOff => write!(f, "this node's peers are off"),
-            NoSource { connected: 0 } => write!(f, "no peer is connected"),
-            NoSource { connected: 1 } => write!(f, "the connected peer does not have it"),
-            NoSource { connected } => write!(f, "none of the {connected} connected peers has it"),
-            Late => write!(f, "no peer has sent it so far"),
-            NoSpace => {
-                write!(f, "there is no disk space for it: see `sites-max-size` in [content]")
-            }
-        }
-    }
-}
-
-impl SiteError {
-    /// The remedy for the visitor.
-    pub(crate) fn advice(&self) -> &'static str {
-        match self {
-            SiteError::Unavailable(_) => {
-                "Try again when the publisher's machine or a host of the page is online. `djdns peers` shows the connected peers."
-            }
-            SiteError::Invalid(_) => {
-                "The page's participants have to publish the site again, or revert the change."
-            }
-        }
     }
 }
 

@@ -7,22 +7,31 @@ use std::{
 };
 
 use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
+use djdns_api::text::features::gateway::https_command;
 use djdns_base::{time, util::plural::join_displayed};
-use djdns_os::platform::Platform;
+use djdns_cli::{args, context::CommandContext, output};
+use djdns_client::{
+    ClientError, QuestionKind, Result, options::SystemOptions, session::read_env_var,
+};
+use djdns_os::{clock, platform::Platform};
 use djdns_page::name::Name;
 use serde_json::json;
 
 use super::client::{
-    NameserverOptions, SystemChange, SystemOptions, SystemPlan,
+    NameserverOptions, SystemChange, SystemPlan,
     https::{HttpsOptions, ports},
-    service::{self, ServiceKind},
+    service,
+    service::ServiceKind,
     systemd,
 };
-use crate::{
-    cli::{args, context::CommandContext, output},
-    client::{ClientError, QuestionKind, Result, session::read_env_var},
-    clock,
-    features::gateway::text::https_command,
+use crate::client::{
+    https::{
+        enable_https, plan_system_https, plan_system_https_off, system_https,
+        system_https_candidates, system_https_off,
+    },
+    plan_system_disable, plan_system_enable, plan_system_pause, platform, program_or_default,
+    system_disable, system_enable, system_pause, system_resume, system_resume_after_pause,
+    system_status, system_update,
 };
 
 mod elevate;
@@ -269,7 +278,7 @@ fn parse_label(text: &str) -> Result<Name, String> {
 fn parse_domain(text: &str) -> Result<Name, String> {
     let bare = text.trim_start_matches('~').trim_start_matches("*.");
     let name = args::parse_name(bare).map_err(|refusal| refusal.to_string())?;
-    if !crate::config::patterns::is_ordinary_name(&name) {
+    if !djdns_config::patterns::is_ordinary_name(&name) {
         return Err(format!(
             "`{text}` is not a domain. Repeat the option for each domain: --domain ct --domain club"
         ));
@@ -301,7 +310,7 @@ impl SystemCommand {
         let program = std::env::current_exe().ok();
         let options = |force| SystemOptions { force, root: root.clone(), program: program.clone() };
         // On Linux only `status` and `https` have JSON output.
-        let is_json = context.json && options(false).platform() != Platform::Linux;
+        let is_json = context.json && platform(&options(false)) != Platform::Linux;
         let show_plan = |plan| if is_json { print_plan_json(plan) } else { print_plan(plan) };
         let report =
             |change| if is_json { print_change_json(change) } else { print_change(change) };
@@ -316,7 +325,7 @@ impl SystemCommand {
             }
             SystemSubcommand::Relay(_) => return systemd::run_relay(&options(false)),
             SystemSubcommand::Update(_) => {
-                context.show_note(match context.system_update(&options(false))? {
+                context.show_note(match system_update(context, &options(false))? {
                     true => "the service runs this version of djdns",
                     false => "nothing to update: the service is not installed",
                 });
@@ -327,7 +336,7 @@ impl SystemCommand {
                 return context.node_status().map(drop);
             }
             SystemSubcommand::Status(_) => {
-                let status = context.system_status(&options(false))?;
+                let status = system_status(context, &options(false))?;
                 return match context.json {
                     true => output::print_json(&status),
                     false => output::print(&output::sanitize(&status.to_string())),
@@ -354,11 +363,13 @@ impl SystemCommand {
                     search,
                 };
                 if dry_run {
-                    return show_plan(Some(
-                        context.plan_system_enable(&nameserver, &options(force))?,
-                    ));
+                    return show_plan(Some(plan_system_enable(
+                        context,
+                        &nameserver,
+                        &options(force),
+                    )?));
                 }
-                report(context.system_enable(&nameserver, &options(force)))?;
+                report(system_enable(context, &nameserver, &options(force)))?;
                 return if is_json { Ok(()) } else { offer_https(context, &options(false)) };
             }
             SystemSubcommand::Https(https) => {
@@ -366,10 +377,10 @@ impl SystemCommand {
                 return https.run(context, &options);
             }
             SystemSubcommand::Disable(SystemDisableCommand { force, dry_run: true }) => {
-                return show_plan(context.plan_system_disable(&options(force))?);
+                return show_plan(plan_system_disable(&options(force))?);
             }
             SystemSubcommand::Disable(SystemDisableCommand { force, .. }) => {
-                context.system_disable(&options(force))
+                system_disable(context, &options(force))
             }
             SystemSubcommand::Pause(SystemPauseCommand { duration, force, dry_run }) => {
                 let now = clock::now();
@@ -378,18 +389,18 @@ impl SystemCommand {
                     return Err(ClientError::invalid(format!("`{duration}` is not in the future")));
                 }
                 if dry_run {
-                    return show_plan(context.plan_system_pause(&options(force))?);
+                    return show_plan(plan_system_pause(&options(force))?);
                 }
-                context.system_pause(until, &options(force))
+                system_pause(context, until, &options(force))
             }
             SystemSubcommand::Resume(SystemResumeCommand { wait: true }) => {
-                context.system_resume_after_pause(&options(false))
+                system_resume_after_pause(context, &options(false))
             }
             SystemSubcommand::Resume(_) => {
                 // systemd sets this variable for its units (systemd.exec(5)), and some terminals inherit it.
                 let is_unit =
                     read_env_var("INVOCATION_ID").is_some() && !std::io::stdin().is_terminal();
-                context.system_resume(!is_unit, &options(false))
+                system_resume(context, !is_unit, &options(false))
             }
         };
         report(change)
@@ -400,15 +411,17 @@ impl SystemHttpsCommand {
     fn run(self, context: &CommandContext, options: &SystemOptions) -> Result<()> {
         match self.ports {
             Some(PortHelperAction::Serve) => return ports::run_port_helper(),
-            Some(PortHelperAction::Start) => return ports::start_port_helper(options.program()),
+            Some(PortHelperAction::Start) => {
+                return ports::start_port_helper(program_or_default(options));
+            }
             Some(PortHelperAction::Stop) => return ports::stop_port_helper(),
             None => {}
         }
         let https = HttpsOptions { labels: self.labels, address: self.address };
         if self.dry_run {
             let plan = match self.off {
-                true => context.plan_system_https_off(&https.labels, options)?,
-                false => Some(context.plan_system_https(&https, options)?),
+                true => plan_system_https_off(&https.labels, options)?,
+                false => Some(plan_system_https(context, &https, options)?),
             };
             return match plan {
                 _ if context.json => output::print_json(&json!({ "plan": plan })),
@@ -417,8 +430,8 @@ impl SystemHttpsCommand {
             };
         }
         let change = match self.off {
-            true => context.system_https_off(&https.labels, options),
-            false => context.enable_https(&https, options, self.yes),
+            true => system_https_off(context, &https.labels, options),
+            false => enable_https(context, &https, options, self.yes),
         };
         match change {
             Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {
@@ -455,14 +468,14 @@ fn print_plan_json(plan: Option<SystemPlan>) -> Result<()> {
 
 /// Asks whether to enable https for the user's pages. Without a terminal it only names the command.
 fn offer_https(context: &mut CommandContext, options: &SystemOptions) -> Result<()> {
-    for name in context.system_https_candidates(options).into_iter().take(HTTPS_OFFERS_MAX) {
+    for name in system_https_candidates(context, options).into_iter().take(HTTPS_OFFERS_MAX) {
         let label = name.to_string().trim_end_matches('.').to_owned();
         let question = format!(
             "Open sites and services below `{label}` by https? This installs a root certificate for that label only"
         );
         if context.may_ask(QuestionKind::Dialogue) && context.confirm(&question)? {
             let https = HttpsOptions { labels: vec![name], address: None };
-            print_change(context.system_https(&https, options))?;
+            print_change(system_https(context, &https, options))?;
         } else {
             let command = https_command(&label);
             context.show_note(format!(

@@ -14,7 +14,7 @@ mod detect;
 mod engines;
 mod files;
 mod firefox;
-pub(crate) mod https;
+pub mod https;
 mod later;
 mod managers;
 mod network_manager;
@@ -26,14 +26,22 @@ pub(crate) mod problem;
 pub(crate) mod record;
 mod resolvconf;
 mod resolved;
-mod rules;
+pub(crate) mod rules;
 pub(crate) mod service;
-pub(crate) mod show;
+mod show;
 pub(crate) mod systemd;
 mod writer;
 
 use apply::{ApplyOutcome, ResumeAction};
-use djdns_os::{platform::Platform, privileges};
+use djdns_api::{error::restart::RestartError, text::problem::summarize_health};
+use djdns_client::{
+    error::{ClientError, Result},
+    interactive_command,
+    options::SystemOptions,
+    session::Client,
+};
+use djdns_config::patterns;
+use djdns_os::{clock, platform::Platform, privileges};
 use djdns_page::name::Name;
 use files::{FilesystemRoot, PathEntry};
 use plan::{DesiredSetup, SetupPlan};
@@ -42,33 +50,10 @@ use systemd::ServiceRecord;
 
 use self::probe::RunningDaemon;
 use crate::{
-    api::error::restart::RestartError,
-    client::{
-        error::{ClientError, Result},
-        interactive_command,
-        session::Client,
-    },
-    clock,
-    config::patterns,
-    features::system::{
-        api::{SystemAdvice, SystemError, SystemStatus},
-        limits::DHCP_LEASE_SAVE_DELAY,
-    },
-    text::problem::summarize_health,
+    api::{SystemAdvice, SystemError, SystemStatus},
+    client::https::{plan_system_https_off, resume_https, turn_https_off},
+    limits::DHCP_LEASE_SAVE_DELAY,
 };
-
-/// Options of every action on the machine's nameserver.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct SystemOptions {
-    /// Also overwrite files that were edited since djdns wrote them.
-    pub force: bool,
-    /// For tests: a directory to use instead of `/`. No queries are sent, and no programs outside it are run.
-    pub root: Option<PathBuf>,
-    /// The `djdns` executable that ends a pause. Default: `djdns` in `$PATH`. The service is a copy of it, and has no default:
-    /// without this option, Windows and macOS refuse, and Linux gets no service.
-    pub program: Option<PathBuf>,
-}
 
 /// Which queries the machine sends to djdns. With all fields at their defaults, the previous choice stays in effect.
 #[derive(Clone, Debug, Default)]
@@ -85,7 +70,7 @@ pub struct NameserverOptions {
     /// Whether the previous nameservers may replace a stopped service on Linux.
     pub(crate) fallback: Option<bool>,
     /// Send all names to djdns, also where the pages' domains could be routed.
-    pub(crate) all: bool,
+    pub all: bool,
     /// The domains that programs append to a short name. `None` keeps the previous choice.
     pub(crate) search: Option<Vec<Name>>,
 }
@@ -95,7 +80,7 @@ impl NameserverOptions {
         if self.search.is_some() && !has_service {
             return Err(ClientError::invalid(SystemError::SearchWithoutService));
         }
-        if self.all && options.platform() != Platform::Linux {
+        if self.all && platform(options) != Platform::Linux {
             return Err(ClientError::invalid(
                 "--all works only on Linux. This system sends only page names to djdns",
             ));
@@ -173,351 +158,317 @@ pub struct SystemPlan {
     pub obstacle: Option<String>,
 }
 
-impl SystemOptions {
-    fn root(&self) -> FilesystemRoot {
-        FilesystemRoot::new(self.root.as_deref().unwrap_or(Path::new("/")))
-    }
+fn filesystem_root(options: &SystemOptions) -> FilesystemRoot {
+    FilesystemRoot::new(options.root.as_deref().unwrap_or(Path::new("/")))
+}
 
-    /// The root directory, if this process may change it.
-    fn writable_root(&self) -> Result<FilesystemRoot> {
-        let root = self.root();
-        match !root.is_real_machine() || privileges::is_root() {
-            true => Ok(root),
-            false => Err(ClientError::RootRequired),
-        }
-    }
-
-    /// The machine, if it has Windows or macOS.
-    fn windows_or_macos_machine(&self) -> Result<Option<ServiceMachineState>> {
-        ServiceMachineState::detect(self.root())
-    }
-
-    /// [`SystemOptions::windows_or_macos_machine`], if this process may change it.
-    fn writable_machine(&self) -> Result<Option<ServiceMachineState>> {
-        ServiceMachineState::detect(self.writable_root()?)
-    }
-
-    /// The system of the machine, or of the directory of a test.
-    pub(crate) fn platform(&self) -> Platform {
-        self.root().platform()
-    }
-
-    pub(crate) fn program(&self) -> &Path {
-        self.program.as_deref().unwrap_or(Path::new("djdns"))
+/// The root directory, if this process may change it.
+fn writable_root(options: &SystemOptions) -> Result<FilesystemRoot> {
+    let root = filesystem_root(options);
+    match !root.is_real_machine() || privileges::is_root() {
+        true => Ok(root),
+        false => Err(ClientError::RootRequired),
     }
 }
 
-impl Client {
-    /// Returns the machine's nameservers, and the files that djdns changed.
-    ///
-    /// # Errors
-    /// If the machine's files cannot be read.
-    pub fn system_status(&self, options: &SystemOptions) -> Result<SystemStatus> {
-        if let Some(machine) = options.windows_or_macos_machine()? {
-            return service::collect_status(&machine, clock::now());
+/// The machine, if it has Windows or macOS.
+fn windows_or_macos_machine(options: &SystemOptions) -> Result<Option<ServiceMachineState>> {
+    ServiceMachineState::detect(filesystem_root(options))
+}
+
+/// [`windows_or_macos_machine`], if this process may change it.
+fn writable_machine(options: &SystemOptions) -> Result<Option<ServiceMachineState>> {
+    ServiceMachineState::detect(writable_root(options)?)
+}
+
+/// The system of the machine, or of the directory of a test.
+pub(crate) fn platform(options: &SystemOptions) -> Platform {
+    filesystem_root(options).platform()
+}
+
+pub(crate) fn program_or_default(options: &SystemOptions) -> &Path {
+    options.program.as_deref().unwrap_or(Path::new("djdns"))
+}
+
+/// Returns the machine's nameservers, and the files that djdns changed.
+pub fn system_status(client: &Client, options: &SystemOptions) -> Result<SystemStatus> {
+    if let Some(machine) = windows_or_macos_machine(options)? {
+        return service::collect_status(&machine, clock::now());
+    }
+    let root = filesystem_root(options);
+    let mut status = show::collect_status(&root, clock::now())?;
+    match ServiceRecord::load(&root)? {
+        Some(record) => systemd::add_service_status(&mut status, &root, &record, clock::now()),
+        None if root.is_real_machine() => {
+            problem::add_advice_without_service(client, &mut status, &root);
         }
-        let root = options.root();
-        let mut status = show::collect_status(&root, clock::now())?;
-        match ServiceRecord::load(&root)? {
-            Some(record) => systemd::add_service_status(&mut status, &root, &record, clock::now()),
-            None if root.is_real_machine() => {
-                problem::add_advice_without_service(self, &mut status, &root);
-            }
-            None => {}
-        }
-        status.advice.extend(firefox::diagnose_policy_file(&root).map(|advice| advice.to_string()));
-        https::add_https_status(&mut status, &root)?;
-        Ok(status)
+        None => {}
+    }
+    status.advice.extend(firefox::diagnose_policy_file(&root).map(|advice| advice.to_string()));
+    https::add_https_status(&mut status, &root)?;
+    Ok(status)
+}
+
+/// Makes djdns the nameserver of this machine. Saves every file before changing it.
+pub fn system_enable(
+    client: &Client,
+    nameserver: &NameserverOptions,
+    options: &SystemOptions,
+) -> Result<SystemChange> {
+    let has_service = nameserver.wants_service(client, options)?;
+    if nameserver.fallback.is_some() && !has_service {
+        return Err(ClientError::invalid(SystemError::FallbackWithoutService));
+    }
+    nameserver.check_linux_options(has_service, options)?;
+    if let Some(machine) = writable_machine(options)? {
+        return service::enable(client, &machine, nameserver, options);
+    }
+    let root = writable_root(options)?;
+    if has_service {
+        let change = systemd::enable(client, &root, nameserver, options)?;
+        firefox::enable_and_report(client, &root, &systemd::page_domains(&root)?, true);
+        return Ok(change);
     }
 
-    /// Makes djdns the nameserver of this machine. Saves every file before changing it.
-    ///
-    /// It installs the daemon as a service. Windows and macOS route only the suffixes of pages to it. Linux needs systemd and
-    /// `SystemOptions::program` for that, and then uses its previous nameservers whenever the daemon does not answer.
-    ///
-    /// # Errors
-    /// [`ClientError::RootRequired`]; if djdns does not resolve names; or if a file was edited or cannot be written.
-    pub fn system_enable(
-        &self,
-        nameserver: &NameserverOptions,
-        options: &SystemOptions,
-    ) -> Result<SystemChange> {
-        let has_service = nameserver.wants_service(self, options)?;
-        if nameserver.fallback.is_some() && !has_service {
-            return Err(ClientError::invalid(SystemError::FallbackWithoutService));
+    let daemon = if root.is_real_machine() { RunningDaemon::find(client) } else { None };
+    let served = daemon.as_ref().map_or(Ok(Vec::new()), RunningDaemon::list_domains)?;
+    let desired = nameserver.to_desired_setup(&root, served.clone())?;
+    let domains = [served.clone(), desired.domains.clone()].concat();
+    if let Some(daemon) = &daemon {
+        // The other server would pass for djdns at the default address.
+        if nameserver.addresses.is_empty()
+            && !root.exists(record::RECORD_FILE)
+            && let Some(problem) = other_server::port_53_taken_problem(&root, daemon, &served)
+        {
+            return Err(ClientError::refused(problem));
         }
-        nameserver.check_linux_options(has_service, options)?;
-        if let Some(machine) = options.writable_machine()? {
-            return service::enable(self, &machine, nameserver, options);
+        check_daemon_has_dns_port(nameserver, &desired, &daemon.greeting.dns, options)?;
+    }
+    check_can_enable(&root, &desired)?;
+    if let Some(daemon) = daemon {
+        let status = daemon.read_status()?;
+        let health = summarize_health(&status.problems);
+        client.show_note(format!("djdns has {} pages: {health}", status.pages));
+    }
+
+    let change = enable_nameserver(client, &root, desired, options.force)?;
+    firefox::enable_and_report(client, &root, &domains, false);
+    if root.is_real_machine() {
+        client.warn(SystemAdvice::DependsOnDaemon { has_systemd: systemd::is_available(&root) });
+    }
+    Ok(change)
+}
+
+/// Gives the service a copy of [`program`], and restarts it. Returns false if there is no service.
+pub(crate) fn system_update(client: &Client, options: &SystemOptions) -> Result<bool> {
+    let program = service::program_to_install(options)?;
+    match writable_machine(options)? {
+        Some(machine) => service::update_program(client, &machine, &program),
+        None => systemd::update_program(client, &writable_root(options)?, &program),
+    }
+}
+
+/// Returns what [`system_enable`] would change.
+pub fn plan_system_enable(
+    client: &Client,
+    nameserver: &NameserverOptions,
+    options: &SystemOptions,
+) -> Result<SystemPlan> {
+    let has_service = nameserver.wants_service(client, options)?;
+    nameserver.check_linux_options(has_service, options)?;
+    if let Some(machine) = windows_or_macos_machine(options)? {
+        return service::plan_enable(client, &machine, nameserver, options);
+    }
+    let root = filesystem_root(options);
+    if has_service {
+        return systemd::plan_enable(client, &root, nameserver, options);
+    }
+    let daemon = if root.is_real_machine() { RunningDaemon::find(client) } else { None };
+    let desired = nameserver.to_desired_setup(
+        &root,
+        daemon.as_ref().map_or(Ok(Vec::new()), RunningDaemon::list_domains)?,
+    )?;
+    let (record, mut plan) = apply::plan_enable(&root, &desired)?;
+    plan.files.extend(firefox::plan_enable(&root, &desired.domains));
+    let obstacle = check_can_enable(&root, &desired).err().map(|error| error.to_string());
+    Ok(SystemPlan { obstacle, ..SystemPlan::from_plan(&root, &record.manager, &plan) })
+}
+
+/// Restores the nameservers that the machine used before djdns, and undoes `system_https`. It removes
+/// the service too.
+pub fn system_disable(client: &Client, options: &SystemOptions) -> Result<SystemChange> {
+    if let Some(machine) = writable_machine(options)? {
+        return service::disable(client, &machine, options);
+    }
+    disable_on_linux(client, options, true)
+}
+
+/// With `starts_daemon`, the user's own daemon replaces the service.
+fn disable_on_linux(
+    client: &Client,
+    options: &SystemOptions,
+    starts_daemon: bool,
+) -> Result<SystemChange> {
+    let root = writable_root(options)?;
+    // An edited file stops both parts. With `force` no fault of https keeps the nameservers from being restored.
+    if !options.force {
+        plan_system_https_off(&[], options)?;
+    }
+
+    let had_service = systemd::is_available(&root) && systemd::has_installed_files(&root);
+    if had_service {
+        systemd::disable(client, &root, options.force, starts_daemon)?;
+    }
+
+    if plain::recover_original_text(&root.read_text(detect::RESOLV_CONF)).is_some() {
+        // A VPN may have put back the only file that still names the network's servers.
+        apply::adopt_resolv_conf(&root, false)?;
+        systemd::repair_stale_resolv_conf(&root)?;
+    }
+    let done = apply::disable(&root, options.force, &mut make_command_runner(client, &root))?;
+    let https = turn_https_off(client, &root, &[], options);
+    if let Err(error) = firefox::disable(&root) {
+        client.warn(format!("the policies of Firefox were not restored\n{error}"));
+    }
+    report_outcome(client, &done)?;
+    Ok(SystemChange::Disabled { already: done.already && !had_service, https: https? })
+}
+
+/// [`system_disable`] as a part of `djdns uninstall`, after which no daemon may start.
+pub(crate) fn system_uninstall(client: &Client, options: &SystemOptions) -> Result<SystemChange> {
+    match writable_machine(options)? {
+        Some(machine) => service::uninstall(client, &machine, options),
+        None => disable_on_linux(client, options, false),
+    }
+}
+
+/// Returns what [`system_disable`] would change. `None` if there is nothing to undo.
+pub fn plan_system_disable(options: &SystemOptions) -> Result<Option<SystemPlan>> {
+    if let Some(machine) = windows_or_macos_machine(options)? {
+        return service::plan_disable(&machine, options);
+    }
+    let mut plan = plan_system_pause(options)?;
+
+    let root = filesystem_root(options);
+    if systemd::is_available(&root) && systemd::has_installed_files(&root) {
+        systemd::plan_disable(&root, options.force, plan.get_or_insert_default())?;
+    }
+
+    if let Some(https) = https::plan_disable(&root, options)? {
+        let Some(plan) = &mut plan else { return Ok(Some(https)) };
+        plan.files.extend(https.files);
+        plan.commands.extend(https.commands);
+        plan.notes.extend(https.notes);
+    } else if let Some(file) = firefox::plan_disable(&root) {
+        plan.get_or_insert_default().files.push(SystemPlan::to_planned_file(&file));
+    }
+    Ok(plan)
+}
+
+/// Returns what [`system_pause`] would change. `None` if djdns is not the nameserver.
+pub fn plan_system_pause(options: &SystemOptions) -> Result<Option<SystemPlan>> {
+    if let Some(machine) = windows_or_macos_machine(options)? {
+        return service::plan_pause(&machine);
+    }
+    let root = filesystem_root(options);
+    let undone = apply::plan_disable(&root, options.force)?;
+    Ok(undone.map(|(record, plan)| SystemPlan::from_plan(&root, &record.manager, &plan)))
+}
+
+/// Restores the previous nameservers until a time, in seconds since 1970 (UTC).
+pub fn system_pause(client: &Client, until: u64, options: &SystemOptions) -> Result<SystemChange> {
+    if let Some(machine) = writable_machine(options)? {
+        return service::pause(client, &machine, until);
+    }
+    let root = writable_root(options)?;
+    if let Some(record) = systemd::load_completed_record(&root)? {
+        return systemd::pause(&root, record, until);
+    }
+
+    let mut ending = "";
+    let mut schedule = || {
+        ending = later::schedule_resume(&root, program_or_default(options), until)?.describe();
+        Ok(())
+    };
+    let done = apply::pause(
+        &root,
+        until,
+        options.force,
+        &mut make_command_runner(client, &root),
+        &mut schedule,
+    )?;
+    report_outcome(client, &done).map(|()| SystemChange::Paused { until, ending })
+}
+
+/// Makes djdns the nameserver again after a pause, or after a DHCP client replaced resolv.conf.
+pub fn system_resume(
+    client: &Client,
+    early: bool,
+    options: &SystemOptions,
+) -> Result<SystemChange> {
+    if let Some(machine) = writable_machine(options)? {
+        return service::resume(client, &machine, early);
+    }
+    let root = writable_root(options)?;
+    let https = resume_https(client, &root, options);
+    match (resume_nameserver(client, &root, early, options)?, https?) {
+        (SystemChange::NothingDue, Some(https)) => Ok(https),
+        (nameserver, _) => Ok(nameserver),
+    }
+}
+
+fn resume_nameserver(
+    client: &Client,
+    root: &FilesystemRoot,
+    early: bool,
+    options: &SystemOptions,
+) -> Result<SystemChange> {
+    if let Some(record) = ServiceRecord::load(root)? {
+        return systemd::resume(root, record, early);
+    }
+
+    // Only a person can say that an unknown writer is no VPN.
+    match apply::find_foreign_nameserver(root)? {
+        Some(server) if writer::is_vpn_server(root, &server) => {}
+        Some(_) if early => apply::adopt_resolv_conf(root, true)?,
+        Some(_) => clock::pause(DHCP_LEASE_SAVE_DELAY),
+        None => {}
+    }
+
+    match apply::next_resume_action(root, clock::now())? {
+        ResumeAction::Nothing => Ok(SystemChange::NothingDue),
+        ResumeAction::Later(_) if early => {
+            let Some(record) = record::ChangeRecord::load(root)? else {
+                return Ok(SystemChange::NothingDue);
+            };
+            check_can_enable(root, &record.desired)?;
+            enable_nameserver(client, root, record.desired, false)
         }
-        let root = options.writable_root()?;
-        if has_service {
-            let change = systemd::enable(self, &root, nameserver, options)?;
-            firefox::enable_and_report(self, &root, &systemd::page_domains(&root)?, true);
+        ResumeAction::Later(until) => {
+            let ending =
+                later::schedule_resume(root, program_or_default(options), until)?.describe();
+            Ok(SystemChange::Paused { until, ending })
+        }
+        ResumeAction::Enable(desired) => {
+            check_can_enable(root, &desired)?;
+            apply::adopt_resolv_conf(root, false)?;
+            enable_nameserver(client, root, desired, false)
+        }
+    }
+}
+
+/// Waits for the end of the pause, then retries [`system_resume`] until it succeeds.
+pub fn system_resume_after_pause(client: &Client, options: &SystemOptions) -> Result<SystemChange> {
+    if platform(options) != Platform::Linux {
+        return Err(ClientError::refused("there is no need to wait: the service ends the pause"));
+    }
+    let root = writable_root(options)?;
+    loop {
+        later::wait_for_pause_end(&root)?;
+        if let Ok(change) = resume_nameserver(client, &root, false, options) {
             return Ok(change);
         }
-
-        let daemon = if root.is_real_machine() { RunningDaemon::find(self) } else { None };
-        let served = daemon.as_ref().map_or(Ok(Vec::new()), RunningDaemon::list_domains)?;
-        let desired = nameserver.to_desired_setup(&root, served.clone())?;
-        let domains = [served.clone(), desired.domains.clone()].concat();
-        if let Some(daemon) = &daemon {
-            // The other server would pass for djdns at the default address.
-            if nameserver.addresses.is_empty()
-                && !root.exists(record::RECORD_FILE)
-                && let Some(problem) = other_server::port_53_taken_problem(&root, daemon, &served)
-            {
-                return Err(ClientError::refused(problem));
-            }
-            check_daemon_has_dns_port(nameserver, &desired, &daemon.greeting.dns, options)?;
-        }
-        check_can_enable(&root, &desired)?;
-        if let Some(daemon) = daemon {
-            let status = daemon.read_status()?;
-            let health = summarize_health(&status.problems);
-            self.show_note(format!("djdns has {} pages: {health}", status.pages));
-        }
-
-        let change = enable_nameserver(self, &root, desired, options.force)?;
-        firefox::enable_and_report(self, &root, &domains, false);
-        if root.is_real_machine() {
-            self.warn(SystemAdvice::DependsOnDaemon { has_systemd: systemd::is_available(&root) });
-        }
-        Ok(change)
-    }
-
-    /// Gives the service a copy of [`SystemOptions::program`], and restarts it. Returns false if there is no service.
-    pub(crate) fn system_update(&self, options: &SystemOptions) -> Result<bool> {
-        let program = service::program_to_install(options)?;
-        match options.writable_machine()? {
-            Some(machine) => service::update_program(self, &machine, &program),
-            None => systemd::update_program(self, &options.writable_root()?, &program),
-        }
-    }
-
-    /// Returns what [`Client::system_enable`] would change.
-    ///
-    /// # Errors
-    /// If the machine's files cannot be read, or its resolver does not support the options.
-    pub fn plan_system_enable(
-        &self,
-        nameserver: &NameserverOptions,
-        options: &SystemOptions,
-    ) -> Result<SystemPlan> {
-        let has_service = nameserver.wants_service(self, options)?;
-        nameserver.check_linux_options(has_service, options)?;
-        if let Some(machine) = options.windows_or_macos_machine()? {
-            return service::plan_enable(self, &machine, nameserver, options);
-        }
-        let root = options.root();
-        if has_service {
-            return systemd::plan_enable(self, &root, nameserver, options);
-        }
-        let daemon = if root.is_real_machine() { RunningDaemon::find(self) } else { None };
-        let desired = nameserver.to_desired_setup(
-            &root,
-            daemon.as_ref().map_or(Ok(Vec::new()), RunningDaemon::list_domains)?,
-        )?;
-        let (record, mut plan) = apply::plan_enable(&root, &desired)?;
-        plan.files.extend(firefox::plan_enable(&root, &desired.domains));
-        let obstacle = check_can_enable(&root, &desired).err().map(|error| error.to_string());
-        Ok(SystemPlan { obstacle, ..SystemPlan::from_plan(&root, &record.manager, &plan) })
-    }
-
-    /// Restores the nameservers that the machine used before djdns, and undoes [`Client::system_https`]. It removes
-    /// the service too.
-    ///
-    /// # Errors
-    /// [`ClientError::RootRequired`], or if a file was edited or cannot be written.
-    pub fn system_disable(&self, options: &SystemOptions) -> Result<SystemChange> {
-        if let Some(machine) = options.writable_machine()? {
-            return service::disable(self, &machine, options);
-        }
-        self.disable_on_linux(options, true)
-    }
-
-    /// With `starts_daemon`, the user's own daemon replaces the service.
-    fn disable_on_linux(
-        &self,
-        options: &SystemOptions,
-        starts_daemon: bool,
-    ) -> Result<SystemChange> {
-        let root = options.writable_root()?;
-        // An edited file stops both parts. With `force` no fault of https keeps the nameservers from being restored.
-        if !options.force {
-            self.plan_system_https_off(&[], options)?;
-        }
-
-        let had_service = systemd::is_available(&root) && systemd::has_installed_files(&root);
-        if had_service {
-            systemd::disable(self, &root, options.force, starts_daemon)?;
-        }
-
-        if plain::recover_original_text(&root.read_text(detect::RESOLV_CONF)).is_some() {
-            // A VPN may have put back the only file that still names the network's servers.
-            apply::adopt_resolv_conf(&root, false)?;
-            systemd::repair_stale_resolv_conf(&root)?;
-        }
-        let done = apply::disable(&root, options.force, &mut make_command_runner(self, &root))?;
-        let https = self.turn_https_off(&root, &[], options);
-        if let Err(error) = firefox::disable(&root) {
-            self.warn(format!("the policies of Firefox were not restored\n{error}"));
-        }
-        report_outcome(self, &done)?;
-        Ok(SystemChange::Disabled { already: done.already && !had_service, https: https? })
-    }
-
-    /// [`Client::system_disable`] as a part of `djdns uninstall`, after which no daemon may start.
-    pub(crate) fn system_uninstall(&self, options: &SystemOptions) -> Result<SystemChange> {
-        match options.writable_machine()? {
-            Some(machine) => service::uninstall(self, &machine, options),
-            None => self.disable_on_linux(options, false),
-        }
-    }
-
-    /// Returns what [`Client::system_disable`] would change. `None` if there is nothing to undo.
-    ///
-    /// # Errors
-    /// If a file was edited or cannot be read.
-    pub fn plan_system_disable(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-        if let Some(machine) = options.windows_or_macos_machine()? {
-            return service::plan_disable(&machine, options);
-        }
-        let mut plan = self.plan_system_pause(options)?;
-
-        let root = options.root();
-        if systemd::is_available(&root) && systemd::has_installed_files(&root) {
-            systemd::plan_disable(&root, options.force, plan.get_or_insert_default())?;
-        }
-
-        if let Some(https) = https::plan_disable(&root, options)? {
-            let Some(plan) = &mut plan else { return Ok(Some(https)) };
-            plan.files.extend(https.files);
-            plan.commands.extend(https.commands);
-            plan.notes.extend(https.notes);
-        } else if let Some(file) = firefox::plan_disable(&root) {
-            plan.get_or_insert_default().files.push(SystemPlan::to_planned_file(&file));
-        }
-        Ok(plan)
-    }
-
-    /// Returns what [`Client::system_pause`] would change. `None` if djdns is not the nameserver.
-    ///
-    /// # Errors
-    /// If a file was edited or cannot be read.
-    pub fn plan_system_pause(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-        if let Some(machine) = options.windows_or_macos_machine()? {
-            return service::plan_pause(&machine);
-        }
-        let root = options.root();
-        let undone = apply::plan_disable(&root, options.force)?;
-        Ok(undone.map(|(record, plan)| SystemPlan::from_plan(&root, &record.manager, &plan)))
-    }
-
-    /// Restores the previous nameservers until a time, in seconds since 1970 (UTC).
-    ///
-    /// # Errors
-    /// As [`Client::system_disable`], and if the end of the pause cannot be scheduled.
-    pub fn system_pause(&self, until: u64, options: &SystemOptions) -> Result<SystemChange> {
-        if let Some(machine) = options.writable_machine()? {
-            return service::pause(self, &machine, until);
-        }
-        let root = options.writable_root()?;
-        if let Some(record) = systemd::load_completed_record(&root)? {
-            return systemd::pause(&root, record, until);
-        }
-
-        let mut ending = "";
-        let mut schedule = || {
-            ending = later::schedule_resume(&root, options.program(), until)?.describe();
-            Ok(())
-        };
-        let done = apply::pause(
-            &root,
-            until,
-            options.force,
-            &mut make_command_runner(self, &root),
-            &mut schedule,
-        )?;
-        report_outcome(self, &done).map(|()| SystemChange::Paused { until, ending })
-    }
-
-    /// Makes djdns the nameserver again after a pause, or after a DHCP client replaced resolv.conf.
-    ///
-    /// A pause that is not over is ended if `early` is set. Otherwise its end is scheduled again. On a machine
-    /// without systemd it also restores the address and ports of [`Client::system_https`] after a reboot.
-    ///
-    /// # Errors
-    /// As [`Client::system_enable`].
-    pub fn system_resume(&self, early: bool, options: &SystemOptions) -> Result<SystemChange> {
-        if let Some(machine) = options.writable_machine()? {
-            return service::resume(self, &machine, early);
-        }
-        let root = options.writable_root()?;
-        let https = self.resume_https(&root, options);
-        match (self.resume_nameserver(&root, early, options)?, https?) {
-            (SystemChange::NothingDue, Some(https)) => Ok(https),
-            (nameserver, _) => Ok(nameserver),
-        }
-    }
-
-    fn resume_nameserver(
-        &self,
-        root: &FilesystemRoot,
-        early: bool,
-        options: &SystemOptions,
-    ) -> Result<SystemChange> {
-        if let Some(record) = ServiceRecord::load(root)? {
-            return systemd::resume(root, record, early);
-        }
-
-        // Only a person can say that an unknown writer is no VPN.
-        match apply::find_foreign_nameserver(root)? {
-            Some(server) if writer::is_vpn_server(root, &server) => {}
-            Some(_) if early => apply::adopt_resolv_conf(root, true)?,
-            Some(_) => clock::pause(DHCP_LEASE_SAVE_DELAY),
-            None => {}
-        }
-
-        match apply::next_resume_action(root, clock::now())? {
-            ResumeAction::Nothing => Ok(SystemChange::NothingDue),
-            ResumeAction::Later(_) if early => {
-                let Some(record) = record::ChangeRecord::load(root)? else {
-                    return Ok(SystemChange::NothingDue);
-                };
-                check_can_enable(root, &record.desired)?;
-                enable_nameserver(self, root, record.desired, false)
-            }
-            ResumeAction::Later(until) => {
-                let ending = later::schedule_resume(root, options.program(), until)?.describe();
-                Ok(SystemChange::Paused { until, ending })
-            }
-            ResumeAction::Enable(desired) => {
-                check_can_enable(root, &desired)?;
-                apply::adopt_resolv_conf(root, false)?;
-                enable_nameserver(self, root, desired, false)
-            }
-        }
-    }
-
-    /// Waits for the end of the pause, then retries [`Client::system_resume`] until it succeeds.
-    ///
-    /// # Errors
-    /// [`ClientError::RootRequired`], or if the record of the pause cannot be read.
-    pub fn system_resume_after_pause(&self, options: &SystemOptions) -> Result<SystemChange> {
-        if options.platform() != Platform::Linux {
-            return Err(ClientError::refused(
-                "there is no need to wait: the service ends the pause",
-            ));
-        }
-        let root = options.writable_root()?;
-        loop {
-            later::wait_for_pause_end(&root)?;
-            if let Ok(change) = self.resume_nameserver(&root, false, options) {
-                return Ok(change);
-            }
-            clock::pause(later::RETRY_DELAY);
-        }
+        clock::pause(later::RETRY_DELAY);
     }
 }
 
@@ -529,7 +480,7 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
     }
 
     let options = SystemOptions { program: Some(program.to_owned()), ..SystemOptions::default() };
-    match client.system_update(&options) {
+    match system_update(client, &options) {
         Err(ClientError::RootRequired) if Platform::CURRENT == Platform::Windows => {
             Err(RestartError::NeedsAdministrator.into())
         }
@@ -567,13 +518,14 @@ fn check_daemon_has_dns_port(
     if !needs_port || dns.iter().any(|address| address.port() == 53) {
         return Ok(());
     }
-    Err(SystemError::PortNotAllowed { program: options.program().display().to_string() }.into())
+    Err(SystemError::PortNotAllowed { program: program_or_default(options).display().to_string() }
+        .into())
 }
 
 impl NameserverOptions {
     /// Whether `enable` installs the service on Linux.
     fn wants_service(&self, client: &Client, options: &SystemOptions) -> Result<bool> {
-        let root = options.root();
+        let root = filesystem_root(options);
         if !systemd::is_available(&root) {
             return Ok(false);
         }

@@ -2,13 +2,13 @@
 
 use std::{env, path::Path};
 
+use djdns_client::{Client, options::SystemOptions, session::DEFAULT_DIR_SOURCE};
+use djdns_console::{MachineDnsSetup, shell_quote_line};
+use djdns_gateway::client::https_report;
 use djdns_os::{platform::Platform, systemd};
 use djdns_page::name::Name;
 
-use crate::{
-    client::{Client, SystemOptions, session::DEFAULT_DIR_SOURCE},
-    console::{MachineDnsSetup, shell_quote_line},
-};
+use crate::client::{https::system_https_candidates, system_status};
 
 /// The directories in which `sudo` finds a program on every distribution.
 const SUDO_SEARCH_DIRS: [&str; 2] = ["/usr/bin", "/usr/sbin"];
@@ -32,11 +32,11 @@ struct SetupCommandContext {
 pub(crate) fn inspect_machine(client: &mut Client) -> Option<MachineDnsSetup> {
     let dns = client.greet_daemon().ok()?.dns;
     let options = SystemOptions::default();
-    let system = client.system_status(&options).ok()?;
+    let system = system_status(client, &options).ok()?;
     let asks_djdns = system.uses_nameserver_at(&dns)?;
     let has_port_53 = dns.iter().any(|address| address.port() == 53);
     let (data_dir, from) = client.data_dir_with_source().ok()?;
-    let labels = client.system_https_candidates(&options);
+    let labels = system_https_candidates(client, &options);
     // The administrator of Windows may be another user, who has another default.
     let names_dir = from != DEFAULT_DIR_SOURCE || Platform::CURRENT == Platform::Windows;
     let setup = SetupCommandContext {
@@ -48,7 +48,7 @@ pub(crate) fn inspect_machine(client: &mut Client) -> Option<MachineDnsSetup> {
         has_services: Platform::CURRENT != Platform::Linux || systemd::is_running(),
         labels: labels.iter().map(Name::to_host).collect(),
     };
-    let mut https_labels = client.https_report().ok()?.map_or(Vec::new(), |report| report.labels);
+    let mut https_labels = https_report(client).ok()?.map_or(Vec::new(), |report| report.labels);
     https_labels.retain(|label| asks_djdns && system.routes_label_to_djdns(label));
     Some(MachineDnsSetup { asks_djdns, https_labels, root_line: setup.to_command_line() })
 }

@@ -16,24 +16,21 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use djdns_api::{
+    problem::{Problem, ProblemKind},
+    upstream::ResolverRequirements,
+};
 use djdns_base::util::sort::CompactSort as _;
+use djdns_daemon::DaemonSlot;
 use djdns_dns::{PageView, View, packed_name::PackedName};
-use djdns_os::{pending_file::PendingFile, platform::Platform};
+use djdns_node::{Node, anchors::Anchors};
+use djdns_os::{clock, pending_file::PendingFile, platform::Platform};
 use djdns_page::{
     name::{Name, Owner},
     reverse_name,
 };
 
 use super::limits::{ROUTED_SUFFIXES_MAX, ROUTES_UPDATE_INTERVAL, SERVICE_POLL_INTERVAL};
-use crate::{
-    api::{
-        problem::{Problem, ProblemKind},
-        upstream::ResolverRequirements,
-    },
-    clock,
-    daemon::DaemonSlot,
-    node::{Node, anchors::Anchors},
-};
 
 /// The name of the file, in the daemon's directory of the service.
 pub(crate) const SUFFIX_LIST_FILE: &str = "suffixes";
@@ -321,7 +318,7 @@ mod tests {
 
     #[test]
     fn an_unwritten_file_is_a_problem() {
-        let (node, ..) = crate::node::freshness::tests::home();
+        let (node, ..) = djdns_node::testing::home();
         let dir = tempfile::tempdir().unwrap();
         let address = "127.0.0.1:53".parse().unwrap();
         let file = dir.path().join("new").join(SUFFIX_LIST_FILE);

@@ -1,6 +1,6 @@
 //! Reports about the secrets for dynamic updates (U2).
 
-mod error;
+pub(crate) mod error;
 
 use std::net::SocketAddr;
 

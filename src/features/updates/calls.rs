@@ -1,9 +1,9 @@
 //! The calls about the secrets that update claimed names (U2).
 
+use djdns_api::control::call::declare_calls;
 use djdns_page::{name::Name, record::RecordType};
 
 use super::api::{NewSecret, UpdateSecret};
-use crate::control::call::declare_calls;
 
 declare_calls! {
     /// Creates a secret for these types of a name. Without types, it is for all types.

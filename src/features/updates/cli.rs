@@ -6,22 +6,23 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::grants::StoredAccess;
 use djdns_base::{
     time::date,
     util::{collect::CollectTree as _, plural::join_displayed},
 };
+use djdns_cli::{
+    args, context::CommandContext, output, output::TerminalStyle, table, table::TextTable,
+};
+use djdns_client::{Name, RecordType, Result};
 use djdns_os::interfaces::default_routes;
 use recipes::DaemonEndpoints;
 use serde::Serialize;
 
 use super::api::{NewSecret, UpdateSecret};
-use crate::{
-    api::grants::StoredAccess,
-    cli::{args, context::CommandContext, output, output::TerminalStyle, table, table::TextTable},
-    client::{Name, RecordType, Result},
-};
+use crate::client::{create_secret, list_secrets, revoke_secret};
 
-pub(crate) mod recipes;
+mod recipes;
 
 /// Create a secret with which a router or a program updates a claimed name.
 ///
@@ -82,7 +83,7 @@ impl CreateSecretCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         // The secret is shown only once, so nothing may fail after it is created.
         let config = context.config()?;
-        let new = context.create_secret(&self.name, &self.types)?;
+        let new = create_secret(context, &self.name, &self.types)?;
         let is_running = !new.dns.is_empty();
         let dns = new.dns.iter().chain(&config.dns).next().copied();
         let [route, _] = default_routes();
@@ -125,7 +126,7 @@ impl CreateSecretCommand {
 
 impl ListSecretsCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let secrets = context.secrets()?;
+        let secrets = list_secrets(context)?;
         context.note_unconfirmed(&|access| matches!(access, StoredAccess::Secret { .. }))?;
         if context.json {
             return output::print_json(&secrets.iter().map(secret_to_json).collect::<Vec<_>>());
@@ -148,7 +149,7 @@ impl ListSecretsCommand {
 
 impl RevokeSecretCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let revoked = context.revoke_secret(&self.id)?;
+        let revoked = revoke_secret(context, &self.id)?;
         if context.json {
             return output::print_json(&secret_to_json(&revoked));
         }

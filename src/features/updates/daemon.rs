@@ -4,12 +4,12 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::Context;
 use djdns_base::time::Timestamp;
-use djdns_os::runtime::Spawner;
+use djdns_node::Node;
+use djdns_os::{clock, runtime::Spawner};
 
 use super::{
     dns::UpdateService, http::DyndnsHandler, node::queue::UpdateQueue, store::SignatureTimeFile,
 };
-use crate::{clock, node::Node};
 
 /// Starts the queue, and returns its interfaces for DNS and HTTP.
 pub(crate) fn start_update_services(

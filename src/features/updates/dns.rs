@@ -34,7 +34,7 @@ use super::{
 
 mod rejection;
 mod replays;
-pub(crate) mod route;
+mod route;
 #[cfg(test)]
 mod tests;
 

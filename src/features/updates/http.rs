@@ -48,8 +48,7 @@ use super::{
     limits::{DYNDNS_ADDRESSES_MAX, DYNDNS_HOSTS_MAX, DYNDNS_TTL},
 };
 
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+pub mod fuzz;
 
 /// The paths of versions 2 and 3 of the protocol.
 const PATHS: [&str; 2] = ["/nic/update", "/v3/update"];

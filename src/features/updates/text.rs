@@ -2,8 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use djdns_api::text::shell_word::shell_quote;
+
 use super::{UpdateRefusal, UpdateRejection, api::SecretError, limits::CREDENTIALS_MAX};
-use crate::text::shell_word::shell_quote;
 
 impl Display for UpdateRefusal {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

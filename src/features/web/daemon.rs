@@ -2,17 +2,15 @@
 
 use std::net::SocketAddr;
 
-use crate::daemon::handle::DaemonHandle;
+use djdns_daemon::handle::DaemonHandle;
 
 struct WebAddress(SocketAddr);
 
-impl DaemonHandle {
-    /// The address, unless the gateway is off.
-    pub(crate) fn web_address(&self) -> Option<SocketAddr> {
-        self.features.cell().get().map(|WebAddress(address)| *address)
-    }
+/// The address, unless the gateway is off.
+pub fn web_address(daemon: &DaemonHandle) -> Option<SocketAddr> {
+    daemon.extensions.cell().get().map(|WebAddress(address)| *address)
+}
 
-    pub(crate) fn set_web_address(&self, address: SocketAddr) {
-        let _ = self.features.cell().set(WebAddress(address));
-    }
+pub fn set_web_address(daemon: &DaemonHandle, address: SocketAddr) {
+    let _ = daemon.extensions.cell().set(WebAddress(address));
 }

@@ -17,14 +17,14 @@ use super::{
 };
 
 /// The labels before a name at which its TLSA records for https are (RFC 6698 section 3).
-pub(crate) const HTTPS_TLSA_PREFIX: &[u8] = b"\x04_443\x04_tcp";
+pub const HTTPS_TLSA_PREFIX: &[u8] = b"\x04_443\x04_tcp";
 
 /// Looks up where a name leads. Follows links, wildcards and aliases, as long as they stay in the pages.
-pub(crate) fn look_up_web_name(view: &View, name: &Name) -> WebLookupResult {
+pub fn look_up_web_name(view: &View, name: &Name) -> WebLookupResult {
     look_up_query_name(view, &QueryName::from(name))
 }
 
-pub(crate) fn look_up_query_name(view: &View, asked: &QueryName) -> WebLookupResult {
+pub fn look_up_query_name(view: &View, asked: &QueryName) -> WebLookupResult {
     let answer = Answer::look_up(view, asked, RecordType::SITE);
     if answer.source != Source::Page {
         return WebLookupResult::NoSuchName;

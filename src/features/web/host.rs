@@ -4,7 +4,7 @@ use djdns_page::name::Name;
 
 /// The target of a host below `localhost`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum LocalhostTarget {
+pub enum LocalhostTarget {
     /// `djdns.localhost`.
     Introduction,
     /// `LABEL.preview.djdns.localhost`.
@@ -16,7 +16,7 @@ pub(crate) enum LocalhostTarget {
 }
 
 /// The target of a host in lower case, on the gateway's own port.
-pub(crate) fn parse_localhost_target(host: &str) -> Option<LocalhostTarget> {
+pub fn parse_localhost_target(host: &str) -> Option<LocalhostTarget> {
     if ["localhost", "127.0.0.1", "[::1]"].contains(&host) {
         return Some(LocalhostTarget::Machine);
     }
@@ -33,50 +33,25 @@ pub(crate) fn parse_localhost_target(host: &str) -> Option<LocalhostTarget> {
 }
 
 /// The URL of a name on the gateway's own port. `None` if a browser cannot ask for this name.
-pub(crate) fn name_url(name: &Name, port: u16) -> Option<String> {
+pub fn name_url(name: &Name, port: u16) -> Option<String> {
     let host = format!("{}.localhost", name.to_host());
     matches!(parse_localhost_target(&host), Some(LocalhostTarget::Name(_)))
         .then(|| format!("http://{host}:{port}/"))
 }
 
 /// The URL of the built-in introduction.
-pub(crate) fn introduction_url(port: u16) -> String {
+pub fn introduction_url(port: u16) -> String {
     format!("http://djdns.localhost:{port}/")
 }
 
 /// The URL of a proposed site.
-pub(crate) fn preview_url(label: &str, port: u16) -> String {
+pub fn preview_url(label: &str, port: u16) -> String {
     format!("http://{label}.preview.djdns.localhost:{port}/")
-}
-
-/// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.
-pub(crate) fn is_valid_gateway_domain(name: &Name) -> bool {
-    let is_number = |label: &[u8]| label.iter().all(u8::is_ascii_digit);
-    Name::from_host(&name.to_host()).is_some()
-        && name.labels().count() > 1
-        && name.labels().all(|label| label != b"localhost")
-        && !name.labels().next_back().is_some_and(is_number)
-}
-
-/// Whether a public authority certifies a host with these labels. They may have only letters, digits and inner hyphens.
-pub(crate) fn is_certifiable(name: &Name) -> bool {
-    name.labels().all(|label| {
-        label.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'-')
-            && !label.starts_with(b"-")
-            && !label.ends_with(b"-")
-    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_host_names_get_a_certificate() {
-        let check = |name: &str| is_certifiable(&Name::from_host(name).unwrap());
-        assert!(check("www2.our-club") && check("xn--bcher-kva.club"));
-        assert!(!check("www.our_club") && !check("-a.club") && !check("a-.club"));
-    }
 
     #[test]
     fn hosts_have_one_meaning() {

@@ -2,11 +2,11 @@
 
 use tokio::io::{AsyncRead, AsyncWrite};
 
-pub(crate) mod body;
-pub(crate) mod dane;
-pub(crate) mod headers;
+pub mod body;
+pub mod dane;
+pub mod headers;
 
 /// A connection of any kind.
-pub(crate) trait AsyncStream: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait AsyncStream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> AsyncStream for S {}

@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256, Sha512};
 
 /// An https server on port 443.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct TlsaOrigin {
+pub struct TlsaOrigin {
     /// The name's A and AAAA records. Never empty.
     pub addresses: Vec<IpAddr>,
     /// The records at `_443._tcp` below the name. Never empty.
@@ -15,7 +15,7 @@ pub(crate) struct TlsaOrigin {
 
 /// The data of a TLSA record (RFC 6698 section 2.1).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Tlsa {
+pub struct Tlsa {
     usage: u8,
     selector: u8,
     matching: u8,
@@ -24,7 +24,7 @@ pub(crate) struct Tlsa {
 
 /// Which certificate a TLSA record names (RFC 7218).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TlsaUsage {
+pub enum TlsaUsage {
     /// DANE-TA: an issuer of the server's certificate.
     TrustAnchor,
     /// DANE-EE: the server's own certificate.
@@ -33,14 +33,14 @@ pub(crate) enum TlsaUsage {
 
 impl Tlsa {
     /// Reads record data. `None` when it is shorter than its three numbers.
-    pub(crate) fn from_rdata(rdata: &[u8]) -> Option<Tlsa> {
+    pub fn from_rdata(rdata: &[u8]) -> Option<Tlsa> {
         let (&[usage, selector, matching], data) = rdata.split_first_chunk()?;
         Some(Tlsa { usage, selector, matching, data: data.to_vec() })
     }
 
     /// `None` for a record that cannot be used: it has an unknown number or a hash of the wrong length, or it relies on
     /// public certificate authorities (usages 0 and 1), which do not sign names of pages.
-    pub(crate) fn usage(&self) -> Option<TlsaUsage> {
+    pub fn usage(&self) -> Option<TlsaUsage> {
         let is_whole = matches!((self.matching, self.data.len()), (0, 1..) | (1, 32) | (2, 64));
         match self.usage {
             _ if !is_whole || self.selector > 1 => None,
@@ -51,7 +51,7 @@ impl Tlsa {
     }
 
     /// Whether the record names this certificate, whose SubjectPublicKeyInfo is `key`. Both are in DER.
-    pub(crate) fn matches(&self, certificate: &[u8], key: &[u8]) -> bool {
+    pub fn matches(&self, certificate: &[u8], key: &[u8]) -> bool {
         let selected = match self.selector {
             0 => certificate,
             1 => key,
@@ -77,7 +77,7 @@ impl Tlsa {
 }
 
 /// Whether an address leads to this machine or its own link on every machine, or to no single server.
-pub(crate) fn is_never_remote(address: IpAddr) -> bool {
+pub fn is_never_remote(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(ip) => {
             let is_this_network = ip.octets()[0] == 0;

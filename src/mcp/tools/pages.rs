@@ -1,5 +1,19 @@
 //! Tools that read names, pages and proposals, and that propose changes of names.
 
+use djdns_api::{
+    change::{SiteChange, SiteExternalHosts},
+    item::VotableItem,
+    light::LightCopyReport,
+    lookup::AnswerRecord,
+    proposal::vote_target_ids,
+    report::Member,
+    review::FinalChange,
+    text::proposal::choice_label,
+};
+use djdns_client::{
+    Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result, pages::export,
+    parse, review::ReviewsById, signing::KeyNames, timeline,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -7,23 +21,7 @@ use super::{
     records::{RecordCursor, first_part},
     required_parameter,
 };
-use crate::{
-    api::{
-        change::{SiteChange, SiteExternalHosts},
-        item::VotableItem,
-        light::LightCopyReport,
-        lookup::AnswerRecord,
-        proposal::vote_target_ids,
-        report::Member,
-        review::FinalChange,
-    },
-    client::{
-        Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result,
-        pages::export, parse, review::ReviewsById, signing::KeyNames, timeline,
-    },
-    limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
-    text::proposal::choice_label,
-};
+use crate::limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX};
 
 const NAME_PARAMETER: ToolParameter =
     required_parameter("name", ToolParameterType::Text, "A domain name, such as www.ourclub");

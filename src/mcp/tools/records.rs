@@ -4,9 +4,8 @@
 
 use std::fmt;
 
+use djdns_client::pages::export::ExportedRecord;
 use serde_json::{Value, json};
-
-use crate::client::pages::export::ExportedRecord;
 
 /// The data in one row (choice: with the escapes of JSON, half of a result).
 const DATA_BYTES_MAX: usize = 5000;

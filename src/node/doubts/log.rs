@@ -8,21 +8,19 @@
 //! A change of the owner or the permissions of `node.key` looks like a copy. While the node waits, a dynamic update gets SERVFAIL, or `911`
 //! in dyndns2, so that its sender tries again.
 
+use djdns_api::{
+    failure::Failure,
+    problem::{Problem, ProblemKind, Remedy},
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{Governance, height::OpenHeight};
 use djdns_store::{StoreError, Vote, files};
 
-use crate::{
-    api::{
-        failure::Failure,
-        problem::{Problem, ProblemKind, Remedy},
-    },
-    node::{Node, NodeState, sealing::Sealer, sentence},
-};
+use crate::{Node, NodeState, sealing::Sealer, sentence};
 
 impl Node {
     /// Notes for good that this node has, or learns of, a peer.
-    pub(crate) fn record_has_had_peer(&self) {
+    pub fn record_has_had_peer(&self) {
         if !std::mem::replace(&mut self.lock_state().doubts.has_had_peer, true)
             && let Err(error) = self.store.save(files::MET, &[])
         {
@@ -32,7 +30,7 @@ impl Node {
     }
 
     /// Ends the state on all pages if no other node can have more, so that a first peer does not stop them later.
-    pub(crate) fn clear_doubts_if_always_alone(&self) {
+    pub fn clear_doubts_if_always_alone(&self) {
         let doubts = &mut self.lock_state().doubts;
         let pages: Vec<Id> =
             doubts.pages.keys().copied().filter(|id| doubts.is_log_doubted(id)).collect();
@@ -47,11 +45,7 @@ impl Node {
     }
 
     /// Reads the vote journal of a page when the page first names this node.
-    pub(in crate::node) fn compare_log_with_journal(
-        &self,
-        state: &mut NodeState,
-        page: &Governance,
-    ) {
+    pub(crate) fn compare_log_with_journal(&self, state: &mut NodeState, page: &Governance) {
         let id = page.page().id();
         let key = self.key();
         let store = &self.store;
@@ -70,12 +64,12 @@ impl Node {
     }
 
     /// Why this node neither seals a page nor takes changes of it.
-    pub(crate) fn behind_message(&self, state: &NodeState, page: &Governance) -> Option<String> {
+    pub fn behind_message(&self, state: &NodeState, page: &Governance) -> Option<String> {
         self.behind_problem(state, page).map(|problem| problem.to_string())
     }
 
     /// The same as data.
-    pub(crate) fn behind_problem(&self, state: &NodeState, page: &Governance) -> Option<Problem> {
+    pub fn behind_problem(&self, state: &NodeState, page: &Governance) -> Option<Problem> {
         let id = page.page().id();
         let name = page.page().name();
         let held = state.pages.get(&id)?;
@@ -103,7 +97,7 @@ impl Node {
     }
 
     /// Notes that a peer fetches a page from this node.
-    pub(in crate::node) fn record_fetching_peer(&self, id: &Id, peer: &PublicKey) {
+    pub(crate) fn record_fetching_peer(&self, id: &Id, peer: &PublicKey) {
         let doubts = &mut self.lock_state().doubts;
         if doubts.record_fetching_peer(id, *peer) {
             doubts.save_log_doubts(&self.store);
@@ -111,11 +105,7 @@ impl Node {
     }
 
     /// Ends the state if one of these peers, which have nothing more for the page, has a copy of its own.
-    pub(in crate::node) fn on_peers_in_sync(
-        &self,
-        id: &Id,
-        peers: &mut dyn Iterator<Item = &PublicKey>,
-    ) {
+    pub(crate) fn on_peers_in_sync(&self, id: &Id, peers: &mut dyn Iterator<Item = &PublicKey>) {
         let mut state = self.lock_state();
         let Some(page) = state.page(id).filter(|_| state.doubts.is_log_doubted(id)) else { return };
         let counts =
@@ -135,7 +125,7 @@ impl Node {
     ///
     /// # Errors
     /// If the journal knows better, other nodes seal the page too, or the disk fails. The node then still waits.
-    pub(crate) fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
+    pub fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
         let mut state = self.lock_state();
         let id = page.page().id();
         let message = self.behind_message(&state, page);

@@ -8,11 +8,11 @@ use djdns_page::codec;
 use djdns_store::{Store, StoreError, backup::ALL_PAGES_BEHIND_CONTENT, files};
 
 use super::{DataLossDoubts, KeyFileChangeTime, VoteDoubt, votes::looks_like_copied_file};
-use crate::node::{Node, key, sentence};
+use crate::{Node, key, sentence};
 
 impl Node {
     /// Reads the stored doubts, and finds out whether the data directory was restored or copied since it was last open.
-    pub(in crate::node) fn load_doubts(&self) -> Result<(), StoreError> {
+    pub(crate) fn load_doubts(&self) -> Result<(), StoreError> {
         let pages = self.store.pages()?;
         let (mut doubts, is_copied) = self.load_vote_doubts(&pages);
 

@@ -18,7 +18,7 @@ use djdns_os::file_system;
 use djdns_store::StoreError;
 
 use super::{DataLossDoubts, VoteDoubt};
-use crate::node::{Node, NodeState};
+use crate::{Node, NodeState};
 
 /// By how much a journal's own times may differ (choice: they count in whole seconds).
 const TIMES_DIFFER_SECONDS_MAX: i64 = 1;
@@ -33,11 +33,7 @@ pub(super) fn looks_like_copied_file(path: &Path) -> bool {
 
 impl Node {
     /// Stores the state of an open height durably.
-    pub(in crate::node) fn store_journal(
-        &self,
-        page: &Id,
-        height: &OpenHeight,
-    ) -> Result<(), StoreError> {
+    pub(crate) fn store_journal(&self, page: &Id, height: &OpenHeight) -> Result<(), StoreError> {
         self.store.note_open_height(page, &self.key().raw(), &height.journal())?;
 
         // After a slow sync, the file was renamed long after it was written, and looks like a copy.
@@ -58,7 +54,7 @@ impl Node {
 
     /// Sets, in the open height of a page, whose answers this node needs before it votes, and stores
     /// the answers that it has after a restore.
-    pub(in crate::node) fn require_peer_vote_check(
+    pub(crate) fn require_peer_vote_check(
         &self,
         doubts: &mut DataLossDoubts,
         page: &Governance,
@@ -90,13 +86,13 @@ impl Node {
 
     /// Call this after a file or a peer has changed a page that did not name this node before. If it does now, a restore may have
     /// lost the node's seat, and its votes with it.
-    pub(in crate::node) fn on_seat_arrived(&self, state: &mut NodeState, id: &Id) {
+    pub(crate) fn on_seat_arrived(&self, state: &mut NodeState, id: &Id) {
         if self.is_named_in_page(state, id) && state.doubts.doubt_later_page(*id) {
             state.doubts.save_vote_doubts(&self.store);
         }
     }
 
-    pub(in crate::node) fn is_named_in_page(&self, state: &NodeState, id: &Id) -> bool {
+    pub(crate) fn is_named_in_page(&self, state: &NodeState, id: &Id) -> bool {
         state.page(id).is_some_and(|page| page.is_named(&self.key()))
     }
 }

@@ -5,6 +5,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use anyhow::{Context, anyhow};
+use djdns_api::{
+    failure::Failure,
+    trust::{FalseSeal, HistoryGap, HistoryGapCause},
+};
 use djdns_base::id::{Id, Kind};
 use djdns_content::budget::{NoSpace, RetentionPriority};
 use djdns_governance::{Governance, known_seal::KnownSeal};
@@ -24,27 +28,21 @@ use super::{
     rebuild::{LogRebuilder, RebuildError},
 };
 use crate::{
-    api::{
-        failure::Failure,
-        trust::{FalseSeal, HistoryGap, HistoryGapCause},
-    },
+    Node,
     limits::BACKFILL_BYTES_MAX,
-    node::{
-        Node,
-        log::{
-            replay,
-            replay::{Cause, Check, Note, PageLog},
-            snapshot::decode_leaves,
-        },
-        memory,
+    log::{
+        replay,
+        replay::{Cause, Check, Note, PageLog},
+        snapshot::decode_leaves,
     },
+    memory,
 };
 
 /// The part by which the space has to grow before a history that did not fit is fetched again (choice: an eighth).
 const SPACE_GROWTH_DIVISOR: u64 = 8;
 
 /// The holes of one page, while sources are tried.
-pub(crate) struct Backfill<'n> {
+pub struct Backfill<'n> {
     node: &'n Node,
     page: Governance,
     holes: LogHoles,
@@ -55,13 +53,13 @@ pub(crate) struct Backfill<'n> {
 }
 
 impl<'n> Backfill<'n> {
-    pub(crate) fn new(node: &'n Node, page: Governance) -> Result<Backfill<'n>, Failure> {
+    pub fn new(node: &'n Node, page: Governance) -> Result<Backfill<'n>, Failure> {
         let holes = LogHoles::read(node, &page.page().id())?;
         Ok(Backfill { node, page, holes, cause: HistoryGapCause::NoSource, seals: 0 })
     }
 
     /// Whether another source could help.
-    pub(crate) fn needs_source(&self) -> bool {
+    pub fn needs_source(&self) -> bool {
         !self.holes.list.is_empty() && find_false_seal(self.node, &self.page.page().id()).is_none()
     }
 
@@ -70,7 +68,7 @@ impl<'n> Backfill<'n> {
         self.cause == HistoryGapCause::NoSpace && !self.holes.list.is_empty()
     }
 
-    pub(crate) fn fill_from_peer(&mut self, source: PeerRequestFn) {
+    pub fn fill_from_peer(&mut self, source: PeerRequestFn) {
         let id = self.page.page().id();
         let too_little =
             self.node.lock_state().pages.get(&id).and_then(|held| held.too_little_space);
@@ -87,7 +85,7 @@ impl<'n> Backfill<'n> {
     }
 
     /// A snapshot may itself have all that a short hole needs.
-    pub(crate) fn fill_from_snapshots(&mut self) {
+    pub fn fill_from_snapshots(&mut self) {
         self.fill_from_peer(&mut |_, _| None);
     }
 
@@ -101,7 +99,7 @@ impl<'n> Backfill<'n> {
     }
 
     /// Notes the remaining holes for `status`. A first snapshot is no fault until a peer has been asked.
-    pub(crate) fn record_remaining_holes(self, has_asked: bool) {
+    pub fn record_remaining_holes(self, has_asked: bool) {
         if !has_asked && !self.holes.list.iter().any(|hole| hole.follows_replay) {
             return;
         }
@@ -295,7 +293,7 @@ fn record_false_seal(node: &Node, page: &Id, found: FalseSeal) {
 }
 
 /// The skipped seal of a page that does not follow from its votes.
-pub(crate) fn find_false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
+pub fn find_false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
     last_snapshot_seal(node, page)?;
     let found = node.lock_state().pages.get(page)?.false_seal.clone();
 
@@ -306,7 +304,7 @@ pub(crate) fn find_false_seal(node: &Node, page: &Id) -> Option<FalseSeal> {
 }
 
 /// The history of a missing page up to its known seal, from a source that has no ladder through that seal (T9).
-pub(crate) fn fetch_history_up_to(
+pub fn fetch_history_up_to(
     node: &Node,
     page: &Id,
     known: KnownSeal,
@@ -349,7 +347,7 @@ pub(crate) fn fetch_history_up_to(
 }
 
 /// The next founding entries in a log, for a peer. A log that begins with a snapshot may have only some of them.
-pub(crate) fn read_genesis_entries(node: &Node, page: &Id, position: u64) -> GenesisEntriesChunk {
+pub fn read_genesis_entries(node: &Node, page: &Id, position: u64) -> GenesisEntriesChunk {
     let mut entries = Vec::new();
     let mut cursor = Cursor::at(position);
 

@@ -2,23 +2,21 @@
 
 use std::collections::HashMap;
 
+use djdns_api::{failure::Failure, trust::HistoryGap};
 use djdns_base::id::Id;
 use djdns_governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot};
 use djdns_page::{bundle, trie::Trie};
 use djdns_store::Cursor;
 
 use crate::{
-    api::{failure::Failure, trust::HistoryGap},
-    node::{
-        Node,
-        log::{rewrite::height_after_record, snapshot::PartialSnapshot},
-        sentence,
-    },
+    Node,
+    log::{rewrite::height_after_record, snapshot::PartialSnapshot},
+    sentence,
 };
 
 /// The holes of a log, and what its snapshots show of the skipped seals.
 #[derive(Default)]
-pub(crate) struct LogHoles {
+pub struct LogHoles {
     /// Lowest first.
     pub list: Vec<HistoryGap>,
     /// The records of the seals of which a snapshot has both the contents and the certificate.
@@ -26,14 +24,14 @@ pub(crate) struct LogHoles {
 }
 
 /// The newest seal that a page has from a snapshot. `None` if its log has no hole.
-pub(crate) fn last_snapshot_seal(node: &Node, page: &Id) -> Option<Id> {
+pub fn last_snapshot_seal(node: &Node, page: &Id) -> Option<Id> {
     let state = node.lock_state();
     let (seal, _) = state.pages.get(page)?.window.as_ref()?.seals.first()?;
     Some(seal.id())
 }
 
 impl LogHoles {
-    pub(crate) fn read(node: &Node, page: &Id) -> Result<LogHoles, Failure> {
+    pub fn read(node: &Node, page: &Id) -> Result<LogHoles, Failure> {
         let mut holes = LogHoles::default();
         if last_snapshot_seal(node, page).is_none() {
             return Ok(holes);

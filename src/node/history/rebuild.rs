@@ -4,6 +4,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_api::trust::FalseSeal;
 use djdns_base::id::{Id, Kind};
 use djdns_governance::{
     Governance,
@@ -18,15 +19,12 @@ use djdns_page::{bundle, trie::Trie};
 use djdns_store::Record;
 use djdns_sync::proofs::history::HistorySegment;
 
-use crate::{
-    api::trust::FalseSeal,
-    node::log::{
-        append::PendingAppend,
-        replay,
-        replay::{Cause, Note, Start},
-        rewrite::decode_seal_record,
-        snapshot::PartialSnapshot,
-    },
+use crate::log::{
+    append::PendingAppend,
+    replay,
+    replay::{Cause, Note, Start},
+    rewrite::decode_seal_record,
+    snapshot::PartialSnapshot,
 };
 
 pub(super) enum RebuildError {

@@ -7,7 +7,7 @@ use djdns_store::{Store, files};
 
 /// The user's settings for the history of pages, and which logs have grown.
 #[derive(Default)]
-pub(crate) struct HistorySettings {
+pub struct HistorySettings {
     /// Whether each page keeps its whole history.
     pub(super) is_whole: BTreeMap<Id, bool>,
     /// The pages that have changed since their logs were measured.
@@ -18,7 +18,7 @@ pub(crate) struct HistorySettings {
 
 impl HistorySettings {
     /// Reads lines of page id and `whole` or `recent`.
-    pub(crate) fn open(store: &Store) -> HistorySettings {
+    pub fn open(store: &Store) -> HistorySettings {
         let line = |line: &str| {
             let (page, word) = line.split_once(' ')?;
             Some((Id::from_hex(page)?, word != "recent"))

@@ -11,7 +11,7 @@ use djdns_governance::{
 };
 use djdns_store::{Mark, Record};
 
-use crate::node::{
+use crate::{
     Node, NodeState,
     log::{
         replay,
@@ -21,7 +21,7 @@ use crate::node::{
 };
 
 /// A page, and the end of its log at that moment.
-pub(crate) struct LogCutPoint {
+pub struct LogCutPoint {
     page: Governance,
     certificates: CertificateChain,
     mark: Mark,
@@ -35,7 +35,7 @@ impl LogCutPoint {
 
 impl Node {
     /// Notes where a log can be cut now.
-    pub(crate) fn capture_cut_point(&self, id: &Id) -> Option<LogCutPoint> {
+    pub fn capture_cut_point(&self, id: &Id) -> Option<LogCutPoint> {
         let state = self.lock_state();
         let page = idle_page(&state, id).filter(|page| page.page().height() > 0)?.clone();
         Some(LogCutPoint {
@@ -49,7 +49,7 @@ impl Node {
     ///
     /// # Errors
     /// The log is unchanged then.
-    pub(crate) fn shorten_log(&self, cut: LogCutPoint) -> anyhow::Result<()> {
+    pub fn shorten_log(&self, cut: LogCutPoint) -> anyhow::Result<()> {
         let id = cut.page_id();
         let store = &self.store;
         let window = self.window_at_page(cut.page.page());

@@ -2,19 +2,17 @@
 //!
 //! That takes a replay of the log, which any peer can ask for. So a page replays for at most a tenth of the time.
 
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, time::Tick};
 
-use crate::{
-    api::failure::Failure,
-    node::{Node, log::replay, sentence},
-};
+use crate::{Node, log::replay, sentence};
 
 /// The pause after a replay, as a multiple of its duration (choice).
 const REPLAY_PAUSE_FACTOR: u32 = 10;
 
 /// The state of the replays of one page.
 #[derive(Default)]
-pub(crate) struct MilestoneRebuildState {
+pub struct MilestoneRebuildState {
     /// The height of the seal that is wanted.
     wanted: Option<u64>,
     /// Requests before this time are ignored. Their senders ask again.
@@ -22,7 +20,7 @@ pub(crate) struct MilestoneRebuildState {
 }
 
 /// Notes that the proof of the seal at this height is wanted, if its milestone was dropped.
-pub(crate) fn request_milestone(node: &Node, page: &Id, height: u64) {
+pub fn request_milestone(node: &Node, page: &Id, height: u64) {
     let mut state = node.lock_state();
     let Some(held) = state.pages.get_mut(page) else { return };
 
@@ -34,12 +32,12 @@ pub(crate) fn request_milestone(node: &Node, page: &Id, height: u64) {
     }
 }
 
-pub(crate) fn requested_height(node: &Node, page: &Id) -> Option<u64> {
+pub fn requested_height(node: &Node, page: &Id) -> Option<u64> {
     node.lock_state().pages.get(page)?.recall.wanted
 }
 
 /// Makes the wanted milestone. Blocks for as long as the replay takes.
-pub(crate) fn rebuild_requested_milestone(node: &Node, page: &Id) {
+pub fn rebuild_requested_milestone(node: &Node, page: &Id) {
     let Some(height) = requested_height(node, page) else { return };
 
     let started = node.tick();

@@ -8,7 +8,7 @@ use djdns_store::{Store, files};
 
 /// The known seals of one page.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct PageKnownSeals {
+pub struct PageKnownSeals {
     /// The user's seal. No copy is stored unless it is proved from this seal.
     pub required: Option<KnownSeal>,
     /// The user gave this seal when a copy was already stored.
@@ -25,14 +25,14 @@ impl PageKnownSeals {
 }
 
 #[derive(Default)]
-pub(crate) struct KnownSealTable {
+pub struct KnownSealTable {
     pub(super) rows: BTreeMap<Id, PageKnownSeals>,
     /// What peers' proofs have shown about the stored copies, newest first.
     pub compared: BTreeMap<Id, Vec<(KnownSeal, KnownSealAgreement)>>,
 }
 
 impl KnownSealTable {
-    pub(crate) fn open(store: &Store) -> KnownSealTable {
+    pub fn open(store: &Store) -> KnownSealTable {
         let mut rows = BTreeMap::new();
         for line in String::from_utf8_lossy(&store.load(files::KNOWN_SEALS)).lines() {
             let mut words = line.split(' ');
@@ -45,7 +45,7 @@ impl KnownSealTable {
         KnownSealTable { rows, compared: BTreeMap::new() }
     }
 
-    pub(crate) fn row(&self, page: &Id) -> PageKnownSeals {
+    pub fn row(&self, page: &Id) -> PageKnownSeals {
         self.rows.get(page).copied().unwrap_or_default()
     }
 }

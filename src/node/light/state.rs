@@ -8,7 +8,7 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_sync::light_copy::{CopyPolicy, LightCopy};
 
 #[derive(Default)]
-pub(crate) struct LightCopyTable {
+pub struct LightCopyTable {
     /// No page has both a light and a whole copy.
     pub copies: BTreeMap<Id, LightCopy>,
     pub choices: BTreeMap<Id, CopyChoice>,
@@ -21,7 +21,7 @@ pub(crate) struct LightCopyTable {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CopyChoice {
+pub enum CopyChoice {
     Light,
     Whole,
     /// The user has sent a request, for which a light copy is enough.
@@ -35,7 +35,7 @@ impl CopyChoice {
         (CopyChoice::ForRequests, "requests"),
     ];
 
-    pub(crate) fn is_light(self) -> bool {
+    pub fn is_light(self) -> bool {
         self != CopyChoice::Whole
     }
 }
@@ -46,7 +46,7 @@ impl LightCopyTable {
         self.choices.get(page) != Some(&CopyChoice::Light) && !self.too_large.contains(page)
     }
 
-    pub(crate) fn policy(&self, page: &Id) -> CopyPolicy {
+    pub fn policy(&self, page: &Id) -> CopyPolicy {
         match self.choices.get(page) {
             _ if self.is_forbidden => CopyPolicy::Whole,
             Some(CopyChoice::Light) => CopyPolicy::Light,

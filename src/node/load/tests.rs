@@ -28,7 +28,7 @@ use djdns_store::{
 };
 
 use super::*;
-use crate::node::{LoadMode, env::Environment, log::replay::PageLog};
+use crate::{LoadMode, env::Environment, log::replay::PageLog};
 
 const BEGIN: u64 = 1_795_132_800;
 const LARGE: usize = IMAGE_NAMES_MIN;
@@ -53,6 +53,7 @@ fn open(disk: &FakeDisk, opening: LoadMode) -> Arc<Node> {
         random: Arc::new(|| [9; 32]),
         demonstration: false,
         ends_with_process: false,
+        features: djdns_base::features::FeatureList::EMPTY,
     };
     let node =
         Node::open_with_mode(env, Path::new("/data"), "a test", opening, None, &mut |_, _, _| {})

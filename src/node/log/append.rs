@@ -15,10 +15,10 @@ use djdns_page::name::Owner;
 use djdns_store::Record;
 
 use super::replay;
-use crate::node::statement_to_record;
+use crate::statement_to_record;
 
 /// A page with new statements and seals, and the records that have to be written for them.
-pub(crate) struct PendingAppend {
+pub struct PendingAppend {
     pub page: Governance,
     /// The certificates that lead to its newest seal (T1).
     pub certificates: CertificateChain,
@@ -32,7 +32,7 @@ pub(crate) struct PendingAppend {
 
 impl PendingAppend {
     /// Starts with nothing added.
-    pub(crate) fn new(page: Governance, certificates: CertificateChain) -> PendingAppend {
+    pub fn new(page: Governance, certificates: CertificateChain) -> PendingAppend {
         let changed = Default::default();
         let records = Default::default();
         PendingAppend { page, certificates, changed, records, newest: None, seals: 0 }
@@ -42,7 +42,7 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`Refusal`] when it does not count. A listed statement is written all the same.
-    pub(crate) fn add_statement(
+    pub fn add_statement(
         &mut self,
         statement: &Statement,
         is_listed: bool,
@@ -62,7 +62,7 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`SealRefusal`], with nothing changed.
-    pub(crate) fn add_seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
+    pub fn add_seal(&mut self, seal: &SealRecord, find: Lookup) -> Result<(), SealRefusal> {
         let sealed = self.page.admit_seal(seal, find)?;
         let unpadded = self.page.without_padding(seal);
         self.push_seal(unpadded.as_ref().unwrap_or(seal), sealed);

@@ -31,7 +31,7 @@ use crate::limits::{CHECKPOINT_MEMBERS_PER_RECORD, CHECKPOINT_WINDOW_IDS_PER_REC
 const FORMAT_VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " 3");
 
 /// The state that the records of a log lead to.
-pub(crate) struct ReplayCheckpoint {
+pub struct ReplayCheckpoint {
     pub replayed: ResumableReplay,
     pub origin: Origin,
     /// The log's evidence of forks and decisions about them.
@@ -42,7 +42,7 @@ pub(crate) struct ReplayCheckpoint {
 
 impl ReplayCheckpoint {
     /// Whether it is worth writing after a replay of so many statements and seals, which began at this height.
-    pub(crate) fn is_due(&self, records: usize, start_height: u64) -> bool {
+    pub fn is_due(&self, records: usize, start_height: u64) -> bool {
         let page = &self.replayed.reopened.page;
         let seals = page.page().height().saturating_sub(start_height);
         let seal_weight = page.page().roster().len() / CHECKPOINT_MEMBERS_PER_RECORD;
@@ -59,7 +59,7 @@ impl ReplayCheckpoint {
 
     /// The content of its file, for a state that needs this much memory. None at height 0, if it exceeds `bytes_max`, or if it
     /// could not be read back exactly.
-    pub(crate) fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
+    pub fn encode(&self, memory: u64, bytes_max: u64) -> Option<Vec<u8>> {
         let ResumableReplay { reopened: ReopenedPage { page, ladder, window }, unsealed } =
             &self.replayed;
         let state = page.page().state();
@@ -94,7 +94,7 @@ impl ReplayCheckpoint {
 
     /// Reads what [`ReplayCheckpoint::encode`] wrote, and takes the memory of its state from `free`. None if that is too little, or
     /// if the content is not valid for this version.
-    pub(crate) fn decode(bytes: &[u8], free: &mut u64) -> Option<ReplayCheckpoint> {
+    pub fn decode(bytes: &[u8], free: &mut u64) -> Option<ReplayCheckpoint> {
         let from = &mut FieldReader(bytes);
         from.read_bytes().filter(|format| *format == FORMAT_VERSION.as_bytes())?;
         *free = free.checked_sub(from.read_u64()?)?;

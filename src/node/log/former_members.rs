@@ -8,7 +8,7 @@ use djdns_governance::{
 };
 use djdns_store::Cursor;
 
-use crate::node::{Node, state::FormerMember};
+use crate::{Node, state::FormerMember};
 
 /// The largest page whose log is read for this, in entries (choice: a command without a daemon reads the log each time).
 const ENTRIES_MAX: usize = 10_000;
@@ -19,7 +19,7 @@ const LEFT_OUT_MAX: usize = 512;
 
 impl Node {
     /// The participants who were removed, or left out of a renewal, as their last presences describe them.
-    pub(crate) fn former_members(&self, page: &Governance) -> Vec<FormerMember> {
+    pub fn former_members(&self, page: &Governance) -> Vec<FormerMember> {
         let mut members = self.removed_members(page);
         let mut left_out = self.left_out_members(page);
         left_out.retain(|member| members.iter().all(|removed| removed.key != member.key));

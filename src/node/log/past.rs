@@ -1,22 +1,20 @@
 //! Restores a page as it was under an earlier seal, from its log.
 
+use djdns_api::{error::page::PageError, failure::Failure};
 use djdns_base::id::Kind;
 use djdns_governance::{Governance, seal::SealRecord};
 use djdns_page::Page;
 use djdns_store::Cursor;
 
 use super::replay::{Check, PageLog};
-use crate::{
-    api::{error::page::PageError, failure::Failure},
-    node::{Node, Progress},
-};
+use crate::{Node, Progress};
 
 impl Node {
     /// The page under its seal of this height, without open operations.
     ///
     /// # Errors
     /// [`Failure`] when there is no such seal yet, or its state is not stored here.
-    pub(crate) fn page_at(
+    pub fn page_at(
         &self,
         page: &Governance,
         height: u64,
@@ -55,7 +53,7 @@ impl PageLog {
     ///
     /// # Errors
     /// The next height of which the log has the state, if it lacks this one.
-    pub(in crate::node) fn truncate_after_height(&mut self, height: u64) -> Result<(), u64> {
+    pub(crate) fn truncate_after_height(&mut self, height: u64) -> Result<(), u64> {
         let is_meant = |(kind, bytes): &(Kind, Vec<u8>)| {
             *kind == Kind::Seal
                 && SealRecord::decode(bytes).is_ok_and(|record| record.seal.height == height)
@@ -88,7 +86,7 @@ mod tests {
     use djdns_page::bundle::SnapshotLanding;
 
     use super::*;
-    use crate::node::log::snapshot::SnapshotRecord;
+    use crate::log::snapshot::SnapshotRecord;
 
     #[test]
     fn a_log_ends_at_a_height_that_it_has() {

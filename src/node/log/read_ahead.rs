@@ -17,12 +17,12 @@ use crate::limits::CHECKPOINT_BYTES_MAX;
 pub(crate) type Checkpoints = BTreeMap<Id, (Mark, ReplayCheckpoint)>;
 
 /// Reads the checkpoints of one data directory.
-pub(crate) struct CheckpointPrefetcher(JoinHandle<Checkpoints>);
+pub struct CheckpointPrefetcher(JoinHandle<Checkpoints>);
 
 impl CheckpointPrefetcher {
     /// Begins to read the checkpoints, if there are any. With `skips_images` it leaves out pages with an image, because they are
     /// served before their logs are read. A checkpoint that is not read here is read when it is needed.
-    pub(crate) fn begin(
+    pub fn begin(
         disk: Arc<dyn Disk>,
         dir: &Path,
         skips_images: bool,
@@ -46,7 +46,7 @@ impl CheckpointPrefetcher {
     }
 
     /// Waits for the checkpoints.
-    pub(crate) fn finish(self) -> Checkpoints {
+    pub fn finish(self) -> Checkpoints {
         self.0.join().unwrap_or_default()
     }
 }

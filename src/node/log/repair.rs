@@ -21,7 +21,7 @@ const INCOMPLETE_TAG: u8 = 2;
 
 /// The data that a page has to regain after its log was damaged.
 #[derive(Clone, Default)]
-pub(crate) struct RepairState {
+pub struct RepairState {
     /// The highest height in the damaged log.
     pub height: u64,
     /// The fault and its place, in a few words.
@@ -42,7 +42,7 @@ pub(crate) struct RepairState {
 
 impl RepairState {
     /// Applies a [`REPAIR_RECORD_KIND`] record to the repair that a log describes so far.
-    pub(crate) fn apply_record(repair: &mut Option<RepairState>, record: &[u8]) {
+    pub fn apply_record(repair: &mut Option<RepairState>, record: &[u8]) {
         match record {
             [BEGIN_TAG, rest @ ..] => {
                 let Some((height, fault)) = rest.split_first_chunk() else { return };
@@ -85,7 +85,7 @@ impl RepairState {
     }
 
     /// Adds an earlier repair of the same page that was not complete.
-    pub(crate) fn merge(&mut self, earlier: RepairState) {
+    pub fn merge(&mut self, earlier: RepairState) {
         self.height = self.height.max(earlier.height);
         self.is_incomplete |= earlier.is_incomplete;
         self.seals.extend(earlier.seals);
@@ -94,12 +94,12 @@ impl RepairState {
     }
 
     /// A kept statement.
-    pub(crate) fn statement(&self, id: &Id) -> Option<&Statement> {
+    pub fn statement(&self, id: &Id) -> Option<&Statement> {
         self.statements.get(*self.positions.get(id)?)
     }
 
     /// All kept statements, in the order of the damaged log.
-    pub(crate) fn statements(&self) -> &[Statement] {
+    pub fn statements(&self) -> &[Statement] {
         &self.statements
     }
 

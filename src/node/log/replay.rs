@@ -32,30 +32,30 @@ use super::{
     snapshot::{PartialSnapshot, SnapshotRecord, SnapshotRecordError},
     verify_parallel::admit_all_listed,
 };
-use crate::{limits::LOG_ENTRIES_CHUNK_BYTES, node::Progress};
+use crate::{Progress, limits::LOG_ENTRIES_CHUNK_BYTES};
 
 /// The kind of a record that says when and why this node wrote the next ones, for the audit log.
 /// Bundles leave it out.
-pub(crate) const NOTE: u8 = 0x40;
+pub const NOTE: u8 = 0x40;
 /// The kind of a record with a seal that contradicts one in this log: evidence of a fork (T4).
 /// Bundles leave it out.
-pub(crate) const FORK: u8 = 0x41;
+pub const FORK: u8 = 0x41;
 
 /// The kind of a record with the operator's decision between two seals (T4). Bundles leave it out.
-pub(crate) const DECISION: u8 = 0x42;
+pub const DECISION: u8 = 0x42;
 
 /// The kind of the records of a repair after damage (T3). Bundles leave them out.
-pub(crate) const REPAIR_RECORD_KIND: u8 = 0x43;
+pub const REPAIR_RECORD_KIND: u8 = 0x43;
 
 /// Whether records of this kind stay on this machine, and in no bundle.
-pub(crate) fn is_local(kind: u8) -> bool {
+pub fn is_local(kind: u8) -> bool {
     [NOTE, FORK, DECISION, REPAIR_RECORD_KIND].contains(&kind)
 }
 
 /// Why this node wrote a change, as [`Note::what`] names it. A change by a peer has
 /// `synced from` and the peer's key instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cause {
+pub enum Cause {
     /// The page was founded on this machine.
     Founded,
     /// A new page came in a bundle.
@@ -89,7 +89,7 @@ impl Cause {
         Cause::Repaired,
     ];
 
-    pub(crate) fn word(self) -> &'static str {
+    pub fn word(self) -> &'static str {
         match self {
             Cause::Founded => "founded",
             Cause::Imported => "imported",
@@ -104,7 +104,7 @@ impl Cause {
     }
 
     /// Reads a stored word.
-    pub(crate) fn parse(word: &str) -> Option<Cause> {
+    pub fn parse(word: &str) -> Option<Cause> {
         Cause::ALL.into_iter().find(|cause| cause.word() == word)
     }
 }
@@ -158,7 +158,7 @@ impl Origin {
     }
 
     /// Whether it came from peers, and was never imported.
-    pub(crate) fn is_fetched(&self) -> bool {
+    pub fn is_fetched(&self) -> bool {
         self.began_fetched == Some(true) && !self.is_carried
     }
 }
@@ -588,7 +588,7 @@ pub struct ReopenedPage {
 }
 
 /// A replay that can continue with later records of its log.
-pub(crate) struct ResumableReplay {
+pub struct ResumableReplay {
     pub reopened: ReopenedPage,
     pub(super) unsealed: UnsealedStatements,
 }
@@ -598,7 +598,7 @@ impl ResumableReplay {
     ///
     /// # Errors
     /// The first [`WholeRefusal`].
-    pub(crate) fn resume(
+    pub fn resume(
         self,
         rest: &PageLog,
         progress: Progress,
@@ -733,12 +733,12 @@ fn replay_from_start(
 }
 
 impl Note {
-    pub(crate) fn new(time: u64, cause: Cause) -> Note {
+    pub fn new(time: u64, cause: Cause) -> Note {
         Note { time, what: cause.word().to_owned() }
     }
 
     /// Why the change was written; none if a peer sent it, or a newer version wrote the note.
-    pub(crate) fn cause(&self) -> Option<Cause> {
+    pub fn cause(&self) -> Option<Cause> {
         Cause::parse(&self.what)
     }
 
@@ -769,7 +769,7 @@ pub(crate) fn record(kind: Kind, bytes: Vec<u8>) -> Record {
 }
 
 /// Whether records of this kind are statements or seals, which follow the founding.
-pub(crate) fn is_said(kind: Kind) -> bool {
+pub fn is_said(kind: Kind) -> bool {
     matches!(kind, Kind::Operation | Kind::Ballot | Kind::Batch | Kind::Presence | Kind::Seal)
 }
 

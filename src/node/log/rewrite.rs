@@ -8,13 +8,13 @@ use djdns_store::Record;
 use super::replay::{self, PageLog, ReopenedPage, WholeRefusal};
 
 /// The seal in a record, if it has one.
-pub(crate) fn decode_seal_record(record: &Record) -> Option<SealRecord> {
+pub fn decode_seal_record(record: &Record) -> Option<SealRecord> {
     let seal = Kind::from_tag(record.kind).filter(|kind| *kind == Kind::Seal);
     seal.and_then(|_| SealRecord::decode(&record.bytes).ok())
 }
 
 /// The height to which a record brings its page, if it is a seal or ends a snapshot.
-pub(crate) fn height_after_record(record: &Record) -> Option<u64> {
+pub fn height_after_record(record: &Record) -> Option<u64> {
     match record.kind {
         bundle::JUMP => bundle::read_landing(&record.bytes).ok().map(|landing| landing.height),
         _ => decode_seal_record(record).map(|record| record.seal.height),

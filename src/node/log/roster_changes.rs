@@ -7,10 +7,10 @@ use djdns_governance::{
     operation::{Change, RosterChange},
 };
 
-use crate::{limits::REVIEW_ROSTER_STEPS_MAX, node::Node};
+use crate::{Node, limits::REVIEW_ROSTER_STEPS_MAX};
 
 /// A change of the roster that a seal has applied.
-pub(crate) struct SealedRosterChange {
+pub struct SealedRosterChange {
     pub id: Id,
     pub change: RosterChange,
     /// The height of the seal, if it is remembered.
@@ -19,7 +19,7 @@ pub(crate) struct SealedRosterChange {
 
 impl Node {
     /// The sealed changes of the roster, newest first, as far as the log has them.
-    pub(crate) fn roster_changes(
+    pub fn roster_changes(
         &self,
         page: &Governance,
     ) -> impl Iterator<Item = SealedRosterChange> {
@@ -38,7 +38,7 @@ impl Node {
     }
 
     /// The change that admitted the first of these members, also under an earlier key. `None` if a member is a founder.
-    pub(crate) fn first_admission(
+    pub fn first_admission(
         &self,
         page: &Governance,
         members: &[PublicKey],

@@ -199,7 +199,7 @@ pub(crate) fn encode_leaf_records<'l>(
 }
 
 /// The leaves in a record of a log: none if it has another kind, or is damaged.
-pub(crate) fn decode_leaves(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
+pub fn decode_leaves(kind: u8, bytes: &[u8]) -> Vec<StateLeaf> {
     match kind {
         bundle::LEAVES => bundle::read_leaves(bytes).unwrap_or_default(),
         bundle::PART => trie_codec::read_leaves(bytes, PIECE_SHOWN_BYTES_MAX).unwrap_or_default(),
@@ -213,7 +213,7 @@ pub(crate) fn part_record(Rdata(part): Rdata) -> Record {
 }
 
 /// A record of a log as a bundle has it.
-pub(crate) fn to_bundle_record(record: Record) -> Record {
+pub fn to_bundle_record(record: Record) -> Record {
     match record.kind {
         bundle::PART => {
             let leaves = decode_leaves(record.kind, &record.bytes);

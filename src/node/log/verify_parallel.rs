@@ -23,7 +23,7 @@ pub(crate) type AdmissionResult = Result<Statement, (usize, StatementRefusal)>;
 ///
 /// # Errors
 /// The first [`StatementRefusal`] in the order of `all`, with its index.
-pub(crate) fn admit_all(
+pub fn admit_all(
     known: &KnownKeys,
     all: &[&[u8]],
 ) -> Result<Vec<Statement>, (usize, StatementRefusal)> {

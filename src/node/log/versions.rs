@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use djdns_api::{change::EntryChange, failure::Failure};
 use djdns_base::{
     id::{Id, Kind},
     util::mutex::lock,
@@ -23,17 +24,14 @@ use djdns_page::{
 use djdns_store::{Cursor, Record};
 
 use crate::{
-    api::{change::EntryChange, failure::Failure},
+    Node,
     limits::LOG_LOOKUP_BYTES,
-    node::{
-        Node,
-        log::{replay::is_said, snapshot::decode_leaves},
-        sentence,
-    },
+    log::{replay::is_said, snapshot::decode_leaves},
+    sentence,
 };
 
 /// The operations and batches in a page's log, with the entries that they replaced.
-pub(crate) struct EntryVersionLog {
+pub struct EntryVersionLog {
     page: Id,
     name: Name,
     statements: HashMap<Id, Statement>,
@@ -52,7 +50,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn find_entry_changes(
+    pub fn find_entry_changes(
         &self,
         page: &Page,
         ids: &[Id],
@@ -85,7 +83,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn statements_start(&self, page: &Id) -> Result<Cursor, Failure> {
+    pub fn statements_start(&self, page: &Id) -> Result<Cursor, Failure> {
         let log = (*page, self.store.log_id(page).map_err(sentence)?);
         let cached = lock(&self.log_lookups).statements_start(log);
         if let Some(start) = cached {
@@ -102,7 +100,7 @@ impl Node {
     }
 
     /// A statement in the log of a page, found by the index.
-    pub(crate) fn stored_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
+    pub fn stored_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
         Statement::reopen(&self.store.find_in(page, id).ok()??.bytes).ok()
     }
 }
@@ -116,7 +114,7 @@ impl EntryVersionLog {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn read(node: &Node, page: &Page) -> Result<EntryVersionLog, Failure> {
+    pub fn read(node: &Node, page: &Page) -> Result<EntryVersionLog, Failure> {
         let mut versions = EntryVersionLog::new(page);
         let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
             versions.add_statement_record(record.kind, &record.bytes);
@@ -137,7 +135,7 @@ impl EntryVersionLog {
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub(crate) fn read_for_operations(
+    pub fn read_for_operations(
         node: &Node,
         page: &Page,
         ids: &[Id],
@@ -281,7 +279,7 @@ impl EntryVersionLog {
     }
 
     /// The ids of operations and batches that start with these hexadecimal digits.
-    pub(crate) fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
+    pub fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
         let ids = self.statements.keys().filter(|id| id.has_hex_prefix(prefix));
         let mut ids: Vec<Id> = ids.copied().collect();
         ids.sort_unstable();
@@ -289,22 +287,22 @@ impl EntryVersionLog {
     }
 
     /// An operation or a batch.
-    pub(crate) fn statement(&self, id: &Id) -> Option<&Statement> {
+    pub fn statement(&self, id: &Id) -> Option<&Statement> {
         self.statements.get(id)
     }
 
     /// An operation.
-    pub(crate) fn operation(&self, id: &Id) -> Option<&Operation> {
+    pub fn operation(&self, id: &Id) -> Option<&Operation> {
         self.statement(id)?.as_operation()
     }
 
     /// The height of the seal that applied an operation.
-    pub(crate) fn sealed_height(&self, id: &Id) -> Option<u64> {
+    pub fn sealed_height(&self, id: &Id) -> Option<u64> {
         self.sealed.get(id).copied()
     }
 
     /// The change that an operation makes to an entry; `None` for other operations.
-    pub(crate) fn entry_change(&self, id: &Id) -> Option<EntryChange> {
+    pub fn entry_change(&self, id: &Id) -> Option<EntryChange> {
         let change = &self.operation(id)?.change;
         let Register::Entry(owner) = change.register() else { return None };
         let before = self.records_at_version(&owner, change.parent());

@@ -10,23 +10,23 @@ use super::{
     hosts::{SEATS_MAX, light_copies_with_outbox, other_hosts, seat_keys},
     inbox, outbox,
 };
-use crate::node::Node;
+use crate::Node;
 
 /// A page that petitions are sent to, as it is stored here.
 #[derive(Clone)]
-pub(crate) enum TargetPage {
+pub enum TargetPage {
     Whole(Box<Governance>),
     Light(LightCopy),
 }
 
 impl TargetPage {
-    pub(crate) fn find(node: &Node, page: &Id) -> Option<TargetPage> {
+    pub fn find(node: &Node, page: &Id) -> Option<TargetPage> {
         let whole = node.page(page).map(|page| TargetPage::Whole(Box::new(page)));
         whole.or_else(|| node.light_copy(page).map(TargetPage::Light))
     }
 
     /// The whole pages that have sent or received petitions, and the light copies that can have an outbox.
-    pub(crate) fn list_with_petitions(node: &Node) -> Vec<TargetPage> {
+    pub fn list_with_petitions(node: &Node) -> Vec<TargetPage> {
         let _one_at_a_time = lock(&node.outboxes.listing);
         let watchlist = &node.watchlists.petitions;
         let watched = watchlist.take_pending_pages(&node.lock_state());
@@ -37,7 +37,7 @@ impl TargetPage {
         whole.chain(light_copies_with_outbox(node).into_iter().map(TargetPage::Light)).collect()
     }
 
-    pub(crate) fn id(&self) -> Id {
+    pub fn id(&self) -> Id {
         match self {
             TargetPage::Whole(page) => page.page().id(),
             TargetPage::Light(copy) => copy.id(),
@@ -58,7 +58,7 @@ impl TargetPage {
         hosts
     }
 
-    pub(crate) fn beacons(&self, node: &Node) -> Vec<Beacon> {
+    pub fn beacons(&self, node: &Node) -> Vec<Beacon> {
         match self {
             TargetPage::Whole(page) => beacons_of(page, &mut node.verified_beacons()),
             TargetPage::Light(copy) => {

@@ -8,10 +8,10 @@ use djdns_governance::{
     petition::Petition,
 };
 
-use crate::{limits::REMOVALS_SOUGHT_MAX, node::Node};
+use crate::{Node, limits::REMOVALS_SOUGHT_MAX};
 
 /// The ended proposal by which the participants have rejected a request to join.
-pub(crate) fn find_rejected_admission(
+pub fn find_rejected_admission(
     node: &Node,
     page: &Governance,
     petition: &Petition,

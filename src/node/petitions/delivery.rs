@@ -1,5 +1,6 @@
 //! Decides when a host is asked about a sent petition, and takes in its answer (G13).
 
+use djdns_api::failure::Failure;
 use djdns_base::{key::PublicKey, time::Timestamp};
 use djdns_beacon::Beacon;
 use djdns_governance::{Governance, petition::inbox::Source};
@@ -10,17 +11,17 @@ use super::{
     inbox,
     outbox::{report_error_or_default, try_store_petition, with_outbox, write_row},
 };
-use crate::{api::failure::Failure, node::Node};
+use crate::Node;
 
 /// A question to a host, with the host's beacon, if one is known.
 #[derive(Clone, Debug)]
-pub(crate) struct Delivery {
+pub struct Delivery {
     pub errand: Errand,
     pub beacon: Option<Beacon>,
 }
 
 /// Questions that are due now, and count as asked. Hosts that are `busy` with an earlier one get none.
-pub(crate) fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
+pub fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
     for page in TargetPage::list_with_petitions(node) {
         let hosts = page.other_hosts(node);
@@ -47,7 +48,7 @@ pub(crate) fn due(node: &Node, busy: &[PublicKey], now: u64) -> Vec<Delivery> {
 
 /// When the next question is due, in seconds since 1970. A petition that is kept meanwhile may be due
 /// earlier.
-pub(crate) fn next(node: &Node, now: u64) -> Option<u64> {
+pub fn next(node: &Node, now: u64) -> Option<u64> {
     let next = |page: TargetPage| {
         let hosts = page.other_hosts(node);
         if hosts.is_empty() {
@@ -64,7 +65,7 @@ pub(crate) fn next(node: &Node, now: u64) -> Option<u64> {
 ///
 /// # Errors
 /// The defect of the answer.
-pub(crate) fn told(
+pub fn told(
     node: &Node,
     errand: &Errand,
     answer: Option<&[u8]>,

@@ -1,21 +1,19 @@
 //! Requests to join a page that has not arrived yet (G13). They move to the page's outbox when it arrives.
 
+use djdns_api::{failure::Failure, problem::StorageProblem};
 use djdns_base::{time::Timestamp, util::mutex::lock};
 use djdns_governance::petition::Petition;
 use djdns_page::{codec, entry::Rdata};
 use djdns_store::files;
 
 use super::{inbox, outbox};
-use crate::{
-    api::{failure::Failure, problem::StorageProblem},
-    node::{Node, sentence},
-};
+use crate::{Node, sentence};
 
 /// The most requests that wait for their pages. A further request replaces the oldest (choice).
 const WAITING_MAX: usize = 64;
 
 /// Stores a request to join. It replaces an earlier request of its author to the same page.
-pub(crate) fn store_join_request(node: &Node, bytes: &[u8]) -> Result<(), Failure> {
+pub fn store_join_request(node: &Node, bytes: &[u8]) -> Result<(), Failure> {
     let petition = Petition::admit(bytes).map_err(Failure::refused)?;
     if petition.joining().is_none() {
         return Err(Failure::refused("only a request to join can wait for its page"));
@@ -32,7 +30,7 @@ pub(crate) fn store_join_request(node: &Node, bytes: &[u8]) -> Result<(), Failur
 }
 
 /// Moves the requests whose pages have arrived to the outboxes. Returns whether there were any.
-pub(crate) fn move_ready_to_outboxes(node: &Node, now: Timestamp) -> bool {
+pub fn move_ready_to_outboxes(node: &Node, now: Timestamp) -> bool {
     let _file = lock(&node.outboxes.early);
     let (arrived, waiting): (Vec<_>, Vec<_>) =
         load_requests(node).into_iter().partition(|petition| node.page(&petition.page()).is_some());

@@ -14,18 +14,18 @@ use djdns_governance::Governance;
 use djdns_page::participant_key;
 use djdns_sync::{light_copy::LightCopy, limits::PETITION_HOSTS_MAX};
 
-use crate::node::Node;
+use crate::Node;
 
 /// The seats that a light copy fetches to find hosts (choice: not every participant names a node).
 pub(super) const SEATS_MAX: usize = 2 * PETITION_HOSTS_MAX;
 
 /// The keys of these seats in the page's state.
-pub(crate) fn seat_keys(copy: &LightCopy) -> impl Iterator<Item = Id> {
+pub fn seat_keys(copy: &LightCopy) -> impl Iterator<Item = Id> {
     copy.seal.known_participants().take(SEATS_MAX).map(|key| participant_key(&key))
 }
 
 /// The light copies that a petition may have been sent from. Sending makes a copy the user's choice.
-pub(crate) fn light_copies_with_outbox(node: &Node) -> Vec<LightCopy> {
+pub fn light_copies_with_outbox(node: &Node) -> Vec<LightCopy> {
     let mut copies = node.light_copies();
     copies
         .retain(|copy| node.light_choice(&copy.id()).is_some() && node.page(&copy.id()).is_none());
@@ -36,7 +36,7 @@ pub(crate) fn light_copies_with_outbox(node: &Node) -> Vec<LightCopy> {
 const FURTHER_HOSTS_MAX: usize = 64;
 
 /// Hosts of a page, in descending order of power. The further machines of participants come last.
-pub(crate) fn hosts(page: &Governance) -> Vec<PublicKey> {
+pub fn hosts(page: &Governance) -> Vec<PublicKey> {
     let mut power: BTreeMap<PublicKey, u64> = BTreeMap::new();
     for (participant, node) in page.hosted() {
         let of_seat = page.page().roster().power(&participant).unwrap_or_default();
@@ -61,19 +61,19 @@ pub(crate) fn hosts(page: &Governance) -> Vec<PublicKey> {
 }
 
 /// Whether this node keeps petitions and messages for a page: it is one of the hosts, and its user chose the page (N2).
-pub(crate) fn is_host(node: &Node, page: &Governance) -> bool {
+pub fn is_host(node: &Node, page: &Governance) -> bool {
     hosts(page).contains(&node.key()) && node.is_hosted(page)
 }
 
 /// Whether petitions to a page are delivered to other nodes: it has hosts, and this node is none of
 /// them. The demonstration never leaves a machine.
-pub(crate) fn is_elsewhere(node: &Node, page: &Governance) -> bool {
+pub fn is_elsewhere(node: &Node, page: &Governance) -> bool {
     let hosts = hosts(page);
     !page.page().is_demonstration() && !hosts.is_empty() && !hosts.contains(&node.key())
 }
 
 /// The other nodes that host a page: each has an inbox of its own. The demonstration never leaves a machine.
-pub(crate) fn other_hosts(node: &Node, page: &Governance) -> Vec<PublicKey> {
+pub fn other_hosts(node: &Node, page: &Governance) -> Vec<PublicKey> {
     if page.page().is_demonstration() {
         return Vec::new();
     }

@@ -3,7 +3,7 @@
 //! An inbox is read from disk when it is first needed. Every change is on disk before it is in
 //! memory. [`djdns_governance::petition::inbox`] decides which petitions are kept.
 
-pub(crate) mod objections;
+pub mod objections;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,6 +11,7 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_api::{error::proposal::ProposalError, failure::Failure};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -40,10 +41,7 @@ use djdns_sync::{
 use super::{
     decided, hosts, outbox, read_rows, requested, stored_changes::StoredChangeCache, taken_up,
 };
-use crate::{
-    api::{error::proposal::ProposalError, failure::Failure},
-    node::{Node, sentence, submit::SubmitResult},
-};
+use crate::{Node, sentence, submit::SubmitResult};
 
 /// Inboxes in memory, by page.
 #[derive(Default)]
@@ -61,7 +59,7 @@ impl Inboxes {
 }
 
 /// Keeps a petition of this machine in the inbox of its page.
-pub(crate) fn add_local_petition(
+pub fn add_local_petition(
     node: &Node,
     page: &Governance,
     petition: &Petition,
@@ -73,7 +71,7 @@ pub(crate) fn add_local_petition(
 }
 
 /// Drops a petition that was just put into the inbox.
-pub(crate) fn remove_petition(node: &Node, petition: &Petition) -> Result<(), Failure> {
+pub fn remove_petition(node: &Node, petition: &Petition) -> Result<(), Failure> {
     let page = petition.page();
     let id = petition.id();
     with_inbox(node, &page, |inbox| {
@@ -84,13 +82,13 @@ pub(crate) fn remove_petition(node: &Node, petition: &Petition) -> Result<(), Fa
 }
 
 /// Whether a petition is in the inbox of its page.
-pub(crate) fn contains_petition(node: &Node, petition: &Petition) -> Result<bool, Failure> {
+pub fn contains_petition(node: &Node, petition: &Petition) -> Result<bool, Failure> {
     with_inbox(node, &petition.page(), |inbox| Ok(inbox.row(&petition.id()).is_some()))
 }
 
 /// Takes in a petition that a peer delivers from this address. One that is here already is answered
 /// with its outcome, and so is a refusal or a withdrawal.
-pub(crate) fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAnswer {
+pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAnswer {
     if let Ok(refusal) = Refusal::admit(bytes) {
         // After a failure the response shows that the petition still waits.
         let _ = objections::record_objection(node, &refusal, Timestamp(now));
@@ -114,7 +112,7 @@ pub(crate) fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> Peti
 }
 
 /// The outcome of a petition, as a peer is answered.
-pub(crate) fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
+pub fn fate(node: &Node, page: &Id, petition: &Id, now: u64) -> PetitionAnswer {
     let now = Timestamp(now);
     let known = require_stored_page(node, page).and_then(|held| {
         let answer = with_inbox(node, page, |inbox| {
@@ -259,7 +257,7 @@ fn request_parts<'a>(
 }
 
 /// The request that a petition in the inbox is a part of.
-pub(crate) fn find_request(
+pub fn find_request(
     node: &Node,
     page: &Governance,
     petition: &Id,
@@ -274,7 +272,7 @@ pub(crate) fn find_request(
 }
 
 /// The requests to a page in the order of their arrival: the requests that wait for a participant, or `all`.
-pub(crate) fn list_requests(
+pub fn list_requests(
     node: &Node,
     page: &Governance,
     all: bool,
@@ -296,7 +294,7 @@ pub(crate) fn list_requests(
 }
 
 /// Checks a petition against its page, which has to be here.
-pub(crate) fn validate_petition(
+pub fn validate_petition(
     node: &Node,
     bytes: &[u8],
 ) -> Result<(Governance, Petition), Failure> {
@@ -395,14 +393,14 @@ fn build_status_answer(inbox: &Inbox, petition: &Id, now: Timestamp) -> Petition
 }
 
 /// Petitions to a page whose id starts with these digits.
-pub(crate) fn find_by_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Row>, Failure> {
+pub fn find_by_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| Ok(inbox.rows_with_id_prefix(prefix).cloned().collect()))
 }
 
 /// Petitions to a page in the order of their arrival: those that wait, or `all`.
 ///
 /// A waiting request to join is left out once its author has sent a newer request to join.
-pub(crate) fn list_rows(
+pub fn list_rows(
     node: &Node,
     page: &Id,
     all: bool,
@@ -428,7 +426,7 @@ pub(crate) fn list_rows(
 }
 
 /// Whether the author of a petition asked to take part in the page, and was admitted. The author may have left since.
-pub(crate) fn has_joined(page: &Governance, petition: &Petition) -> bool {
+pub fn has_joined(page: &Governance, petition: &Petition) -> bool {
     let author = petition.author();
     petition.joining().is_some()
         && (page.page().roster().power(&author).is_some()
@@ -458,7 +456,7 @@ pub(crate) fn needs_no_answer(node: &Node, page: &Governance, row: &Row) -> bool
 }
 
 /// The name in a request to join. A request to replace a member's key has that member's name, whatever its author wrote.
-pub(crate) fn applicant_name(page: &Governance, petition: &Petition) -> Option<String> {
+pub fn applicant_name(page: &Governance, petition: &Petition) -> Option<String> {
     let chosen = petition.joining()?.name;
     let Some(lost) = petition.lost_key().filter(|lost| page.page().roster().power(lost).is_some())
     else {
@@ -469,7 +467,7 @@ pub(crate) fn applicant_name(page: &Governance, petition: &Petition) -> Option<S
 }
 
 /// The name in a request to become a new member, if a member has that name already.
-pub(crate) fn conflicting_member_name(page: &Governance, petition: &Petition) -> Option<String> {
+pub fn conflicting_member_name(page: &Governance, petition: &Petition) -> Option<String> {
     let name = petition.joining().filter(|_| petition.lost_key().is_none())?.name;
     let others = page.presences().filter(|presence| presence.author() != petition.author());
     let mut names = others.filter_map(|presence| presence.as_presence()?.name());
@@ -477,7 +475,7 @@ pub(crate) fn conflicting_member_name(page: &Governance, petition: &Petition) ->
 }
 
 /// The open operation that grants a request to join: it adds the author with power 1, or replaces the lost key. Any node may have proposed it.
-pub(crate) fn find_admitting_operation(page: &Governance, petition: &Petition) -> Option<Id> {
+pub fn find_admitting_operation(page: &Governance, petition: &Petition) -> Option<Id> {
     petition.joining()?;
     let adds = |proposal: &&Proposal| match &proposal.operation().change {
         Change::SetRoster(SetRoster { change, .. }) => {
@@ -497,7 +495,7 @@ pub(crate) fn find_admitting_operation(page: &Governance, petition: &Petition) -
 ///
 /// # Errors
 /// [`Failure`] when the inbox cannot be read.
-pub(crate) fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
+pub fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize, Failure> {
     let now = Timestamp(now);
     let mut count = 0;
     for request in list_requests(node, page, false, now)? {
@@ -518,7 +516,7 @@ pub(crate) fn waiting(node: &Node, page: &Governance, now: u64) -> Result<usize,
 ///
 /// # Errors
 /// [`Failure`]. Nothing has changed then, unless it says so.
-pub(crate) fn try_propose_petition(
+pub fn try_propose_petition(
     node: &Node,
     petition: &Id,
     statements: &[Statement],
@@ -565,7 +563,7 @@ pub(crate) fn try_propose_petition(
 }
 
 /// Takes in a participant's refusal of a petition, and returns the petition's row with its page.
-pub(crate) fn record_refusal(
+pub fn record_refusal(
     node: &Node,
     bytes: &[u8],
     now: Timestamp,

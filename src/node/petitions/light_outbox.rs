@@ -2,16 +2,14 @@
 //!
 //! One file holds the rows of all pages. Callers hold the lock of the outboxes.
 
+use djdns_api::{error::proposal::ProposalError, failure::Failure};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::limits::PETITION_LIFE;
 use djdns_page::{codec, entry::Rdata};
 use djdns_store::files;
 use djdns_sync::outbox::SentPetition;
 
-use crate::{
-    api::{error::proposal::ProposalError, failure::Failure},
-    node::{Node, sentence},
-};
+use crate::{Node, sentence};
 
 /// The most rows (choice: each answer of a host rewrites the file).
 pub(crate) const ROWS_MAX: usize = 256;

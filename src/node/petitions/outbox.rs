@@ -9,6 +9,7 @@ use std::{
     sync::{Mutex, MutexGuard},
 };
 
+use djdns_api::{failure::Failure, problem::StorageProblem};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_governance::petition::{
     Petition, Refusal,
@@ -23,23 +24,20 @@ use djdns_sync::{
 };
 use tokio::sync::Notify;
 
-pub(crate) use super::delivery::{Delivery, due, next, told};
+pub use super::delivery::{Delivery, due, next, told};
 use super::{light_outbox, read_rows};
-use crate::{
-    api::{failure::Failure, problem::StorageProblem},
-    node::{Node, sentence},
-};
+use crate::{Node, sentence};
 
 /// Outboxes in memory, by page.
 #[derive(Default)]
-pub(crate) struct Outboxes {
+pub struct Outboxes {
     known: Mutex<BTreeMap<Id, Outbox>>,
     /// Pages with other hosts whose inboxes were searched for earlier petitions.
     searched: Mutex<BTreeSet<Id>>,
     /// Notified when something is due earlier than [`next`] returned.
     news: Notify,
     /// Notified when [`super::polls`] may have a new petition to ask about.
-    pub(crate) undecided: Notify,
+    pub undecided: Notify,
     /// Guards the file of [`super::early`].
     pub(super) early: Mutex<()>,
     /// Guards a pass of [`super::addressee::TargetPage::list_with_petitions`]. Lock it before an inbox, an outbox and the node's state.
@@ -48,7 +46,7 @@ pub(crate) struct Outboxes {
 
 impl Outboxes {
     /// Waits until something may be due earlier than [`next`] returned.
-    pub(crate) async fn woken(&self) {
+    pub async fn woken(&self) {
         self.news.notified().await;
     }
 
@@ -57,7 +55,7 @@ impl Outboxes {
     }
 
     /// Drops the outbox of a page that was removed.
-    pub(crate) fn forget(&self, page: &Id) {
+    pub fn forget(&self, page: &Id) {
         lock(&self.known).remove(page);
         self.lock_searched_pages().remove(page);
     }
@@ -68,7 +66,7 @@ impl Outboxes {
 }
 
 /// Keeps a petition until it is delivered to a host of its page.
-pub(crate) fn enqueue_petition(
+pub fn enqueue_petition(
     node: &Node,
     petition: &Petition,
     now: Timestamp,
@@ -80,7 +78,7 @@ pub(crate) fn enqueue_petition(
 }
 
 /// Sends a petition in an inbox here to the other hosts of its page, unless that has begun.
-pub(crate) fn send_to_other_hosts(
+pub fn send_to_other_hosts(
     node: &Node,
     petition: &Petition,
     now: Timestamp,
@@ -118,7 +116,7 @@ pub(super) fn try_store_petition(
 }
 
 /// Stores a withdrawal, and sends it to the hosts. Does nothing for a petition that was not sent from here.
-pub(crate) fn withdraw(node: &Node, withdrawal: &Refusal, now: Timestamp) -> Result<(), Failure> {
+pub fn withdraw(node: &Node, withdrawal: &Refusal, now: Timestamp) -> Result<(), Failure> {
     let petition = withdrawal.petition();
 
     with_outbox(node, &withdrawal.page(), |outbox| {
@@ -138,7 +136,7 @@ fn refusal_error(refusal: OutboxRefusal) -> Failure {
 
 /// Petitions sent to a page whose id starts with these digits. Their hosts are asked again soon, since a
 /// person waits for the answer.
-pub(crate) fn find_and_poll_soon(
+pub fn find_and_poll_soon(
     node: &Node,
     page: &Id,
     prefix: &str,
@@ -156,7 +154,7 @@ pub(crate) fn find_and_poll_soon(
 }
 
 /// Petitions sent to a page: those that are undecided, or `all`.
-pub(crate) fn list_rows(
+pub fn list_rows(
     node: &Node,
     page: &Id,
     all: bool,
@@ -171,7 +169,7 @@ pub(crate) fn list_rows(
 }
 
 /// A petition that was sent to a page.
-pub(crate) fn find_row(
+pub fn find_row(
     node: &Node,
     page: &Id,
     petition: &Id,
@@ -180,7 +178,7 @@ pub(crate) fn find_row(
 }
 
 /// The request that a sent petition is a part of.
-pub(crate) fn find_request(
+pub fn find_request(
     node: &Node,
     petition: &Petition,
 ) -> Result<Option<PetitionGroup<SentPetition>>, Failure> {
@@ -194,7 +192,7 @@ pub(crate) fn find_request(
 }
 
 /// The decision about a petition in an inbox here, if another host was the first to report one.
-pub(crate) fn effective_outcome(row: &Row, sent: Option<&SentPetition>, now: Timestamp) -> Fate {
+pub fn effective_outcome(row: &Row, sent: Option<&SentPetition>, now: Timestamp) -> Fate {
     let undecided = match row.fate(now.0) {
         undecided @ (Fate::Waiting | Fate::Expired) => undecided,
         decided => return decided,
@@ -207,7 +205,7 @@ pub(crate) fn effective_outcome(row: &Row, sent: Option<&SentPetition>, now: Tim
 }
 
 /// Makes failed questions to this host due: it has just connected.
-pub(crate) fn met(node: &Node, host: &PublicKey) {
+pub fn met(node: &Node, host: &PublicKey) {
     let mut outboxes = lock(&node.outboxes.known);
     let due: Vec<bool> = outboxes.values_mut().map(|outbox| outbox.met(host)).collect();
     if due.contains(&true) {
@@ -216,7 +214,7 @@ pub(crate) fn met(node: &Node, host: &PublicKey) {
 }
 
 /// Takes in the stages that a host claims. Returns the petitions about which it has a new answer.
-pub(crate) fn record_host_stages(
+pub fn record_host_stages(
     node: &Node,
     page: &Id,
     host: &PublicKey,

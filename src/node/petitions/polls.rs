@@ -19,11 +19,11 @@ use super::{
     inbox::{self, objections},
     outbox,
 };
-use crate::node::Node;
+use crate::Node;
 
 /// The undecided petitions to one page.
 #[derive(Clone)]
-pub(crate) struct PetitionPoll {
+pub struct PetitionPoll {
     pub page: TargetPage,
     pub hosts: Vec<PublicKey>,
     /// The petitions that were sent from here, newest first.
@@ -37,7 +37,7 @@ pub(crate) struct PetitionPoll {
 }
 
 /// The pages with undecided petitions and other hosts.
-pub(crate) fn list_due_polls(node: &Node, now: Timestamp) -> Vec<PetitionPoll> {
+pub fn list_due_polls(node: &Node, now: Timestamp) -> Vec<PetitionPoll> {
     let poll = |page: TargetPage| {
         let mut hosts = page.other_hosts(node);
         hosts.truncate(PETITION_HOSTS_MAX);
@@ -86,7 +86,7 @@ fn open_objections(node: &Node, page: &TargetPage, now: Timestamp) -> Vec<Refusa
 }
 
 /// Answers request 32. `None` if it is malformed.
-pub(crate) fn serve_status_request(node: &Node, request: &[u8]) -> Option<Vec<u8>> {
+pub fn serve_status_request(node: &Node, request: &[u8]) -> Option<Vec<u8>> {
     let StagesRequest { page, petitions } = StagesRequest::decode(request)?;
     let known =
         node.page(&page).and_then(|page| inbox::report_stages(node, &page, &petitions).ok());

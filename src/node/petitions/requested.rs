@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use djdns_api::{error::proposal::ProposalError, failure::Failure};
 use djdns_base::id::Id;
 use djdns_governance::{
     Governance,
@@ -13,16 +14,13 @@ use djdns_governance::{
 };
 use djdns_page::{entry::RecordSet, origin_version};
 
-use crate::{
-    api::{error::proposal::ProposalError, failure::Failure},
-    node::Node,
-};
+use crate::Node;
 
 /// The versions of an entry that are compared with a petition (choice: more changes than a name gets while a petition waits).
 pub(super) const VERSIONS_MAX: usize = 16;
 
 /// The requested change. `None` if the entry has changed so that the petition's meaning is unknown.
-pub(crate) fn find_requested_edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
+pub fn find_requested_edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
     let asking = row.petition.asking();
     if let (_, Some(edit)) = Edit::split_from_message(asking) {
         return Some(edit);
@@ -63,7 +61,7 @@ pub(crate) fn apply_requested_edit(
 }
 
 /// The refusal to take up a petition without an [`find_requested_edit`].
-pub(crate) fn ambiguous_petition_error(row: &Row) -> Failure {
+pub fn ambiguous_petition_error(row: &Row) -> Failure {
     let owner = row.petition.asking().owner.to_string();
     let page = row.petition.page();
     ProposalError::PetitionOutdated { page, owner, petition: row.petition.id() }.into()
@@ -81,6 +79,6 @@ pub(super) fn find_replaced_version(
 }
 
 /// When this node stored a statement, in seconds since 1970.
-pub(crate) fn statement_stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
+pub fn statement_stored_at(node: &Node, page: &Id, statement: &Id) -> Option<u64> {
     node.inboxes.stored_changes.get(&node.store, page, statement)?.time
 }

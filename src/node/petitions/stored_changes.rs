@@ -14,7 +14,7 @@ use djdns_base::{
 use djdns_governance::{petition::citation::RequestCitation, statement::Statement};
 use djdns_store::{Record, Store};
 
-use crate::node::log::replay::{NOTE, Note};
+use crate::log::replay::{NOTE, Note};
 
 /// The most statements that are remembered (choice: the operations and ballots for a full inbox, in about 1 MB).
 const STATEMENTS_MAX: usize = 14_000;

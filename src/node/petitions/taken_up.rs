@@ -20,7 +20,7 @@ use djdns_page::{name::Owner, origin_version};
 use djdns_sync::petition_stages::PetitionStage;
 
 use super::requested::{VERSIONS_MAX, find_replaced_version, statement_stored_at};
-use crate::node::Node;
+use crate::Node;
 
 /// The petitions among `rows` that the page shows as taken up, each with its operation. `rows` has all parts of its requests.
 pub(super) fn find_proposed_petitions(
@@ -94,7 +94,7 @@ fn can_still_be_proposed(page: &Governance, row: &Row, now: Timestamp) -> bool {
 }
 
 /// Whether an operation has failed, or its author has given it up.
-pub(crate) fn has_failed_or_been_dropped(page: &Governance, operation: &Id) -> bool {
+pub fn has_failed_or_been_dropped(page: &Governance, operation: &Id) -> bool {
     match page.proposal(operation) {
         Some(open) => match page.state(open) {
             State::Open => page.is_abandoned(open),
@@ -118,7 +118,7 @@ pub(super) fn changed_name(page: &Governance, petition: &Petition) -> Owner {
 }
 
 /// An unsealed operation on a petition's name with an approval that cites its request. An operation that has not lost comes first.
-pub(crate) fn citing_operation(page: &Governance, request: &Id, petition: &Petition) -> Option<Id> {
+pub fn citing_operation(page: &Governance, request: &Id, petition: &Petition) -> Option<Id> {
     let register = Register::Entry(changed_name(page, petition));
     let is_citing = |open: &&Proposal| open.citations().any(|cited| cited.request == *request);
 
@@ -221,7 +221,7 @@ fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) 
 const CLOCK_SKEW_SECONDS_MAX: u64 = djdns_governance::limits::PETITION_AHEAD_MAX.as_secs();
 
 /// Whether the page has what a petition requests.
-pub(crate) fn is_already_in_effect(page: &Governance, petition: &Petition) -> bool {
+pub fn is_already_in_effect(page: &Governance, petition: &Petition) -> bool {
     let asking = petition.asking();
     let present = page.ratified(&asking.owner).0.into_vec();
     match PetitionText::parse(asking).edit {

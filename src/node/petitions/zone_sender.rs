@@ -2,6 +2,7 @@
 //!
 //! Any key can mark its request as a zone file. The job is the key whose zone file the participants have granted last.
 
+use djdns_api::zone_sender::ZoneSenderStatus;
 use djdns_base::key::PublicKey;
 use djdns_governance::{
     Governance,
@@ -13,10 +14,9 @@ use djdns_governance::{
 use djdns_sync::petition_stages::PetitionStage;
 
 use super::taken_up;
-use crate::api::zone_sender::ZoneSenderStatus;
 
 /// The author of the newest granted zone file in a page's inbox.
-pub(crate) fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
+pub fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
     let is_granted = |row: &&Row| {
         let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
         is_zone_file_message(&row.petition.asking().words)
@@ -28,7 +28,7 @@ pub(crate) fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<Pub
 }
 
 /// How the author of a request with this message stands to [`last_granted_author`]. `None` unless the request is a zone file.
-pub(crate) fn classify_sender(
+pub fn classify_sender(
     message: &str,
     author: PublicKey,
     job: Option<PublicKey>,

@@ -10,21 +10,20 @@ mod page;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_api::{
+    draft::PageSelector,
+    page::PageDamage,
+    problem::{LogDamage, Problem, ProblemKind},
+};
 use djdns_base::{id::Id, util::collect::CollectTree as _};
 use djdns_dns::{MissingPage, Trouble};
 use djdns_page::{genesis::Genesis, name::Name};
 use djdns_store::{FaultKind, FileHeadFault, StoreError};
 
-pub(crate) use self::page::{DamagedPage, may_be_id_prefix};
+pub use self::page::DamagedPage;
+pub(crate) use self::page::may_be_id_prefix;
 use super::PageRecoveryState;
-use crate::{
-    api::{
-        draft::PageSelector,
-        page::PageDamage,
-        problem::{LogDamage, Problem, ProblemKind},
-    },
-    node::{Node, NodeNotice, ReopenError, log::replay::WholeRefusal, memory::PageTooLargeError},
-};
+use crate::{Node, NodeNotice, ReopenError, log::replay::WholeRefusal, memory::PageTooLargeError};
 
 /// The fault of a log and its place, in a few words that may follow "damaged".
 pub(super) fn describe_fault(error: &ReopenError) -> String {
@@ -83,7 +82,7 @@ impl Node {
     }
 
     /// Marks a stored page as too large. Its log stays as it is.
-    pub(in crate::node) fn mark_too_large(&self, id: &Id, refusal: &PageTooLargeError) {
+    pub(crate) fn mark_too_large(&self, id: &Id, refusal: &PageTooLargeError) {
         let name = self.find_damaged_page_name(id, self.stored_genesis(id).as_ref());
         let notice = Problem::new(ProblemKind::PageTooLarge {
             page: *id,
@@ -107,14 +106,14 @@ impl Node {
     }
 
     /// The stored pages that are too large for this machine, each with the message about it.
-    pub(crate) fn too_large_pages(&self) -> BTreeMap<Id, String> {
+    pub fn too_large_pages(&self) -> BTreeMap<Id, String> {
         let too_large =
             self.damaged().into_iter().filter(|damage| damage.what == PageDamage::TooLarge);
         too_large.map(|damage| (damage.page, damage.sentence)).collect_tree()
     }
 
     /// The node's notices as problems. Each damaged page has a notice.
-    pub(crate) fn damage_problems(&self) -> Vec<Problem> {
+    pub fn damage_problems(&self) -> Vec<Problem> {
         let state = self.lock_state();
         let mut problems: Vec<Problem> =
             state.notices.iter().map(|notice| notice.problem.clone()).collect();
@@ -161,7 +160,7 @@ impl Node {
     }
 
     /// The pages that have to be fetched again because no state is left of their damaged logs.
-    pub(crate) fn pages_to_refetch(&self) -> Vec<MissingPage> {
+    pub fn pages_to_refetch(&self) -> Vec<MissingPage> {
         let ids: Vec<Id> = self.lock_state().pages.keys().copied().collect();
         let lost =
             ids.into_iter().filter(|id| self.has_salvaged_records(id) && self.page(id).is_none());
@@ -176,12 +175,12 @@ impl Node {
     }
 
     /// Whether the log of a page is damaged or being repaired, and has records that a repair needs.
-    pub(in crate::node) fn has_salvaged_records(&self, id: &Id) -> bool {
+    pub(crate) fn has_salvaged_records(&self, id: &Id) -> bool {
         self.lock_state().recovery(id).is_some_and(PageRecoveryState::has_salvaged_records)
     }
 
     /// Whether the log of a stored page is damaged.
-    pub(crate) fn is_damaged(&self, page: &Id) -> bool {
+    pub fn is_damaged(&self, page: &Id) -> bool {
         self.lock_state().recovery(page).is_some_and(PageRecoveryState::is_damaged)
     }
 

@@ -2,6 +2,11 @@
 
 use std::sync::Arc;
 
+use djdns_api::{
+    failure::Failure,
+    problem::{Problem, ProblemKind, Remedy},
+    trust::TrustFault,
+};
 use djdns_base::id::Id;
 use djdns_dns::Trouble;
 use djdns_governance::{
@@ -14,19 +19,12 @@ use djdns_page::{codec, name::Name};
 use djdns_store::{Record, page_files::PageFile};
 
 use crate::{
-    api::{
-        failure::Failure,
-        problem::{Problem, ProblemKind, Remedy},
-        trust::TrustFault,
+    Node, NodeState,
+    log::{
+        replay,
+        replay::{Cause, Note},
     },
-    node::{
-        Node, NodeState,
-        log::{
-            replay,
-            replay::{Cause, Note},
-        },
-        sentence,
-    },
+    sentence,
 };
 
 /// Keeps a seal as evidence of a fork. Returns whether it is new. The page is neither sealed nor followed any further,
@@ -65,7 +63,7 @@ pub(crate) fn store_fork_evidence(
 }
 
 /// Whether a rival seal would be kept apart, if it is valid.
-pub(in crate::node) fn would_ignore_rival(
+pub(crate) fn would_ignore_rival(
     node: &Node,
     state: &NodeState,
     id: &Id,
@@ -90,7 +88,7 @@ fn save_ignored_rivals(
     Ok(())
 }
 
-pub(in crate::node) fn load_ignored_rivals(node: &Node, id: &Id, forks: &mut Forks) {
+pub(crate) fn load_ignored_rivals(node: &Node, id: &Id, forks: &mut Forks) {
     let Some(bytes) = node.store.read_page_file(id, PageFile::Rivals) else { return };
     let rivals: Vec<(SealRecord, bool)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
 
@@ -100,7 +98,7 @@ pub(in crate::node) fn load_ignored_rivals(node: &Node, id: &Id, forks: &mut For
 }
 
 /// The lowest ignored rival on which the user has not decided.
-pub(crate) fn find_undecided_rival(node: &Node, id: &Id) -> Option<TrustFault> {
+pub fn find_undecided_rival(node: &Node, id: &Id) -> Option<TrustFault> {
     let forks = node.lock_state().forks_of(id);
     let is_open = |(record, is_dismissed): &&(SealRecord, bool)| {
         !is_dismissed && forks.decided(record.seal.height).is_none()
@@ -113,7 +111,7 @@ pub(crate) fn find_undecided_rival(node: &Node, id: &Id) -> Option<TrustFault> {
 }
 
 /// Ends the notices about the ignored rivals that a seal of the held history rules out.
-pub(crate) fn dismiss_other_histories(
+pub fn dismiss_other_histories(
     node: &Node,
     id: &Id,
     known: KnownSeal,
@@ -129,7 +127,7 @@ pub(crate) fn dismiss_other_histories(
 }
 
 /// The message about a forked page, with the commands that resolve the fork.
-pub(crate) fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
+pub fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
     fork_problem(name, *id, forks).map(|problem| problem.to_string())
 }
 
@@ -144,12 +142,12 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
 
 impl NodeState {
     /// Evidence and decisions about forks of a page.
-    pub(crate) fn forks_of(&self, id: &Id) -> Arc<Forks> {
+    pub fn forks_of(&self, id: &Id) -> Arc<Forks> {
         self.recovery(id).and_then(|recovery| recovery.forks.clone()).unwrap_or_default()
     }
 
     /// Whether two seals of a page contradict each other and the operator has not decided.
-    pub(crate) fn is_forked(&self, id: &Id) -> bool {
+    pub fn is_forked(&self, id: &Id) -> bool {
         let forks = self.recovery(id).and_then(|recovery| recovery.forks.as_ref());
         forks.is_some_and(|forks| forks.is_open())
     }
@@ -168,7 +166,7 @@ impl Node {
     }
 
     /// The forked pages.
-    pub(crate) fn fork_problems(&self) -> Vec<Problem> {
+    pub fn fork_problems(&self) -> Vec<Problem> {
         let state = self.lock_state();
         let problem = |(id, page): (&Id, &Governance)| {
             fork_problem(page.page().name(), *id, &state.forks_of(id))
@@ -194,7 +192,7 @@ impl Node {
 }
 
 /// The problem of a page that waits for the seal that the operator chose.
-pub(crate) fn missing_chosen_seal_problem(
+pub fn missing_chosen_seal_problem(
     page: &Governance,
     decisions: &[Decision],
 ) -> Option<Problem> {

@@ -10,6 +10,7 @@
 
 use std::{collections::HashSet, mem::take, sync::Arc};
 
+use djdns_api::problem::{Problem, ProblemKind, Remedy, StorageProblem};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -26,21 +27,18 @@ use super::{
     damage::{describe_fault, is_repairable},
 };
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy, StorageProblem},
-    node::{
-        Node, NodeState, ReopenError,
-        append_seal::{AppendError, SealOrigin},
-        import::is_irrelevant_ballot,
-        log::{
-            append::PendingAppend,
-            repair::RepairState,
-            replay::{Cause, Note, REPAIR_RECORD_KIND},
-            rewrite::height_after_record,
-        },
+    Node, NodeState, ReopenError,
+    append_seal::{AppendError, SealOrigin},
+    import::is_irrelevant_ballot,
+    log::{
+        append::PendingAppend,
+        repair::RepairState,
+        replay::{Cause, Note, REPAIR_RECORD_KIND},
+        rewrite::height_after_record,
     },
 };
 
-pub(in crate::node) mod gaps;
+pub(crate) mod gaps;
 mod split;
 
 use split::{SplitLog, split_damaged_log};
@@ -50,7 +48,7 @@ const READMIT_BATCH_SIZE: usize = 256;
 
 impl Node {
     /// Replaces a damaged log by its whole part. Returns whether it did.
-    pub(in crate::node) fn begin_repair(&self, id: &Id, error: &ReopenError) -> bool {
+    pub(crate) fn begin_repair(&self, id: &Id, error: &ReopenError) -> bool {
         if !is_repairable(error, self.stored_genesis(id).as_ref()) {
             return false;
         }
@@ -79,7 +77,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Store::found`](djdns_store::Store::found).
-    pub(in crate::node) fn create_page_log(
+    pub(crate) fn create_page_log(
         &self,
         id: &Id,
         records: impl IntoIterator<Item = Record>,
@@ -215,7 +213,7 @@ impl Node {
     }
 
     /// The statements that stored seals of a page list and that are not here.
-    pub(crate) fn statements_missing_for_repair(&self, id: &Id) -> Vec<Id> {
+    pub fn statements_missing_for_repair(&self, id: &Id) -> Vec<Id> {
         self.lock_state().recovery(id).map_or_default(PageRecoveryState::missing_statements)
     }
 
@@ -223,7 +221,7 @@ impl Node {
     /// verdict for each missing statement, and none for the other statements.
     ///
     /// A seal vouches for them, so their authors need not take part any longer.
-    pub(in crate::node) fn accept_missing_statements<'b>(
+    pub(crate) fn accept_missing_statements<'b>(
         &self,
         id: &Id,
         statements: impl Iterator<Item = &'b [u8]>,
@@ -262,25 +260,25 @@ impl Node {
     }
 
     /// The message about a page that is being repaired.
-    pub(crate) fn repair_message(&self, id: &Id) -> Option<String> {
+    pub fn repair_message(&self, id: &Id) -> Option<String> {
         self.lock_state().repair_message(id)
     }
 
     /// The pages that are being repaired.
-    pub(crate) fn repair_problems(&self) -> Vec<Problem> {
+    pub fn repair_problems(&self) -> Vec<Problem> {
         let state = self.lock_state();
         state.pages.keys().filter_map(|id| state.repair_problem(id)).collect()
     }
 
     /// The fault of a page that is being repaired, and the height that it has to regain.
-    pub(crate) fn repair_target(&self, id: &Id) -> Option<(String, u64)> {
+    pub fn repair_target(&self, id: &Id) -> Option<(String, u64)> {
         let state = self.lock_state();
         let RepairState { height, fault, .. } = state.recovery(id)?.repair.as_ref()?;
         Some((fault.clone(), *height))
     }
 
     /// Continues the repair of a page that was just read, and reports it to the operator.
-    pub(in crate::node) fn resume_repairs(&self, id: &Id) {
+    pub(crate) fn resume_repairs(&self, id: &Id) {
         let Some(fault) = self.lock_state().repair_mut(id).map(|repair| repair.fault.clone())
         else {
             return;
@@ -304,7 +302,7 @@ impl Node {
 
 impl NodeState {
     /// Whether a page has yet to regain the height of its damaged log.
-    pub(crate) fn is_in_repair(&self, id: &Id) -> bool {
+    pub fn is_in_repair(&self, id: &Id) -> bool {
         self.recovery(id).is_some_and(|recovery| recovery.repair.is_some())
     }
 
@@ -328,7 +326,7 @@ impl NodeState {
     }
 
     /// See [`Node::repair_message`].
-    pub(crate) fn repair_message(&self, id: &Id) -> Option<String> {
+    pub fn repair_message(&self, id: &Id) -> Option<String> {
         self.repair_problem(id).map(|problem| problem.to_string())
     }
 

@@ -10,6 +10,7 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::{draft::PageSelector, error::page::PageError, failure::Failure};
 use djdns_base::{
     id::{Id, Kind},
     util::{collect::CollectTree as _, plural::join_displayed},
@@ -28,25 +29,22 @@ use djdns_store::{Cursor, Record, page_files::PageFile};
 
 use super::PageRecoveryState;
 use crate::{
-    api::{draft::PageSelector, error::page::PageError, failure::Failure},
-    node::{
-        Node, NodeState, known_seals,
-        log::{
-            append::PendingAppend,
-            replay,
-            replay::{Cause, Note, ReopenedPage, WholeRefusal},
-            rewrite::{
-                decode_seal_record, drop_unfinished_snapshot, height_after_record, replay_records,
-            },
+    Node, NodeState, known_seals,
+    log::{
+        append::PendingAppend,
+        replay,
+        replay::{Cause, Note, ReopenedPage, WholeRefusal},
+        rewrite::{
+            decode_seal_record, drop_unfinished_snapshot, height_after_record, replay_records,
         },
-        publish::{built, with_page},
-        sentence,
-        state::PageState,
     },
+    publish::{built, with_page},
+    sentence,
+    state::PageState,
 };
 
 /// Result of resolving a fork.
-pub(crate) struct ForkResolution {
+pub struct ForkResolution {
     pub page: Governance,
     pub decision: Decision,
     /// Number of removed seals.
@@ -58,7 +56,7 @@ pub(crate) struct ForkResolution {
 /// # Errors
 /// [`Failure`], with nothing changed: the page is not forked, no seal or several start with
 /// `digits`, or the disk fails.
-pub(crate) fn resolve_fork(
+pub fn resolve_fork(
     node: &Node,
     page: &PageSelector,
     digits: &str,

@@ -3,18 +3,15 @@
 //! Any page can name this node in a presence, so being named gives a page nothing but this node's signatures. Everything
 //! that spends this machine's resources or its user's attention on a page asks [`Node::who_chose_page`].
 
+use djdns_api::report::StorageReason;
 use djdns_base::id::Id;
 use djdns_governance::Governance;
 
-use crate::{
-    api::report::StorageReason,
-    hooks::Features,
-    node::{Node, NodeState, hooks::NodeHooks, pages_towards},
-};
+use crate::{Node, NodeState, pages_towards};
 
 /// Who decided that a page is stored here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum PageChooser {
+pub enum PageChooser {
     /// A user of this machine trusts or follows the page, founded or imported it, or signed something for it. The
     /// demonstration counts too.
     User,
@@ -26,14 +23,14 @@ pub(crate) enum PageChooser {
 
 impl PageChooser {
     /// Whether the user chose the page, directly or through its parent.
-    pub(crate) fn is_chosen(self) -> bool {
+    pub fn is_chosen(self) -> bool {
         self != PageChooser::Stranger
     }
 }
 
 impl Node {
     /// Whether the user chose a page. The page may be missing, unfinished or a light copy.
-    pub(crate) fn who_chose_page(&self, id: &Id) -> PageChooser {
+    pub fn who_chose_page(&self, id: &Id) -> PageChooser {
         self.who_chose_page_locked(&self.lock_state(), id)
     }
 
@@ -56,7 +53,7 @@ impl Node {
     }
 
     /// Whether this node hosts a page: a participant names or lists the node, and the user chose the page.
-    pub(crate) fn is_hosted(&self, page: &Governance) -> bool {
+    pub fn is_hosted(&self, page: &Governance) -> bool {
         self.is_hosted_locked(&self.lock_state(), page)
     }
 
@@ -75,17 +72,13 @@ impl Node {
     }
 
     /// Whether a change of another page can begin or end the hosting of this page, as for a subpage.
-    pub(in crate::node) fn hosting_depends_on_others(
-        &self,
-        state: &NodeState,
-        page: &Governance,
-    ) -> bool {
+    pub(crate) fn hosting_depends_on_others(&self, state: &NodeState, page: &Governance) -> bool {
         page.seating().includes_node(&self.key())
             && self.who_chose_page_locked(state, &page.page().id()) != PageChooser::User
     }
 
     /// The pages that this node only seals: a seat names the node, but the user did not choose the page.
-    pub(crate) fn seal_only_pages(&self) -> Vec<Governance> {
+    pub fn seal_only_pages(&self) -> Vec<Governance> {
         let state = self.lock_state();
         let key = self.key();
         let named = state.stored_pages().filter(|(_, page)| page.is_named(&key));
@@ -94,8 +87,10 @@ impl Node {
     }
 
     /// Wakes the tasks that act on the choice of a page. The node may be locked.
-    pub(crate) fn on_page_choice_changed(&self, id: &Id) {
-        Features::on_page_retention_changed(self, *id);
+    pub fn on_page_choice_changed(&self, id: &Id) {
+        for feature in self.features() {
+            feature.on_page_retention_changed(self, *id);
+        }
         self.notify_change(id);
     }
 

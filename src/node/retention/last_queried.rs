@@ -9,14 +9,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::problem::StorageProblem;
 use djdns_base::{id::Id, time::Tick};
 use djdns_store::{Store, StoreError, files};
 
-use crate::{api::problem::StorageProblem, limits::EVICTION_SAVED_EVERY};
+use crate::limits::EVICTION_SAVED_EVERY;
 
 /// The time of the last query of each page.
 #[derive(Debug, Default)]
-pub(crate) struct LastQueryTimes {
+pub struct LastQueryTimes {
     rows: BTreeMap<Id, u64>,
     /// When the times were written last.
     saved: Tick,
@@ -27,7 +28,7 @@ pub(crate) struct LastQueryTimes {
 impl LastQueryTimes {
     /// Reads the stored times. If they are damaged, every page counts as queried just now, and a
     /// message is returned.
-    pub(crate) fn open(store: &Store, now: Tick) -> (LastQueryTimes, Option<StorageProblem>) {
+    pub fn open(store: &Store, now: Tick) -> (LastQueryTimes, Option<StorageProblem>) {
         let read = parse_times(&store.load(files::ASKED));
         let warning = read.as_ref().err().map(|&line| StorageProblem::QueryTimesDamaged { line });
         (LastQueryTimes { rows: read.unwrap_or_default(), saved: now, is_changed: false }, warning)
@@ -50,12 +51,12 @@ impl LastQueryTimes {
     }
 
     /// Forgets a removed page.
-    pub(crate) fn forget(&mut self, page: &Id) {
+    pub fn forget(&mut self, page: &Id) {
         self.is_changed |= self.rows.remove(page).is_some();
     }
 
     /// When a page was queried last, in milliseconds since 1970 (UTC).
-    pub(crate) fn time_for_page(&self, page: &Id) -> Option<u64> {
+    pub fn time_for_page(&self, page: &Id) -> Option<u64> {
         self.rows.get(page).copied()
     }
 
@@ -63,7 +64,7 @@ impl LastQueryTimes {
     ///
     /// # Errors
     /// [`StoreError`]; the next call tries again.
-    pub(crate) fn save(
+    pub fn save(
         &mut self,
         store: &Store,
         now: Tick,

@@ -14,7 +14,7 @@ use djdns_base::{id::Id, util::collect::CollectTree as _};
 
 /// How many pages and bytes may be kept only for queries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RetentionLimits {
+pub struct RetentionLimits {
     pub pages: usize,
     /// The bytes on disk of all these pages.
     pub bytes: u64,

@@ -15,21 +15,17 @@ use djdns_page::name::Name;
 
 use super::choice::PageChooser;
 use crate::{
-    hooks::Features,
+    Node, NodeState,
+    entry_index::EntryIndex,
     limits::{KEPT_SUBPAGE_LOGS_BYTES_MAX, *},
-    node::{
-        Node, NodeState,
-        entry_index::EntryIndex,
-        hooks::NodeHooks,
-        links::{list_linked_pages, pages_above},
-        name_path::next_link_towards,
-        pages_towards,
-    },
+    links::{list_linked_pages, pages_above},
+    name_path::next_link_towards,
+    pages_towards,
 };
 
 /// The kept subpages of a node.
 #[derive(Default)]
-pub(in crate::node) struct RetainedSubpages {
+pub(crate) struct RetainedSubpages {
     /// The links of each hosted page. Lock it before the node's state.
     links: Mutex<BTreeMap<Id, EntryIndex>>,
     /// The last selection, if there was one. Lock nothing else while this is locked.
@@ -41,7 +37,7 @@ pub(in crate::node) struct RetainedSubpages {
 impl Node {
     /// Chooses the subpages to keep among [`Node::links_of_hosted_pages`], and returns the chosen pages that are missing. The
     /// pages in `refused` cannot be fetched now, and take no place.
-    pub(crate) fn choose_subpages(
+    pub fn choose_subpages(
         &self,
         links: Vec<MissingPage>,
         refused: &BTreeSet<Id>,
@@ -83,8 +79,9 @@ impl Node {
             .filter(is_named)
             .for_each(|id| self.on_page_choice_changed(id));
         // The sites of a kept subpage have copies here (W1).
-        kept.symmetric_difference(&before)
-            .for_each(|id| Features::on_page_retention_changed(self, *id));
+        kept.symmetric_difference(&before).for_each(|id| {
+            self.features().for_each(|feature| feature.on_page_retention_changed(self, *id));
+        });
         missing
     }
 
@@ -94,7 +91,7 @@ impl Node {
     }
 
     /// The names of the subpages that have no space, and that nothing else keeps here, by the name above them.
-    pub(crate) fn left_out_subpages(&self) -> BTreeMap<Name, Vec<Name>> {
+    pub fn left_out_subpages(&self) -> BTreeMap<Name, Vec<Name>> {
         let left_out = lock(&self.subpages.left_out).clone();
 
         let mut by_parent: BTreeMap<Name, Vec<Name>> = BTreeMap::new();
@@ -120,7 +117,7 @@ impl Node {
     }
 
     /// The hosted pages of the last selection, by the name above them.
-    pub(crate) fn hosted_pages_by_parent_name(&self) -> BTreeMap<Name, Vec<Id>> {
+    pub fn hosted_pages_by_parent_name(&self) -> BTreeMap<Name, Vec<Id>> {
         let hosted = lock(&self.subpages.links);
         let state = self.lock_state();
 
@@ -134,7 +131,7 @@ impl Node {
     }
 
     /// Whether a page is kept, or wanted, as a subpage of a hosted page.
-    pub(crate) fn is_retained_subpage(&self, id: &Id) -> bool {
+    pub fn is_retained_subpage(&self, id: &Id) -> bool {
         self.is_selected_subpage(id) == Some(true)
     }
 
@@ -144,7 +141,7 @@ impl Node {
     }
 
     /// Whether a page is stored only as a kept subpage. Its votes and participants then do not concern this machine's user.
-    pub(crate) fn is_stored_only_as_subpage(&self, page: &Governance) -> bool {
+    pub fn is_stored_only_as_subpage(&self, page: &Governance) -> bool {
         self.is_retained_subpage(&page.page().id())
             && self.direct_retention_reason(&self.lock_state(), page).is_none()
     }
@@ -154,7 +151,7 @@ impl Node {
     ///
     /// A fetched page counts only while its name leads to it. One participant can propose a link to any page, and that
     /// page can name this node. A page no longer counts once its successor has taken its place.
-    pub(crate) fn pages_for_features(
+    pub fn pages_for_features(
         &self,
         mut is_needed: impl FnMut(&Governance) -> bool,
     ) -> Vec<Governance> {
@@ -164,7 +161,7 @@ impl Node {
     }
 
     /// The pages with these ids that are among [`Node::pages_for_features`].
-    pub(crate) fn pages_for_features_among(&self, ids: &BTreeSet<Id>) -> Vec<Governance> {
+    pub fn pages_for_features_among(&self, ids: &BTreeSet<Id>) -> Vec<Governance> {
         let state = self.lock_state();
         let held = ids.iter().filter_map(|id| state.page(id));
         held.filter(|page| self.is_page_used_by_features(&state, page)).cloned().collect()
@@ -189,7 +186,7 @@ impl Node {
     ///
     /// The links of hosted subpages come last. Links come before proposed links. The
     /// rest of the order depends on the node key, so that the hosts of a large page keep different subpages.
-    pub(crate) fn links_of_hosted_pages(&self) -> Vec<MissingPage> {
+    pub fn links_of_hosted_pages(&self) -> Vec<MissingPage> {
         let node = self;
         let key = self.key();
         let mut indexes = lock(&node.subpages.links);

@@ -10,6 +10,13 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_api::{
+    error::page::PageError,
+    failure::Failure,
+    limits::TREES_MAX,
+    report::StorageReason,
+    tree::{PageStorageState, TreeSummary},
+};
 use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, mutex::lock},
@@ -19,28 +26,19 @@ use djdns_page::{codec, name::Name};
 use djdns_store::files;
 
 use crate::{
-    api::{
-        error::page::PageError,
-        failure::Failure,
-        report::StorageReason,
-        tree::{PageStorageState, TreeSummary},
-    },
-    limits::TREES_MAX,
-    node::{
-        Node,
-        entry_index::EntryIndex,
-        links::{list_linked_pages, missing_link, pages_above},
-        name_path::next_link_towards,
-    },
+    Node,
+    entry_index::EntryIndex,
+    links::{list_linked_pages, missing_link, pages_above},
+    name_path::next_link_towards,
 };
 
-pub(crate) mod selection;
+pub mod selection;
 
 use selection::{PageFootprint, PageSubtree};
 
 /// The followed trees of a node.
 #[derive(Default)]
-pub(in crate::node) struct FollowedTrees {
+pub(crate) struct FollowedTrees {
     /// The size limit of each tree, once the file is read.
     limits: Mutex<Option<BTreeMap<Name, u64>>>,
     /// Lock it before the node's state.
@@ -58,7 +56,7 @@ struct TreeScanCache {
 
 /// The pages of all followed trees.
 #[derive(Default)]
-pub(crate) struct TreePlan {
+pub struct TreePlan {
     pub trees: Vec<TreeSummary>,
     pub kept: BTreeSet<Id>,
     /// The pages that fit in no tree.
@@ -69,7 +67,7 @@ pub(crate) struct TreePlan {
 
 impl Node {
     /// The size limit of each followed tree.
-    pub(crate) fn tree_limits(&self) -> BTreeMap<Name, u64> {
+    pub fn tree_limits(&self) -> BTreeMap<Name, u64> {
         lock(&self.trees.limits).get_or_insert_with(|| self.read_tree_limits()).clone()
     }
 
@@ -81,7 +79,7 @@ impl Node {
 
     /// Follows the tree at a name. `None` stops following it, and its pages then count as fetched for queries.
     /// On a nearly full disk they are deleted, because the user then stops following a tree to free space.
-    pub(crate) fn set_tree_limit(
+    pub fn set_tree_limit(
         &self,
         name: &Name,
         bytes_max: Option<u64>,
@@ -118,12 +116,12 @@ impl Node {
     }
 
     /// Whether the user chose a page only by following its tree.
-    pub(crate) fn is_chosen_only_by_tree(&self, id: &Id) -> bool {
+    pub fn is_chosen_only_by_tree(&self, id: &Id) -> bool {
         self.is_in_followed_tree(id) && !self.who_chose_page(id).is_chosen()
     }
 
     /// Makes the first selection, before which no page may be removed.
-    pub(crate) fn ensure_initial_tree_selection(&self) {
+    pub fn ensure_initial_tree_selection(&self) {
         if lock(&self.trees.kept).is_none() {
             let kept = self.plan_trees().kept;
             lock(&self.trees.kept).get_or_insert(kept);
@@ -131,7 +129,7 @@ impl Node {
     }
 
     /// Selects the pages of all trees, and removes the pages that no longer fit.
-    pub(crate) fn select_tree_pages(&self) -> TreePlan {
+    pub fn select_tree_pages(&self) -> TreePlan {
         let plan = self.plan_trees();
         let before = lock(&self.trees.kept).replace(plan.kept.clone()).unwrap_or_default();
 
@@ -161,14 +159,14 @@ impl Node {
     }
 
     /// Notes that the download of a page has exceeded its limit, and deletes the download.
-    pub(crate) fn on_tree_download_too_large(&self, id: Id, bytes_max: u64) {
+    pub fn on_tree_download_too_large(&self, id: Id, bytes_max: u64) {
         let size = PageFootprint { bytes: bytes_max.saturating_add(1), links: 0 };
         lock(&self.trees.cache).sizes.insert(id, size);
         self.drop_download(&id);
     }
 
     /// The selection for the pages as they are now.
-    pub(crate) fn plan_trees(&self) -> TreePlan {
+    pub fn plan_trees(&self) -> TreePlan {
         let mut plan = TreePlan::default();
         for (name, bytes_max) in self.tree_limits() {
             self.plan_tree(name, bytes_max, &mut plan);
@@ -221,7 +219,7 @@ impl Node {
     }
 
     /// How the page of a link is stored.
-    pub(crate) fn linked_page_storage(&self, link: &MissingPage) -> PageStorageState {
+    pub fn linked_page_storage(&self, link: &MissingPage) -> PageStorageState {
         if self.is_damaged(&link.page) {
             return PageStorageState::Damaged;
         }
@@ -236,7 +234,7 @@ impl Node {
     }
 
     /// The pages at and below a name: the page of the name, and the trusted pages that no link leads to (T2).
-    pub(crate) fn branches_at(&self, name: &Name) -> Vec<PageSubtree> {
+    pub fn branches_at(&self, name: &Name) -> Vec<PageSubtree> {
         let mut cache = lock(&self.trees.cache);
         cache.links.retain(|id, _| self.store.has(id));
 

@@ -7,10 +7,7 @@ use djdns_governance::height::{OpenHeight, carried::MessagesRevision};
 use djdns_store::{Store, page_files::PageFile};
 
 use super::{SealingState, sealer::Sealer};
-use crate::{
-    limits::RELAYED_FILE_BYTES_PER_SECOND,
-    node::{Node, NodeState, sentence},
-};
+use crate::{Node, NodeState, limits::RELAYED_FILE_BYTES_PER_SECOND, sentence};
 
 /// The contents of a page's file `carried`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,7 +75,7 @@ impl Sealer<'_> {
     }
 
     /// Stores the messages of the open height at once.
-    pub(in crate::node) fn store_round_messages(&mut self) {
+    pub(crate) fn store_round_messages(&mut self) {
         let sealing = &mut self.state.entry_or_default(&self.id).sealing;
         sealing.carried.store(&self.node.store, &self.id, sealing.height.as_ref());
     }
@@ -109,7 +106,7 @@ pub(super) fn store_all_round_messages(store: &Store, state: &mut NodeState, now
 
 impl Node {
     /// Stores what is otherwise stored within a second. For a daemon that stops.
-    pub(crate) fn flush_round_messages(&self) {
+    pub fn flush_round_messages(&self) {
         let mut state = self.lock_state();
         state.pages.values_mut().for_each(|entry| entry.sealing.carried_pause = Tick::START);
         store_all_round_messages(&self.store, &mut state, self.tick());

@@ -4,9 +4,8 @@
 
 use std::fmt;
 
+use djdns_api::problem::HeldBack;
 use djdns_governance::{lent_seats::SingleNodeRisk, sealing::Unready};
-
-use crate::api::problem::HeldBack;
 
 /// The part that a node has in the next seal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,7 +77,7 @@ pub(super) struct SealDecision {
 
 /// Why a node does nothing for the next seal of a page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SealWaitReason {
+pub enum SealWaitReason {
     /// Its members have moved to a successor of the page (G16).
     Renewed,
     /// Two seals of the page contradict each other (T4).

@@ -25,14 +25,14 @@ const DOUBLE_VOTERS_MAX: usize = 8;
 
 impl Sealer<'_> {
     /// Notes the connected peers that hold the page.
-    pub(in crate::node) fn record_connected_peers(&mut self, peers: &[PublicKey]) {
+    pub(crate) fn record_connected_peers(&mut self, peers: &[PublicKey]) {
         let Some(entry) = self.state.pages.get_mut(&self.id) else { return };
         let has_seat = |node: &PublicKey| entry.governance.iter().any(|page| page.is_named(node));
         entry.sealing.peers.update(peers, has_seat, read_clocks(self.node));
     }
 
     /// Runs the timers of the next seal. None: no seal is being decided.
-    pub(in crate::node) fn run_round_timers(&mut self) -> Option<OpenRounds> {
+    pub(crate) fn run_round_timers(&mut self) -> Option<OpenRounds> {
         let now = read_clocks(self.node);
         let time = Timestamp(now.unix);
         let tick = Tick(now.ticks);
@@ -91,7 +91,7 @@ impl Sealer<'_> {
     ///
     /// # Errors
     /// The peer lies.
-    pub(in crate::node) fn handle_round_messages(
+    pub(crate) fn handle_round_messages(
         &mut self,
         peer: &PublicKey,
         messages: &RoundMessages,
@@ -125,7 +125,7 @@ impl Sealer<'_> {
     }
 
     /// Statements that proposed seals list and that are not here. Of very many, each call returns the next part.
-    pub(in crate::node) fn next_missing_statements(&mut self) -> Vec<Id> {
+    pub(crate) fn next_missing_statements(&mut self) -> Vec<Id> {
         let node = self.node;
         let id = self.id;
         let Some(entry) = self.state.pages.get_mut(&id) else { return Vec::new() };
@@ -141,7 +141,7 @@ impl Sealer<'_> {
     /// this node must not vote.
     ///
     /// `is_meeting`: the file counts as a peer that has responded and is in sync.
-    pub(in crate::node) fn import_bundle_messages(
+    pub(crate) fn import_bundle_messages(
         &mut self,
         page: &Governance,
         file: Option<(&RoundMessages, &[Statement])>,
@@ -166,7 +166,7 @@ impl Sealer<'_> {
     }
 
     /// Takes every step that is possible after [`Sealer::import_bundle_messages`]. Returns whether there is a new seal.
-    pub(in crate::node) fn advance_after_bundle(
+    pub(crate) fn advance_after_bundle(
         &mut self,
         page: &Governance,
         is_meeting: bool,
@@ -183,16 +183,13 @@ impl Sealer<'_> {
 
 impl SealingState {
     /// Notes for each peer whether its open statements are here. Returns whether the next seal waits for them.
-    pub(in crate::node) fn record_synced_peers(&mut self, peers: &[(PublicKey, bool)]) -> bool {
+    pub(crate) fn record_synced_peers(&mut self, peers: &[(PublicKey, bool)]) -> bool {
         self.sync_wait.update(peers);
         self.height.as_ref().is_some_and(OpenHeight::awaits_sync)
     }
 
     /// The messages that a peer lacks, as a request.
-    pub(in crate::node) fn build_request_for_peer(
-        &mut self,
-        peer: &PublicKey,
-    ) -> Option<RoundMessages> {
+    pub(crate) fn build_request_for_peer(&mut self, peer: &PublicKey) -> Option<RoundMessages> {
         let height = self.height.as_mut()?;
         let messages = height.messages_for(peer, &[], REQUEST_BYTES_MAX / 2);
         height.told(peer);
@@ -200,7 +197,7 @@ impl SealingState {
     }
 
     /// Notes that a request has failed: the peer may lack what was in it.
-    pub(in crate::node) fn on_request_failed(&mut self, peer: &PublicKey) {
+    pub(crate) fn on_request_failed(&mut self, peer: &PublicKey) {
         if let Some(height) = &mut self.height {
             height.untold(peer);
         }

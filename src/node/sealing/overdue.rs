@@ -10,18 +10,18 @@ use djdns_base::{
 use djdns_governance::{Governance, height::Clocks};
 
 use super::{sealer::Sealer, watch::QuorumAvailability};
-use crate::node::{Node, state::PageState};
+use crate::{Node, state::PageState};
 
 impl Node {
     /// For how long the next seal of a page has been due with a quorum online, if that is far longer than a seal takes.
-    pub(crate) fn seal_overdue_for(&self, id: &Id) -> Option<Duration> {
+    pub fn seal_overdue_for(&self, id: &Id) -> Option<Duration> {
         Sealer::new(self, &mut self.lock_state(), *id).overdue_for()
     }
 }
 
 impl Sealer<'_> {
     /// Updates the watch on the next seal.
-    pub(in crate::node) fn update_overdue_timer(&mut self, now: Timestamp) {
+    pub(crate) fn update_overdue_timer(&mut self, now: Timestamp) {
         let Some(entry) = self.state.pages.get(&self.id) else { return };
         let Some(page) = &entry.governance else { return };
         let clocks = Clocks { unix: now.0, ticks: self.node.tick().0 };

@@ -2,18 +2,16 @@
 //!
 //! [`OpenHeight`] has the rules. Its state has to outlast restarts, because the witnesses may be met one by one.
 
+use djdns_api::{
+    failure::Failure,
+    problem::{InternalProblem, Problem, stop::PageStall},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{Governance, height::OpenHeight};
 use djdns_store::{Store, StoreError, page_files::PageFile};
 
 use super::sealer::Sealer;
-use crate::{
-    api::{
-        failure::Failure,
-        problem::{InternalProblem, Problem, stop::PageStall},
-    },
-    node::{Node, sentence},
-};
+use crate::{Node, sentence};
 
 /// The contents of a page's file `replacement`.
 #[derive(Default)]
@@ -70,7 +68,7 @@ impl Sealer<'_> {
     }
 
     /// Whom this node waits for as a replacement, if the next seal cannot be made without them.
-    pub(crate) fn witness_problem(&mut self) -> Option<Problem> {
+    pub fn witness_problem(&mut self) -> Option<Problem> {
         let awaited = self.open_height_of_replacement()?.awaited_witnesses()?;
 
         let page = self.page()?;
@@ -86,7 +84,7 @@ impl Sealer<'_> {
     ///
     /// # Errors
     /// If the disk fails. The node then still waits.
-    pub(crate) fn accept_fork_risk(&mut self) -> Result<bool, Failure> {
+    pub fn accept_fork_risk(&mut self) -> Result<bool, Failure> {
         let node = self.node;
         let id = self.id;
         if !self.open_height_of_replacement().is_some_and(OpenHeight::accept_fork_risk) {
@@ -118,12 +116,12 @@ fn find_node_owner(page: &Governance, node: PublicKey) -> PublicKey {
 
 impl Node {
     /// [`Sealer::witness_problem`].
-    pub(crate) fn witness_problem(&self, id: &Id) -> Option<Problem> {
+    pub fn witness_problem(&self, id: &Id) -> Option<Problem> {
         Sealer::new(self, &mut self.lock_state(), *id).witness_problem()
     }
 
     /// [`Sealer::accept_fork_risk`].
-    pub(crate) fn accept_fork_risk(&self, id: &Id) -> Result<bool, Failure> {
+    pub fn accept_fork_risk(&self, id: &Id) -> Result<bool, Failure> {
         Sealer::new(self, &mut self.lock_state(), *id).accept_fork_risk()
     }
 }

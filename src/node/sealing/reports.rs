@@ -1,19 +1,14 @@
 //! Reports how far the next seal of a page is, and what holds it back (S8).
 
+use djdns_api::problem::{Problem, ProblemKind};
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_governance::{
-    Governance,
-    rounds::{progress::RoundProgress, waiting::OnlineNodes},
-};
+use djdns_governance::rounds::{progress::RoundProgress, waiting::OnlineNodes};
 
 use super::{
     decision::SealWaitReason,
     sealer::{Sealer, read_clocks},
 };
-use crate::{
-    api::problem::{HeldBack, Problem, ProblemKind},
-    node::{Node, NodeState},
-};
+use crate::{Node, NodeState};
 
 impl Node {
     /// Why pages that this node could seal are not sealed.
@@ -24,31 +19,31 @@ impl Node {
     }
 
     /// Why a page that this node could seal is not sealed.
-    pub(crate) fn seal_held_back_problem(&self, id: &Id) -> Option<Problem> {
+    pub fn seal_held_back_problem(&self, id: &Id) -> Option<Problem> {
         wait_problem(self, &self.lock_state(), id)
     }
 
     /// Why this node does nothing for the next seal of a page.
-    pub(crate) fn seal_wait_reason(&self, id: &Id) -> Option<SealWaitReason> {
+    pub fn seal_wait_reason(&self, id: &Id) -> Option<SealWaitReason> {
         self.lock_state().sealing_state(id)?.wait.clone()
     }
 
     /// How far the next seal of a page is. None if this node follows no consensus there.
-    pub(crate) fn seal_progress(&self, id: &Id) -> Option<RoundProgress> {
+    pub fn seal_progress(&self, id: &Id) -> Option<RoundProgress> {
         let mut state = self.lock_state();
         let page = state.page(id)?.clone();
         Some(Sealer::new(self, &mut state, *id).open_height(&page)?.progress())
     }
 
     /// The nodes of a page that are online. None if no peer of the page was connected since the start.
-    pub(crate) fn online_sealers(&self, id: &Id) -> Option<OnlineNodes> {
+    pub fn online_sealers(&self, id: &Id) -> Option<OnlineNodes> {
         let state = self.lock_state();
         let entry = state.pages.get(id).filter(|entry| entry.sealing.peers.has_had_peer())?;
         Some(entry.sealing.peers.online_nodes(&entry.attestations, read_clocks(self)))
     }
 
     /// Nodes that voted for two seals of this page, each with the newest such height, since this node started.
-    pub(crate) fn double_voters(&self, id: &Id) -> Vec<(PublicKey, u64)> {
+    pub fn double_voters(&self, id: &Id) -> Vec<(PublicKey, u64)> {
         let state = self.lock_state();
         state
             .sealing_state(id)
@@ -58,7 +53,7 @@ impl Node {
     }
 
     /// The nodes that voted for two seals at one height, since this node started.
-    pub(crate) fn double_vote_problems(&self) -> Vec<Problem> {
+    pub fn double_vote_problems(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         for entry in self.lock_state().pages.values() {
             let Some(page) = &entry.governance else { continue };
@@ -73,10 +68,10 @@ impl Node {
 
 /// Why a node does nothing for the next seal of a page, unless the wait ends by itself within moments, is the members'
 /// wish, or has a report of its own.
-pub(in crate::node) fn wait_problem(node: &Node, state: &NodeState, id: &Id) -> Option<Problem> {
+pub(crate) fn wait_problem(node: &Node, state: &NodeState, id: &Id) -> Option<Problem> {
     let page = state.page(id)?;
     match state.sealing_state(id)?.wait.clone()? {
-        SealWaitReason::HeldBack(reason) => Some(reason.into_problem(page)),
+        SealWaitReason::HeldBack(reason) => Some(reason.into_problem(page.page().name())),
         SealWaitReason::Behind => node.behind_problem(state, page),
         SealWaitReason::Renewed | SealWaitReason::Starting | SealWaitReason::AwaitsResponses => {
             None
@@ -85,11 +80,5 @@ pub(in crate::node) fn wait_problem(node: &Node, state: &NodeState, id: &Id) -> 
             None
         }
         SealWaitReason::AwaitsWitnesses => None,
-    }
-}
-
-impl HeldBack {
-    pub(super) fn into_problem(self, page: &Governance) -> Problem {
-        Problem::new(ProblemKind::SealHeldBack { page: page.page().name().clone(), reason: self })
     }
 }

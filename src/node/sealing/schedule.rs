@@ -8,8 +8,8 @@ use djdns_governance::{height::OpenHeight, sealing::Unready};
 
 use super::{carrying::store_all_round_messages, decision::decide_next_action, sealer::Sealer};
 use crate::{
+    Node,
     limits::{FRESHNESS_LOOK_INTERVAL, SEAL_LOOK_INTERVAL},
-    node::Node,
 };
 
 impl Node {
@@ -20,7 +20,7 @@ impl Node {
 
     /// [`Node::seal_due`]. Returns when it has to run again, unless the node's alarm is raised
     /// before.
-    pub(crate) fn run_due_seals(&self) -> Timestamp {
+    pub fn run_due_seals(&self) -> Timestamp {
         let now = self.timestamp();
         // A jump of the clock counts from when it is noticed.
         self.clock_steady_for();
@@ -65,7 +65,7 @@ impl Node {
 
 impl Sealer<'_> {
     /// Seals the page if that is due and this node can, and sets when to try again. Returns whether it was sealed.
-    pub(in crate::node) fn seal_if_due(&mut self, now: Timestamp) -> bool {
+    pub(crate) fn seal_if_due(&mut self, now: Timestamp) -> bool {
         let id = self.id;
         let Some(entry) = self.state.pages.get(&id) else { return false };
         let Some(page) = &entry.governance else { return false };
@@ -120,7 +120,7 @@ mod tests {
     use djdns_store::Vote;
 
     use super::*;
-    use crate::node::freshness::tests::{BEGIN, at, home, host, person};
+    use crate::testing::{BEGIN, at, home, host, person};
 
     #[test]
     fn an_idle_node_rests_until_a_change() {

@@ -1,5 +1,6 @@
 //! Opens the height above the newest seal of a page, checks this node's own proposals, and writes decided seals (S3, S5).
 
+use djdns_api::{error::seal::SealError, problem::HeldBack};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance,
@@ -11,25 +12,22 @@ use djdns_store::Vote;
 
 use super::{SealingState, decision::SealSituation};
 use crate::{
-    api::{error::seal::SealError, problem::HeldBack},
+    Node, NodeState,
+    append_seal::SealOrigin,
     limits::{SEAL_CLOCK_WAIT, SEAL_LEAP, SEAL_LEAP_WAIT, SEAL_LOOK_INTERVAL},
-    node::{
-        Node, NodeState,
-        append_seal::SealOrigin,
-        log::replay::{Cause, Note},
-        sentence,
-    },
+    log::replay::{Cause, Note},
+    sentence,
 };
 
 /// Works on the next seal of one page of a locked node, with the node's key, store and clocks.
-pub(crate) struct Sealer<'a> {
+pub struct Sealer<'a> {
     pub(super) node: &'a Node,
     pub(super) state: &'a mut NodeState,
     pub(super) id: Id,
 }
 
 impl<'a> Sealer<'a> {
-    pub(crate) fn new(node: &'a Node, state: &'a mut NodeState, id: Id) -> Sealer<'a> {
+    pub fn new(node: &'a Node, state: &'a mut NodeState, id: Id) -> Sealer<'a> {
         Sealer { node, state, id }
     }
 
@@ -37,7 +35,7 @@ impl<'a> Sealer<'a> {
     ///
     /// # Errors
     /// Why this node cannot seal the page now.
-    pub(crate) fn seal_early(&mut self, now: Timestamp) -> Result<(), String> {
+    pub fn seal_early(&mut self, now: Timestamp) -> Result<(), String> {
         let page = self.page().ok_or("the page is not here")?;
         if self.open_height_of_replacement().is_some_and(|height| height.is_voting_restricted()) {
             return Err(
@@ -50,7 +48,7 @@ impl<'a> Sealer<'a> {
         let (record, proposal) =
             page.seal_alone_early(&self.node.key, time.0).map_err(|why| why.to_string())?;
         check_may_sign_proposal(self.node, &page, &proposal, true, now)
-            .map_err(|reason| reason.into_problem(&page).to_string())?;
+            .map_err(|reason| reason.into_problem(page.page().name()).to_string())?;
 
         if !self.write_seal(&record, &proposal, now) {
             return Err(SealError::NotWritten.to_string());

@@ -1,14 +1,14 @@
 //! Delays sealing after a start until a peer is in sync (S5).
 //!
 //! The data directory may be a restored backup, with an old journal of votes. Without the delay,
-//! the node could sign a second seal of a height and fork the page. [`crate::peers`] reports which
+//! the node could sign a second seal of a height and fork the page. `djdns_peers` reports which
 //! peers are in sync.
 
 use std::{collections::BTreeSet, sync::MutexGuard};
 
 use djdns_base::{id::Id, time::Tick, util::mutex::lock};
 
-use crate::{limits::SEAL_HEARING, node::Node};
+use crate::{Node, limits::SEAL_HEARING};
 
 /// The delay of each page since the start.
 #[derive(Debug, Default)]
@@ -37,24 +37,24 @@ impl StartupDelay {
 
 impl Node {
     /// Delays seals from here on, for [`SEAL_HEARING`] at most. For a node that knows peers.
-    pub(crate) fn start_seal_delay(&self) {
+    pub fn start_seal_delay(&self) {
         self.startup_delay().until = self.tick() + SEAL_HEARING;
     }
 
     /// Notes that a peer is in sync on this page, which ends its delay.
-    pub(crate) fn on_page_in_sync(&self, page: &Id) {
+    pub fn on_page_in_sync(&self, page: &Id) {
         let mut startup_delay = self.startup_delay();
         startup_delay.waiting.remove(page);
         startup_delay.in_sync.insert(*page);
     }
 
     /// Whether to delay the seal of a page that is due.
-    pub(crate) fn must_wait_to_seal(&self, page: &Id) -> bool {
+    pub fn must_wait_to_seal(&self, page: &Id) -> bool {
         self.startup_delay().should_delay(page, self.tick())
     }
 
     /// Pages whose seals are delayed until a peer is in sync.
-    pub(crate) fn pages_with_delayed_seals(&self) -> Vec<Id> {
+    pub fn pages_with_delayed_seals(&self) -> Vec<Id> {
         self.startup_delay().waiting.iter().copied().collect()
     }
 
@@ -66,7 +66,7 @@ impl Node {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::freshness::tests::{BEGIN, at, home, host};
+    use crate::testing::{BEGIN, at, home, host};
 
     fn height(node: &Node, page: &Id) -> u64 {
         node.page(page).unwrap().page().height()

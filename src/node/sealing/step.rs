@@ -1,5 +1,6 @@
 //! Gathers the facts for a [`Decision`](super::decision::SealDecision) about the next seal, and carries it out (S3, S5).
 
+use djdns_api::problem::HeldBack;
 use djdns_base::time::{Tick, Timestamp};
 use djdns_governance::{
     Governance,
@@ -11,7 +12,7 @@ use super::{
     decision::{RoundsChange, SealRole, SealSituation, SealWaitReason, decide_next_action},
     sealer::{Sealer, check_may_sign_proposal},
 };
-use crate::{api::problem::HeldBack, node::Node};
+use crate::Node;
 
 /// What stays the same during one step for the next seal of a page.
 struct SealStepContext {

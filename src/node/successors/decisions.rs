@@ -5,6 +5,7 @@ use std::{
     sync::Mutex,
 };
 
+use djdns_api::failure::Failure;
 use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, mutex::lock},
@@ -12,10 +13,7 @@ use djdns_base::{
 use djdns_store::files;
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::failure::Failure,
-    node::{Node, sentence},
-};
+use crate::{Node, sentence};
 
 /// The most declined or oversized successors that are remembered for one page (choice: several times the successors that are shown).
 const DECLINED_MAX: usize = 16;

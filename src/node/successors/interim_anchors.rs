@@ -2,15 +2,13 @@
 //!
 //! The user had no anchor before, so the parent is to decide again. No name changes its page because of this.
 
+use djdns_api::{failure::Failure, links::ParentPage, report::replacement::NameSource};
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 
 use crate::{
-    api::{failure::Failure, links::ParentPage, report::replacement::NameSource},
-    node::{
-        Node,
-        select::{parent_page, stored_name},
-    },
+    Node,
+    select::{parent_page, stored_name},
 };
 
 impl Node {
@@ -28,7 +26,7 @@ impl Node {
     }
 
     /// Removes the interim anchors that no longer change anything.
-    pub(crate) fn release_interim_anchors(&self) {
+    pub fn release_interim_anchors(&self) {
         for (old, successor) in self.switches_with_interim_anchor() {
             // Without a successor, the user has switched back.
             let page = successor.unwrap_or(old);
@@ -54,7 +52,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub(crate) fn make_anchor_permanent(&self, name: &Name, page: Id) -> Result<(), Failure> {
+    pub fn make_anchor_permanent(&self, name: &Name, page: Id) -> Result<(), Failure> {
         for (old, successor) in self.switches_with_interim_anchor() {
             if successor.unwrap_or(old) == page && stored_name(self, &page).as_ref() == Some(name) {
                 self.update_successor_decision(old, |decision| {

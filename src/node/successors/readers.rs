@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{failure::Failure, reader_news::DifferenceCounts};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_governance::{
     Governance,
@@ -28,11 +29,7 @@ use djdns_sync::{
 };
 
 use super::{SUCCESSORS_MAX, contents_fingerprint};
-use crate::{
-    api::{failure::Failure, reader_news::DifferenceCounts},
-    limits::LAST_SEEN_CONNECTED_TIME_MIN,
-    node::Node,
-};
+use crate::{Node, limits::LAST_SEEN_CONNECTED_TIME_MIN};
 
 /// The light copies whose reports are kept (choice: a person trusts a few pages).
 const REPORTS_MAX: usize = 16;
@@ -55,7 +52,7 @@ pub(super) struct ReaderState {
 
 impl Node {
     /// Who is still heard on a whole page.
-    pub(crate) fn member_activity(&self, page: &Governance) -> MemberActivity {
+    pub fn member_activity(&self, page: &Governance) -> MemberActivity {
         let id = page.page().id();
         let now = self.timestamp();
         let awake = self.clock_steady_for();
@@ -73,7 +70,7 @@ impl Node {
     }
 
     /// Who is still heard on the page of a light copy.
-    pub(crate) fn light_copy_member_activity(
+    pub fn light_copy_member_activity(
         &self,
         copy: &LightCopy,
         report: &EndorsementReport,
@@ -130,7 +127,7 @@ impl Node {
     }
 
     /// How a stored successor differs from the old page. Both pages are read only after one of them has changed.
-    pub(crate) fn successor_differences(
+    pub fn successor_differences(
         &self,
         old: &Governance,
         new: &Governance,
@@ -154,7 +151,7 @@ impl Node {
     }
 
     /// Responds to the request of a light copy. `None` if it is malformed.
-    pub(crate) fn serve_endorsements(&self, request: &[u8]) -> Option<Vec<u8>> {
+    pub fn serve_endorsements(&self, request: &[u8]) -> Option<Vec<u8>> {
         let request = EndorsementsRequest::decode(request)?;
         let page = self.page(&request.page).filter(|page| !page.page().is_demonstration());
         let Some(page) = page else { return Some(endorsements::empty_response()) };
@@ -201,14 +198,14 @@ impl Node {
     }
 
     /// The light copies that the user trusts for their names.
-    pub(crate) fn anchored_light_copies(&self) -> Vec<Id> {
+    pub fn anchored_light_copies(&self) -> Vec<Id> {
         let state = self.lock_state();
         let anchored = state.anchors.values().filter(|id| state.light.copies.contains_key(*id));
         anchored.copied().collect()
     }
 
     /// The request for a light copy. Once an endorsement is known, its withdrawal has to arrive too.
-    pub(crate) fn endorsements_request(&self, page: Id) -> EndorsementsRequest {
+    pub fn endorsements_request(&self, page: Id) -> EndorsementsRequest {
         let report = self.endorsement_report(&page);
         EndorsementsRequest {
             page,
@@ -218,7 +215,7 @@ impl Node {
     }
 
     /// Takes a peer's response for a light copy.
-    pub(crate) fn on_endorsements_response(&self, id: &Id, response: &[u8]) {
+    pub fn on_endorsements_response(&self, id: &Id, response: &[u8]) {
         let Some(copy) = self.light_copy(id) else { return };
         let Some(mut report) =
             EndorsementReport::from_response(response, &copy.seal, self.timestamp())
@@ -244,7 +241,7 @@ impl Node {
     }
 
     /// Whether a light copy knows an endorsement, and has to ask its peers for their attestations.
-    pub(crate) fn needs_endorsement_search(&self, id: &Id) -> bool {
+    pub fn needs_endorsement_search(&self, id: &Id) -> bool {
         self.endorsement_report(id).is_some_and(|report| {
             !report.was_searched_within(SEARCH_REPEAT_INTERVAL)
                 && !report.endorsed_successors(id).is_empty()
@@ -252,7 +249,7 @@ impl Node {
     }
 
     /// Notes that the peers of a light copy have responded, or have had the time for it.
-    pub(crate) fn end_endorsement_search(&self, id: &Id) {
+    pub fn end_endorsement_search(&self, id: &Id) {
         let now = self.timestamp();
         if let Some(report) = lock(&self.successors.readers.reports).get_mut(id) {
             Arc::make_mut(report).searched = Some(now);
@@ -262,12 +259,12 @@ impl Node {
     }
 
     /// What peers have reported about the successors of a light copy's page.
-    pub(crate) fn endorsement_report(&self, id: &Id) -> Option<Arc<EndorsementReport>> {
+    pub fn endorsement_report(&self, id: &Id) -> Option<Arc<EndorsementReport>> {
         lock(&self.successors.readers.reports).get(id).cloned()
     }
 
     /// [`Node::is_successor_declined`] for a light copy.
-    pub(crate) fn is_declined_for_light_copy(
+    pub fn is_declined_for_light_copy(
         &self,
         old: &Id,
         new: &Id,
@@ -281,7 +278,7 @@ impl Node {
     ///
     /// # Errors
     /// If the successor is missing, or the disk fails.
-    pub(crate) fn switch_light_copy(&self, old: &LightCopy, new: &Genesis) -> Result<(), Failure> {
+    pub fn switch_light_copy(&self, old: &LightCopy, new: &Genesis) -> Result<(), Failure> {
         let name = &new.raw().name;
         let is_interim = self.needs_interim_anchor(&old.name, name);
         self.join(name, &new.id())?;

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{error::increment::IncrementError, failure::Failure, increment::SealedChanges};
 use djdns_governance::{Governance, operation::Register, seal::SealRecord, statement::Statement};
 use djdns_store::Cursor;
 
-use crate::{
-    api::{error::increment::IncrementError, failure::Failure, increment::SealedChanges},
-    node::{Node, log::rewrite::decode_seal_record, sentence},
-};
+use crate::{Node, log::rewrite::decode_seal_record, sentence};
 
 /// The changed names that a report lists (choice: one line).
 const NAMES_MAX: usize = 3;

@@ -3,7 +3,7 @@
 use std::{ffi::OsStr, os::unix::process::CommandExt, process::Command};
 
 /// Runs the program's main function with enough stack. The main thread has 8 MiB, also with musl.
-pub fn with_main_stack<T>(main: fn() -> T) -> T {
+pub fn with_main_stack<T>(main: impl Fn() -> T + Copy + Send) -> T {
     main()
 }
 

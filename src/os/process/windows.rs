@@ -31,7 +31,7 @@ use crate::windows::{check, wide};
 const MAIN_STACK_BYTES: usize = 8 << 20;
 
 /// Runs the program's main function with enough stack. The main thread may have only 1 MiB.
-pub fn with_main_stack<T: Send + 'static>(main: fn() -> T) -> T {
+pub fn with_main_stack<T: Send + 'static>(main: impl Fn() -> T + Copy + Send + 'static) -> T {
     match thread::Builder::new().name("main".to_owned()).stack_size(MAIN_STACK_BYTES).spawn(main) {
         Ok(thread) => thread.join().unwrap_or_else(|panic| panic::resume_unwind(panic)),
         Err(_) => main(),

@@ -6,9 +6,9 @@
 //!    requests pieces.
 //! 2. `node::space` lists the stored contents and parts of sites, and `content::budget` selects the ones to delete. The configured limits
 //!    of music and sites use the same function.
-//! 3. `features::sites::retention` and `features::music::node::copies` compute the priorities from the pages. Priorities are never stored.
+//! 3. `sites::retention` and `music::node::copies` compute the priorities from the pages. Priorities are never stored.
 //! 4. A node that keeps music asks its peers what they have promised (`content::claims`). `content::replicas` decides which copies it takes
-//!    and drops, and `features::music::peers` carries that out.
+//!    and drops, and `music::peers` carries that out.
 
 use std::{
     sync::{Arc, Mutex, OnceLock},
@@ -18,17 +18,14 @@ use std::{
 use bytes::Bytes;
 use djdns_base::{time::Tick, util::mutex::lock};
 use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_os::clock;
 use tokio::{
     sync::{Notify, watch},
     time::sleep,
 };
 
 use super::{ContentFetchStatus, ContentTransfer, PieceRequest, Pin, Track};
-use crate::{
-    clock,
-    limits::CONTENT_SILENCE,
-    peers::{PeersContext, PeersService},
-};
+use crate::{PeersContext, PeersService, limits::CONTENT_SILENCE};
 
 /// How long a transfer goes on without a reader. A player that seeks opens another connection (choice).
 const NO_READER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -59,7 +56,7 @@ impl TransferActivity {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum DownloadError {
+pub enum DownloadError {
     /// A later attempt may succeed.
     #[error("{0}")]
     Stalled(String),
@@ -68,14 +65,14 @@ pub(crate) enum DownloadError {
 }
 
 /// A reader's interest in a transfer.
-pub(crate) struct DownloadHandle {
+pub struct DownloadHandle {
     pub transfer: Arc<ContentTransfer>,
     progress: watch::Receiver<ContentFetchStatus>,
 }
 
 impl DownloadHandle {
     /// [`ContentTransfer::read`], which waits at most `time_limit` for a source.
-    pub(crate) async fn read(
+    pub async fn read(
         &self,
         at: u64,
         most: usize,
@@ -88,7 +85,7 @@ impl DownloadHandle {
     }
 
     /// Waits until the content is stored.
-    pub(crate) async fn wait_until_stored(
+    pub async fn wait_until_stored(
         &self,
         time_limit: Duration,
     ) -> Result<(), DownloadError> {
@@ -102,7 +99,7 @@ impl DownloadHandle {
     }
 
     /// [`DownloadHandle::wait_until_stored`] for a thread. `goes_on` gets the bytes that are here, and the time since any arrived.
-    pub(crate) fn wait_blocking(
+    pub fn wait_blocking(
         &self,
         time_limit: Duration,
         goes_on: &mut dyn FnMut(u64, Duration) -> bool,
@@ -192,14 +189,14 @@ impl ContentTransfer {
 }
 
 impl PeersService {
-    pub(crate) fn start_or_join_download(&self, track: &Track, pin: Pin) -> DownloadHandle {
+    pub fn start_or_join_download(&self, track: &Track, pin: Pin) -> DownloadHandle {
         self.shared.start_or_join_download(track, pin)
     }
 }
 
 impl PeersContext {
     /// Begins to fetch a content, or joins its transfer.
-    pub(crate) fn start_or_join_download(&self, track: &Track, pin: Pin) -> DownloadHandle {
+    pub fn start_or_join_download(&self, track: &Track, pin: Pin) -> DownloadHandle {
         let mut running = lock(&self.transfers.running);
         let transfer = running.entry(track.content).or_insert_with(|| {
             let transfer = Arc::new(ContentTransfer::new(track.clone(), pin));

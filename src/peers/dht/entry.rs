@@ -6,12 +6,16 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::{failure::Failure, peers::DhtState};
 use djdns_base::util::octets;
+use djdns_config::dht::{DhtNode, USUAL};
 use djdns_discovery::{
     dht::{Dht, as_ipv4, is_global, message},
     limits::*,
 };
 use djdns_dns::{OutsideQuery, Resolver, answer::Part, query_name::QueryName};
+use djdns_node::dht_memory::PublicDhtPermission;
+use djdns_os::clock;
 use djdns_page::{name::Name, record::RecordType};
 use futures_util::future::join_all;
 use tokio::{
@@ -21,14 +25,7 @@ use tokio::{
 };
 
 use super::DhtSettings;
-use crate::{
-    api::{failure::Failure, peers::DhtState},
-    clock,
-    config::dht::{DhtNode, USUAL},
-    limits::*,
-    node::dht_memory::PublicDhtPermission,
-    peers::{PeersContext, PeersService, ability::RequestFamily, lock},
-};
+use crate::{PeersContext, PeersService, ability::RequestFamily, limits::*, lock};
 
 /// The notice that the user gets once, when the node enters the public DHT.
 const PUBLIC_DHT_NOTICE: &str = "this machine now uses BitTorrent's public DHT to find friends on other networks\n\
@@ -36,7 +33,7 @@ const PUBLIC_DHT_NOTICE: &str = "this machine now uses BitTorrent's public DHT t
 
 /// The daemon's upstream resolvers. The system's resolver may be this daemon, which would answer from pages.
 #[derive(Clone)]
-pub(crate) struct BootstrapResolver {
+pub struct BootstrapResolver {
     pub resolver: Arc<dyn Resolver>,
     /// The runtime to which the resolver's sockets and timers belong.
     pub runtime: Handle,
@@ -57,12 +54,12 @@ impl BootstrapResolver {
 
 impl PeersService {
     /// Provides the resolvers for the names of the DHT's public entries.
-    pub(crate) fn set_bootstrap_resolver(&self, upstreams: BootstrapResolver) {
+    pub fn set_bootstrap_resolver(&self, upstreams: BootstrapResolver) {
         self.shared.dht.upstreams.send_replace(Some(upstreams));
     }
 
     /// Permits entering the public DHT. Returns the notice for the user, the first time that the permission has an effect.
-    pub(crate) fn permit_public_dht(&self) -> Result<Option<&'static str>, Failure> {
+    pub fn permit_public_dht(&self) -> Result<Option<&'static str>, Failure> {
         let shared = &self.shared;
         let has_effect = shared
             .dht
@@ -223,7 +220,7 @@ impl PeersContext {
     }
 
     /// Answers a request about the DHT. `None` if it is malformed.
-    pub(in crate::peers) fn answer_dht_request(&self, request: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn answer_dht_request(&self, request: &[u8]) -> Option<Vec<u8>> {
         let message::Request::Nodes(wanted) = message::Request::decode(request)?;
         let state = self.dht.state();
         let itself = state.serves_at.map(|port| SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port));

@@ -14,18 +14,16 @@ use djdns_discovery::{
     dht::{Dht, DhtRole, topic::Topic},
     limits::*,
 };
+use djdns_os::{clock, random};
 use djdns_page::record::RecordType;
 use tokio::time::timeout;
 
 use super::DhtSettings;
 use crate::{
-    clock,
+    PeersContext,
     limits::*,
-    peers::{
-        PeersContext, lock,
-        reachability::{RouterKind, is_global},
-    },
-    random,
+    lock,
+    reachability::{RouterKind, is_global},
 };
 
 impl PeersContext {
@@ -92,13 +90,13 @@ impl PeersContext {
     }
 
     /// Whether this machine has a global IPv6 address, and no IPv4 address.
-    pub(in crate::peers) fn has_only_ipv6(&self) -> bool {
+    pub(crate) fn has_only_ipv6(&self) -> bool {
         let is_ipv6 = |own: Beacon| own.addresses().iter().all(SocketAddr::is_ipv6);
         self.global_ipv6_address().is_some() && self.own_beacon().is_some_and(is_ipv6)
     }
 
     /// Whether a machine without IPv4 has only just begun to look for introducers.
-    pub(in crate::peers) fn is_bootstrapping_ipv6(&self) -> bool {
+    pub(crate) fn is_bootstrapping_ipv6(&self) -> bool {
         let since = lock(&self.dht.state).entering_since;
         let passed = since.map(|since| clock::monotonic_now().since(since));
         self.has_only_ipv6() && passed.is_some_and(|passed| passed < INVITATION_ADDRESS_TIMEOUT)

@@ -9,6 +9,7 @@ use std::{
     },
 };
 
+use djdns_api::report::StorageReason;
 use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
 use djdns_beacon::{Beacon, Short, limits::*};
 use djdns_discovery::dht::{
@@ -17,17 +18,12 @@ use djdns_discovery::dht::{
     topic::Topic,
 };
 use djdns_network::{Network, Peer};
+use djdns_os::{clock, random};
 use djdns_sync::{How, Input, LookupTerms, Replica, limits::*};
 use futures_util::future::join_all;
 use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
 
-use crate::{
-    api::report::StorageReason,
-    clock,
-    limits::*,
-    peers::{PeersContext, doorbell::DialTarget, lock, reachability::is_global},
-    random,
-};
+use crate::{PeersContext, doorbell::DialTarget, limits::*, lock, reachability::is_global};
 
 impl PeersContext {
     /// The facts on which the agenda decides, and the number of peers of each page. It asks the sync engine, so it may block.
@@ -131,7 +127,7 @@ impl PeersContext {
     }
 
     /// Searches once for a page and for the newest beacons of its nodes, if this node uses the DHT (D11).
-    pub(in crate::peers) fn search_dht_for_page(self: &Arc<Self>, page: Id, nodes: &[Beacon]) {
+    pub(crate) fn search_dht_for_page(self: &Arc<Self>, page: Id, nodes: &[Beacon]) {
         let Some(dht) = self.dht.joined_dht() else { return };
 
         let beacons = nodes.iter().map(|beacon| Task::FindBeacon(beacon.key()));
@@ -185,7 +181,7 @@ impl PeersContext {
     }
 
     /// Lets the sync engine connect to an address that the DHT named. False: this node or a peer is there.
-    pub(in crate::peers) fn offer_address_to_engine(&self, address: SocketAddr) -> bool {
+    pub(crate) fn offer_address_to_engine(&self, address: SocketAddr) -> bool {
         let is_new = self.is_new_address(&address);
         if is_new {
             self.queue.push_input(Input::FoundAt { address, how: How::Dht });
@@ -194,7 +190,7 @@ impl PeersContext {
     }
 
     /// Whether a peer is connected at an address, or names it as its public address.
-    pub(in crate::peers) fn has_peer_at(&self, address: &SocketAddr) -> bool {
+    pub(crate) fn has_peer_at(&self, address: &SocketAddr) -> bool {
         let peers = self.network().map(Network::peers);
         let named = self.dht.peer_at(address);
         peers.iter().flatten().any(|peer| peer.address == *address || Some(peer.key) == named)
@@ -209,10 +205,7 @@ impl PeersContext {
     ///
     /// # Errors
     /// An address that is announced and where it does not answer, if there is one.
-    pub(in crate::peers) async fn connect_by_dht(
-        &self,
-        short: &Short,
-    ) -> Result<Peer, Option<SocketAddr>> {
+    pub(crate) async fn connect_by_dht(&self, short: &Short) -> Result<Peer, Option<SocketAddr>> {
         let (Some(dht), Some(me)) = (self.dht.joined_dht(), self.me.upgrade()) else {
             return Err(None);
         };

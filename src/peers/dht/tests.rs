@@ -57,7 +57,7 @@ fn private_addresses_are_not_served() {
     let role_at =
         |address, is_chosen| choose_dht_role(&DhtSettings { address, is_chosen, nodes: vec![] });
     assert_eq!(role_at("127.0.0.1:0".parse().unwrap(), true), DhtRole::Server);
-    let is_public = entry::own_dht_addresses(config::dht::USUAL).into_iter().any(is_public);
+    let is_public = entry::own_dht_addresses(djdns_config::dht::USUAL).into_iter().any(is_public);
     let expect = if is_public { DhtRole::ServerForDjdns } else { DhtRole::Client };
-    assert_eq!(role_at(config::dht::USUAL, true), expect);
+    assert_eq!(role_at(djdns_config::dht::USUAL, true), expect);
 }

@@ -18,6 +18,15 @@ use djdns_governance::{
     chain::TrustedSeal,
     known_seal::{KnownSeal, KnownSealAgreement},
 };
+use djdns_node::{
+    Node,
+    history::{backfill, backfill::Backfill, holes},
+    known_seals,
+    known_seals::recall,
+    log::replay::Cause,
+    retention::choice::PageChooser,
+};
+use djdns_os::clock;
 use djdns_sync::{
     Pace, Replica, ResponseProgress, local_seat_excerpts,
     proofs::{PeerRequestFn, known_seal},
@@ -26,17 +35,8 @@ use djdns_sync::{
 };
 
 use crate::{
-    clock,
-    limits::PEERS_LOOK_PATIENCE,
-    node::{
-        Node,
-        history::{backfill, backfill::Backfill, holes},
-        known_seals,
-        known_seals::recall,
-        log::replay::Cause,
-        retention::choice::PageChooser,
-    },
-    peers::{PeersContext, PeersService, ability::RequestFamily, wanted::FetchReason},
+    PeersContext, PeersService, ability::RequestFamily, limits::PEERS_LOOK_PATIENCE,
+    wanted::FetchReason,
 };
 
 /// The peers that one attempt asks (choice). Nodes with seats come first, and the other peers in random order.
@@ -157,7 +157,7 @@ fn replace_copy_contradicting_link(shared: &PeersContext, page: &Id, known: Know
 }
 
 /// The connected peers that have a page.
-pub(crate) struct PagePeers<'s> {
+pub struct PagePeers<'s> {
     shared: &'s Arc<PeersContext>,
     page: Id,
     /// The time that each peer gets before it has sent anything.
@@ -165,14 +165,14 @@ pub(crate) struct PagePeers<'s> {
 }
 
 impl PeersService {
-    pub(crate) fn page_peers(&self, page: Id, timeout: Duration) -> PagePeers<'_> {
+    pub fn page_peers(&self, page: Id, timeout: Duration) -> PagePeers<'_> {
         PagePeers { shared: &self.shared, page, timeout }
     }
 }
 
 impl PagePeers<'_> {
     /// Compares the stored copy with a known seal, and remembers the result.
-    pub(crate) fn compare_with_known_seal(&self, known: KnownSeal) -> KnownSealAgreement {
+    pub fn compare_with_known_seal(&self, known: KnownSeal) -> KnownSealAgreement {
         let node = &*self.shared.node;
         let before = known_seals::compare_with_stored_copy(node, &self.page, known);
         if before == Some(KnownSealAgreement::Agrees) {
@@ -199,7 +199,7 @@ impl PagePeers<'_> {
     }
 
     /// Whether a peer proves these seals of a stored page in one ladder.
-    pub(crate) fn prove_seals(&self, seals: &[KnownSeal]) -> bool {
+    pub fn prove_seals(&self, seals: &[KnownSeal]) -> bool {
         let node = &self.shared.node;
         let (genesis, seats) =
             match (Replica::held(&**node, &self.page), node.light_copy(&self.page)) {
@@ -216,7 +216,7 @@ impl PagePeers<'_> {
         })
     }
 
-    pub(crate) fn fetch_skipped_history(&self) {
+    pub fn fetch_skipped_history(&self) {
         let node = &self.shared.node;
         let Some(page) = node.page(&self.page) else { return };
         let mut backfill = match Backfill::new(node, page) {

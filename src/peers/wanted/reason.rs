@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use djdns_base::{id::Id, util::backoff::Backoff};
 use djdns_dns::MissingPage;
+use djdns_node::limits::*;
 use djdns_sync::{LookupTerms, limits::*};
 
 use crate::limits::*;

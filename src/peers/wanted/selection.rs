@@ -5,6 +5,8 @@ use std::sync::Arc;
 use djdns_base::{id::Id, time::Tick, util::collect::CollectTree as _};
 use djdns_content::budget::RetentionPriority;
 use djdns_dns::MissingPage;
+use djdns_node::{limits::*, successors::successor_size_limit};
+use djdns_os::clock;
 use djdns_page::Page;
 use tokio::{
     task::spawn_blocking,
@@ -12,12 +14,7 @@ use tokio::{
 };
 
 use super::{FetchReason, PageDemand};
-use crate::{
-    clock,
-    limits::*,
-    node::successors::successor_size_limit,
-    peers::{PeersContext, current_moment},
-};
+use crate::{PeersContext, current_moment, limits::*};
 
 /// The pause after a pass is at least this multiple of its duration, so that a large tree takes little of a processor.
 const PAUSE_FACTOR: u32 = 4;
@@ -32,7 +29,7 @@ struct SelectionOutcome {
 }
 
 /// Selects again after each change of a page.
-pub(in crate::peers) async fn run_selection_loop(shared: Arc<PeersContext>) {
+pub(crate) async fn run_selection_loop(shared: Arc<PeersContext>) {
     let mut successors = Vec::new();
     loop {
         let started = clock::monotonic_now();
@@ -148,7 +145,7 @@ fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
     endorsed
 }
 
-pub(in crate::peers) fn successor_demand(old: &Page, page: Id) -> PageDemand {
+pub(crate) fn successor_demand(old: &Page, page: Id) -> PageDemand {
     FetchReason::Successor.demand_for_page(MissingPage { page, name: old.name().clone() })
 }
 

@@ -13,10 +13,7 @@ use djdns_page::{codec, codec::tagged};
 use djdns_sync::{WebAddressSource, introduction::ConnectionPath, limits::*};
 use tokio::{net::lookup_host, time::sleep};
 
-use crate::{
-    limits::*,
-    peers::{PeersContext, ability::RequestFamily},
-};
+use crate::{PeersContext, ability::RequestFamily, limits::*};
 
 const RESPONSE_BYTES_MAX: usize = 2048;
 /// The pauses between the requests to one peer (choice). A new peer may soon join a page, or learn an address.
@@ -32,7 +29,7 @@ tagged! {
 /// The node's own address or none, and the addresses of other nodes.
 type WebAddressesResponse = (Vec<WebAddress>, Vec<WebAddress>);
 
-pub(in crate::peers) fn answer_address_request(
+pub(crate) fn answer_address_request(
     shared: &PeersContext,
     peer: &PublicKey,
     request: &[u8],

@@ -5,6 +5,7 @@ use std::{
     sync::Arc,
 };
 
+use djdns_api::files::OldMachineSetup;
 use djdns_base::key::PublicKey;
 use djdns_store::{
     Store,
@@ -15,10 +16,7 @@ use djdns_store::{
 };
 
 use super::RunFailure;
-use crate::{
-    api::files::OldMachineSetup,
-    simulation::{actions::clean_shutdown_disk_state, member::DATA_DIR},
-};
+use crate::{actions::clean_shutdown_disk_state, member::DATA_DIR};
 
 /// The disk that `djdns restore` makes from a backup of `old_node`. Only `--same-node` restores the node key and its votes.
 pub(super) fn restore_from_backup(

@@ -2,17 +2,15 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
+use djdns_api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall};
 use djdns_base::{key::PublicKey, time::to_millis};
+use djdns_daemon::handlers::problems;
 use djdns_governance::{ballot::Choice, seal::quorum};
+use djdns_node::Node;
 use djdns_page::genesis::Parameters;
 
 use super::{ClubSimulation, RunFailure};
-use crate::{
-    api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall},
-    daemon::handlers::problems,
-    node::Node,
-    simulation::people,
-};
+use crate::people;
 
 /// The time in which the new change has to become final.
 const FINALITY_DEADLINE: Duration = Duration::from_secs(3600);

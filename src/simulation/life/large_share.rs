@@ -7,7 +7,7 @@ use std::time::Duration;
 use djdns_governance::{Governance, ballot::Choice, seal::Step};
 
 use super::{CONNECT_TIME, ClubSimulation, FOUNDING_TIMEOUT, RunFailure};
-use crate::simulation::member::{
+use crate::member::{
     late::{LateMessage, LateMessages},
     watch::states::RareState,
 };

@@ -14,7 +14,7 @@ use djdns_governance::{
 use djdns_store::fake::{Bytes, Names, Survival};
 
 use super::{CONNECT_TIME, ClubSimulation, RunFailure};
-use crate::simulation::member::{
+use crate::member::{
     late::{LateMessage, LateMessages},
     watch::states::RareState,
 };

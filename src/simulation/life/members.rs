@@ -12,14 +12,12 @@ use djdns_governance::{
     speakers::OLD_NODE_LOST,
     statement::{Body, Statement},
 };
+use djdns_node::Node;
 
 use super::{ClubSimulation, RunFailure};
 use crate::{
-    node::Node,
-    simulation::{
-        actions::{build_proposal, clean_shutdown_disk_state, sign},
-        people,
-    },
+    actions::{build_proposal, clean_shutdown_disk_state, sign},
+    people,
 };
 
 /// A member at her running machine.

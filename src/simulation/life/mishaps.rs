@@ -7,7 +7,7 @@ use djdns_governance::{Governance, speakers::Speaker};
 use djdns_store::fake::FakeDisk;
 
 use super::{ClubSimulation, RunFailure, SimulatedPerson, disks};
-use crate::simulation::people;
+use crate::people;
 
 /// The share of faulty seats from which a page may fork (S2).
 const FAULTY_PERCENT: usize = 40;
@@ -126,9 +126,7 @@ impl ClubSimulation<'_> {
 
     /// Puts an older data directory back, in a way that the node cannot notice.
     fn roll_back_data_directory(&mut self, person: usize) -> Result<(), RunFailure> {
-        let disk = self.people[person]
-            .backup
-            .reboot(crate::simulation::actions::clean_shutdown_disk_state());
+        let disk = self.people[person].backup.reboot(crate::actions::clean_shutdown_disk_state());
 
         self.log_story_line(format!("the machine of {} is rolled back", self.people[person].name));
         self.swap_disk(person, disk, None).map(drop)

@@ -2,14 +2,12 @@
 
 use djdns_base::id::Id;
 use djdns_governance::{increment::IncrementalBundle, rounds::messages::RoundMessages};
+use djdns_node::{Node, visit};
 use djdns_page::codec;
 use djdns_sync::{Input, Moment, Output, Replica, answer, message::Request};
 
 use super::{SimulatedNode, watch::MessageChannel};
-use crate::{
-    node::{Node, visit},
-    simulation::byzantine::LyingReplica,
-};
+use crate::byzantine::LyingReplica;
 
 impl SimulatedNode {
     /// Passes input to the sync engine.

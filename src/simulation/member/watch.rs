@@ -26,6 +26,7 @@ use djdns_governance::{
     height::{OpenHeight, carried::MessagesRevision},
     rounds::{Electorate, messages::RoundMessages, place::PageHeight},
 };
+use djdns_node::Node;
 use djdns_store::{atomic_file::HEAD_BYTES, fake::FakeDisk};
 use djdns_sync::Replica;
 
@@ -33,7 +34,6 @@ use self::{
     record::{HeightObservation, HeightRecord, RuleViolation},
     states::RareState,
 };
-use crate::node::Node;
 
 /// How messages have reached a node.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -46,7 +46,7 @@ pub struct Eclipse {
 
 /// A network in which nine of ten nodes withhold all news.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Sybil {
+pub struct Sybil {
     pub honest: usize,
     pub withholding: usize,
     /// Honest nodes that a change reached within an hour.

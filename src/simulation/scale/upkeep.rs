@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use djdns_discovery::limits::*;
 use djdns_network::limits::*;
+use djdns_peers::limits::*;
 use djdns_sync::SyncEngine;
 
 use super::network::ScaleNetwork;
-use crate::limits::*;
 
 const KEEP_ALIVE_BYTES: u64 = 125;
 /// One beacon to two broadcast addresses and one multicast group.

@@ -62,7 +62,7 @@ impl BackupSurvey {
     /// The path that cannot be read, and the system's error.
     pub fn expected_files(
         &self,
-        feature_paths: FeaturePaths,
+        feature_paths: FeaturePaths<'_>,
     ) -> Result<Vec<SavedFile>, (PathBuf, io::Error)> {
         list_expected_files(&self.dir, feature_paths)
     }

@@ -6,10 +6,8 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::{
-    clock,
-    control::calls::{FindPetition, ListPeers, ListProposals, ReadPage},
-};
+use djdns_api::control::calls::{FindPetition, ListPeers, ListProposals, ReadPage};
+use djdns_os::clock;
 use serde_json::Value;
 
 use super::machines::{JOB, Machines, ZOE, key_name};

@@ -42,7 +42,7 @@ const DEFAULTS_IN_WORDS: [(&str, &str); 7] = [
 const RESTART_LISTS: [(&str, &str, &str); 3] = [
     ("src/daemon/live_config.rs", "let restart = [", "];"),
     ("src/config/connections.rs", "fn changed_settings(", "\n    }"),
-    ("src/wiring/config.rs", "fn settings_needing_restart(", "\n    }"),
+    ("src/config/features.rs", "fn settings_needing_restart(", "\n    }"),
 ];
 
 /// A paragraph of the example file.
@@ -128,7 +128,7 @@ fn read_defaults(home: &Home) -> BTreeMap<String, String> {
 }
 
 fn find_restart_settings() -> Vec<String> {
-    let gateway = read_source(&repository_path("src/features/gateway/config.rs"));
+    let gateway = read_source(&repository_path("src/config/web.rs"));
     let web = find_between(&gateway, "const SETTING_NAME: &str =", ";").expect("`web` is declared");
     let mut names = Vec::new();
 
@@ -136,7 +136,7 @@ fn find_restart_settings() -> Vec<String> {
         let source = read_source(&repository_path(file));
         let code = find_between(&source, start, end);
         let code = code.unwrap_or_else(|| panic!("{file} has no `{start}`"));
-        let code = code.replace("gateway::config::SETTING_NAME", web);
+        let code = code.replace("web::SETTING_NAME", web);
         assert!(!code.contains("NAME"), "{file} names a setting by an unknown constant");
         names.extend(find_literals(&code).map(str::to_owned));
     }

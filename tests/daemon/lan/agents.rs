@@ -7,12 +7,10 @@ use std::{
     sync::{Arc, Mutex, mpsc},
 };
 
-use djdns::testing::{
-    clock,
-    features::agents::exchange::{Messages, Request, Verdict},
-};
+use djdns_agents::exchange::{Messages, Request, Verdict};
 use djdns_base::key::{PublicKey, SecretKey};
 use djdns_network::{ConnectionHandler, Misbehaviour, Network, Options, Peer};
+use djdns_os::clock;
 use djdns_page::{codec, entry::Rdata};
 
 use super::node::{Node, wait_for};
@@ -83,7 +81,7 @@ impl Cheat {
                     key,
                     listen,
                     sockets: Vec::new(),
-                    features: &[],
+                    features: djdns_base::features::FeatureList::EMPTY,
                     ticks: clock::ticks,
                     bounds: Default::default(),
                 },

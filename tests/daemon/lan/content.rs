@@ -2,8 +2,8 @@
 
 use std::{fs, path::PathBuf, thread};
 
-use djdns::testing::clock;
 use djdns_base::id::Id;
+use djdns_os::clock;
 
 use super::node::{Node, PATIENCE};
 use crate::support::{lan::Lan, random::Random};

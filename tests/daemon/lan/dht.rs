@@ -1,12 +1,12 @@
 //! Nodes of different networks find each other by a DHT that the test starts (D3, D4).
 
-use djdns::testing::clock;
 use djdns_base::{id::Id, key::SecretKey, time::MonotonicClock};
 use djdns_beacon::{Short, limits::BEACON_PHASES};
 use djdns_discovery::{
     dht::{Dht, DhtRole, topic::Topic},
     limits::DHT_SLOT,
 };
+use djdns_os::clock;
 
 use super::node::Node;
 use crate::support::{

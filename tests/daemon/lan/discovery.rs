@@ -13,11 +13,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns::testing::{clock, limits::LAN_BROADCAST_PORT};
 use djdns_base::key::SecretKey;
 use djdns_beacon::Beacon;
 use djdns_discovery::{Discovery, Options, Packet, Sighting, own_addresses};
-use djdns_os::interfaces::NetworkChanges;
+use djdns_os::{clock, interfaces::NetworkChanges};
+use djdns_peers::limits::LAN_BROADCAST_PORT;
 use djdns_sync::How;
 use hickory_proto::{
     op::{Message, MessageType, OpCode},

@@ -2,7 +2,7 @@
 
 use std::{thread, time::Duration};
 
-use djdns::testing::clock;
+use djdns_os::clock;
 
 use super::node::{Node, PATIENCE, contacts, wait_until_connected};
 use crate::support::{

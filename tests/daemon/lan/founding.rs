@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::clock;
+use djdns_os::clock;
 use serde_json::Value;
 
 use super::{

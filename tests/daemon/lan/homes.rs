@@ -5,12 +5,13 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::clock;
+
 use super::node::Node;
 use crate::support::{
     homes::{Internet, Router},
     lan::Machine,
 };
-use djdns::testing::clock;
 
 /// The default port for peers.
 const PORT: u16 = 31415;

@@ -9,6 +9,8 @@ use std::{
     time::Duration,
 };
 
+use djdns_os::clock;
+
 use crate::support::{
     clock::Clock,
     daemon::{Daemon, Home, NO_UPSTREAM, back_off, program},
@@ -16,7 +18,6 @@ use crate::support::{
     public_dht::PublicDht,
     tools::tool,
 };
-use djdns::testing::clock;
 
 /// The longest that nodes may take for anything (choice: the machine may be busy).
 pub const PATIENCE: Duration = Duration::from_secs(30);

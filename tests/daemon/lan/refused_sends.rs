@@ -1,11 +1,12 @@
 //! A machine whose own firewall refuses its sends says so, and a machine without a network does not.
 
+use djdns_os::clock;
+
 use super::{
     firewall,
     node::{Node, PATIENCE, PORT},
 };
 use crate::support::{daemon::back_off, lan::Lan};
-use djdns::testing::clock;
 
 const NO_DISCOVERY: &str = "lan = false\ndht = \"off\"\nport-mapping = false";
 const REFUSES: &str = "this machine's system refuses to send";

@@ -2,8 +2,8 @@
 
 use std::{cell::Cell, net::SocketAddr, time::Duration};
 
-use djdns::testing::clock;
 use djdns_beacon::Code;
+use djdns_os::clock;
 use rustix::process::Signal;
 
 use super::node::{Node, PATIENCE, PORT};

@@ -2,8 +2,9 @@
 
 use std::{fs, time::Duration};
 
-use djdns::testing::{clock, limits::SEAL_HEARING};
 use djdns_governance::rounds::messages::RoundMessages;
+use djdns_node::limits::SEAL_HEARING;
+use djdns_os::clock;
 use djdns_page::{codec, entry::Rdata};
 
 use super::{

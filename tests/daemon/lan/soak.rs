@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::clock;
+use djdns_os::clock;
 use rustix::process::Signal;
 use serde_json::Value;
 

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
-use djdns::testing::clock;
+use djdns_os::clock;
 
 use super::node::{Node, PATIENCE};
 

@@ -33,7 +33,7 @@ async fn stranger(n: usize, to: SocketAddr) -> Network {
         key,
         listen: vec!["127.0.0.1:0".parse().unwrap()],
         sockets: Vec::new(),
-        features: &[],
+        features: djdns_base::features::FeatureList::EMPTY,
         ticks: clock::ticks,
         bounds: Default::default(),
     };

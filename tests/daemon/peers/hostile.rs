@@ -4,11 +4,7 @@
 use std::thread::JoinHandle;
 
 use attacks::Target;
-use djdns::testing::{
-    control::calls::{ImportStagedPage, StagePage},
-    demo,
-    limits::JOBS_NOTICES_BYTES_MAX,
-};
+use djdns_api::control::calls::{ImportStagedPage, StagePage};
 use djdns_base::id::Id;
 use djdns_governance::limits::DUE_PER_PEER_MAX;
 use djdns_network::limits::{
@@ -16,6 +12,7 @@ use djdns_network::limits::{
     NETWORK_REQUEST_BYTES_MAX, NETWORK_STREAMS_MAX, NETWORK_WINDOW_BYTES,
     NETWORK_WORKED_ON_PER_PEER_MAX,
 };
+use djdns_node::demo;
 use djdns_page::{
     Page,
     entry::{Rdata, RecordSets},
@@ -26,6 +23,7 @@ use djdns_page::{
     roster_rows,
     trie::Path as TriePath,
 };
+use djdns_peers::limits::JOBS_NOTICES_BYTES_MAX;
 use djdns_sync::{
     limits::{ANSWER_BYTES_MAX, DUE_MAX},
     message::Part,

@@ -4,10 +4,8 @@
 
 use std::{fs, time::Duration};
 
-use djdns::testing::{
-    clock,
-    features::agents::calls::{ListAgents, SendMessage},
-};
+use djdns_agents::calls::{ListAgents, SendMessage};
+use djdns_os::clock;
 
 use super::Node;
 use crate::support::daemon::call;

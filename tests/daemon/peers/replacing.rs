@@ -7,7 +7,7 @@ use std::{
     process::Stdio,
 };
 
-use djdns::testing::control::calls::CreateInvitation;
+use djdns_api::control::calls::CreateInvitation;
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 use rustix::process::{Pid, Signal, kill_process};

@@ -1,7 +1,7 @@
 //! Requests between daemons: their delivery, the news of the decision, and what approving them changes.
 
-use djdns::testing::clock;
 use djdns_governance::limits::REASON_BYTES_MAX;
+use djdns_os::clock;
 
 use super::{Node, ZONE, back_off};
 

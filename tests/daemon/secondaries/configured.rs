@@ -5,11 +5,9 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::{
-    clock,
-    control::calls::{ReadLog, ReadStats},
-};
+use djdns_api::control::calls::{ReadLog, ReadStats};
 use djdns_dns::transfer::{Algorithm, Key, tsig};
+use djdns_os::clock;
 use djdns_page::name::Name;
 use rustix::process::Signal;
 

@@ -9,7 +9,6 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::clock;
 use djdns_base::id::Id;
 use djdns_dns::{
     listeners::{Listeners, RunningListeners},
@@ -17,6 +16,7 @@ use djdns_dns::{
     transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
     view::View,
 };
+use djdns_os::clock;
 use djdns_page::{
     entry::{Entry, RecordSets},
     entry_key,

@@ -8,12 +8,12 @@ use std::{
     time::Duration,
 };
 
-use djdns::testing::clock;
 use djdns_base::id::Id;
 use djdns_dns::{
     answer::Rcode,
     transfer::{Notifier, NotifyOutcome},
 };
+use djdns_os::clock;
 use djdns_page::{
     name::Name,
     record::{PageLink, RecordType},

@@ -1,7 +1,7 @@
 //! A secondary that stops reading is disconnected and delays no other one. Requests behind a transfer are
 //! answered.
 
-use djdns::testing::clock;
+use djdns_os::clock;
 use djdns_page::{name::Name, record::RecordType};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},

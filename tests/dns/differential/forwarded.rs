@@ -6,7 +6,7 @@
 
 use std::{fmt::Write, fs, path::Path};
 
-use djdns::testing::clock;
+use djdns_os::clock;
 use djdns_page::name::Name;
 
 use super::{

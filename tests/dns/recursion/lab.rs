@@ -9,7 +9,6 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns::testing::{clock, random};
 use djdns_dns::{
     forward::{Ambient, Forward, Rules},
     options::Client,
@@ -19,6 +18,7 @@ use djdns_dns::{
     view::View,
     wire::Transport,
 };
+use djdns_os::{clock, random};
 use djdns_page::record::RecordType;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},

@@ -21,7 +21,7 @@ def setUpModule():
     global internet, router, laptop, plain
     internet, router, laptop = travel.start()
     plain = list(internet.addresses)
-    laptop.environment["DJDNS_LOG"] = "warn,djdns::daemon=info"
+    laptop.environment["DJDNS_LOG"] = "warn,djdns_daemon=info"
 
 
 def logged(words):

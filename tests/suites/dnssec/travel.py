@@ -244,7 +244,7 @@ class Laptop(lab.Home):
     def __init__(self, internet, router):
         super().__init__("laptop", serve=None)
         self.internet, self.router, self.link = internet, router, None
-        self.environment.update(SSL_CERT_FILE=str(internet.ca), DJDNS_LOG="warn,djdns::daemon::live_config=info")
+        self.environment.update(SSL_CERT_FILE=str(internet.ca), DJDNS_LOG="warn,djdns_daemon::live_config=info")
         self.encrypted = [f"tls://{internet.home.ipv4}#dns.example", f"tls://[{internet.home.ipv6}]#dns.example"]
         shell(self, f"ip link delete eth0; mkdir -p /run/NetworkManager; echo nameserver {DJDNS} > /etc/resolv.conf")
 

@@ -1,18 +1,15 @@
 //! The successors of a page as JSON, for `page successors` and `inbox`.
 
+use djdns_api::{
+    reader_news::SuccessorSupport,
+    successors::{Succession, Successor, SuccessorComparison, TruncatedList},
+    text::successors::diff_records,
+};
 use djdns_base::time::Timestamp;
 use serde::Serialize;
 
-use crate::{
-    api::{
-        reader_news::SuccessorSupport,
-        successors::{Succession, Successor, SuccessorComparison, TruncatedList},
-    },
-    text::successors::diff_records,
-};
-
 #[derive(Serialize)]
-pub(in crate::cli) struct SuccessionJson {
+pub(crate) struct SuccessionJson {
     page: String,
     page_id: String,
     total_power: u64,
@@ -75,7 +72,7 @@ struct RecordDifferenceJson {
 }
 
 impl SuccessionJson {
-    pub(in crate::cli) fn new(succession: &Succession) -> SuccessionJson {
+    pub(crate) fn new(succession: &Succession) -> SuccessionJson {
         SuccessionJson {
             page: succession.name.to_string(),
             page_id: succession.page.to_string(),

@@ -2,6 +2,11 @@
 //!
 //! The thief has the old key too. So that key only proposes and requests, and people decide.
 
+use djdns_api::{
+    grants::{AccessGrant, GrantHolder, GrantPage, GrantedRight, RevocationMethod},
+    report::PageSummary,
+    text::{display_domain, old_key, omissions},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -17,26 +22,17 @@ use super::{
     review::{OldKeyAudit, TheftAnswers, is_revocable_by_proposal},
 };
 use crate::{
-    api::{
-        grants::{AccessGrant, GrantHolder, GrantPage, GrantedRight, RevocationMethod},
-        report::PageSummary,
+    Change, Choice, Client, ClientError, ProposeOptions, Result,
+    grants::remove_records,
+    keys::{
+        copies,
+        ring::{Keyring, StoredKey},
+        standing::{is_in_sync, is_indispensable},
     },
-    client::{
-        Change, Choice, Client, ClientError, ProposeOptions, Result,
-        grants::remove_records,
-        hooks::ClientHooks,
-        keys::{
-            copies,
-            ring::{Keyring, StoredKey},
-            standing::{is_in_sync, is_indispensable},
-        },
-        machine_list::add_machine,
-        pages::lookup,
-        presence::update_sealing_node,
-        propose::{entry::EntryRecordSets, plan::EditPlan},
-    },
-    hooks::Features,
-    text::{display_domain, old_key, omissions},
+    machine_list::add_machine,
+    pages::lookup,
+    presence::update_sealing_node,
+    propose::{entry::EntryRecordSets, plan::EditPlan},
 };
 
 /// The reason that voters and moderators read.
@@ -74,7 +70,7 @@ impl Client {
     ///
     /// # Errors
     /// If no key was replaced here, a key cannot be unlocked, or an answer is invalid.
-    pub(crate) fn resume_key_replacement(
+    pub fn resume_key_replacement(
         &mut self,
         answers: &TheftAnswers,
     ) -> Result<Vec<KeyProposal>> {
@@ -109,7 +105,7 @@ impl Client {
     }
 
     /// Whether an old key of the user, which is no longer in use, is still a member of a page.
-    pub(crate) fn has_retired_member(&mut self, page: Id) -> bool {
+    pub fn has_retired_member(&mut self, page: Id) -> bool {
         let Ok(ring) = Keyring::open(self) else { return false };
 
         self.retired_keys().keys.iter().any(|key| {
@@ -235,7 +231,7 @@ impl Client {
             .iter()
             .filter(|grant| grant.right.revocation_method() == RevocationMethod::OnThisMachine)
         {
-            match (Features::revoke_local_grant(self, grant), &grant.right) {
+            match (self.revoke_local_grant(grant), &grant.right) {
                 (Ok(true), GrantedRight::AgentTasks { agent }) => {
                     self.show_note(old_key::describe_agent_revocation(agent, &key.new));
                 }

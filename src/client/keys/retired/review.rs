@@ -1,28 +1,24 @@
 //! Decides, from the list of grants, what an old key or a stolen machine can still do.
 
+use djdns_api::{
+    grants::{AccessGrant, GrantFilter, GrantHolder, GrantPage, GrantedRight, RevocationMethod},
+    light::LightCopyReport,
+    old_key::OldKeyProblem,
+    text::{display_domain, plain_text::sanitize, spelling::to_unicode_name},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::machines::is_same_name;
 use djdns_page::{codec, name::Name};
 
 use super::{MachineListing, PossiblyStolenItem, ROWS_MAX, RetiredKey, SuspectKind};
-use crate::{
-    api::{
-        grants::{
-            AccessGrant, GrantFilter, GrantHolder, GrantPage, GrantedRight, RevocationMethod,
-        },
-        light::LightCopyReport,
-        old_key::OldKeyProblem,
-    },
-    client::{Client, ClientError, Result, key_prefix, keys::recovery},
-    text::{display_domain, plain_text::sanitize, spelling::to_unicode_name},
-};
+use crate::{Client, ClientError, Result, key_prefix, keys::recovery};
 
 /// The most problems that are listed for one old key (choice: one screen).
 const PROBLEMS_MAX: usize = 20;
 
 /// What the user says about her machines and names.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TheftAnswers {
+pub struct TheftAnswers {
     /// Names of machines, first letters of their keys, or domain names.
     pub stolen: Vec<String>,
     pub kept: Vec<String>,
@@ -468,7 +464,7 @@ impl Client {
     }
 
     /// What is left to do for all of the user's old keys. A failure to find that out is a problem too.
-    pub(crate) fn old_key_problems(&mut self) -> Vec<OldKeyProblem> {
+    pub fn old_key_problems(&mut self) -> Vec<OldKeyProblem> {
         let mut problems = Vec::new();
 
         for mut key in self.retired_keys().keys {

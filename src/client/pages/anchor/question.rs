@@ -1,15 +1,13 @@
 //! Describes the replacement of one page by another, for the user who has to decide.
 
+use djdns_api::{
+    page::FetchState,
+    report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
+};
 use djdns_base::util::{plural::format_count, sort::CompactSort as _};
 
 use super::NewAnchor;
-use crate::{
-    api::{
-        page::FetchState,
-        report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
-    },
-    client::signing::KeyNames,
-};
+use crate::signing::KeyNames;
 
 /// Both pages, and which participants of the page in use have signed the new page.
 pub(crate) fn describe_replacement(

@@ -8,13 +8,11 @@
 
 use std::collections::HashMap;
 
+use djdns_api::report::history::{AuditRow, RowKind};
 use djdns_base::time;
+use djdns_node::log::replay::Cause;
 
 use super::{AuditFormat, strip_row_prefix};
-use crate::{
-    api::report::history::{AuditRow, RowKind},
-    node::log::replay::Cause,
-};
 
 /// The numbers of the file's first and last row, or how the file differs. `None` if no filled hole explains a difference.
 pub(super) fn verify_pre_backfill_export(

@@ -3,20 +3,18 @@
 //! The first presence has to name the delegate's node: a second node could be named only after a seal (S2). The file `loans` in
 //! the key directory has one line for each choice. A line that outlasts the first presence is a loan that has failed.
 
+use djdns_api::{draft::Draft, seats::SeatProblem, user_files::UserFile};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
 use djdns_governance::{limits::BASIS_POINTS, presence::Presence};
+use djdns_os::clock;
 
 use super::SeatLoan;
 use crate::{
-    api::{draft::Draft, seats::SeatProblem, user_files::UserFile},
-    client::{
-        Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing,
-        user_files::lock::UserFilesLock,
-    },
-    clock,
+    Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing,
+    user_files::lock::UserFilesLock,
 };
 
 /// The most choices that are remembered (choice: as many as requests to join).
@@ -28,7 +26,7 @@ const DELEGATE_CHARS_MAX: usize = 100;
 
 /// A newcomer's choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LoanChoice {
+pub struct LoanChoice {
     /// A member's name or key. It is looked up after the admission, because the page may not have arrived.
     pub delegate: String,
     pub allow_concentration: bool,
@@ -37,7 +35,7 @@ pub(crate) struct LoanChoice {
 impl LoanChoice {
     /// # Errors
     /// If `delegate` can be neither a name nor a key.
-    pub(crate) fn new(delegate: &str, allow_concentration: bool) -> Result<LoanChoice> {
+    pub fn new(delegate: &str, allow_concentration: bool) -> Result<LoanChoice> {
         let delegate = delegate.trim();
         let is_valid = (1..=DELEGATE_CHARS_MAX).contains(&delegate.chars().count())
             && !delegate.contains(char::is_control);
@@ -77,7 +75,7 @@ impl PlannedLoanRow {
 }
 
 /// The loan in a newcomer's first presence.
-pub(in crate::client::presence) struct FirstLoan {
+pub(in crate::presence) struct FirstLoan {
     page: Id,
     delegate: PublicKey,
     /// `None` if only the vote can be lent.
@@ -96,7 +94,7 @@ impl FirstLoan {
 
 impl Client {
     /// Remembers what a newcomer has chosen with her request to join. It replaces an earlier choice.
-    pub(crate) fn save_planned_loan(
+    pub fn save_planned_loan(
         &self,
         page: Id,
         key: PublicKey,
@@ -124,7 +122,7 @@ impl Client {
     /// The loan that a key's first presence has to make. A later presence ends the plan.
     ///
     /// A loan that cannot be made is a warning, because the page needs the newcomer's node all the more.
-    pub(in crate::client::presence) fn prepare_first_loan(
+    pub(in crate::presence) fn prepare_first_loan(
         &mut self,
         page: &str,
         key: PublicKey,
@@ -158,7 +156,7 @@ impl Client {
     }
 
     /// Ends the plan after the first presence has lent the seat.
-    pub(in crate::client::presence) fn finish_first_loan(
+    pub(in crate::presence) fn finish_first_loan(
         &mut self,
         loan: &FirstLoan,
         key: PublicKey,

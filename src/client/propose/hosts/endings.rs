@@ -7,7 +7,7 @@ use djdns_page::{
     name::{Name, Owner},
 };
 
-use crate::client::pages::file_format::is_reverse_zone;
+use crate::pages::file_format::is_reverse_zone;
 
 /// The endings of a home network's names. The page's name takes their place.
 const LOCAL_SUFFIXES: [&str; 7] =

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 use djdns_base::util::text_file;
 use djdns_page::{name::Name, rdata, record::RecordType};
 
-use crate::client::{
+use crate::{
     pages::file_format::{
         LineKind, NameListFormat, parse_address, parse_dnsmasq_option, strip_comment,
     },

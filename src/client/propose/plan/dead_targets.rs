@@ -1,15 +1,11 @@
 //! Warns an author of the aliases and other records that her change leaves without a target.
 
+use djdns_api::{control::calls, error::plan::PlanNote, text::display_domain};
 use djdns_base::util::{plural::format_count, sort::CompactSort as _};
 use djdns_page::relations::{NameReference, find_references, loses_addresses};
 
 use super::EditPlan;
-use crate::{
-    api::error::plan::PlanNote,
-    client::{Client, propose::diff::EntryDiff},
-    control::calls,
-    text::display_domain,
-};
+use crate::{Client, propose::diff::EntryDiff};
 
 /// The most references that get a warning of their own (choice: half a screen).
 const WARNINGS_MAX: usize = 10;

@@ -9,7 +9,7 @@ use djdns_page::{
 };
 
 use super::steps::EntryPlanStep;
-use crate::client::propose::diff::EntryDiff;
+use crate::propose::diff::EntryDiff;
 
 /// The longest chain of targets that is put in order (choice: resolvers follow about as many aliases).
 const TARGET_CHAIN_MAX: usize = 16;

@@ -7,7 +7,7 @@ use djdns_governance::owners::{direct, owned_name_for_record, owner_record_name}
 use djdns_page::{name::Owner, origin_version};
 
 use super::{EditPlan, steps::EntryPlanStep};
-use crate::client::{Client, Result};
+use crate::{Client, Result};
 
 /// Keeps the dates in the records of owners that a zone file or a revert writes.
 pub(super) fn preserve_owner_dates(steps: &mut [EntryPlanStep]) {

@@ -10,6 +10,14 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    control::calls,
+    draft::Draft,
+    error::owner::{OwnerError, OwnerNote},
+    links::NewLink,
+    plan::RetainedOperation,
+    report::effect::fingerprint,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
@@ -23,6 +31,7 @@ use djdns_governance::{
     owners::owned_name_for_record,
     statement::Statement,
 };
+use djdns_node::demo;
 use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::OpenRename};
 
 use super::{
@@ -30,25 +39,14 @@ use super::{
     steps::{self, EntryPlanStep, NameEdit},
 };
 use crate::{
-    api::{
-        draft::Draft,
-        error::owner::{OwnerError, OwnerNote},
-        links::NewLink,
-        plan::RetainedOperation,
-        report::effect::fingerprint,
+    Client, ClientError, NoteKind, Result,
+    propose::{
+        base,
+        batch::{NameChange, ProposedBatch, format_first_names},
+        diff::EntryDiff,
+        entry, open_already,
     },
-    client::{
-        Client, ClientError, NoteKind, Result,
-        propose::{
-            base,
-            batch::{NameChange, ProposedBatch, format_first_names},
-            diff::EntryDiff,
-            entry, open_already,
-        },
-        signing,
-    },
-    control::calls,
-    demo,
+    signing,
 };
 
 /// Changed records that are listed with the result (choice: a screenful; `--dry-run` lists all).
@@ -635,7 +633,7 @@ fn step_to_change(step: &EntryPlanStep) -> Change {
 }
 
 /// The free slots for a set of changes.
-pub(crate) struct FreeSlots {
+pub struct FreeSlots {
     /// The number of changes that fit.
     pub fits: usize,
     /// The command that adds enough slots, if some changes do not fit.
@@ -658,7 +656,7 @@ impl FreeSlots {
     }
 }
 
-pub(crate) fn count_free_slots(
+pub fn count_free_slots(
     client: &mut Client,
     plan: &EditPlan,
     changes: usize,

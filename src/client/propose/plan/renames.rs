@@ -1,15 +1,13 @@
 //! Keeps an open rename whole. Without its new name it would only delete the old name.
 
+use djdns_api::control::calls;
 use djdns_page::{name::Owner, renaming::open::OpenRename};
 
 use super::{
     EditPlan,
     steps::{EntryPlanStep, NameEdit},
 };
-use crate::{
-    client::{Client, Result},
-    control::calls,
-};
+use crate::{Client, Result};
 
 /// The author's open rename that has this old or new name.
 pub(super) fn fetch_open_rename(

@@ -10,6 +10,11 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::{
+    error::request::{RequestError, RequestNote},
+    petition::RequestDraft,
+    plan::EntryDraft,
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -24,6 +29,7 @@ use djdns_governance::{
         request::{PARTS_MAX, RequestedEntry, is_zone_file_message},
     },
 };
+use djdns_os::clock;
 use djdns_page::{
     entry::RecordSet,
     name::Owner,
@@ -32,23 +38,15 @@ use djdns_page::{
 
 use super::{EditFn, EditPlan, steps};
 use crate::{
-    api::{
-        error::request::{RequestError, RequestNote},
-        petition::RequestDraft,
-        plan::EntryDraft,
-    },
-    client::{
-        Client, ClientError, NoteKind, Petition, Result,
-        propose::{entry, entry::EntryRecordSets},
-    },
-    clock,
+    Client, ClientError, NoteKind, Petition, Result,
+    propose::{entry, entry::EntryRecordSets},
 };
 
 /// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.
 const EARLIER_MESSAGE_BYTES_MAX: usize = REASON_BYTES_MAX - 200;
 
 /// The requested change of one name.
-pub(crate) struct RequestEdit<'e> {
+pub struct RequestEdit<'e> {
     pub owner: Owner,
     pub edit: EditFn<'e>,
     /// Whether a new record set joins a set that appears while the request waits.

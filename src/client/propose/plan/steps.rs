@@ -1,5 +1,6 @@
 //! Applies edits to drafts, and finds the earlier operations that each result replaces.
 
+use djdns_api::plan::EntryDraft;
 use djdns_base::id::Id;
 use djdns_page::{
     delta::{EntryDelta, find_record_set},
@@ -10,17 +11,14 @@ use djdns_page::{
 
 use super::{EditFn, EditPlan};
 use crate::{
-    api::plan::EntryDraft,
-    client::{
-        Client, ErrorKind, Result,
-        propose::{diff::EntryDiff, entry, entry::EntryRecordSets},
-    },
+    Client, ErrorKind, Result,
+    propose::{diff::EntryDiff, entry, entry::EntryRecordSets},
 };
 
 type BoxedEdit<'e> = Box<dyn Fn(&mut EntryRecordSets) -> Result<()> + 'e>;
 
 /// The wanted change of one name.
-pub(crate) struct NameEdit<'e> {
+pub struct NameEdit<'e> {
     pub owner: Owner,
     pub edit: BoxedEdit<'e>,
     /// Adjacent edits of one group are proposed together or not at all.
@@ -32,7 +30,7 @@ pub(crate) struct NameEdit<'e> {
 }
 
 impl<'e> NameEdit<'e> {
-    pub(crate) fn new(
+    pub fn new(
         owner: Owner,
         edit: impl Fn(&mut EntryRecordSets) -> Result<()> + 'e,
     ) -> NameEdit<'e> {

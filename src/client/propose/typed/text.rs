@@ -8,13 +8,12 @@
 //! only if they have a quote. `request` makes a string of each word, and says so, because readers join strings without
 //! spaces. The console's field for a text has no escapes, unless all of it is in quotes.
 
-use djdns_base::util::advice::{Advice, advice};
-use djdns_page::{entry::Rdata, rdata, rdata::RdataRefusal, record::RecordType};
-
-use crate::text::{
+use djdns_api::text::{
     change::diff::format_rdata, plain_text::sanitize, record_kinds::encode_txt_rdata,
     shell_word::shell_quote, truncate_with_length,
 };
+use djdns_base::util::advice::{Advice, advice};
+use djdns_page::{entry::Rdata, rdata, rdata::RdataRefusal, record::RecordType};
 
 /// The characters of a text that a warning shows (choice: a line).
 const SHOWN_CHARS_MAX: usize = 60;
@@ -124,14 +123,14 @@ pub(super) fn explain_ambiguous_escape(argument: &str) -> Option<String> {
 }
 
 /// The data of a text that is all in quotes, as providers print it. `None` for any other text.
-pub(crate) fn read_quoted_text(text: &str) -> Option<Rdata> {
+pub fn read_quoted_text(text: &str) -> Option<Rdata> {
     let read =
         TypedText::read(&[text.trim().to_owned()]).ok().filter(|_| is_quoted(text.trim()))?;
     read.data().ok().filter(|_| !read.has_bare_word)
 }
 
 /// Whether an argument has strings as in a zone file. Programs that make DKIM keys print them in parentheses.
-pub(in crate::client::propose) fn is_quoted(argument: &str) -> bool {
+pub(in crate::propose) fn is_quoted(argument: &str) -> bool {
     let has_only_strings = |tokens: Vec<rdata::Token<'_>>| {
         !tokens.is_empty() && tokens.iter().all(|token| token.quoted)
     };

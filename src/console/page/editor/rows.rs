@@ -1,20 +1,18 @@
 //! The records in the form of a name: the rows of its existing records, and the rows for new records.
 
+use djdns_api::text::{display_domain, record_kinds, record_kinds::RecordFormKind};
 use djdns_page::{delta::find_record_set, entry::RecordSet, name::Owner, record::RecordType};
 use maud::{Html, html};
 
 use crate::{
-    console::{
-        FormFields,
-        form::FormState,
-        markup::{build_url, render_untrusted_text},
-        name_form,
-        name_form::{ExistingRow, NameInput, RecordRow},
-        page::DisplayedPage,
-        ui,
-        ui::{Icon, icon},
-    },
-    text::{display_domain, record_kinds, record_kinds::RecordFormKind},
+    FormFields,
+    form::FormState,
+    markup::{build_url, render_untrusted_text},
+    name_form,
+    name_form::{ExistingRow, NameInput, RecordRow},
+    page::DisplayedPage,
+    ui,
+    ui::{Icon, icon},
 };
 
 /// Existing records that have a row (choice: more are edited in a zone file). The other records stay as they are.

@@ -4,7 +4,7 @@ use djdns_base::{time::lasted, util::sort::CompactSort as _};
 use djdns_page::{delta::find_record_set, entry::RecordSet, zonefile::TTL_DEFAULT};
 use maud::{Html, html};
 
-use crate::console::{
+use crate::{
     form::FormState,
     name_form::{NEW_TTL_FIELD, NameInput, ttl_field},
     ui,

@@ -2,12 +2,11 @@
 
 use std::{env, path::PathBuf};
 
-use crate::{
-    client::{Client, notices::settings::redact_url},
-    console::server::submission::{
-        FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-    },
-    text::plain_text::join_lines,
+use djdns_api::text::plain_text::join_lines;
+use djdns_client::{Client, notices::settings::redact_url};
+
+use crate::server::submission::{
+    FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

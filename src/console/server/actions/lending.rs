@@ -1,23 +1,21 @@
 //! The action that lends a vote, split by percentages, and with it the seat.
 
+use djdns_api::text::{display_domain, seats};
 use djdns_base::{key::PublicKey, time, util::plural::format_percent};
+use djdns_client::{
+    Client, DelegateOptions, parse, participant,
+    seats::{SeatControl, pick_seat_delegate},
+    signing,
+    signing::KeyNames,
+};
 use djdns_governance::limits::BASIS_POINTS;
 
 use crate::{
-    client::{
-        Client, DelegateOptions, parse, participant,
-        seats::{SeatControl, pick_seat_delegate},
-        signing,
-        signing::KeyNames,
+    build_url,
+    lending::DELEGATE_FIELD_NAMES,
+    server::submission::{
+        FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
     },
-    console::{
-        build_url,
-        lending::DELEGATE_FIELD_NAMES,
-        server::submission::{
-            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-        },
-    },
-    text::{display_domain, seats},
 };
 
 /// One delegate of the form.
@@ -170,7 +168,7 @@ fn check_seat_loan(
 
 #[cfg(test)]
 mod tests {
-    use crate::console::server::actions::tests::parsed;
+    use crate::server::actions::tests::parsed;
 
     #[test]
     fn members_without_a_percentage_share_the_rest() {

@@ -1,12 +1,11 @@
 //! Actions on the user's machines: adding this machine, removing a machine, naming an always-on machine, and merging their settings.
 
+use djdns_api::text::{capitalize, display_page_name, machines as text};
+use djdns_client::{AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions};
+
 use crate::{
-    client::{AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions},
-    console::{
-        build_url,
-        server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
-    },
-    text::{capitalize, display_page_name, machines as text},
+    build_url,
+    server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

@@ -1,13 +1,12 @@
 //! Actions that remove a member, end what she holds, and make a failed proposal again.
 
+use djdns_client::{Id, ProposeOptions, propose::retry::RetryOutcome, seats::LeavingMember};
+
 use crate::{
-    client::{Id, ProposeOptions, propose::retry::RetryOutcome, seats::LeavingMember},
-    console::{
-        build_url,
-        server::{
-            outcome,
-            submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
-        },
+    build_url,
+    server::{
+        outcome,
+        submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
 };
 

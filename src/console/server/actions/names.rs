@@ -1,14 +1,13 @@
 //! Actions on a page as a whole.
 
+use djdns_client::{Client, ClientError, ForgetOptions, seats::LeavingMember};
+
 use crate::{
-    client::{Client, ClientError, ForgetOptions, seats::LeavingMember},
-    console::{
-        server::{
-            outcome,
-            submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
-        },
-        strip_root_dot,
+    server::{
+        outcome,
+        submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
+    strip_root_dot,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

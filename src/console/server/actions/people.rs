@@ -1,12 +1,11 @@
 //! Actions on people and machines: taking a vote back, naming a key, connecting to a node.
 
+use djdns_api::text::display_domain;
+use djdns_client::DelegateOptions;
+
 use crate::{
-    client::DelegateOptions,
-    console::{
-        build_url,
-        server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
-    },
-    text::display_domain,
+    build_url,
+    server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

@@ -1,10 +1,8 @@
 //! The actions that turn portal mode on and off.
 
-use crate::{
-    api::public_names::PortalChange,
-    console::server::submission::{FormParseResult, FormSubmission, accept_with_action},
-    limits::PORTAL_DURATION_DEFAULT,
-};
+use djdns_api::{limits::PORTAL_DURATION_DEFAULT, public_names::PortalChange};
+
+use crate::server::submission::{FormParseResult, FormSubmission, accept_with_action};
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     let request = match form.get("act") {

@@ -2,26 +2,24 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_api::text::{record_kinds, record_kinds::RecordFormKind};
+use djdns_client::{
+    Client, Name, RecordType,
+    propose::typed::{
+        explain_name_error, is_text, noted_text, parse_target_name, qualify_targets,
+        text::read_quoted_text, to_ascii_host_name, warn_of_lost_backslash,
+    },
+};
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::Owner,
     rdata,
 };
 
-use crate::{
-    client::{
-        Client, Name, RecordType,
-        propose::typed::{
-            explain_name_error, is_text, noted_text, parse_target_name, qualify_targets,
-            text::read_quoted_text, to_ascii_host_name, warn_of_lost_backslash,
-        },
-    },
-    console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
-    text::{record_kinds, record_kinds::RecordFormKind},
-};
+use crate::server::submission::{FieldErrorExt, FormRefusal, FormSubmission};
 
 /// The name in the field `owner`. An empty field means the page itself.
-pub(crate) fn parse_owner_name(
+pub fn parse_owner_name(
     form: &FormSubmission<'_>,
     page: &Name,
 ) -> Result<Owner, FormRefusal> {
@@ -135,7 +133,7 @@ pub(crate) fn parse_record(
 }
 
 /// A field with a number of 16 bits.
-pub(crate) fn parse_u16_field(
+pub fn parse_u16_field(
     form: &FormSubmission<'_>,
     field: &'static str,
     least: u16,
@@ -160,7 +158,7 @@ fn parse_ip_address(text: &str) -> Result<IpAddr, &'static str> {
 }
 
 /// Checks that the records of a name allow a record of this type.
-pub(crate) fn check_type_conflicts(
+pub fn check_type_conflicts(
     rtype: RecordType,
     sets: &[RecordSet],
     name: &str,
@@ -179,8 +177,11 @@ pub(crate) fn check_type_conflicts(
 
 #[cfg(test)]
 mod tests {
+    use djdns_api::text::change::diff::format_rdata;
+    use djdns_client::Options;
+
     use super::*;
-    use crate::{client::Options, console::FormFields, text::change::diff::format_rdata};
+    use crate::FormFields;
 
     /// The owner and the record of a form for the page `club`, or the field with the error.
     fn read(fields: &str) -> Result<String, &'static str> {
@@ -191,7 +192,7 @@ mod tests {
             if !form.get("protocol").is_empty() {
                 owner = prefix_service(&form, &owner, &page)?;
             }
-            let client = Client::new(Options::default());
+            let client = Client::new(djdns_base::features::FeatureList::EMPTY, Options::default());
             let (rtype, data, _) = parse_record(
                 &client,
                 &form,

@@ -2,7 +2,21 @@
 //!
 //! Removing the name of a service that this machine shares stops the sharing at once, without waiting for the vote.
 
+use djdns_api::{
+    error::plan::PlanError,
+    text::{
+        change::{diff::format_rdata, full_name},
+        record_kinds,
+        record_kinds::RecordFormKind,
+    },
+};
 use djdns_base::util::plural::format_count;
+use djdns_client::{
+    Client, ClientError, Name, ProposeOptions, RecordType, Risk,
+    propose::{
+        batch::format_first_names, plan::EditPlan, revision, revision::RevisionOutcome, typed,
+    },
+};
 use djdns_page::{
     delta::{EntryDelta, find_record_set, revision::Revision},
     entry::RecordSet,
@@ -15,29 +29,13 @@ use super::{
     wanted_records::{self, TypedRecord},
 };
 use crate::{
-    api::error::plan::PlanError,
-    client::{
-        Client, ClientError, Name, ProposeOptions, RecordType, Risk,
-        propose::{
-            batch::format_first_names, plan::EditPlan, revision, revision::RevisionOutcome, typed,
+    hooks, name_form,
+    name_form::NameInput,
+    server::{
+        outcome,
+        submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
-    },
-    console::{
-        name_form,
-        name_form::NameInput,
-        server::{
-            hooks::ServerHooks,
-            outcome,
-            submission::{
-                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-            },
-        },
-    },
-    hooks::Features,
-    text::{
-        change::{diff::format_rdata, full_name},
-        record_kinds,
-        record_kinds::RecordFormKind,
     },
 };
 
@@ -55,13 +53,13 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
 }
 
 /// Whether the form adds a name for an app on this machine.
-pub(crate) fn adds_service(form: &FormSubmission<'_>) -> bool {
+pub fn adds_service(form: &FormSubmission<'_>) -> bool {
     form.get("act") == "revise-name"
         && form.get(&name_form::kind_field(0)) == RecordFormKind::Service.as_str()
 }
 
 /// Accepts a form that is about one name of a page.
-pub(crate) fn action_on_name(
+pub fn action_on_name(
     form: &mut FormSubmission<'_>,
     run: fn(&mut Client, &mut FormSubmission<'_>, TargetName) -> Result<String, FormRefusal>,
 ) -> FormParseResult {
@@ -82,7 +80,7 @@ pub(crate) fn action_on_name(
 }
 
 /// The name that a form is about.
-pub(crate) struct TargetName {
+pub struct TargetName {
     /// The page as the form names it.
     pub page: String,
     pub origin: Name,
@@ -94,7 +92,7 @@ pub(crate) struct TargetName {
 
 impl TargetName {
     /// The whole name, for messages.
-    pub(crate) fn full_name(&self) -> String {
+    pub fn full_name(&self) -> String {
         full_name(&self.origin, &self.owner)
     }
 
@@ -177,7 +175,7 @@ fn check_records_can_answer(
 }
 
 /// Asks before a form for a new name changes a name that has these records.
-pub(crate) fn confirm_addition(
+pub fn confirm_addition(
     client: &Client,
     name: &str,
     present: &[RecordSet],
@@ -354,7 +352,9 @@ fn stop_following(client: &mut Client, target: &TargetName) -> Result<(), FormRe
 /// Stops sharing the app of a name that is to be removed. Returns a line that says so, if this machine shared it.
 fn stop_sharing(client: &mut Client, target: &TargetName) -> &'static str {
     let name = target.old_owner().at(&target.origin);
-    match name.is_ok_and(|name| Features::stop_sharing(client, &name)) {
+    match name.is_ok_and(|name| {
+        hooks::features(client.feature_list()).any(|feature| feature.stop_sharing(client, &name))
+    }) {
         true => "\nThis machine no longer shares the app.",
         false => "",
     }

@@ -1,7 +1,14 @@
 //! Actions on the user's key: its recovery code, its replacement, and the return of a member on a new machine.
 
+use djdns_api::text::{
+    display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine,
+};
 use djdns_base::util::advice::Advice;
 use djdns_beacon::Invitation;
+use djdns_client::{
+    Id, PublicKey, SecretText,
+    keys::{code, copies, retired::review::TheftAnswers},
+};
 use djdns_http::plain_text_response;
 use http_body_util::Full;
 use hyper::{
@@ -12,15 +19,8 @@ use hyper::{
 
 use super::start::{parse_invitation, start_daemon};
 use crate::{
-    client::{
-        Id, PublicKey, SecretText,
-        keys::{code, copies, retired::review::TheftAnswers},
-    },
-    console::{
-        FormFields, build_url,
-        server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
-    },
-    text::{display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine},
+    FormFields, build_url,
+    server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

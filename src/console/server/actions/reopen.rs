@@ -1,6 +1,6 @@
 //! Opens a share, a secret or an agent that came from a backup.
 
-use crate::console::server::submission::{FormParseResult, FormSubmission, accept_with_action};
+use crate::server::submission::{FormParseResult, FormSubmission, accept_with_action};
 
 pub(super) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     if form.get("act") != "reopen" {

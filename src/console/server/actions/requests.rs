@@ -1,15 +1,13 @@
 //! Actions that approve or refuse many requests at once.
 
 use djdns_base::util::plural::format_count;
+use djdns_client::Id;
 
 use crate::{
-    client::Id,
-    console::{
-        build_url,
-        server::{
-            outcome,
-            submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
-        },
+    build_url,
+    server::{
+        outcome,
+        submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
     },
 };
 

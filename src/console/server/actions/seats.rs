@@ -1,24 +1,24 @@
 //! Actions and checks for lent seats.
 
+use djdns_api::{
+    seats::DepartureForecast,
+    text::{capitalize, member_batch, seats as text},
+};
 use djdns_base::{key::PublicKey, util::plural::join_displayed};
+use djdns_client::{
+    Client,
+    propose::batch_size::PruningPlan,
+    seats::{LeavingMember, planned::LoanChoice},
+    signing,
+    signing::KeyNames,
+};
 
 use crate::{
-    api::seats::DepartureForecast,
-    client::{
-        Client,
-        propose::batch_size::PruningPlan,
-        seats::{LeavingMember, planned::LoanChoice},
-        signing,
-        signing::KeyNames,
+    build_url,
+    seats::VANISHED_FIELD,
+    server::submission::{
+        FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
     },
-    console::{
-        build_url,
-        seats::VANISHED_FIELD,
-        server::submission::{
-            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-        },
-    },
-    text::{capitalize, member_batch, seats as text},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

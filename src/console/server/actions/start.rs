@@ -2,34 +2,32 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::text::{capitalize, display_domain, display_page_name, links::format_parent_name};
 use djdns_base::util::{advice::Advice, plural::format_count};
 use djdns_beacon::{Invitation, InvitationRefusal};
+use djdns_client::{
+    AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
+    JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, demo_names,
+    founding::FoundingSpec,
+    parse,
+    presence::parse_person_name,
+    propose::{hosts, hosts::SuffixPolicy},
+    signing,
+};
 use djdns_governance::founding::FRIENDS_MAX;
 use djdns_page::icann;
 
 use super::autostart;
 use crate::{
-    client::{
-        AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
-        JoinOptions, Name, NewPage, Result, TrustedPage, ZoneFile, demo_names,
-        founding::FoundingSpec,
-        parse,
-        presence::parse_person_name,
-        propose::{hosts, hosts::SuffixPolicy},
-        signing,
-    },
-    console::{
-        applicants::key_word,
-        build_url,
-        server::{
-            command_line::abbreviate_if_id,
-            joins, outcome,
-            submission::{
-                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-            },
+    applicants::key_word,
+    build_url,
+    server::{
+        command_line::abbreviate_if_id,
+        joins, outcome,
+        submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
     },
-    text::{capitalize, display_domain, display_page_name, links::format_parent_name},
 };
 
 /// The actions of people who may never have seen a terminal.
@@ -476,7 +474,7 @@ pub(crate) fn parse_invitation(
     Ok((line, invitation))
 }
 
-/// Signs the request to join, and leaves the other steps to [`JoinWorkers`](crate::console::server::joins::JoinWorkers).
+/// Signs the request to join, and leaves the other steps to [`JoinWorkers`](crate::server::joins::JoinWorkers).
 fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
     let (line, invitation) = parse_invitation(form)?;
     form.command.add_arguments(&["join", &line]);

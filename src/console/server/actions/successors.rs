@@ -1,18 +1,16 @@
 //! Actions that renew a club, and that decide about its successors.
 
+use djdns_api::{successors::SuccessorDetailLevel, text::display_domain};
+use djdns_client::{Id, RenewOptions, pages::successors::SwitchOptions};
+
 use crate::{
-    api::successors::SuccessorDetailLevel,
-    client::{Id, RenewOptions, pages::successors::SwitchOptions},
-    console::{
-        build_url,
-        server::{
-            outcome,
-            submission::{
-                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-            },
+    build_url,
+    server::{
+        outcome,
+        submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
     },
-    text::display_domain,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -122,7 +120,7 @@ fn renew_club(form: &mut FormSubmission<'_>) -> FormParseResult {
     let only_active = form.is_checked("only-active");
     let new_name = form.optional_field("rename");
     let rename =
-        new_name.as_deref().map(crate::client::parse::parse_name).transpose().at_field("rename")?;
+        new_name.as_deref().map(djdns_client::parse::parse_name).transpose().at_field("rename")?;
     let refuse_few_signers = !form.is_checked("few-signers");
 
     form.back = settings_url(old);

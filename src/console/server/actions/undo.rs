@@ -1,12 +1,11 @@
 //! Actions that undo the latest proposal, and that remove djdns.
 
+use djdns_api::uninstall::DeletionScope;
+use djdns_client::{Id, options::SystemOptions, undo::UndoRequest};
+
 use crate::{
-    api::uninstall::DeletionScope,
-    client::{Id, SystemOptions, undo::UndoRequest},
-    console::{
-        server::submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
-        uninstall::PATH,
-    },
+    server::submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
+    uninstall::PATH,
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

@@ -3,16 +3,14 @@
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 use djdns_base::util::{advice::Advice, mutex::lock, plural::format_count};
+use djdns_client::{ClientError, NoteKind};
 
-use crate::{
-    client::{ClientError, NoteKind},
-    console::server::submission::{FieldErrorExt, FormRefusal, FormSubmission},
-};
+use crate::server::submission::{FieldErrorExt, FormRefusal, FormSubmission};
 
 /// Remarks about a folder that are shown (choice: a few lines).
 const NOTES_SHOWN: usize = 6;
 
-pub(crate) fn uploaded_folder_path(form: &FormSubmission<'_>) -> Result<PathBuf, FormRefusal> {
+pub fn uploaded_folder_path(form: &FormSubmission<'_>) -> Result<PathBuf, FormRefusal> {
     form.upload
         .as_ref()
         .ok_or("choose a folder first")
@@ -28,7 +26,7 @@ fn strip_temp_folder(message: &str, folder: &Path) -> String {
 }
 
 /// Shows an error at the folder, unless it is about another field.
-pub(crate) fn to_upload_refusal(error: ClientError, folder: &Path) -> FormRefusal {
+pub fn to_upload_refusal(error: ClientError, folder: &Path) -> FormRefusal {
     let refusal = FormRefusal::from(error);
     FormRefusal::for_field(
         refusal.field.unwrap_or("upload"),
@@ -37,7 +35,7 @@ pub(crate) fn to_upload_refusal(error: ClientError, folder: &Path) -> FormRefusa
 }
 
 /// Keeps the remarks about the folder, and drops the lists of songs and records that are meant for a terminal.
-pub(crate) fn filter_upload_notes(form: &FormSubmission<'_>, folder: &Path) {
+pub fn filter_upload_notes(form: &FormSubmission<'_>, folder: &Path) {
     let mut notes = lock(&form.notes);
     let remarks = notes.iter().filter(|(kind, _)| *kind != NoteKind::Detail);
     let tidied = |note: &Advice| {

@@ -1,23 +1,19 @@
 //! Actions on proposals and requests: voting, taking up, refusing, undoing, and marking changes as seen.
 
 use djdns_base::util::plural::format_count;
+use djdns_client::{
+    Choice, Client, FoundingState, Id, Result, Reverted,
+    propose::revert::RevertPlan,
+    signing::KeyNames,
+    timeline::seen,
+    vote::{VoteMode, VoteOutcome},
+};
 
 use super::start::admit_applicant;
-use crate::{
-    client::{
-        Choice, Client, FoundingState, Id, Result, Reverted,
-        propose::revert::RevertPlan,
-        signing::KeyNames,
-        timeline::seen,
-        vote::{VoteMode, VoteOutcome},
-    },
-    console::server::{
-        command_line::{CommandLine, abbreviate_if_id},
-        outcome,
-        submission::{
-            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-        },
-    },
+use crate::server::{
+    command_line::{CommandLine, abbreviate_if_id},
+    outcome,
+    submission::{FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {

@@ -1,5 +1,7 @@
 //! Reads the records that the form of a name wants, and says at which field an error is.
 
+use djdns_api::text::change::full_name;
+use djdns_client::{Client, Name, RecordType, propose::entry};
 use djdns_page::{
     delta::find_record_set,
     entry::{EntryRefusal, Rdata, RecordSet, RecordSets},
@@ -8,12 +10,8 @@ use djdns_page::{
 
 use super::record_fields;
 use crate::{
-    client::{Client, Name, RecordType, propose::entry},
-    console::{
-        name_form::{NEW_TTL_FIELD, NameInput, RecordRow, ttl_field},
-        server::submission::{FormRefusal, FormSubmission},
-    },
-    text::change::full_name,
+    name_form::{NEW_TTL_FIELD, NameInput, RecordRow, ttl_field},
+    server::submission::{FormRefusal, FormSubmission},
 };
 
 /// A record that the user has typed.

@@ -16,7 +16,7 @@ use std::{
 use djdns_base::util::plural::{format_exact_byte_size, size};
 use djdns_os::{file_names, file_system, permissions, platform::Platform};
 
-use crate::console::server::limits::{
+use crate::server::limits::{
     UPLOAD_BYTES_MAX, UPLOAD_FILES_MAX, UPLOAD_FOLDERS_MAX, UPLOAD_FREE_BYTES_MIN,
     UPLOAD_PATH_BYTES_MAX,
 };

@@ -1,19 +1,16 @@
 //! Finds the change to undo for a version of a site, as `djdns site versions` lists it (W1).
 
-use djdns_base::id::Id;
-use djdns_governance::{Governance, history::Outcome, operation::Register};
-use djdns_page::{entry::RecordSets, record::RecordType};
-
-use crate::{
-    api::{
-        change::{EntryChange, OperationSubject},
-        effect::AppliedChanges,
-        failure::Failure,
-        report::effect::ChangedEntry,
-    },
-    node::{Node, log::versions::EntryVersionLog},
+use djdns_api::{
+    change::{EntryChange, OperationSubject},
+    effect::AppliedChanges,
+    failure::Failure,
+    report::effect::ChangedEntry,
     text::change::full_name,
 };
+use djdns_base::id::Id;
+use djdns_governance::{Governance, history::Outcome, operation::Register};
+use djdns_node::{Node, log::versions::EntryVersionLog};
+use djdns_page::{entry::RecordSets, record::RecordType};
 
 pub(super) enum SiteVersionMatch {
     /// The version is served or was never served, and this operation has published it.

@@ -3,15 +3,13 @@
 //! The page's members learn of that if one of their machines trusts the parent or a page above it. The inbox shows a granted link for 8
 //! days, and a lost link for 30 days, in JSON under `notices`.
 
+use djdns_api::{links::ParentPage, news::NameEvent, petition::Petition};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{Governance, operation::Register};
+use djdns_node::Node;
 use djdns_page::{Page, entry::RecordSets, name::Owner, origin_version};
 
 use super::{NameDecision, decision_time, find_entry_in_light_copy};
-use crate::{
-    api::{links::ParentPage, news::NameEvent, petition::Petition},
-    node::Node,
-};
 
 /// The earlier versions of a link that are read (choice: links rarely change).
 const VERSIONS_MAX: usize = 16;

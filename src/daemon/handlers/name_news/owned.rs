@@ -5,6 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    change::OperationSubject,
+    news::NameEvent,
+    petition::{Petition, PetitionPurpose},
+    proposal::ProposalState,
+};
 use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
 use djdns_governance::{
     Governance,
@@ -12,20 +18,11 @@ use djdns_governance::{
     operation::Register,
     owners::{OwnerRecord, nearest_owner_key, owned_name_for_record, owner_record_name},
 };
+use djdns_node::{Node, limits::REMOVALS_SOUGHT_MAX};
 use djdns_page::{entry::RecordSets, name::Owner, origin_version};
 use djdns_sync::light_copy::LightCopy;
 
 use super::{NameDecision, decision_time, find_entry_in_light_copy};
-use crate::{
-    api::{
-        change::OperationSubject,
-        news::NameEvent,
-        petition::{Petition, PetitionPurpose},
-        proposal::ProposalState,
-    },
-    limits::REMOVALS_SOUGHT_MAX,
-    node::Node,
-};
 
 /// The names that these keys have lost on a page. `requests` are their own.
 pub(super) fn find_lost_names(

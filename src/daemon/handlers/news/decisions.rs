@@ -10,9 +10,8 @@ use djdns_governance::{
     Governance, operation::Change, owners, petition::citation::RequestCitation,
     statement::Statement,
 };
+use djdns_node::Node;
 use djdns_store::Cursor;
-
-use crate::node::Node;
 
 /// The end of the log that is searched (choice: about a thousand decisions of a club, and a few milliseconds).
 const SEARCHED_BYTES: u64 = 2 << 20;
@@ -59,7 +58,7 @@ pub(super) fn find_notable_operations(node: &Node, page: &Governance) -> HashMap
 }
 
 /// The owner of the name that an operation changes.
-pub(in crate::daemon::handlers) fn find_name_owner(
+pub(in crate::handlers) fn find_name_owner(
     page: &Governance,
     statement: &Statement,
 ) -> Option<PublicKey> {

@@ -18,10 +18,9 @@ use djdns_governance::{
     statement::Statement,
     tally::{Tally, voters_needed},
 };
+use djdns_node::{Node, log::roster_changes::SealedRosterChange};
 use djdns_page::genesis::Parameters;
 use djdns_store::Cursor;
-
-use crate::node::{Node, log::roster_changes::SealedRosterChange};
 
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
 ///

@@ -4,13 +4,18 @@
 
 mod batches;
 mod settled;
-pub(in crate::daemon::handlers) mod superseded;
+pub(in crate::handlers) mod superseded;
 
 use std::{
     cell::{OnceCell, RefCell},
     collections::{BTreeMap, BTreeSet},
 };
 
+use djdns_api::{
+    change::ChangeDetails,
+    failure::Failure,
+    people::{ProposalSetback, ProposalWithSetback},
+};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -25,20 +30,13 @@ use djdns_governance::{
     statement::Statement,
     tally::Tally,
 };
+use djdns_node::{Node, log::roster_changes::SealedRosterChange};
 
 use self::batches::GroupedSetback;
 use super::{more_votes, reported::ReportedHeights};
 use crate::{
-    api::{
-        change::ChangeDetails,
-        failure::Failure,
-        people::{ProposalSetback, ProposalWithSetback},
-    },
-    daemon::handlers::{
-        Api, last_votes::read_last_choices, operations::read_statement, review, survey,
-    },
+    handlers::{Api, last_votes::read_last_choices, operations::read_statement, review, survey},
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
-    node::{Node, log::roster_changes::SealedRosterChange},
 };
 
 /// An operation or a batch, before it is described.
@@ -62,7 +60,7 @@ impl SetbackRow {
 }
 
 /// The setbacks of these keys. For each page and key, open proposals come first, and then the newest ended proposals.
-pub(in crate::daemon::handlers) fn list_setbacks(
+pub(in crate::handlers) fn list_setbacks(
     api: Api<'_>,
     authors: &[PublicKey],
 ) -> Result<Vec<ProposalWithSetback>, Failure> {

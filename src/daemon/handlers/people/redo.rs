@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{change::EntryChange, failure::Failure, people::ProposedChange};
 use djdns_base::{id::Id, util::sort::CompactSort as _};
 use djdns_governance::{
     BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,
     limits::SOFT_CHAIN_MAX, operation::Change, statement::Statement,
 };
+use djdns_node::{Node, log::versions::EntryVersionLog};
 use djdns_page::{delta::EntryDelta, entry::RecordSets};
 
-use crate::{
-    api::{change::EntryChange, failure::Failure, people::ProposedChange},
-    daemon::handlers::last_votes::read_last_choices,
-    node::{Node, log::versions::EntryVersionLog},
-};
+use crate::handlers::last_votes::read_last_choices;
 
 /// The change of an operation, or the changes of a batch in the order in which they build on each other.
 pub(super) fn list_changes_to_redo(

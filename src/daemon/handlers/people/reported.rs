@@ -5,13 +5,9 @@
 use std::time::Duration;
 
 use djdns_base::{id::Id, time::Timestamp};
+use djdns_node::{Node, limits::SUPERSEDED_TOLD, sentence};
 use djdns_page::codec;
 use djdns_store::page_files::PageFile;
-
-use crate::{
-    limits::SUPERSEDED_TOLD,
-    node::{Node, sentence},
-};
 
 /// Reports within this many seconds share a mark (choice: at most 200 marks).
 const MARK_INTERVAL: Duration = Duration::from_hours(1);

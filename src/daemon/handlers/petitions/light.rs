@@ -1,10 +1,22 @@
 //! Requests from a light copy, which has no proposals and only some entries of its page (G13, N12).
 
+use djdns_api::{
+    change::{ChangeDiff, OperationSubject},
+    error::proposal::ProposalError,
+    failure::Failure,
+    page::JoinProgress,
+    petition::{Petition as Reported, PetitionPurpose, RequestDraft, RequestPart},
+    text::change::diff::all_diff_lines,
+};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_dns::MissingPage;
 use djdns_governance::petition::{
     Petition, PetitionRefusal, Refusal,
     request::{PetitionGroup, PetitionText},
+};
+use djdns_node::{
+    Node, Progress,
+    petitions::{hosts, outbox},
 };
 use djdns_page::{
     entry::RecordSets,
@@ -15,21 +27,7 @@ use djdns_page::{
 use djdns_sync::{light_copy::LightCopy, outbox::SentPetition};
 
 use super::{Api, merge_part_reports, sent_progress};
-use crate::{
-    api::{
-        change::{ChangeDiff, OperationSubject},
-        error::proposal::ProposalError,
-        failure::Failure,
-        page::JoinProgress,
-        petition::{Petition as Reported, PetitionPurpose, RequestDraft, RequestPart},
-    },
-    daemon::handlers::petition_changes::entry_change_for_display,
-    node::{
-        Node, Progress,
-        petitions::{hosts, outbox},
-    },
-    text::change::diff::all_diff_lines,
-};
+use crate::handlers::petition_changes::entry_change_for_display;
 
 /// Fetches a page for a request, as a light copy where that is allowed. No name resolves from it because of this.
 ///

@@ -11,6 +11,7 @@ use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},
 };
+use djdns_node::{env::Environment, log::replay::PageLog};
 use djdns_page::{
     Page,
     genesis::{Parameters, RawGenesis},
@@ -21,7 +22,6 @@ use djdns_store::fake::{FakeDisk, Survival};
 use djdns_sync::limits::PETITION_FATE_INTERVAL;
 
 use super::*;
-use crate::node::{env::Environment, log::replay::PageLog};
 
 const NOW: u64 = 1_800_000_000;
 
@@ -38,6 +38,7 @@ fn node(n: u8, disk: &FakeDisk) -> Arc<Node> {
         random: Arc::new(move || [n; 32]),
         demonstration: false,
         ends_with_process: false,
+        features: djdns_base::features::FeatureList::EMPTY,
     };
     Node::open_in(surroundings, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
 }
@@ -212,10 +213,9 @@ fn a_citation_takes_up_a_request_on_any_host() {
         operation::{Register, SetEntry},
         petition::citation::RequestCitation,
     };
+    use djdns_node::petitions::polls;
     use djdns_page::entry::RecordSet;
     use djdns_sync::{message::PetitionStateRequest, outbox::Errand, petition_stages};
-
-    use crate::node::petitions::polls;
     let host = node(7, &FakeDisk::new());
     let page = hold(&host);
     let rdata = vec![Rdata([192, 0, 2, 7].into())];

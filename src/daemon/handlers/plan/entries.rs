@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    plan::{EntryDraft, RetainedOperation},
+    undo::strip_undo_mark,
+};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::{
     BlockingOperation, Governance, Proposal, State, agenda,
@@ -12,16 +16,10 @@ use djdns_governance::{
     petition::citation::RequestCitation,
     statement::Statement,
 };
+use djdns_node::Node;
 use djdns_page::{delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType};
 
-use crate::{
-    api::{
-        plan::{EntryDraft, RetainedOperation},
-        undo::strip_undo_mark,
-    },
-    daemon::handlers::{entry_version::find_records_at_version, last_votes::read_last_votes},
-    node::Node,
-};
+use crate::handlers::{entry_version::find_records_at_version, last_votes::read_last_votes};
 
 pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> Vec<Owner> {
     let mut names = Vec::new();

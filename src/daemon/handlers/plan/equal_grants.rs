@@ -1,13 +1,11 @@
 //! Finds the requests that two participants have proposed separately, so that neither proposal has both votes (G13).
 
+use djdns_api::plan::DuplicateProposal;
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::{Governance, Proposal, State, ballot::Choice};
+use djdns_node::{Node, petitions::inbox::objections};
 
-use crate::{
-    api::plan::DuplicateProposal,
-    daemon::handlers::operations::min_votes_needed,
-    node::{Node, petitions::inbox::objections},
-};
+use crate::handlers::operations::min_votes_needed;
 
 /// The open operations by which one participant grants a request.
 struct ProposedGrant<'p> {

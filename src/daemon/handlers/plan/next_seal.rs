@@ -1,5 +1,6 @@
 //! Finds out whether an author should cause a seal before she proposes (S6).
 
+use djdns_api::plan::NextSealEffects;
 use djdns_base::key::PublicKey;
 use djdns_governance::{
     Governance, limits::BASE_SEAL_AGE_MAX, seal_date::OperationAgeSource, sealing::Unready,
@@ -8,8 +9,7 @@ use djdns_governance::{
 use djdns_page::genesis::reaches;
 
 use crate::{
-    api::plan::NextSealEffects,
-    daemon::handlers::{
+    handlers::{
         Api,
         quorum::{NodeAttendance, SeatAvailability},
     },

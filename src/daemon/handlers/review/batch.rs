@@ -2,6 +2,12 @@
 
 use std::collections::HashMap;
 
+use djdns_api::{
+    change::{
+        CacheTimeChanges, EffectKind, EntryChange, EntryEffect, OperationEffect, OperationsSummary,
+    },
+    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -23,14 +29,6 @@ use djdns_page::{
 };
 
 use super::{ChangeDescriber, KnownOperation, members, roster};
-use crate::{
-    api::change::{
-        CacheTimeChanges, EffectKind, EntryChange, EntryEffect, OperationEffect, OperationsSummary,
-    },
-    daemon::handlers::hooks::ReviewHooks,
-    hooks::Features,
-    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
-};
 
 /// The types that say where a name leads.
 const DESTINATION_TYPES: [RecordType; 11] = [
@@ -153,7 +151,10 @@ pub(super) fn rank_operations(
         unknown: all.iter().filter(|found| matches!(found, KnownOperation::Unknown)).count(),
         foreign: 0,
     };
-    Features::summarize_batch(reviewer.page, &Vec::from_iter(entries), &mut operations);
+    let entries = Vec::from_iter(entries);
+    for feature in reviewer.api.features() {
+        feature.summarize_batch(reviewer.page, &entries, &mut operations);
+    }
     operations
 }
 

@@ -1,13 +1,13 @@
 //! Adds lent votes to the votes on a proposal: whose vote is enough, and how a lender's vote was cast (G7).
 
+use djdns_api::{
+    limits::REVIEW_PEOPLE_MAX,
+    review::{LentVote, Voter, VoterGroup},
+};
 use djdns_base::key::PublicKey;
 use djdns_governance::{Governance, Proposal, State, ballot::Choice};
 
-use crate::{
-    api::review::{LentVote, Voter, VoterGroup},
-    daemon::handlers::vote_flow::leftover_share,
-    limits::REVIEW_PEOPLE_MAX,
-};
+use crate::handlers::vote_flow::leftover_share;
 
 /// Whether one more approval, by `voter`, makes a proposal eligible.
 pub(super) fn is_deciding_vote(page: &Governance, proposal: &Proposal, voter: &PublicKey) -> bool {

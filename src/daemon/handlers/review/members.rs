@@ -6,6 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    change::{ActiveRemovedMembers, OperationEffect, RosterEffect, RosterForecast},
+    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -17,11 +21,7 @@ use djdns_governance::{
 };
 
 use super::{ChangeDescriber, KnownOperation, roster};
-use crate::{
-    api::change::{ActiveRemovedMembers, OperationEffect, RosterEffect, RosterForecast},
-    daemon::handlers::member_grants,
-    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
-};
+use crate::handlers::member_grants;
 
 /// An effect for each operation. The first open operation has the outlook of the whole batch.
 ///

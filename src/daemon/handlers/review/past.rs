@@ -4,7 +4,7 @@
 
 pub(super) mod events;
 pub(super) mod last_change;
-pub(in crate::daemon::handlers) mod proposal;
+pub(in crate::handlers) mod proposal;
 mod replaced_keys;
 pub(super) mod unseen;
 
@@ -14,6 +14,13 @@ use std::{
     ops::Range,
 };
 
+use djdns_api::{
+    change::{ChangeContent, ChangeDetails, ChangeTense},
+    failure::Failure,
+    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
+    proposal::{ProposalList, VotedProposals},
+    review::{FinalChange, Timeline, VoteSummary, Voter, VoterGroup},
+};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -28,6 +35,7 @@ use djdns_governance::{
     seal::{Contents, SealRecord},
     statement::Statement,
 };
+use djdns_node::{Node, sentence};
 use djdns_page::entry::RecordSets;
 use djdns_store::Cursor;
 
@@ -36,23 +44,15 @@ use super::{
     votes::{classify_withdrawal, reason_without_citation},
 };
 use crate::{
-    api::{
-        change::{ChangeContent, ChangeDetails, ChangeTense},
-        failure::Failure,
-        proposal::{ProposalList, VotedProposals},
-        review::{FinalChange, Timeline, VoteSummary, Voter, VoterGroup},
-    },
-    daemon::handlers::{
+    handlers::{
         Api, batch as batch_report, operations,
         proposals::add_change_details,
         quorum::{NodeAttendance, SeatAvailability},
     },
     limits::{
         REVIEW_CITING_VOTERS_MAX, REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX,
-        REVIEW_OWN_VOTES_MAX, REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX, REVIEW_RECENT_BYTES,
-        REVIEW_REQUESTS_MAX,
+        REVIEW_OWN_VOTES_MAX, REVIEW_RECENT_BYTES, REVIEW_REQUESTS_MAX,
     },
-    node::{Node, sentence},
 };
 
 /// A seal that applied something.

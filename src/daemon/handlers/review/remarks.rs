@@ -4,6 +4,10 @@
 
 use std::collections::HashMap;
 
+use djdns_api::{
+    change::{EntryChange, VoterWarning},
+    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
+};
 use djdns_base::util::sort::CompactSort as _;
 use djdns_governance::{Governance, Proposal, ballot::Choice};
 use djdns_page::{
@@ -15,10 +19,6 @@ use djdns_page::{
 };
 
 use super::{ChangeDescriber, KnownOperation};
-use crate::{
-    api::change::{EntryChange, VoterWarning},
-    limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
-};
 
 /// A page with the changes of one proposal.
 struct PagePreview<'a> {

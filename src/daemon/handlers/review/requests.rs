@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use djdns_api::change::{ChangeTense, CitedRequests, EntryChange, RequestObjection, RequestOrigin};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -23,21 +24,18 @@ use djdns_governance::{
     },
     statement::Statement,
 };
+use djdns_node::{
+    Node,
+    petitions::{
+        inbox,
+        inbox::{objections, objections::PetitionObjection},
+        zone_sender,
+    },
+};
 use djdns_page::{entry::RecordSet, name::Owner};
 
 use super::{ChangeDescriber, KnownOperation};
-use crate::{
-    api::change::{ChangeTense, CitedRequests, EntryChange, RequestObjection, RequestOrigin},
-    limits::{REVIEW_CITING_VOTERS_MAX, REVIEW_REQUESTS_MAX},
-    node::{
-        Node,
-        petitions::{
-            inbox,
-            inbox::{objections, objections::PetitionObjection},
-            zone_sender,
-        },
-    },
-};
+use crate::limits::{REVIEW_CITING_VOTERS_MAX, REVIEW_REQUESTS_MAX};
 
 /// The whole requests for records in a page's inbox.
 #[derive(Default)]

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use djdns_api::change::{
+    OperationEffect, RosterEffect, RosterForecast, ThresholdChanges, VoteThreshold,
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -12,14 +15,11 @@ use djdns_governance::{
     operation::{Change, RosterChange, SetRoster, Track},
     statement::Statement,
 };
+use djdns_node::limits::REVIEW_ROSTER_STEPS_MAX;
 use djdns_page::{genesis::Parameters, origin_roster_version};
 
 use super::{ChangeDescriber, power::PowerHistogram};
-use crate::{
-    api::change::{OperationEffect, RosterEffect, RosterForecast, ThresholdChanges, VoteThreshold},
-    daemon::handlers::{member_grants, member_grants::LastingGrants, seats},
-    limits::REVIEW_ROSTER_STEPS_MAX,
-};
+use crate::handlers::{member_grants, member_grants::LastingGrants, seats};
 
 /// The effect of an operation on track 2.
 pub(super) fn describe_roster_effect(

@@ -1,5 +1,11 @@
 //! Handles the requests for parts of a page's timeline, and tells voters whose work a proposal undoes.
 
+use djdns_api::{
+    change::{ChangeDetails, ChangeTense},
+    control::calls::timeline as calls,
+    failure::Failure,
+    timeline::ProposedEntry,
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance, operation, operation::Register, petition::request::is_zone_file_message,
@@ -11,15 +17,7 @@ use super::{
     past::{events, last_change, proposal, unseen},
     undoing::{self, CandidateChange},
 };
-use crate::{
-    api::{
-        change::{ChangeDetails, ChangeTense},
-        failure::Failure,
-        timeline::ProposedEntry,
-    },
-    control::calls::timeline as calls,
-    daemon::handlers::{petition_changes, registry::Handlers},
-};
+use crate::handlers::{petition_changes, registry::Handlers};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::FindLastChange { page, owner }| {

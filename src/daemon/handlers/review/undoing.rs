@@ -16,6 +16,7 @@
 
 use std::{cell::LazyCell, collections::HashMap};
 
+use djdns_api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
@@ -24,6 +25,7 @@ use djdns_governance::{
     Governance, operation::Change, owners, petition::citation::RequestCitation,
     statement::Statement,
 };
+use djdns_node::{Node, log::versions::EntryVersionLog};
 use djdns_page::{
     delta::{EntryDelta, find_record_set},
     entry::{Rdata, RecordSet, RecordSets},
@@ -34,14 +36,8 @@ use djdns_page::{
 use djdns_store::Cursor;
 
 use crate::{
-    api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry},
-    daemon::handlers::{
-        Api,
-        hooks::{EarlierChange, ReviewHooks},
-    },
-    hooks::Features,
+    handlers::{Api, hooks::EarlierChange},
     limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_REQUEST_BYTES, UNDONE_STEPS_MAX},
-    node::{Node, log::versions::EntryVersionLog},
 };
 
 /// An open proposal, a request, or a file that is about to be proposed.
@@ -70,7 +66,10 @@ pub(super) fn find_undone_work(
         let counts_removals = proposed.is_file && !is_renamed(proposed, entry, &changes[0].after);
 
         // The undone files say more than the undone record of their site.
-        let mut undone = Features::find_reverted_files(api, changes, entry);
+        let mut undone: Vec<_> = api
+            .features()
+            .flat_map(|feature| feature.find_reverted_files(api, changes, entry))
+            .collect();
         let records = find_undone_changes(changes, &entry.sets, counts_removals);
         undone.extend(records.into_iter().map(|nth| (nth, Vec::new())));
 

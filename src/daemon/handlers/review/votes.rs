@@ -2,6 +2,12 @@
 
 use std::{cmp::Reverse, time::Duration};
 
+use djdns_api::{
+    change::WithdrawalKind,
+    limits::REVIEW_PEOPLE_MAX,
+    review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
+    undo::strip_undo_mark,
+};
 use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::{
     Cast, Governance, Proposal, State,
@@ -15,14 +21,7 @@ use djdns_governance::{
 };
 
 use super::{ChangeDescriber, lent};
-use crate::{
-    api::{
-        change::WithdrawalKind,
-        review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
-        undo::strip_undo_mark,
-    },
-    limits::{REVIEW_COMBINED_VOTERS_MAX, REVIEW_PEOPLE_MAX},
-};
+use crate::limits::REVIEW_COMBINED_VOTERS_MAX;
 
 /// All that the missing votes of a proposal depend on.
 pub(super) type VoteStateKey = (Track, Vec<(PublicKey, Choice)>);

@@ -5,6 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
+    seats::{DepartureForecast, DepartureKind},
+};
 use djdns_base::{
     key::{PublicKey, RawKey},
     util::collect::CollectTree as _,
@@ -17,12 +21,8 @@ use djdns_governance::{
     presence::Presence,
 };
 
-use crate::{
-    api::seats::{DepartureForecast, DepartureKind},
-    daemon::handlers::{
-        Api, absences::Absences, grants::presence_of, operations, quorum::NodeAttendance,
-    },
-    limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
+use crate::handlers::{
+    Api, absences::Absences, grants::presence_of, operations, quorum::NodeAttendance,
 };
 
 /// The members who have vanished, without those whose removal the author has approved.

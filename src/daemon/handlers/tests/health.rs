@@ -1,5 +1,6 @@
 //! What a node reports of its pages: waiting changes, missing votes, and why a page is not sealed.
 
+use djdns_api::{control::calls, lookup::AnswerStatus, problem::ProblemArea, report::PageCount};
 use djdns_base::{id::Id, key::SecretKey, time::Timestamp, util::people::DisplayNames};
 use djdns_governance::{
     ballot::Choice::Approve,
@@ -10,11 +11,6 @@ use djdns_governance::{
 use djdns_page::entry::Rdata;
 
 use super::home::{Home, found, key, owner, sets};
-use crate::{
-    api::{lookup::AnswerStatus, problem::ProblemArea, report::PageCount},
-    cli::json::proposals::list_waiting,
-    control::calls,
-};
 
 const PAGE: &str = "new.ff.ct";
 
@@ -100,7 +96,7 @@ fn waiting_changes_and_petitions_are_counted() {
         home.propose(PAGE, &key(1), &format!("n{n}"), &["60 A 192.0.2.20"]);
     }
     let zoe = key(9);
-    let now = crate::clock::now();
+    let now = djdns_os::clock::now();
     let sets = sets("friend", PAGE, &["60 A 192.0.2.7"]).into_vec();
     let (author, owner, words) = (zoe.public().raw(), owner("friend", PAGE), String::new());
     let asking = PetitionBody { author, owner, sets, created: now, words };
@@ -108,10 +104,7 @@ fn waiting_changes_and_petitions_are_counted() {
     home.call(calls::SendPetition { petition: Rdata(petition.bytes().into()) }).unwrap();
     let (status, health) = (home.status(), home.health());
     let counted = |count| [PageCount { page: "new.ff.ct.".to_owned(), count }];
-    assert_eq!(
-        (list_waiting(&status.waiting).len(), status.waiting_more),
-        (5, counted(2).to_vec())
-    );
+    assert_eq!(status.waiting_more, counted(2));
     assert_eq!(status.petitions, counted(1));
     assert!(health.contains("changes are waiting for members"), "{health}");
     assert_eq!(status.waiting[0].cause.to_string(), "1 more vote is needed");

@@ -2,6 +2,20 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use djdns_api::{
+    control::{call::Call, calls},
+    draft::Draft,
+    error::submit::SubmitError,
+    excerpt::HistoryQuery,
+    failure::Failure,
+    history::HistoryRow,
+    lookup::NameExplanation,
+    problem::ProblemArea,
+    proposal::Proposal,
+    report::{ForgetReport, ForkChoiceReport, ImportReport, PageReport, PageSummary, VerifyReport},
+    status::NodeStatus,
+    text::problem::{problems_in_areas, summarize_health},
+};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, SecretKey},
@@ -14,6 +28,7 @@ use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},
 };
+use djdns_node::Node;
 use djdns_page::{
     Page, RawPage, bundle,
     entry::{Rdata, RecordSets},
@@ -25,26 +40,7 @@ use djdns_page::{
 };
 use tempfile::TempDir;
 
-use crate::{
-    api::{
-        draft::Draft,
-        error::submit::SubmitError,
-        excerpt::HistoryQuery,
-        failure::Failure,
-        history::HistoryRow,
-        lookup::NameExplanation,
-        problem::ProblemArea,
-        proposal::Proposal,
-        report::{
-            ForgetReport, ForkChoiceReport, ImportReport, PageReport, PageSummary, VerifyReport,
-        },
-        status::NodeStatus,
-    },
-    control::{call::Call, calls},
-    daemon::handlers::session::NodeSession,
-    node::Node,
-    text::problem::{problems_in_areas, summarize_health},
-};
+use crate::handlers::session::NodeSession;
 
 /// A data directory and the node that has it open.
 pub(super) struct Home {
@@ -95,7 +91,13 @@ impl Home {
     }
 
     pub(super) fn at(dir: TempDir) -> Home {
-        let node = Node::open(dir.path(), "a test", &mut |_, _, _| {}).unwrap();
+        let node = Node::open(
+            djdns_base::features::FeatureList::EMPTY,
+            dir.path(),
+            "a test",
+            &mut |_, _, _| {},
+        )
+        .unwrap();
         let session = NodeSession::offline(node.clone());
         Home { dir, node, session }
     }

@@ -2,26 +2,26 @@
 
 use std::fs;
 
+use djdns_api::{
+    control::calls,
+    failure::FailureKind,
+    page::ImportOutcome,
+    problem::ProblemArea,
+    proposal::ProposalState,
+    report::{ImportReport, history::RowKind},
+};
 use djdns_base::{id::Id, key::SecretKey, util::people::DisplayNames};
 use djdns_governance::{Governance, ballot::Choice, limits::OPERATION_LIFE};
+use djdns_node::{
+    limits::CHAIN_WINDOW_SEALS,
+    log::replay::{Check, Note, PageLog},
+};
 use djdns_page::{Page, bundle};
 use djdns_store::{Record, Store, disk::RealDisk};
 
 use super::{
     home::{Home, key, name},
     scripted_page::{ScriptedPage, write},
-};
-use crate::{
-    api::{
-        failure::FailureKind,
-        page::ImportOutcome,
-        problem::ProblemArea,
-        proposal::ProposalState,
-        report::{ImportReport, history::RowKind},
-    },
-    control::calls,
-    limits::CHAIN_WINDOW_SEALS,
-    node::log::replay::{Check, Note, PageLog},
 };
 
 /// The node that seals the pages here. No data directory here has its key.

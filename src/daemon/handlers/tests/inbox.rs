@@ -5,6 +5,15 @@
 
 use std::time::Duration;
 
+use djdns_api::{
+    control::calls,
+    failure::{Failure, FailureKind},
+    inbox::Inbox,
+    petition,
+    petition::{PetitionOrigin, PetitionState},
+    proposal::ProposalState,
+    text::quorum::describe_obstacle,
+};
 use djdns_base::{
     id::Id,
     key::SecretKey,
@@ -15,6 +24,7 @@ use djdns_governance::{
     petition::{Petition, PetitionBody, Refusal, RefusalBody},
     statement::Statement,
 };
+use djdns_os::clock;
 use djdns_page::{
     Page,
     entry::Rdata,
@@ -25,18 +35,6 @@ use djdns_page::{
 use super::{
     home::{Home, found, key, name, owner, sets},
     scripted_page::ScriptedPage,
-};
-use crate::{
-    api::{
-        failure::{Failure, FailureKind},
-        inbox::Inbox,
-        petition,
-        petition::{PetitionOrigin, PetitionState},
-        proposal::ProposalState,
-    },
-    clock,
-    control::calls,
-    text::quorum::describe_obstacle,
 };
 
 const PAGE: &str = "new.ff.ct";

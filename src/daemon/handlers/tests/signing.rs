@@ -1,15 +1,12 @@
 //! A node never signs two seals at one height, and waits after its clock has jumped.
 
+use djdns_api::{control::calls, failure::FailureKind, page::ImportOutcome};
 use djdns_governance::{ballot::Choice::Approve, limits::SEAL_AHEAD};
 use djdns_page::RawPage;
 
 use super::{
     home::{Home, found, key, name},
     scripted_page::ScriptedPage,
-};
-use crate::{
-    api::{failure::FailureKind, page::ImportOutcome},
-    control::calls,
 };
 
 const ZONE: &str = "@ 60 A 192.0.2.1\nbrick 60 A 192.0.2.10\n";
@@ -115,7 +112,7 @@ fn a_seal_waits_after_a_clock_jump() {
 /// T7 refuses: one that is far ahead, of a page that is here and of one that is not.
 #[test]
 fn a_seal_from_the_future_is_refused() {
-    let now = crate::clock::now();
+    let now = djdns_os::clock::now();
     let mut scripted = ScriptedPage::of("future.ct", &key(9));
     scripted.pass("brick", 1);
     scripted.seal_at(now + SEAL_AHEAD.as_secs() / 2);

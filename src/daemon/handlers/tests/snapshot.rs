@@ -2,19 +2,16 @@
 
 use std::{path::Path, sync::Arc};
 
+use djdns_api::{control::calls, page::ImportOutcome, report::history::RowKind};
 use djdns_base::{id::Id, key::SecretKey, util::people::DisplayNames};
 use djdns_governance::snapshot::Snapshot;
+use djdns_node::{Node, env::Environment};
 use djdns_page::trie::Trie;
 use djdns_store::fake::{FakeDisk, Survival};
 
 use super::{
     home::{Home, name},
     scripted_page::ScriptedPage,
-};
-use crate::{
-    api::{page::ImportOutcome, report::history::RowKind},
-    control::calls,
-    node::{Node, env::Environment},
 };
 
 fn sealer() -> SecretKey {
@@ -173,6 +170,7 @@ fn open(disk: &FakeDisk) -> Arc<Node> {
         random: Arc::new(|| [7; 32]),
         demonstration: false,
         ends_with_process: false,
+        features: djdns_base::features::FeatureList::EMPTY,
     };
     Node::open_in(surroundings, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
 }

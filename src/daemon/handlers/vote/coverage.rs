@@ -2,6 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    change::EntryChange,
+    vote::{BatchReplacement, VoteCaution},
+};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -10,19 +14,14 @@ use djdns_governance::{
     Governance, Proposal, agenda, agenda::AgendaItem, ballot::Choice, corrections::lasting_marks,
     operation::Change, owners::owned_name_for_record, statement::Statement,
 };
-
-use crate::{
-    api::{
-        change::EntryChange,
-        vote::{BatchReplacement, VoteCaution},
-    },
-    node::{Node, log::versions::EntryVersionLog, petitions::inbox::objections::is_outdated_grant},
+use djdns_node::{
+    Node, log::versions::EntryVersionLog, petitions::inbox::objections::is_outdated_grant,
 };
 
 /// Rivals of an operation that are examined (choice: a name rarely has more than a few).
 const RIVALS_EXAMINED_MAX: usize = 100;
 
-/// The fields of [`crate::api::vote::BallotDraft`] with these names.
+/// The fields of [`djdns_api::vote::BallotDraft`] with these names.
 #[derive(Default)]
 pub(super) struct VoteCoverage {
     pub remainders: Vec<(Id, Vec<Id>)>,

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::features::agents::{Attachment, task::TaskState};
+use crate::{Attachment, task::TaskState};
 
 /// An agent of this node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -110,7 +110,7 @@ pub struct Mailbox {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AgentMessage {
-    pub(crate) id: Id,
+    pub id: Id,
     /// The name of the receiving agent.
     pub agent: String,
     /// The sender's key.
@@ -120,7 +120,7 @@ pub struct AgentMessage {
     pub from_name: Option<String>,
     /// When it was written, in seconds since 1970 (UTC).
     pub created: u64,
-    pub(crate) received: Timestamp,
+    pub received: Timestamp,
     /// The text, which may contain control characters.
     pub text: String,
     /// Whether it was read before this call.
@@ -143,7 +143,7 @@ pub struct Task {
     pub is_outgoing: bool,
     /// The agents that received the task, or the agent that gave it: names or keys.
     pub other_agents: Vec<String>,
-    /// For a received task in [`Client::tasks`](crate::client::Client::tasks), its sender as in [`AgentMessage::sender_name`].
+    /// For a received task in `tasks`(djdns_client::Client::tasks), its sender as in [`AgentMessage::sender_name`].
     pub sender_name: Option<String>,
     /// The requested capability.
     pub capability: String,
@@ -161,7 +161,7 @@ pub struct Task {
     pub(crate) unlisted_sender: Option<PublicKey>,
     pub(crate) deadline: Timestamp,
     /// The state in the protocol, of which `status` is a summary.
-    pub(crate) state: TaskState,
+    pub state: TaskState,
     /// The result, once it is on this machine. A list of tasks leaves it out.
     pub(crate) result: Option<Attachment>,
 }
@@ -191,7 +191,7 @@ pub enum TaskStatus {
 }
 
 impl TaskStatus {
-    pub(crate) fn new(state: TaskState, has_ended: bool) -> TaskStatus {
+    pub fn new(state: TaskState, has_ended: bool) -> TaskStatus {
         match state {
             _ if !has_ended => TaskStatus::InProgress,
             TaskState::Completed => TaskStatus::Completed,

@@ -8,13 +8,11 @@ use std::{
 };
 
 use clap::Args;
+use djdns_cli::context::CommandContext;
+use djdns_client::{ClientError, Result};
 use djdns_os::{confinement, descriptors};
 
-use crate::{
-    cli::context::CommandContext,
-    client::{ClientError, Result},
-    features::agents::daemon::confine::{ResourceLimits, TaskAccess, run_confined},
-};
+use crate::daemon::confine::{ResourceLimits, TaskAccess, run_confined};
 
 /// Run the program of an agent within limits.
 ///

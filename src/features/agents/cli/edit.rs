@@ -3,18 +3,11 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
+use djdns_cli::{args, context::CommandContext, output, propose, propose::ProposerArgs};
+use djdns_client::Result;
 
 use super::{DisplayNames, NewAgentJson};
-use crate::{
-    cli::{
-        args,
-        context::CommandContext,
-        output,
-        propose::{self, ProposerArgs},
-    },
-    client::Result,
-    features::agents::client::edit::AgentEdit,
-};
+use crate::client::edit::{AgentEdit, edit_agent};
 
 /// Change the program, limits, capabilities or description of an agent.
 ///
@@ -52,7 +45,7 @@ impl AgentEditCommand {
             self;
         let edit =
             AgentEdit { capabilities, description: words, program: run, time, memory, max_size };
-        let (agent, proposal) = context.edit_agent(&name, edit, &casting.options())?;
+        let (agent, proposal) = edit_agent(context, &name, edit, &casting.options())?;
         if context.json {
             return output::print_json(&NewAgentJson {
                 agent,

@@ -3,7 +3,7 @@
 use djdns_base::{id::Id, time::Timestamp};
 use serde::Serialize;
 
-use crate::features::agents::{Attachment, api::Task};
+use crate::{Attachment, api::Task};
 
 /// A [`Task`]. Only some commands print its result and its sender.
 #[derive(Serialize)]

@@ -4,11 +4,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use djdns_base::key::PublicKey;
+use djdns_cli::{context::CommandContext, output, output::sanitize};
+use djdns_client::{Result, signing::KeyNames};
 
 use crate::{
-    cli::{context::CommandContext, output, output::sanitize},
-    client::{Result, signing::KeyNames},
-    features::agents::{api::PolicyReport, client::permissions::AgentPermissions},
+    api::PolicyReport,
+    client::permissions::{AgentPermissions, change_agent_permissions},
 };
 
 /// The permissions of an agent's tasks, and who may give tasks.
@@ -68,7 +69,7 @@ impl RestrictCommand {
         change.allow_write = change.allow_write.or(self.no_allow_write.then(Vec::new));
         change.no_network = change.no_network.or(self.network.then_some(false));
 
-        let report = context.change_agent_permissions(&self.name, change)?;
+        let report = change_agent_permissions(context, &self.name, change)?;
         print_permissions(context, report)
     }
 }

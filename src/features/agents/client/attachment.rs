@@ -1,23 +1,18 @@
 //! Stores the input of a task on the node, and reads results from it.
 
+use djdns_client::{
+    Client, ClientError, Result,
+    input::{InputLimit, InputSource},
+};
 use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_os::random;
 use djdns_page::entry::Rdata;
 use zeroize::Zeroizing;
 
 use crate::{
-    client::{
-        Client, ClientError, Result,
-        input::{InputLimit, InputSource},
-    },
-    features::{
-        agents::{
-            Attachment,
-            attachment::{Chunks, PLAIN_BYTES_MAX, SealedContent},
-            limits::{ATTACHMENT_INLINE_BYTES_MAX, JOB_OUTPUT},
-        },
-        music,
-    },
-    random,
+    Attachment,
+    attachment::{Chunks, PLAIN_BYTES_MAX, SealedContent},
+    limits::{ATTACHMENT_INLINE_BYTES_MAX, JOB_OUTPUT},
 };
 
 /// The source of a task's input.
@@ -80,19 +75,19 @@ pub(super) fn attach_input(
     input.check_size(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(random::bytes());
     let mut chunks = Chunks::seal(&key);
-    client.call_daemon(music::calls::BeginFile)?;
+    client.call_daemon(djdns_music::calls::BeginFile)?;
     while !part.is_empty() {
         for piece in part.chunks(CONTENT_PIECE_BYTES) {
             let sealed = chunks.push(piece).map_err(ClientError::refused)?;
-            client.call(music::calls::AppendToFile { bytes: Rdata(sealed.into()) })?;
+            client.call(djdns_music::calls::AppendToFile { bytes: Rdata(sealed.into()) })?;
         }
         part.clear();
         total += input.read_into(&mut part, CONTENT_PIECE_BYTES as u64)?;
         input.check_size(total, limit)?;
     }
     let last = chunks.finish().map_err(ClientError::refused)?;
-    client.call(music::calls::AppendToFile { bytes: Rdata(last.into()) })?;
-    let stored = client.call(music::calls::FinishFile)?;
+    client.call(djdns_music::calls::AppendToFile { bytes: Rdata(last.into()) })?;
+    let stored = client.call(djdns_music::calls::FinishFile)?;
     let key = Rdata((*key).into());
     let content = stored.content;
     let size = stored.size;
@@ -102,7 +97,7 @@ pub(super) fn attach_input(
 
 /// Asks the daemon for the largest input that an agent for this task accepts.
 fn fetch_input_limit(client: &mut Client, capability: &str, to: Option<&str>) -> Result<u64> {
-    client.call(crate::features::agents::calls::ReadInputLimit {
+    client.call(crate::calls::ReadInputLimit {
         to: to.map(str::to_owned),
         capability: capability.to_owned(),
     })
@@ -125,7 +120,7 @@ pub(super) fn read_decrypted(
             let mut at = 0;
             while at < sealed.size {
                 let bytes =
-                    client.call(music::calls::ReadContent { content: sealed.content, at })?;
+                    client.call(djdns_music::calls::ReadContent { content: sealed.content, at })?;
                 if bytes.0.is_empty() {
                     return Err(ClientError::refused(
                         "the result is damaged on disk. Submit the task again",

@@ -3,14 +3,13 @@
 use std::{fs, path::PathBuf};
 
 use djdns_base::key::PublicKey;
+use djdns_client::{Client, ClientError, Result, demo_names, signing};
 
 use crate::{
-    client::{Client, ClientError, Result, demo_names, signing},
-    features::agents::{
-        api::{AgentError, PolicyReport},
-        calls,
-        policy::{Policy, PolicyChange, Sender},
-    },
+    api::{AgentError, PolicyReport},
+    calls,
+    client::{find_agents, list_agents},
+    policy::{Policy, PolicyChange, Sender},
 };
 
 /// The senders that have a word.
@@ -86,135 +85,128 @@ pub(crate) struct PermissionChange {
     pub only_from: Option<Vec<String>>,
 }
 
-impl Client {
-    /// Returns the permissions of an agent with a program.
-    ///
-    /// # Errors
-    /// If there is no such agent, or it has no program.
-    pub fn agent_permissions(&mut self, name: &str) -> Result<AgentPermissions> {
-        Ok(AgentPermissions::from_policy(self.send_policy_request(name, None)?.policy))
+/// Returns the permissions of an agent with a program.
+pub fn agent_permissions(client: &mut Client, name: &str) -> Result<AgentPermissions> {
+    Ok(AgentPermissions::from_policy(send_policy_request(client, name, None)?.policy))
+}
+
+/// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access to files.
+pub fn restrict_agent(
+    client: &mut Client,
+    name: &str,
+    permissions: &AgentPermissions,
+) -> Result<AgentPermissions> {
+    let report = change_agent_permissions(client, name, permissions.to_change())?;
+    Ok(AgentPermissions::from_policy(report.policy))
+}
+
+pub(crate) fn change_agent_permissions(
+    client: &mut Client,
+    name: &str,
+    change: PermissionChange,
+) -> Result<PolicyReport> {
+    let change = resolve_permission_change(client, change)?;
+    send_policy_request(client, name, Some(change))
+}
+
+/// Takes a key off the senders from which an agent takes tasks.
+pub(crate) fn remove_allowed_sender(
+    client: &mut Client,
+    name: &str,
+    sender: &PublicKey,
+) -> Result<()> {
+    let mut senders = send_policy_request(client, name, None)?.policy.only_from;
+    senders.retain(|other| *other != Sender::Key(sender.raw()));
+
+    // An empty list would bring back the default, which admits all members.
+    if senders.is_empty() {
+        senders.push(Sender::ThisMachine);
     }
 
-    /// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access to files.
-    ///
-    /// A value that began as [`AgentPermissions::default`] changes only the fields that you have set. To lift a restriction or to
-    /// empty a list, edit the value from [`Client::agent_permissions`], which replaces every field.
-    ///
-    /// # Errors
-    /// As [`Client::agent_permissions`], and if a path or a sender is unusable.
-    pub fn restrict_agent(
-        &mut self,
-        name: &str,
-        permissions: &AgentPermissions,
-    ) -> Result<AgentPermissions> {
-        let report = self.change_agent_permissions(name, permissions.to_change())?;
-        Ok(AgentPermissions::from_policy(report.policy))
-    }
+    let change = PolicyChange { only_from: Some(senders), ..PolicyChange::default() };
+    send_policy_request(client, name, Some(change)).map(drop)
+}
 
-    pub(crate) fn change_agent_permissions(
-        &mut self,
-        name: &str,
-        change: PermissionChange,
-    ) -> Result<PolicyReport> {
-        let change = self.resolve_permission_change(change)?;
-        self.send_policy_request(name, Some(change))
-    }
+/// Keeps `status` from naming the agents again that an update has closed.
+pub(crate) fn mark_agent_closings_reported(client: &mut Client) -> Result<()> {
+    client.call(calls::MarkClosingsReported)
+}
 
-    /// Takes a key off the senders from which an agent takes tasks.
-    pub(crate) fn remove_allowed_sender(&mut self, name: &str, sender: &PublicKey) -> Result<()> {
-        let mut senders = self.send_policy_request(name, None)?.policy.only_from;
-        senders.retain(|other| *other != Sender::Key(sender.raw()));
+pub(crate) fn send_policy_request(
+    client: &mut Client,
+    name: &str,
+    change: Option<PolicyChange>,
+) -> Result<PolicyReport> {
+    client.call(calls::ChangeAgentPolicy { name: name.to_lowercase(), change })
+}
 
-        // An empty list would bring back the default, which admits all members.
-        if senders.is_empty() {
-            senders.push(Sender::ThisMachine);
+/// The change with absolute paths, and with keys for names.
+pub(super) fn resolve_permission_change(
+    client: &mut Client,
+    change: PermissionChange,
+) -> Result<PolicyChange> {
+    let key_dir = client.key_dir().ok().and_then(|dir| std::path::absolute(dir).ok());
+    let only_from = change.only_from.map(|texts| resolve_allowed_senders(client, &texts));
+    Ok(PolicyChange {
+        read: change.allow_read.as_deref().map(resolve_paths).transpose()?,
+        write: change.allow_write.as_deref().map(resolve_paths).transpose()?,
+        is_offline: change.no_network,
+        only_from: only_from.transpose()?,
+        key_dir: key_dir.filter(|dir| dir.to_str().is_some()),
+    })
+}
+
+fn resolve_allowed_senders(client: &mut Client, texts: &[String]) -> Result<Vec<Sender>> {
+    let mut senders = Vec::new();
+    for text in texts {
+        let sender = resolve_allowed_sender(client, text)?;
+        if !senders.contains(&sender) {
+            senders.push(sender);
         }
+    }
+    Ok(senders)
+}
 
-        let change = PolicyChange { only_from: Some(senders), ..PolicyChange::default() };
-        self.send_policy_request(name, Some(change)).map(drop)
+fn resolve_allowed_sender(client: &mut Client, text: &str) -> Result<Sender> {
+    if let Some((_, sender)) = SENDER_KEYWORDS.iter().find(|(word, _)| *word == text) {
+        return Ok(*sender);
+    }
+    let unknown = match demo_names::resolve_grantee(client, text, None) {
+        Ok(key) => return Ok(Sender::Key(key.raw())),
+        Err(error) => error,
+    };
+    let listed = find_agents(client, None)?.into_iter().map(|offer| (offer.name, offer.key));
+    let own = list_agents(client)?.into_iter().map(|agent| (agent.name, agent.key));
+    let wanted = text.trim_end_matches('.').to_lowercase();
+    let mut keys = listed.chain(own).filter(|(name, _)| *name == wanted).map(|(_, key)| key);
+    let key = keys.next().ok_or(unknown)?;
+    // Any stored page may have the name of another page, or of an agent of this node.
+    if keys.any(|other| other != key) {
+        return Err(ClientError::invalid(AgentError::AmbiguousName { name: wanted.clone() }));
+    }
+    Ok(Sender::Key(key.raw()))
+}
+
+/// The names of senders that no page lists: their people, or else their names on this node.
+pub(super) fn look_up_sender_names(
+    client: &mut Client,
+    senders: &[PublicKey],
+) -> Result<Vec<Option<String>>> {
+    if senders.is_empty() {
+        return Ok(Vec::new());
     }
 
-    /// Keeps `status` from naming the agents again that an update has closed.
-    pub(crate) fn mark_agent_closings_reported(&mut self) -> Result<()> {
-        self.call(calls::MarkClosingsReported)
-    }
-
-    pub(crate) fn send_policy_request(
-        &mut self,
-        name: &str,
-        change: Option<PolicyChange>,
-    ) -> Result<PolicyReport> {
-        self.call(calls::ChangeAgentPolicy { name: name.to_lowercase(), change })
-    }
-
-    /// The change with absolute paths, and with keys for names.
-    pub(super) fn resolve_permission_change(
-        &mut self,
-        change: PermissionChange,
-    ) -> Result<PolicyChange> {
-        let key_dir = self.key_dir().ok().and_then(|dir| std::path::absolute(dir).ok());
-        let only_from = change.only_from.map(|texts| self.resolve_allowed_senders(&texts));
-        Ok(PolicyChange {
-            read: change.allow_read.as_deref().map(resolve_paths).transpose()?,
-            write: change.allow_write.as_deref().map(resolve_paths).transpose()?,
-            is_offline: change.no_network,
-            only_from: only_from.transpose()?,
-            key_dir: key_dir.filter(|dir| dir.to_str().is_some()),
-        })
-    }
-
-    fn resolve_allowed_senders(&mut self, texts: &[String]) -> Result<Vec<Sender>> {
-        let mut senders = Vec::new();
-        for text in texts {
-            let sender = self.resolve_allowed_sender(text)?;
-            if !senders.contains(&sender) {
-                senders.push(sender);
-            }
-        }
-        Ok(senders)
-    }
-
-    fn resolve_allowed_sender(&mut self, text: &str) -> Result<Sender> {
-        if let Some((_, sender)) = SENDER_KEYWORDS.iter().find(|(word, _)| *word == text) {
-            return Ok(*sender);
-        }
-        let unknown = match demo_names::resolve_grantee(self, text, None) {
-            Ok(key) => return Ok(Sender::Key(key.raw())),
-            Err(error) => error,
-        };
-        let listed = self.find_agents(None)?.into_iter().map(|offer| (offer.name, offer.key));
-        let own = self.agents()?.into_iter().map(|agent| (agent.name, agent.key));
-        let wanted = text.trim_end_matches('.').to_lowercase();
-        let mut keys = listed.chain(own).filter(|(name, _)| *name == wanted).map(|(_, key)| key);
-        let key = keys.next().ok_or(unknown)?;
-        // Any stored page may have the name of another page, or of an agent of this node.
-        if keys.any(|other| other != key) {
-            return Err(ClientError::invalid(AgentError::AmbiguousName { name: wanted.clone() }));
-        }
-        Ok(Sender::Key(key.raw()))
-    }
-
-    /// The names of senders that no page lists: their people, or else their names on this node.
-    pub(super) fn look_up_sender_names(
-        &mut self,
-        senders: &[PublicKey],
-    ) -> Result<Vec<Option<String>>> {
-        if senders.is_empty() {
-            return Ok(Vec::new());
-        }
-
-        let reports = self
-            .call(calls::DescribeSenders { keys: senders.iter().map(PublicKey::raw).collect() })?;
-        let has_people = reports.iter().any(|report| !report.people.is_empty());
-        let known = has_people.then(|| signing::KeyNames::load_with_key_suffixes(self));
-        let names = reports.into_iter().map(|report| {
-            let people = report.people.iter().map(|key| PublicKey::from_prevalidated(*key));
-            let named = people.filter_map(|key| Some(known.as_ref()?.name(&key)?.to_owned()));
-            let people = named.collect::<Vec<_>>().join(" or ");
-            report.local_name.or((!people.is_empty()).then_some(people))
-        });
-        Ok(names.collect())
-    }
+    let reports = client
+        .call(calls::DescribeSenders { keys: senders.iter().map(PublicKey::raw).collect() })?;
+    let has_people = reports.iter().any(|report| !report.people.is_empty());
+    let known = has_people.then(|| signing::KeyNames::load_with_key_suffixes(client));
+    let names = reports.into_iter().map(|report| {
+        let people = report.people.iter().map(|key| PublicKey::from_prevalidated(*key));
+        let named = people.filter_map(|key| Some(known.as_ref()?.name(&key)?.to_owned()));
+        let people = named.collect::<Vec<_>>().join(" or ");
+        report.local_name.or((!people.is_empty()).then_some(people))
+    });
+    Ok(names.collect())
 }
 
 fn resolve_paths(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {

@@ -18,17 +18,12 @@ use std::{
 };
 
 use djdns_os::{
-    confinement,
+    clock, confinement,
     confinement::{ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, TaskPaths},
     privileges, stdio,
 };
 
-use crate::{
-    clock,
-    features::agents::limits::{
-        JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX,
-    },
-};
+use crate::limits::{JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX};
 
 /// Files in the folder of a task.
 pub(crate) const INPUT_FILE: &str = "input";

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use djdns_base::time::{Tick, Timestamp};
+use djdns_node::Node;
+use djdns_os::clock;
 use djdns_page::rdata::Track;
+use djdns_peers::{content::download::DownloadError, handle::PeersHandle};
 use djdns_store::content::Pin;
 
 use crate::{
-    clock,
-    features::agents::{NodeContact, attachment::SealedContent, limits::TASK_FILE_PATIENCE},
-    node::Node,
-    peers::{content::download::DownloadError, handle::PeersHandle},
+    NodeContact, attachment::SealedContent, limits::TASK_FILE_PATIENCE, peers::dial_for_file,
 };
 
 /// Interval at which a fetch is looked at (choice).
@@ -51,7 +51,7 @@ pub(super) fn fetch_attachment(
             let is_due = dialed_at.is_none_or(|at| now.since(at).min(idle) > REDIAL_INTERVAL);
             if let Some(from) = from.filter(|_| is_due) {
                 dialed_at = Some(now);
-                peers.dial_for_file(from);
+                dial_for_file(peers, from);
             }
 
             let left = deadline.map_or(Duration::MAX, |deadline| deadline.since(node.timestamp()));

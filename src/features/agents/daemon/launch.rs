@@ -11,15 +11,12 @@ use std::{
 };
 
 use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
-use djdns_os::{permissions, process, users};
+use djdns_daemon::live_config::LiveConfig;
+use djdns_node::Node;
+use djdns_os::{clock, permissions, process, users};
 
 use super::secrets;
-use crate::{
-    clock,
-    daemon::live_config::LiveConfig,
-    features::agents::{jobs::Assignment, limits::JOB_MEASURED_EVERY, policy::Policy},
-    node::Node,
-};
+use crate::{jobs::Assignment, limits::JOB_MEASURED_EVERY, node::with_agents, policy::Policy};
 
 /// The hidden command that runs a program within limits.
 const CONFINE_SUBCOMMAND: &str = "confine";
@@ -65,9 +62,9 @@ impl TaskLauncher {
     fn build_command(&self, node: &Node, assignment: &Assignment) -> io::Result<Command> {
         let Assignment { job, program, .. } = assignment;
         let agent = PublicKey::from_prevalidated(job.agent);
-        let (policy, key_dirs) = node
-            .with_agents(|agents| (agents.policy(&agent), agents.key_dirs()))
-            .map_err(io::Error::other)?;
+        let (policy, key_dirs) =
+            with_agents(node, |agents| (agents.policy(&agent), agents.key_dirs()))
+                .map_err(io::Error::other)?;
         let own_folder = find_program_folder(&program.path, &policy);
         let Policy { mut read, write, is_offline, .. } = policy;
         read.extend(own_folder.map(Path::to_owned));

@@ -19,10 +19,7 @@ use std::{
 use djdns_os::users;
 use flate2::read::GzDecoder;
 
-use crate::{
-    config,
-    features::agents::limits::{JOB_SEARCHED_ENTRIES_MAX, JOB_STRAY_SECRETS_MAX},
-};
+use crate::limits::{JOB_SEARCHED_ENTRIES_MAX, JOB_STRAY_SECRETS_MAX};
 
 /// The service's data and configuration, and the keys of `djdns system https` with its helper.
 const SYSTEM_SECRET_PATHS: [&str; 4] =
@@ -31,19 +28,19 @@ const SYSTEM_SECRET_PATHS: [&str; 4] =
 const HOME_SECRET_PATHS: [&str; 2] = [".config/djdns", ".local/share/djdns"];
 /// How a key file begins, the name with which a backup begins, and the files of name keys, update secrets, agents and the
 /// players' password.
-pub(crate) const SECRET_FILE_PREFIXES: [&[u8]; 6] =
+pub const SECRET_FILE_PREFIXES: [&[u8]; 6] =
     [b"djdns-key ", b"djdns-backup\0", b"djdnsnk1", b"djdnsus1", b"djdnsag1", b"djdnspl1"];
 /// Keys without a signature.
 const KEY_FILE_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];
 
 /// The data directory, and the default places of this process, of all users and of the service.
-pub(crate) fn known_secret_paths(data_dir: &Path) -> Vec<PathBuf> {
+pub fn known_secret_paths(data_dir: &Path) -> Vec<PathBuf> {
     let environment = |name: &str| -> Option<OsString> { env::var_os(name) };
-    let own_config = config::own_file(&environment).ok();
+    let own_config = djdns_config::own_file(&environment).ok();
     let own = [
         Some(data_dir.to_owned()),
-        config::default_data_dir(&environment).ok(),
-        config::key_dir(&environment).ok(),
+        djdns_config::default_data_dir(&environment).ok(),
+        djdns_config::key_dir(&environment).ok(),
         own_config.and_then(|file| Some(file.parent()?.to_owned())),
     ];
     let mut paths: Vec<PathBuf> =
@@ -94,7 +91,7 @@ pub(super) fn find_stray_secrets(folder: &Path, known: &[PathBuf]) -> Vec<PathBu
 }
 
 /// Whether a folder is the data directory of a node, or a copy of it.
-pub(crate) fn is_data_dir(folder: &Path) -> bool {
+pub fn is_data_dir(folder: &Path) -> bool {
     folder.join("node.key").exists() && folder.join("pages").is_dir()
 }
 
@@ -106,7 +103,7 @@ fn is_secret_by_name_and_content(file: &Path) -> bool {
 }
 
 /// Whether a regular file is a key, a backup, or a file of secrets from a data directory. It may be compressed with gzip.
-pub(crate) fn has_secret_content(file: &Path) -> bool {
+pub fn has_secret_content(file: &Path) -> bool {
     let head = |from: &mut dyn Read| {
         let mut head = Vec::new();
         // After an error the bytes so far still count.

@@ -1,22 +1,24 @@
 //! Reports who holds the names of agents, and who besides members may give tasks to this machine's agents.
 
+use djdns_api::{
+    grants::{GrantHolder, GrantProblem, GrantedRight},
+    problem::{InternalProblem, Problem},
+};
 use djdns_base::key::PublicKey;
 use djdns_beacon::Code;
+use djdns_daemon::handlers::{Api, grants::GrantSearch};
 use djdns_page::rdata::AgentEntry;
 
 use crate::{
-    api::{
-        grants::{GrantHolder, GrantProblem, GrantedRight},
-        problem::{InternalProblem, Problem},
-    },
-    daemon::handlers::{Api, grants::GrantSearch},
-    features::agents::{own::OwnAgent, policy::Sender},
+    node::{agents_listed_in_pages, has_agents, with_agents},
+    own::OwnAgent,
+    policy::Sender,
 };
 
 pub(crate) fn collect_page_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     let pages = search.pages();
 
-    for (page, owner, entry) in api.node.agents_listed_in_pages() {
+    for (page, owner, entry) in agents_listed_in_pages(api.node) {
         let is_searched = pages.iter().any(|searched| searched.page().id() == page.page().id());
         let Some(name) = owner.at(page.page().name()).ok().filter(|_| is_searched) else {
             continue;
@@ -36,18 +38,18 @@ fn listed_node(entry: &AgentEntry) -> Option<PublicKey> {
 
 /// The agents that came with a backup, and whose records were written by the old machine.
 pub(crate) fn restored_agents_problem(api: Api<'_>) -> Option<Problem> {
-    if !api.node.has_agents() {
+    if !has_agents(api.node) {
         return None;
     }
 
-    let own = api.node.with_agents(|agents| {
+    let own = with_agents(api.node, |agents| {
         let active = agents.own().filter(|agent| agent.removed.is_none());
         active.map(OwnAgent::public).collect::<Vec<_>>()
     });
     let own = own.ok()?;
 
     let mut names = Vec::new();
-    for (page, owner, entry) in api.node.agents_listed_in_pages() {
+    for (page, owner, entry) in agents_listed_in_pages(api.node) {
         if own.contains(&entry.agent) && listed_node(&entry) != Some(api.node.key()) {
             names.extend(owner.at(page.page().name()).ok());
         }
@@ -60,11 +62,11 @@ pub(crate) fn restored_agents_problem(api: Api<'_>) -> Option<Problem> {
 }
 
 pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
-    if !api.node.has_agents() {
+    if !has_agents(api.node) {
         return;
     }
 
-    let found = api.node.with_agents(|agents| {
+    let found = with_agents(api.node, |agents| {
         let mut found = Vec::new();
         for (agent, policy) in agents.workers() {
             found.push((agent.name.clone(), agent.public(), agent.page, policy.only_from));

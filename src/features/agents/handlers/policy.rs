@@ -2,21 +2,20 @@
 
 use std::path::Path;
 
+use djdns_api::{
+    failure::Failure,
+    problem::{InternalProblem, Problem, ProblemKind},
+};
 use djdns_base::key::{PublicKey, RawKey};
+use djdns_node::Node;
 use djdns_os::{confinement, confinement::ConfinementSupport, permissions};
 
 use crate::{
-    api::{
-        failure::Failure,
-        problem::{InternalProblem, Problem, ProblemKind},
-    },
-    features::agents::{
-        api::SenderReport,
-        daemon::secrets,
-        limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
-        policy::{Policy, PolicyChange, Sender, find_node_owners},
-    },
-    node::Node,
+    api::SenderReport,
+    daemon::secrets,
+    limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
+    node::{has_agents, with_agents},
+    policy::{Policy, PolicyChange, Sender, find_node_owners},
 };
 
 /// People who are reported for one node (choice: a household).
@@ -98,16 +97,15 @@ pub(crate) fn check_confinement(policy: &Policy) -> Result<(), Failure> {
 
 /// The agents whose tasks do not run, and those that a migration has closed.
 pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
-    if !node.has_agents() {
+    if !has_agents(node) {
         return Vec::new();
     }
 
     // A file that cannot be read is a problem of its own.
-    let workers: Vec<(String, Policy)> = node
-        .with_agents(|agents| {
-            agents.workers().map(|(agent, policy)| (agent.name.clone(), policy)).collect()
-        })
-        .unwrap_or_default();
+    let workers: Vec<(String, Policy)> = with_agents(node, |agents| {
+        agents.workers().map(|(agent, policy)| (agent.name.clone(), policy)).collect()
+    })
+    .unwrap_or_default();
     let names = |is_meant: fn(&Policy) -> bool| {
         let meant = workers.iter().filter(|(_, policy)| is_meant(policy));
         let names: Vec<String> = meant.map(|(name, _)| name.clone()).collect();
@@ -134,7 +132,7 @@ pub(crate) fn report_senders(
     senders: &[RawKey],
 ) -> Result<Vec<SenderReport>, Failure> {
     let pages = node.current_pages();
-    node.with_agents(|agents| {
+    with_agents(node, |agents| {
         let report = |sender: &RawKey| {
             let key = PublicKey::from_prevalidated(*sender);
             let people = agents.sender_home_node(&key).map(|home| find_node_owners(&home, &pages));

@@ -1,15 +1,15 @@
 //! Reports and replaces the settings of an agent, which keeps its key.
 
+use djdns_api::failure::Failure;
+use djdns_daemon::handlers::registry::Handlers;
+use djdns_node::Node;
+
 use super::{Capability, RequestingUser, authorize_program, find_owned_agent, update_agents};
 use crate::{
-    api::failure::Failure,
-    daemon::handlers::registry::Handlers,
-    features::agents::{
-        api::{NewAgent, NewProgram},
-        calls::ConfigureAgent,
-        own::OwnAgent,
-    },
-    node::Node,
+    api::{NewAgent, NewProgram},
+    calls::ConfigureAgent,
+    node::agent_state,
+    own::OwnAgent,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -64,6 +64,6 @@ fn replace_settings(
         agent.program = program;
         agents.replace_settings(agent, now).map_err(Failure::refused)
     })?;
-    node.agent_state().wake_workers();
+    agent_state(node).wake_workers();
     Ok(())
 }

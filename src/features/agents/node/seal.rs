@@ -9,7 +9,7 @@ use hpke::{
 };
 use zeroize::Zeroizing;
 
-use crate::features::agents::message::{HPKE_INFO, MailAead, MailKdf, MailKem};
+use crate::message::{HPKE_INFO, MailAead, MailKdf, MailKem};
 
 /// The random octets of one encapsulation, for which 32 are enough.
 struct SingleUseRng(Zeroizing<[u8; 32]>);

@@ -9,7 +9,7 @@ use djdns_base::{
 use djdns_page::{codec, entry::Rdata};
 
 use super::seal::encrypt_to_key;
-use crate::features::agents::{
+use crate::{
     AgentRefusal, Agents, Attachment, Body, Capability, NodeContact, OwnAgent, Recipient,
     TaskState,
     asked::Task,

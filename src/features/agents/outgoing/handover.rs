@@ -17,7 +17,7 @@ use djdns_base::{
 use djdns_page::{codec, entry::Rdata};
 
 use super::RequestRound;
-use crate::features::agents::{
+use crate::{
     Agents,
     card::{Card, NodeContact},
     exchange::Verdict,

@@ -11,7 +11,7 @@ use djdns_store::{Store, files::AGENTS, migrate::MigrationStep};
 use serde::{Deserialize, de::IgnoredAny};
 use zeroize::Zeroizing;
 
-use crate::features::agents::{
+use crate::{
     Agents,
     own::OwnAgent,
     policy::{Policy, Sender},
@@ -78,7 +78,7 @@ mod tests {
     use djdns_base::id::Id;
 
     use super::*;
-    use crate::features::agents::{own::Program, rows::encode_row};
+    use crate::{own::Program, rows::encode_row};
 
     fn agent(seed: u8, has_page: bool) -> OwnAgent {
         let mut agent = OwnAgent::new(format!("a{seed}"), 0, [seed; 32], 0);

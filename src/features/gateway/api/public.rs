@@ -2,49 +2,31 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_api::{features::gateway::UncertifiableHost, problem::BindFailure};
 use djdns_base::key::PublicKey;
+use djdns_config::gateway::public::PublicSettings;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
-
-use crate::{api::problem::BindFailure, features::gateway::public::PublicSettings};
 
 /// The settings and the state of the public gateway (W6).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct PublicGatewayReport {
-    pub(crate) settings: PublicSettings,
-    pub(crate) node: PublicKey,
+    pub settings: PublicSettings,
+    pub node: PublicKey,
     /// The bound address. `None` without a daemon, and if the daemon was started without the section.
     pub(crate) listener: Option<Result<SocketAddr, BindFailure>>,
-    pub(crate) pages: Vec<PublicPageStatus>,
+    pub pages: Vec<PublicPageStatus>,
 }
 
 /// A page of the setting `pages`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PublicPageStatus {
+pub struct PublicPageStatus {
     pub name: Name,
     /// Whether this node trusts a page for the name, and has all of it.
     pub is_served: bool,
     pub sites: Vec<Name>,
     pub services: Vec<Name>,
 }
-
-/// Why the public gateway does not work.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum GatewayProblem {
-    /// The address for the reverse proxy cannot be bound.
-    ///
-    /// Remedy: Choose another address in `gateway.listen`, and restart djdns.
-    NotBound(BindFailure),
-    /// This machine does not have the whole of a page that the gateway should serve.
-    ///
-    /// Remedy: Check `gateway.pages`, or fetch the page with `djdns join INVITATION --only-follow`.
-    PageMissing(Name),
-}
-
-/// A host of the public gateway for which no public authority issues a certificate.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct UncertifiableHost(pub String);
 
 /// Why `djdns gateway` fails.
 #[derive(Debug)]

@@ -4,15 +4,13 @@ use std::io::{self, IsTerminal};
 
 use clap::Args;
 use djdns_base::time::Timestamp;
+use djdns_cli::{args::SignerArgs, context::CommandContext, output, qr};
+use djdns_client::Result;
 use serde::Serialize;
 
 use crate::{
-    cli::{args::SignerArgs, context::CommandContext, output, qr},
-    client::Result,
-    features::gateway::{
-        client::passes::parse_domain,
-        text::passes::{header_advice, new_pass_advice},
-    },
+    client::passes::{issue_pass, parse_domain},
+    text::passes::{header_advice, new_pass_advice},
 };
 
 /// Show a code that lets your phone open the club's services and music.
@@ -50,7 +48,7 @@ struct PassJson<'a> {
 impl PassCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let domain = parse_domain(&self.domain)?;
-        let pass = context.issue_pass(&domain, self.author.key.as_deref())?;
+        let pass = issue_pass(context, &domain, self.author.key.as_deref())?;
         let link = pass.link.as_str();
         let expires = pass.expires;
         let header = pass.header.as_str();

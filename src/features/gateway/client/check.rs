@@ -5,104 +5,87 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::features::services::{url::UrlHost, visit::ServiceFault};
 use djdns_beacon::scope::is_global;
+use djdns_client::{Client, ClientError, Result};
+use djdns_config::gateway::public::PublicSettings;
 use djdns_http::upstream::BackendConnection;
-use djdns_os::{interfaces, runtime::SharedRuntime, sockets};
+use djdns_os::{clock, interfaces, runtime::SharedRuntime, sockets};
 use djdns_page::name::Name;
+use djdns_services::http::tls;
+use djdns_web::http::body::from_bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, header};
 use rustls::pki_types::UnixTime;
 use tokio::{net::TcpStream, time::timeout};
 
 use crate::{
-    client::{Client, ClientError, Result},
-    clock,
-    features::{
-        gateway::{
-            api::public::{PublicGatewayReport, SetupCheckResult, SetupCheckSeverity, SetupError},
-            calls,
-            limits::public::{CHECK_CONNECT_TIMEOUT, CHECK_RESPONSE_TIMEOUT},
-            public::{NODE_KEY_PATH, PublicSettings},
-        },
-        services::{http::tls, url::UrlHost, visit::ServiceFault},
-        web::http::body::from_bytes,
-    },
+    api::public::{PublicGatewayReport, SetupCheckResult, SetupCheckSeverity, SetupError},
+    calls,
+    limits::public::{CHECK_CONNECT_TIMEOUT, CHECK_RESPONSE_TIMEOUT},
+    public::NODE_KEY_PATH,
 };
 
 const HTTPS_PORT: u16 = 443;
 
-impl Client {
-    /// The settings and the state of this machine's public gateway.
-    ///
-    /// # Errors
-    /// If the configuration has no `[gateway]`.
-    pub(crate) fn public_gateway_report(&mut self) -> Result<Box<PublicGatewayReport>> {
-        let report = self.call(calls::ReadPublicGateway)?;
-        report.ok_or_else(|| ClientError::refused(SetupError::NotConfigured))
-    }
+/// The settings and the state of this machine's public gateway.
+///
+/// # Errors
+/// If the configuration has no `[gateway]`.
+pub(crate) fn public_gateway_report(client: &mut Client) -> Result<Box<PublicGatewayReport>> {
+    let report = client.call(calls::ReadPublicGateway)?;
+    report.ok_or_else(|| ClientError::refused(SetupError::NotConfigured))
+}
 
-    /// Runs the steps of the check, and passes on each result. A step that depends on a failed step is left out.
-    pub(crate) fn check_gateway(
-        &mut self,
-        report: &PublicGatewayReport,
-        found: &mut dyn FnMut(SetupCheckResult),
-    ) -> Result<()> {
-        let wanted = report.settings.listen;
-        let listener = match &report.listener {
-            Some(Ok(address)) if *address == wanted || wanted.port() == 0 => {
-                SetupCheckResult::Listens(*address)
-            }
-            Some(Err(failure)) => SetupCheckResult::NotBound(failure.clone()),
-            _ if self.daemon_runs()? => SetupCheckResult::NeedsRestart,
-            _ => SetupCheckResult::NoDaemon,
-        };
-        // The other steps take time.
-        self.disconnect();
-        let listens = listener.severity() == SetupCheckSeverity::Ok;
-        found(listener);
-        let dns = check_dns(&report.settings);
-        found(dns.clone());
-        if let SetupCheckResult::Resolves(addresses) = dns {
-            let runtime = SharedRuntime::start().map_err(ClientError::refused)?;
-            let proxy = runtime.spawner().block_on(check_reverse_proxy(&addresses));
-            found(proxy.clone());
-            let address = match proxy {
-                SetupCheckResult::ProxyAnswers(address) => Some(address),
-                SetupCheckResult::ProxyOnlyHere(_) => {
-                    Some((Ipv4Addr::LOCALHOST, HTTPS_PORT).into())
-                }
-                _ => None,
-            };
-            if let Some(address) = address.filter(|_| listens) {
-                let visit = run_check_with_timeout(Box::pin(check_https_request(report, address)));
-                found(runtime.spawner().block_on(visit).unwrap_or_else(|| {
-                    let cause = "the request timed out".to_owned();
-                    SetupCheckResult::NoCertificate {
-                        host: report.settings.domain.to_host(),
-                        cause,
-                    }
-                }));
-            }
+/// Runs the steps of the check, and passes on each result. A step that depends on a failed step is left out.
+pub(crate) fn check_gateway(
+    client: &mut Client,
+    report: &PublicGatewayReport,
+    found: &mut dyn FnMut(SetupCheckResult),
+) -> Result<()> {
+    let wanted = report.settings.listen;
+    let listener = match &report.listener {
+        Some(Ok(address)) if *address == wanted || wanted.port() == 0 => {
+            SetupCheckResult::Listens(*address)
         }
-        report.pages.iter().cloned().map(SetupCheckResult::Page).for_each(&mut *found);
-        report
-            .uncertifiable_hosts()
-            .into_iter()
-            .map(SetupCheckResult::Uncertifiable)
-            .for_each(found);
-        Ok(())
+        Some(Err(failure)) => SetupCheckResult::NotBound(failure.clone()),
+        _ if client.daemon_runs()? => SetupCheckResult::NeedsRestart,
+        _ => SetupCheckResult::NoDaemon,
+    };
+    // The other steps take time.
+    client.disconnect();
+    let listens = listener.severity() == SetupCheckSeverity::Ok;
+    found(listener);
+    let dns = check_dns(&report.settings);
+    found(dns.clone());
+    if let SetupCheckResult::Resolves(addresses) = dns {
+        let runtime = SharedRuntime::start().map_err(ClientError::refused)?;
+        let proxy = runtime.spawner().block_on(check_reverse_proxy(&addresses));
+        found(proxy.clone());
+        let address = match proxy {
+            SetupCheckResult::ProxyAnswers(address) => Some(address),
+            SetupCheckResult::ProxyOnlyHere(_) => Some((Ipv4Addr::LOCALHOST, HTTPS_PORT).into()),
+            _ => None,
+        };
+        if let Some(address) = address.filter(|_| listens) {
+            let visit = run_check_with_timeout(Box::pin(check_https_request(report, address)));
+            found(runtime.spawner().block_on(visit).unwrap_or_else(|| {
+                let cause = "the request timed out".to_owned();
+                SetupCheckResult::NoCertificate { host: report.settings.domain.to_host(), cause }
+            }));
+        }
     }
+    report.pages.iter().cloned().map(SetupCheckResult::Page).for_each(&mut *found);
+    report.uncertifiable_hosts().into_iter().map(SetupCheckResult::Uncertifiable).for_each(found);
+    Ok(())
+}
 
-    /// This machine's address on the internet, as peers see it or as its route to the internet has it.
-    pub(crate) fn find_public_ip(&mut self) -> Option<IpAddr> {
-        let seen = self.peer_list().ok().and_then(|list| list.network.reachability.address);
-        let own = || interfaces::default_routes()[0]?.source.map(IpAddr::V4);
-        let is_usable = |address: &IpAddr| is_global(*address);
-        seen.map(|address| address.ip().to_canonical())
-            .filter(is_usable)
-            .or_else(own)
-            .filter(is_usable)
-    }
+/// This machine's address on the internet, as peers see it or as its route to the internet has it.
+pub(crate) fn find_public_ip(client: &mut Client) -> Option<IpAddr> {
+    let seen = client.peer_list().ok().and_then(|list| list.network.reachability.address);
+    let own = || interfaces::default_routes()[0]?.source.map(IpAddr::V4);
+    let is_usable = |address: &IpAddr| is_global(*address);
+    seen.map(|address| address.ip().to_canonical()).filter(is_usable).or_else(own).filter(is_usable)
 }
 
 async fn run_check_with_timeout(

@@ -1,18 +1,14 @@
 //! Makes a pass for a member's phone (W7).
 
+use djdns_api::features::web::is_valid_gateway_domain;
 use djdns_base::time::Timestamp;
+use djdns_client::{Client, ClientError, Result, SecretText, signing};
+use djdns_os::clock;
 use djdns_page::name::{Name, to_ascii};
 
 use crate::{
-    client::{Client, ClientError, Result, SecretText, signing},
-    clock,
-    features::{
-        gateway::{
-            calls, pass,
-            pass::{GatewayScope, Pass},
-        },
-        web::host::is_valid_gateway_domain,
-    },
+    calls, pass,
+    pass::{GatewayScope, Pass},
 };
 
 /// A new pass.
@@ -37,27 +33,29 @@ pub(crate) fn parse_domain(text: &str) -> Result<Name> {
     })
 }
 
-impl Client {
-    /// Signs a pass for the gateway at this domain. The gateway is not contacted.
-    pub(crate) fn issue_pass(&mut self, domain: &Name, key: Option<&str>) -> Result<IssuedPass> {
-        let key = signing::unlock_signer(self, key)?;
-        let issued = clock::wall_clock_now();
-        if self.list_clubs_of_key(&key.public()).is_ok_and(|clubs| clubs.is_empty()) {
-            self.warn("this key is a member of no club on this machine. A gateway accepts only members' passes");
-        }
-
-        let signed = Pass::sign(&key, domain, issued);
-        Ok(IssuedPass {
-            link: SecretText::new(signed.format_link(domain)),
-            header: SecretText::new(signed.format_header_line()),
-            expires: pass::expiry_time(issued),
-        })
+/// Signs a pass for the gateway at this domain. The gateway is not contacted.
+pub(crate) fn issue_pass(
+    client: &mut Client,
+    domain: &Name,
+    key: Option<&str>,
+) -> Result<IssuedPass> {
+    let key = signing::unlock_signer(client, key)?;
+    let issued = clock::wall_clock_now();
+    if client.list_clubs_of_key(&key.public()).is_ok_and(|clubs| clubs.is_empty()) {
+        client.warn("this key is a member of no club on this machine. A gateway accepts only members' passes");
     }
 
-    /// What the daemon serves as a public gateway, if it is one.
-    pub(crate) fn gateway_scope(&mut self) -> Result<Option<GatewayScope>> {
-        self.call(calls::ReadGatewayScope)
-    }
+    let signed = Pass::sign(&key, domain, issued);
+    Ok(IssuedPass {
+        link: SecretText::new(signed.format_link(domain)),
+        header: SecretText::new(signed.format_header_line()),
+        expires: pass::expiry_time(issued),
+    })
+}
+
+/// What the daemon serves as a public gateway, if it is one.
+pub(crate) fn gateway_scope(client: &mut Client) -> Result<Option<GatewayScope>> {
+    client.call(calls::ReadGatewayScope)
 }
 
 #[cfg(test)]

@@ -1,16 +1,16 @@
 //! The view that makes a pass for the user's phone.
 
+use djdns_client::Result;
+use djdns_console::{
+    Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
+    form::TextInput,
+    invite::render_qr_code,
+    ui,
+    ui::{card, equivalent_command},
+};
 use maud::{Html, html};
 
-use crate::{
-    client::Result,
-    console::{
-        Console, ConsoleRoute, ConsoleView, FeatureView, FormFields, NavigationPlacement,
-        form::TextInput,
-        invite::render_qr_code,
-        ui::{self, card, equivalent_command},
-    },
-};
+use crate::client::passes::gateway_scope;
 
 pub(crate) const VIEW: FeatureView = FeatureView {
     path: "phone",
@@ -25,7 +25,7 @@ pub(super) fn render_view_link(console: &Console<'_>) -> Html {
 }
 
 fn render_view(console: &mut Console<'_>, _: &FormFields) -> Result<ConsoleView> {
-    let own_domain = console.client.gateway_scope()?.map(|scope| scope.domain.to_host());
+    let own_domain = gateway_scope(console.client)?.map(|scope| scope.domain.to_host());
     let form = console.form_state("make-pass");
     let keys = console.keys.unwrap_or_default();
     let domain = TextInput::new("domain", "Domain of the gateway")

@@ -8,7 +8,7 @@ use std::{net::IpAddr, num::NonZeroUsize, time::Duration};
 use djdns_base::{key::RawKey, time::Tick, util::rate_limiter::RateLimiter};
 use lru::LruCache;
 
-use crate::features::gateway::{
+use crate::{
     limits::passes::{PLAYER_ADDRESSES_MAX, PLAYER_MEMBERS_MAX, WRONG_PASSWORD_RATE},
     pass::PassBearer,
 };

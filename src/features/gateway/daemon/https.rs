@@ -11,10 +11,18 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_api::{
+    features::gateway::{HttpsProblem, HttpsReport},
+    limits::TEXT_FILE_BYTES_MAX,
+};
 use djdns_base::util::{crypto_provider::crypto_provider, mutex::lock};
+use djdns_config::file;
+use djdns_daemon::handle::DaemonHandle;
 use djdns_dns::View;
-use djdns_os::{platform::Platform, port_helper, runtime, sockets::is_address_missing};
+use djdns_node::Node;
+use djdns_os::{clock, platform::Platform, port_helper, runtime, sockets::is_address_missing};
 use djdns_page::name::Name;
+use djdns_web::WebLookupResult;
 use rustls::{
     ServerConfig,
     server::{ClientHello, ResolvesServerCert},
@@ -30,28 +38,17 @@ use tokio_rustls::TlsAcceptor;
 use zeroize::Zeroizing;
 
 use crate::{
-    clock,
-    config::file,
-    daemon::handle::DaemonHandle,
-    features::{
-        gateway::{
-            api::https::{HttpsProblem, HttpsReport},
-            http::{AsyncStream, Gateway, RequestRoute, Scheme, Visitor},
-            limits::https::{
-                HTTPS_ACCEPT_RETRY_DELAY, HTTPS_ADDRESS_POLL_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
-                HTTPS_HANDSHAKES_MAX,
-            },
-            text,
-        },
-        web::WebLookupResult,
+    http::{AsyncStream, Gateway, RequestRoute, Scheme, Visitor},
+    limits::https::{
+        HTTPS_ACCEPT_RETRY_DELAY, HTTPS_ADDRESS_POLL_INTERVAL, HTTPS_HANDSHAKE_TIMEOUT,
+        HTTPS_HANDSHAKES_MAX,
     },
-    limits::TEXT_FILE_BYTES_MAX,
-    node::Node,
+    text,
 };
 
-pub(crate) mod authority;
-pub(crate) mod endpoint;
-pub(crate) mod settings;
+pub mod authority;
+pub mod endpoint;
+pub mod settings;
 
 use authority::{LabelAuthority, LeafSigner};
 use endpoint::GatewayEndpoint;
@@ -224,12 +221,14 @@ pub(crate) async fn wait_for_address(node: Arc<Node>, daemon: Arc<DaemonHandle>)
     let is_missing = |address| {
         net::TcpListener::bind((address, 0)).is_err_and(|error| is_address_missing(&error))
     };
-    let closed = || daemon.https().and_then(|https| lock(&https.state).closed);
+    let closed = || find_https_server(&daemon).and_then(|https| lock(&https.state).closed);
     while closed().is_some_and(is_missing) {
         sleep(HTTPS_ADDRESS_POLL_INTERVAL).await;
     }
     if closed().is_some() {
-        runtime::spawn_blocking(move || daemon.https().map(|https| https.reload(&node)));
+        runtime::spawn_blocking(move || {
+            find_https_server(&daemon).map(|https| https.reload(&node))
+        });
     }
 }
 
@@ -296,10 +295,7 @@ impl ResolvesServerCert for CertificateResolver {
         let host = hello.server_name()?.trim_end_matches('.');
         let signers = self.signers.load();
         let signer = signers.iter().find(|signer| signer.covers_host(host))?;
-        match crate::features::web::dns::look_up_web_name(
-            &self.view.load(),
-            &Name::parse(host).ok()?,
-        ) {
+        match djdns_web::dns::look_up_web_name(&self.view.load(), &Name::parse(host).ok()?) {
             // A name that has just lost its site is still in caches, and gets the gateway's error page.
             WebLookupResult::Found(_) | WebLookupResult::NotAWebName => {
                 signer.get_or_sign_leaf(host, clock::wall_clock_now())
@@ -379,10 +375,8 @@ fn is_local_client(peer: SocketAddr, local: SocketAddr) -> bool {
     peer.ip() == local.ip() || peer.ip().is_loopback()
 }
 
-impl DaemonHandle {
-    pub(crate) fn https(&self) -> Option<&HttpsServer> {
-        self.features.cell().get()
-    }
+pub(crate) fn find_https_server(daemon: &DaemonHandle) -> Option<&HttpsServer> {
+    daemon.extensions.cell().get()
 }
 
 #[cfg(test)]

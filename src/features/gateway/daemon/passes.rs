@@ -7,6 +7,10 @@
 use std::sync::{Arc, Mutex};
 
 use djdns_base::id::Id;
+use djdns_config::gateway::public::PublicSettings;
+use djdns_daemon::handle::DaemonHandle;
+use djdns_music::http::subsonic::read_only::ReadOnlySubsonicApi;
+use djdns_node::Node;
 use djdns_os::runtime::spawn_blocking_with_permit;
 use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
@@ -15,18 +19,11 @@ use tokio::{sync::Semaphore, time::sleep};
 
 use super::guesses::PasswordRateLimiter;
 use crate::{
-    daemon::handle::DaemonHandle,
-    features::{
-        gateway::{
-            http::PassHolder,
-            limits::passes::{PASS_RECHECK_INTERVAL, PASS_WORKERS, PASSES_TRIED_MAX},
-            pass::{GatewayScope, Pass, PassBearer, PassRefusal},
-            public::{PASS_COOKIE, PublicSettings},
-        },
-        music,
-        music::http::subsonic::read_only::ReadOnlySubsonicApi,
-    },
-    node::Node,
+    http::PassHolder,
+    limits::passes::{PASS_RECHECK_INTERVAL, PASS_WORKERS, PASSES_TRIED_MAX},
+    node::passes::{gateway_scope, recheck_pass_bearer},
+    pass::{GatewayScope, Pass, PassBearer, PassRefusal},
+    public::PASS_COOKIE,
 };
 
 /// The state of the public gateway's passes and players.
@@ -40,8 +37,8 @@ pub(crate) struct PassService {
 impl PassService {
     pub(crate) fn new(node: &Arc<Node>, daemon: &Arc<DaemonHandle>) -> PassService {
         let gateway = node.clone();
-        let pages = move || gateway.gateway_scope().map_or_default(|scope| scope.pages);
-        let music = music::daemon::read_only_subsonic_api(node, daemon, Box::new(pages));
+        let pages = move || gateway_scope(&gateway).map_or_default(|scope| scope.pages);
+        let music = djdns_music::daemon::read_only_subsonic_api(node, daemon, Box::new(pages));
         PassService { node: node.clone(), daemon: daemon.clone(), music, guesses: Mutex::default() }
     }
 
@@ -78,7 +75,7 @@ impl PassService {
         let admit = move |node: &Node, scope: &GatewayScope| {
             let mut scope = scope.clone();
             scope.pages.retain(|id| page.is_none_or(|page| page == *id));
-            node.admit_passes(&scope, &passes)
+            crate::node::passes::admit_passes(node, &scope, &passes)
         };
         run_credential_check(self.node.clone(), admit)
             .await
@@ -92,7 +89,7 @@ pub(super) async fn run_credential_check<T: Send + 'static>(
     work: impl FnOnce(&Node, &GatewayScope) -> T + Send + 'static,
 ) -> Option<T> {
     static CHECK_PERMITS: Semaphore = Semaphore::const_new(PASS_WORKERS);
-    let work = move || Some(work(&node, &node.gateway_scope()?));
+    let work = move || Some(work(&node, &gateway_scope(&node)?));
     spawn_blocking_with_permit(&CHECK_PERMITS, work).await.ok().flatten()
 }
 
@@ -105,9 +102,9 @@ pub(super) fn wait_until_pass_ends(
     // A queue of its own, so that a flood of forged passes cannot keep a connection open.
     static RECHECK_PERMITS: Semaphore = Semaphore::const_new(1);
     let is_valid = Arc::new(move || {
-        let scope = node.gateway_scope().filter(|scope| scope.domain == domain);
+        let scope = gateway_scope(&node).filter(|scope| scope.domain == domain);
         let now = scope
-            .and_then(|scope| node.recheck_pass_bearer(&scope, bearer.key, bearer.issued).ok());
+            .and_then(|scope| recheck_pass_bearer(&node, &scope, bearer.key, bearer.issued).ok());
         now.is_some_and(|now| bearer.pages.iter().all(|page| now.pages.contains(page)))
     });
     Box::pin(async move {

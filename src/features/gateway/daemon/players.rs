@@ -11,7 +11,13 @@ use std::{
 
 use bytes::Bytes;
 use djdns_base::{key::RawKey, util::mutex::lock};
+use djdns_music::http::{
+    gateway::{Answer, Content},
+    subsonic::read_only::PlayerRequest,
+};
+use djdns_node::Node;
 use djdns_page::name::Name;
+use djdns_web::http::body::BodyError;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt;
 use hyper::{
@@ -23,17 +29,7 @@ use super::{
     guesses::SignInResult,
     passes::{self, PassService},
 };
-use crate::{
-    features::{
-        gateway::{http::Body, pass::GatewayScope},
-        music::http::{
-            gateway::{Answer, Content},
-            subsonic::read_only::PlayerRequest,
-        },
-        web::http::body::BodyError,
-    },
-    node::Node,
-};
+use crate::{http::Body, node::passes::find_bearer_by_password, pass::GatewayScope};
 
 /// Answers a request below `/rest/`.
 pub(super) async fn serve_subsonic_request(
@@ -50,7 +46,7 @@ pub(super) async fn serve_subsonic_request(
     let asked = request.clone();
     let sign_in = move |node: &Node, scope: &GatewayScope| {
         let search = |is_allowed: &dyn Fn(&RawKey) -> bool| {
-            node.find_bearer_by_password(scope, is_allowed, &|password| {
+            find_bearer_by_password(node, scope, is_allowed, &|password| {
                 asked.has_password(password)
             })
         };

@@ -9,33 +9,31 @@ use std::{
 use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
+use djdns_api::problem::BindFailure;
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_config::gateway::public::PublicSettings;
+use djdns_daemon::handle::DaemonHandle;
 use djdns_dns::Access;
 use djdns_http::RunningServer;
 use djdns_network::Network;
+use djdns_node::Node;
 use djdns_page::name::Name;
+use djdns_services::ServiceError;
+use djdns_web::WebName;
 use hyper::{HeaderMap, Request, Response, StatusCode, body::Incoming};
 
 use super::{passes::PassService, start_page};
 use crate::{
-    api::problem::BindFailure,
-    daemon::handle::DaemonHandle,
-    features::{
-        gateway::{
-            dns::public,
-            http,
-            http::{
-                Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page,
-                format_as_sentence,
-            },
-            notice::GatewayNotice,
-            pass::PassRefusal,
-            public::PublicSettings,
-        },
-        services::ServiceError,
-        web::WebName,
+    dns::public,
+    handlers::public::public_listener,
+    http,
+    http::{
+        Body, Gateway, PassHolder, PublicBackend, RequestRoute, Visitor, error_page,
+        format_as_sentence,
     },
-    node::Node,
+    node::public_settings,
+    notice::GatewayNotice,
+    pass::PassRefusal,
 };
 
 /// The socket of the public gateway, or why the daemon runs without it.
@@ -72,7 +70,7 @@ pub(crate) fn start_listener(
         Ok(listener) => Ok(listener.local_addr()?),
         Err(failure) => Err(failure.clone()),
     };
-    let _ = daemon.public_listener().set(address);
+    let _ = public_listener(daemon).set(address);
     let Ok(listener) = socket else { return Ok(None) };
     let backend =
         NodePublicBackend { node: node.clone(), passes: Arc::new(PassService::new(node, daemon)) };
@@ -95,7 +93,7 @@ pub(super) fn service_refusal_page(
     {
         text += &format!("\n{refusal}");
     }
-    if let Some(settings) = node.public_settings() {
+    if let Some(settings) = public_settings(node) {
         text += &format!("\n{}", GatewayNotice::ServiceAtGateway(error, &settings));
         text += &format!("\nThe club's start page is `{}`.", settings.start_page_url());
     }
@@ -110,7 +108,7 @@ struct NodePublicBackend {
 #[async_trait]
 impl PublicBackend for NodePublicBackend {
     fn settings(&self) -> Option<Arc<PublicSettings>> {
-        self.node.public_settings()
+        public_settings(&self.node)
     }
 
     fn node_key(&self) -> PublicKey {

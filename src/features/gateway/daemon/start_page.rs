@@ -1,12 +1,16 @@
 //! Answers the requests for the public gateway's own domain: the start page, the delivery of a pass, and players (W7).
 
-mod services;
-mod view;
+pub(crate) mod services;
+pub(crate) mod view;
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
+use djdns_config::gateway::public::PublicSettings;
+use djdns_daemon::handlers::Api;
+use djdns_music::node::shelf_for_pages;
 use djdns_os::runtime::spawn_blocking_with_permit;
 use djdns_page::name::Name;
+use djdns_web::{WebDestination, WebName, http::body::from_bytes};
 use http_body_util::{BodyExt, Collected, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -21,22 +25,16 @@ use super::{
     players,
 };
 use crate::{
-    daemon::handlers::Api,
-    features::{
-        gateway::{
-            dns,
-            handlers::votes,
-            http::{Body, Scheme, is_cross_origin},
-            limits::{
-                WEB_REQUEST_HEAD_TIMEOUT,
-                passes::{PASS_COOKIE_GRACE, PASS_FORM_BYTES_MAX},
-            },
-            pass,
-            pass::{Pass, PassBearer, PassRefusal},
-            public::{PASS_COOKIE, PublicSettings},
-        },
-        web::{WebDestination, WebName, http::body::from_bytes},
+    dns,
+    handlers::votes,
+    http::{Body, Scheme, is_cross_origin},
+    limits::{
+        WEB_REQUEST_HEAD_TIMEOUT,
+        passes::{PASS_COOKIE_GRACE, PASS_FORM_BYTES_MAX},
     },
+    pass,
+    pass::{Pass, PassBearer, PassRefusal},
+    public::PASS_COOKIE,
 };
 
 /// Answers a request for the domain itself. `client` is the address that the limits count.
@@ -114,8 +112,7 @@ fn collect_page_data(
         dns::public::list_served_names(&view, settings).into_iter().partition(is_site);
     let member = bearer.map(|bearer| {
         services.retain(|service| bearer.pages.contains(&service.page));
-        let has_music = !node
-            .shelf_for_pages(&dns::public::served_page_ids(&view, settings))
+        let has_music = !shelf_for_pages(node, &dns::public::served_page_ids(&view, settings))
             .releases()
             .is_empty();
         let password = || {

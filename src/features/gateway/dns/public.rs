@@ -1,13 +1,10 @@
 //! Finds the names that the public gateway serves (W6).
 
 use djdns_base::id::Id;
+use djdns_config::gateway::public::PublicSettings;
 use djdns_dns::{View, view::PageView};
 use djdns_page::name::Name;
-
-use crate::features::{
-    gateway::public::PublicSettings,
-    web::{WebDestination, WebLookupResult, WebName},
-};
+use djdns_web::{WebDestination, WebLookupResult, WebName};
 
 /// The page that this node trusts for a page's name, if it has the whole page.
 pub(crate) fn find_trusted_page<'v>(view: &'v View, name: &Name) -> Option<&'v PageView> {
@@ -33,8 +30,7 @@ pub(crate) fn look_up_served_name(
     let pages = served_page_ids(view, settings);
     let own = view.walk(name).pop().filter(|page| pages.contains(&page.meta().id))?;
     own.node(name.relative_to(&own.meta().name).ok()?.wire())?;
-    let WebLookupResult::Found(found) = crate::features::web::dns::look_up_web_name(view, name)
-    else {
+    let WebLookupResult::Found(found) = djdns_web::dns::look_up_web_name(view, name) else {
         return None;
     };
     is_served(&pages, &found).then_some(found)

@@ -5,15 +5,19 @@ use std::{collections::BTreeMap, sync::Arc};
 use arc_swap::ArcSwap;
 use djdns_base::id::Id;
 use djdns_dns::{Client, PageMeta, Service, Transport, Trouble, service::Reply};
-use djdns_page::{entry::RecordSets, name::Owner, rdata, rdata::SiteRecord};
-
-use super::*;
-use crate::features::web::{
+use djdns_page::{
+    entry::RecordSets,
+    name::{Name, Owner},
+    rdata,
+    rdata::SiteRecord,
+};
+use djdns_web::{
     WebDestination,
     dns::look_up_web_name,
     origin::{Tlsa, TlsaOrigin},
 };
-use djdns_page::name::Name;
+
+use super::*;
 
 const GATEWAY: [u8; 4] = [198, 18, 0, 53];
 const SITE: SiteRecord = SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 1, bytes: 1 };

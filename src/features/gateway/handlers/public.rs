@@ -2,25 +2,23 @@
 
 use std::{net::SocketAddr, sync::OnceLock};
 
+use djdns_api::{
+    features::gateway::{GatewayProblem, UncertifiableHost},
+    problem::{BindFailure, InternalProblem, Problem},
+};
+use djdns_daemon::{handle::DaemonHandle, handlers::Api};
 use djdns_page::name::Name;
+use djdns_web::WebDestination;
 
 use crate::{
-    api::problem::{BindFailure, InternalProblem, Problem},
-    daemon::{handle::DaemonHandle, handlers::Api},
-    features::{
-        gateway::{
-            api::public::{
-                GatewayProblem, PublicGatewayReport, PublicPageStatus, UncertifiableHost,
-            },
-            dns::public,
-        },
-        web::WebDestination,
-    },
+    api::public::{PublicGatewayReport, PublicPageStatus},
+    dns::public,
+    node::public_settings,
 };
 
 /// `None` unless this machine is a public gateway.
 pub(crate) fn report_public_gateway(api: Api<'_>) -> Option<Box<PublicGatewayReport>> {
-    let settings = api.node.public_settings()?;
+    let settings = public_settings(api.node)?;
     let view = api.node.view().load_full();
     let node = api.node.key();
     let all = public::list_served_names(&view, &settings);
@@ -39,14 +37,14 @@ pub(crate) fn report_public_gateway(api: Api<'_>) -> Option<Box<PublicGatewayRep
             services: names(false),
         }
     };
-    let listener = api.daemon.and_then(|daemon| daemon.public_listener().get().cloned());
+    let listener = api.daemon.and_then(|daemon| public_listener(daemon).get().cloned());
     let pages = settings.pages.iter().map(page).collect();
     Some(Box::new(PublicGatewayReport { settings: (*settings).clone(), node, listener, pages }))
 }
 
 pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
-    let Some(settings) = api.node.public_settings() else { return Vec::new() };
-    let unbound = api.daemon.and_then(|daemon| daemon.public_listener().get()?.clone().err());
+    let Some(settings) = public_settings(api.node) else { return Vec::new() };
+    let unbound = api.daemon.and_then(|daemon| public_listener(daemon).get()?.clone().err());
     let view = api.node.view().load();
     let is_missing =
         |name: &&Name| public::find_trusted_page(&view, name).is_none() && !api.node.is_loading();
@@ -63,8 +61,6 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
 #[derive(Default)]
 struct PublicListenerAddress(OnceLock<Result<SocketAddr, BindFailure>>);
 
-impl DaemonHandle {
-    pub(crate) fn public_listener(&self) -> &OnceLock<Result<SocketAddr, BindFailure>> {
-        &self.features.get_or_default::<PublicListenerAddress>().0
-    }
+pub(crate) fn public_listener(daemon: &DaemonHandle) -> &OnceLock<Result<SocketAddr, BindFailure>> {
+    &daemon.extensions.get_or_default::<PublicListenerAddress>().0
 }

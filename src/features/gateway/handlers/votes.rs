@@ -1,13 +1,11 @@
 //! Collects the votes that wait for a member, for the start page of the public gateway.
 
+use djdns_api::{failure::Failure, news::NewsKind, sentence::ChangeReview};
 use djdns_base::{id::Id, util::people::DisplayNames};
+use djdns_daemon::handlers::{Api, keys, news, review};
 use djdns_page::name::Name;
 
-use crate::{
-    api::{failure::Failure, news::NewsKind, sentence::ChangeReview},
-    daemon::handlers::{Api, keys, news, review},
-    features::gateway::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer},
-};
+use crate::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer};
 
 /// What waits for one member.
 pub(crate) struct PendingVotes {

@@ -9,16 +9,14 @@ use djdns_page::{
     name::Name,
     rdata::{ServiceRecord, SiteRecord},
 };
+use djdns_sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules};
+use djdns_web::{
+    WebLookupResult, WebName,
+    http::{AsyncStream, body::Body},
+};
 use hyper::{Response, StatusCode};
 
 use super::{owners::HostOwners, visitor::Visitor};
-use crate::features::{
-    sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules},
-    web::{
-        WebLookupResult, WebName,
-        http::{AsyncStream, body::Body},
-    },
-};
 
 /// The daemon, as the gateway sees it. Only the methods that say so may block.
 #[async_trait]

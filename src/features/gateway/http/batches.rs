@@ -10,9 +10,10 @@ use std::{
     task::{Context, Poll},
 };
 
+use djdns_web::http::AsyncStream;
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 
-use crate::features::{gateway::limits::https::HTTP2_BATCH_BYTES, web::http::AsyncStream};
+use crate::limits::https::HTTP2_BATCH_BYTES;
 
 /// A stream that sends its frames when the buffer is full, or when h2 has no more.
 pub(super) struct BatchingStream {

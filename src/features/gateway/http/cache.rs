@@ -4,18 +4,16 @@ use std::sync::Mutex;
 
 use bytes::Bytes;
 use djdns_base::{id::Id, util::mutex::lock};
+use djdns_sites::SiteFile;
 use futures_util::future::BoxFuture;
 use hyper::StatusCode;
 use lru::LruCache;
 use tokio::time::timeout;
 
 use super::backend::{SiteFailure, SiteFiles};
-use crate::features::{
-    gateway::{
-        limits::{WEB_CACHE_BYTES, WEB_FETCH_TIMEOUT},
-        notice::GatewayNotice,
-    },
-    sites::SiteFile,
+use crate::{
+    limits::{WEB_CACHE_BYTES, WEB_FETCH_TIMEOUT},
+    notice::GatewayNotice,
 };
 
 /// About how much memory an entry takes besides its bytes.

@@ -10,6 +10,10 @@ use std::{
 
 use bytes::Bytes;
 use djdns_http::accept::{ConnectionActivity, HttpConnectionSlot};
+use djdns_web::http::{
+    AsyncStream,
+    body::{Body, BodyError},
+};
 use hyper::{
     Response, StatusCode,
     body::{Frame, SizeHint},
@@ -21,13 +25,7 @@ use tokio::{
 };
 
 use super::{public::CurrentRequestTicket, send_file::SendfileQueue};
-use crate::features::{
-    gateway::limits::{WEB_LINGER_TIME, WEB_STALL_TIMEOUT, public::PUBLIC_STALL_TIMEOUT},
-    web::http::{
-        AsyncStream,
-        body::{Body, BodyError},
-    },
-};
+use crate::limits::{WEB_LINGER_TIME, WEB_STALL_TIMEOUT, public::PUBLIC_STALL_TIMEOUT};
 
 /// The stream of a connection.
 pub(super) enum ConnectionStream {

@@ -13,6 +13,8 @@ use djdns_http::{
     range,
     range::{EntityTag, RangeOutcome},
 };
+use djdns_sites::{SiteFile, SiteIndex, media_types, paths, rules::RoutingDecision};
+use djdns_web::http::body::{Body, BodyError, from_bytes};
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::{
@@ -33,11 +35,7 @@ use super::{
     rewritten_page::RewrittenPage,
     send_file::SendfileQueue,
 };
-use crate::features::{
-    gateway::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT},
-    sites::{SiteFile, SiteIndex, media_types, paths, rules::RoutingDecision},
-    web::http::body::{Body, BodyError, from_bytes},
-};
+use crate::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT};
 
 /// Capacity for the headers of a response, including the headers that `isolation` adds.
 const HEADER_CAPACITY: usize = 16;

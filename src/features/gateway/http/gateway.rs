@@ -15,6 +15,7 @@ use djdns_os::{
     runtime::Spawner,
     sockets::{allow_absent_address, for_listening, limit_unsent},
 };
+use djdns_web::{http::AsyncStream, limits::WEB_BUFFER_BYTES};
 use futures_util::future::BoxFuture;
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -33,12 +34,9 @@ use super::{
     send_file::SendfileQueue,
     visitor::{RequestRoute, Scheme, Visitor},
 };
-use crate::features::{
-    gateway::limits::{
-        WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_REQUEST_HEAD_TIMEOUT, WEB_UNSENT_BYTES_MAX,
-        WEB_VISITOR_CHECK_INTERVAL, https::HTTP2_ALL_STREAMS_MAX,
-    },
-    web::{http::AsyncStream, limits::WEB_BUFFER_BYTES},
+use crate::limits::{
+    WEB_BACKLOG, WEB_CONNECTIONS_MAX, WEB_REQUEST_HEAD_TIMEOUT, WEB_UNSENT_BYTES_MAX,
+    WEB_VISITOR_CHECK_INTERVAL, https::HTTP2_ALL_STREAMS_MAX,
 };
 
 /// Binds a socket for [`Gateway::listen`].

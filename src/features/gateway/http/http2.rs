@@ -17,6 +17,10 @@ use bytes::Bytes;
 use data_encoding::BASE64;
 use djdns_http::accept::ConnectionActivity;
 use djdns_os::runtime;
+use djdns_web::{
+    http::body::{Body, BodyError},
+    limits::WEB_BUFFER_BYTES,
+};
 use futures_util::future::BoxFuture;
 use hyper::{
     Method, Request, Response, StatusCode, Uri,
@@ -41,17 +45,11 @@ use super::{
     router::{GatewayRouter, HostNamingScheme},
     visitor::Visitor,
 };
-use crate::features::{
-    gateway::limits::{
-        WEB_REQUEST_HEAD_TIMEOUT, WEB_STALL_TIMEOUT,
-        https::{
-            HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_STREAM_WINDOW_BYTES,
-            HTTP2_STREAMS_MAX,
-        },
-    },
-    web::{
-        http::body::{Body, BodyError},
-        limits::WEB_BUFFER_BYTES,
+use crate::limits::{
+    WEB_REQUEST_HEAD_TIMEOUT, WEB_STALL_TIMEOUT,
+    https::{
+        HTTP2_CONNECTION_WINDOW_BYTES, HTTP2_HEAD_BYTES_MAX, HTTP2_STREAM_WINDOW_BYTES,
+        HTTP2_STREAMS_MAX,
     },
 };
 
@@ -259,10 +257,10 @@ impl hyper::body::Body for StallTrackingBody {
 mod tests {
     use std::future::pending;
 
+    use djdns_web::http::body::from_bytes;
     use http_body_util::BodyExt;
 
     use super::*;
-    use crate::features::web::http::body::from_bytes;
 
     #[test]
     fn a_request_gets_the_form_of_http1() {

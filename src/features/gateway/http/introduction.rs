@@ -1,15 +1,13 @@
 //! The built-in page at `djdns.localhost`: what djdns is, and the sites and services that this node knows.
 
 use djdns_page::name::Name;
+use djdns_sites::built_in;
+use djdns_web::{WebDestination, WebName, host, http::body::Body};
 use hyper::{Response, StatusCode};
 use maud::{Html, html};
 
 use super::pages::{render_gateway_page, render_paragraph};
-use crate::features::{
-    gateway::notice::GatewayNotice,
-    sites::built_in,
-    web::{WebDestination, WebName, host, http::body::Body},
-};
+use crate::notice::GatewayNotice;
 
 /// The introduction. `has_https`: whether a name also opens without `.localhost`.
 pub(super) fn render_page(

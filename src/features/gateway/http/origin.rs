@@ -7,6 +7,11 @@ use std::{
 
 use djdns_http::upload_socket::ResetOnDropSocket;
 use djdns_page::name::Name;
+use djdns_web::{
+    http::{AsyncStream, body::Body, dane},
+    limits::ORIGIN_KEEPALIVE,
+    origin::{TlsaOrigin, is_never_remote},
+};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use hyper::{Response, StatusCode};
 use rustls::{CertificateError, pki_types::ServerName};
@@ -18,16 +23,9 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::pages::error_page;
-use crate::features::{
-    gateway::{
-        limits::origins::{ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT},
-        notice::GatewayNotice,
-    },
-    web::{
-        http::{AsyncStream, body::Body, dane},
-        limits::ORIGIN_KEEPALIVE,
-        origin::{TlsaOrigin, is_never_remote},
-    },
+use crate::{
+    limits::origins::{ORIGIN_ADDRESSES_MAX, ORIGIN_ATTEMPT_DELAY, ORIGIN_CONNECT_TIMEOUT},
+    notice::GatewayNotice,
 };
 
 const HTTPS_PORT: u16 = 443;

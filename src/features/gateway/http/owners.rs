@@ -10,7 +10,7 @@ use djdns_base::id::Id;
 use djdns_page::codec;
 use serde::{Deserialize, Serialize};
 
-use crate::features::gateway::limits::{WEB_BROWSERS_REMEMBERED_MAX, WEB_HOSTS_REMEMBERED_MAX};
+use crate::limits::{WEB_BROWSERS_REMEMBERED_MAX, WEB_HOSTS_REMEMBERED_MAX};
 
 /// The page of each visited host.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

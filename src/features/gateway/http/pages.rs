@@ -12,16 +12,15 @@
 
 use data_encoding::BASE64;
 use djdns_base::id::Id;
+use djdns_web::http::{
+    body::{Body, from_bytes},
+    headers::set_header,
+};
 use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
 };
 use maud::{DOCTYPE, Html, html};
-
-use crate::features::web::http::{
-    body::{Body, from_bytes},
-    headers::set_header,
-};
 
 const CSP: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; \
     frame-ancestors 'self'";

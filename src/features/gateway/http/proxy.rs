@@ -24,6 +24,14 @@ use djdns_base::{key::PublicKey, util::mutex::lock};
 use djdns_http::upstream::BackendConnection;
 use djdns_os::runtime;
 use djdns_page::name::Name;
+use djdns_web::{
+    WebDestination, WebLookupResult, WebName,
+    http::{
+        AsyncStream,
+        body::{Body, BodyError, from_bytes},
+        headers::{has_unsupported_transfer_coding, is_websocket},
+    },
+};
 use headers::RequestAddresses;
 use http_body_util::BodyExt;
 use hyper::{
@@ -40,18 +48,8 @@ use tokio::{
 use super::{
     backend::GatewayBackend, origin, pages::error_page, public::PassBoundStream, visitor::Visitor,
 };
-use crate::features::{
-    gateway::limits::origins::{
-        PROXY_BURST_MAX, PROXY_BURST_WINDOW, PROXY_IDLE_CONNECTIONS_MAX, PROXY_RESPONSE_TIMEOUT,
-    },
-    web::{
-        WebDestination, WebLookupResult, WebName,
-        http::{
-            AsyncStream,
-            body::{Body, BodyError, from_bytes},
-            headers::{has_unsupported_transfer_coding, is_websocket},
-        },
-    },
+use crate::limits::origins::{
+    PROXY_BURST_MAX, PROXY_BURST_WINDOW, PROXY_IDLE_CONNECTIONS_MAX, PROXY_RESPONSE_TIMEOUT,
 };
 
 /// Where a request goes, and who sent it.

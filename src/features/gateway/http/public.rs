@@ -9,7 +9,7 @@
 mod expiring;
 pub(super) mod links;
 mod manifest;
-mod queue;
+pub(crate) mod queue;
 mod schedule;
 
 use std::{net::IpAddr, sync::Arc};
@@ -17,8 +17,13 @@ use std::{net::IpAddr, sync::Arc};
 use async_trait::async_trait;
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_beacon::{scope::rate_limit_subnet, web_address};
+use djdns_config::gateway::public::{PublicHost, PublicSettings};
 use djdns_network::Network;
 use djdns_page::name::Name;
+use djdns_web::{
+    WebDestination, WebName,
+    http::body::{Body, from_bytes},
+};
 pub(super) use expiring::PassBoundStream;
 use hyper::{
     HeaderMap, Request, Response, StatusCode, Uri,
@@ -38,17 +43,9 @@ use super::{
     router::{self, GatewayRouter},
     visitor::{PassHolder, RequestRoute, Visitor},
 };
-use crate::features::{
-    gateway::{
-        pass::PassRefusal,
-        public::{
-            CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE, PublicHost, PublicSettings,
-        },
-    },
-    web::{
-        WebDestination, WebName,
-        http::body::{Body, from_bytes},
-    },
+use crate::{
+    pass::PassRefusal,
+    public::{CERTIFICATE_APPROVAL_PATH, NODE_KEY_PATH, PASS_COOKIE},
 };
 
 /// The daemon, as the public gateway sees it. No method may block.
@@ -179,11 +176,11 @@ impl PublicRouter {
         let is_service = matches!(found.destination, WebDestination::Service(_));
         let host = settings.host_for_name(name);
         *request.uri_mut() = request.uri().path_and_query().cloned().map_or_default(Uri::from);
-        crate::features::web::http::headers::set_header(request.headers_mut(), "host", &host);
+        djdns_web::http::headers::set_header(request.headers_mut(), "host", &host);
         let hosts = self.public_host_lookup(settings);
         if !is_service {
             request.extensions_mut().insert(PublicSiteExtension { hosts: hosts.clone() });
-        } else if crate::features::web::http::headers::get_str(request.headers(), "accept")
+        } else if djdns_web::http::headers::get_str(request.headers(), "accept")
             .is_some_and(|accept| accept.contains("text/html"))
         {
             // The links of a compressed document could not be rewritten.

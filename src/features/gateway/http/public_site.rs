@@ -3,6 +3,10 @@
 //! On a member's machine, a site's address and files would tell other pages which clubs the visitor has. At the public gateway
 //! they are no secret. So other hosts get a `Referer`, and the club's other sites may use the files.
 
+use djdns_web::http::{
+    body::Body,
+    headers::{get_str, list_items, set_header},
+};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode,
     header::{self, HeaderValue},
@@ -12,13 +16,7 @@ use super::{
     isolation::{self, AllowedDestinations},
     public::links::PublicHostLookup,
 };
-use crate::features::{
-    gateway::public::COMPRESS_HEADER,
-    web::http::{
-        body::Body,
-        headers::{get_str, list_items, set_header},
-    },
-};
+use crate::public::COMPRESS_HEADER;
 
 const RESOURCE_POLICY_HEADER: &str = "cross-origin-resource-policy";
 

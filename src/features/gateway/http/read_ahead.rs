@@ -3,10 +3,10 @@
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use djdns_os::{runtime, runtime::AbortOnDropTask};
+use djdns_sites::{SiteFile, limits::SITE_FETCHES_PER_VERSION_MAX};
 use tokio::time::timeout;
 
 use super::backend::SiteFiles;
-use crate::features::sites::{SiteFile, limits::SITE_FETCHES_PER_VERSION_MAX};
 
 /// The least bytes per second at which parts are read ahead (choice: parts that share such a line arrive within 20 s).
 const RATE_MIN: u32 = 250_000;

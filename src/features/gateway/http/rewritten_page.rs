@@ -10,6 +10,8 @@ use std::{
 
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_page::name::Name;
+use djdns_sites::{SiteFile, media_types, rules::SiteRules};
+use djdns_web::http::body::Body;
 use hyper::{HeaderMap, header};
 
 use super::{
@@ -20,11 +22,7 @@ use super::{
         links::{HtmlLinkRewriter, PublicHostLookup},
     },
 };
-use crate::features::{
-    gateway::limits::public::PUBLIC_MEASURED_PAGE_BYTES_MAX,
-    sites::{SiteFile, media_types, rules::SiteRules},
-    web::http::body::Body,
-};
+use crate::limits::public::PUBLIC_MEASURED_PAGE_BYTES_MAX;
 
 /// The public host of each served name that a page links to.
 type LinkedHostMap = BTreeMap<String, String>;

@@ -13,6 +13,9 @@ use djdns_dns::limits::{MISS_PAGES_ON_THE_WAY_MAX, MISS_PATIENCE};
 use djdns_http::proxy::{is_proxied, request_host};
 use djdns_os::runtime::{spawn_blocking, spawn_blocking_with_permit};
 use djdns_page::{name::Name, rdata::SiteRecord};
+use djdns_web::{
+    WebDestination, WebLookupResult, WebName, host, host::LocalhostTarget, http::body::Body,
+};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::Incoming,
@@ -32,12 +35,7 @@ use super::{
     shared_cookies,
     visitor::{RequestRoute, Visitor},
 };
-use crate::features::{
-    gateway::{limits::WEB_FETCH_TIMEOUT, notice::GatewayNotice},
-    web::{
-        WebDestination, WebLookupResult, WebName, host, host::LocalhostTarget, http::body::Body,
-    },
-};
+use crate::{limits::WEB_FETCH_TIMEOUT, notice::GatewayNotice};
 
 /// How the hosts of a connection name sites.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

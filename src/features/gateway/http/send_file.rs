@@ -21,12 +21,11 @@ use std::{
 use bytes::Bytes;
 use djdns_base::util::mutex::lock;
 use djdns_os::sockets::send_file;
+use djdns_sites::limits::SITE_PART_BYTES_MAX;
 use tokio::{
     io::{AsyncWrite, Interest},
     net::TcpStream,
 };
-
-use crate::features::sites::limits::SITE_PART_BYTES_MAX;
 
 /// Only the address of these bytes is used.
 static PLACEHOLDER: LazyLock<Box<[u8]>> = LazyLock::new(|| vec![0; SITE_PART_BYTES_MAX].into());

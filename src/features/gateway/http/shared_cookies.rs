@@ -9,7 +9,7 @@ use hyper::{
 };
 
 use super::isolation::is_top_level_navigation;
-use crate::features::gateway::limits::{
+use crate::limits::{
     WEB_COOKIE_EXPIRY_BYTES_MAX, WEB_COOKIE_PATH_BYTES_MAX, WEB_PROXIED_EXPIRY_BYTES_MAX,
 };
 

@@ -10,7 +10,7 @@ use djdns_http::departure;
 use djdns_page::name::Name;
 use futures_util::future::BoxFuture;
 
-use crate::features::gateway::{limits::WEB_VISITOR_CHECK_INTERVAL, pass::PassRefusal};
+use crate::{limits::WEB_VISITOR_CHECK_INTERVAL, pass::PassRefusal};
 
 /// The scheme in the visitor's address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

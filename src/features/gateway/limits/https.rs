@@ -18,7 +18,7 @@ pub(crate) const HTTPS_ROOT_BACKDATING: Duration = Duration::from_secs(DAY);
 /// Cached leaves of one label (choice: a wildcard has unlimited names, and a leaf takes about 2 KiB).
 pub(crate) const HTTPS_LEAVES_MAX: usize = 256;
 /// Enabled labels of one machine (choice: a person is in a few clubs).
-pub(crate) const HTTPS_LABELS_MAX: usize = 64;
+pub const HTTPS_LABELS_MAX: usize = 64;
 /// Concurrent TLS handshakes (choice: a browser opens six connections to a name).
 pub(crate) const HTTPS_HANDSHAKES_MAX: usize = 256;
 /// Timeout of a TLS handshake (choice: the client is on this machine).

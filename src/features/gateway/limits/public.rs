@@ -2,7 +2,7 @@
 
 use std::{num::NonZeroUsize, time::Duration};
 
-use crate::features::services::limits::{
+use djdns_services::limits::{
     SERVICE_GATEWAY_CONNECTIONS, SERVICE_STRANGER_STREAMS_MAX, SERVICE_STREAMS_MAX,
 };
 

@@ -3,7 +3,7 @@
 use super::*;
 
 /// A text is refused, or is written back as it was read. Deciding on any pass does not panic.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let Some(pass) = Pass::parse(bytes) else { return };
     assert!(pass.to_string().as_bytes().eq_ignore_ascii_case(bytes));
     let _ = UsedPassRegister::default().admit_passes(
@@ -14,8 +14,7 @@ pub(crate) fn run(bytes: &[u8]) {
     );
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     let pass =
         |issued| Pass::sign(&SecretKey::from_seed(&[1; 32]), &Name::root(), Timestamp(issued));
     [0, u64::MAX].map(|issued| pass(issued).to_string().into_bytes()).into()

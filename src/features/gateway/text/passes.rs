@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use djdns_base::time::{Timestamp, date};
 
-use crate::features::gateway::{notice::PassNotice, pass::PassRefusal};
+use crate::{notice::PassNotice, pass::PassRefusal};
 
 /// What to know about a new pass, with one sentence on each line.
 pub(crate) fn new_pass_advice(expires: Timestamp) -> String {

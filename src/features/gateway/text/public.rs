@@ -5,49 +5,14 @@ use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
 };
 
-use djdns_base::util::{
-    advice::{Advice, advice, display_advice},
-    plural::format_count,
-};
+use djdns_api::{features::gateway::GatewayProblem, text::shell_word::quote_page_name};
+use djdns_base::util::plural::format_count;
+use djdns_config::gateway::public::PublicSettings;
 
 use crate::{
-    features::gateway::{
-        api::public::{
-            GatewayProblem, PublicPageStatus, SetupCheckResult, SetupError, UncertifiableHost,
-        },
-        public::{CERTIFICATE_APPROVAL_PATH, COMPRESS_HEADER, PublicSettings},
-    },
-    text::shell_word::quote_page_name,
+    api::public::{PublicPageStatus, SetupCheckResult, SetupError},
+    public::{CERTIFICATE_APPROVAL_PATH, COMPRESS_HEADER},
 };
-
-display_advice!(GatewayProblem);
-
-impl GatewayProblem {
-    pub(crate) fn advice(&self) -> Advice {
-        match self {
-            GatewayProblem::NotBound(failure) => advice!(
-                "the public gateway is off: {failure}";
-                "Choose another address for `listen` in [gateway], and restart the daemon. `djdns gateway` then prints the Caddyfile"
-            ),
-            GatewayProblem::PageMissing(page) => advice!(
-                "the public gateway cannot serve {}, because this machine does not have that whole page", quote_page_name(page);
-                "Check `pages` in [gateway]. To fetch a club's page, run `djdns join INVITATION --only-follow`"
-            ),
-        }
-    }
-}
-
-display_advice!(UncertifiableHost);
-
-impl UncertifiableHost {
-    pub(crate) fn advice(&self) -> Advice {
-        advice!(
-            "phones cannot open {} or a name below it, because it gets no certificate", self.0;
-            "Public authorities refuse a label with an underscore, or with a hyphen at either end\n\
-             Use a name of letters, digits and inner hyphens"
-        )
-    }
-}
 
 impl Display for SetupError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

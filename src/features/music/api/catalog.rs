@@ -6,7 +6,7 @@ use djdns_base::{id::Id, time::Timestamp};
 use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
-use crate::features::music::details::TrackPosition;
+use crate::details::TrackPosition;
 
 /// The music that the pages on this machine list.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ pub struct Catalog {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Album {
-    pub(crate) id: Id,
+    pub id: Id,
     /// The name of the page.
     pub page: String,
     /// The title. Empty for tracks without an album.
@@ -38,7 +38,7 @@ pub struct Album {
     /// The hash of the cover picture.
     pub cover: Option<Id>,
     /// The names at which the page lists it.
-    pub(crate) names: Vec<Owner>,
+    pub names: Vec<Owner>,
     /// The tracks, in order.
     pub tracks: Vec<Track>,
     /// Each artist of the album.
@@ -134,7 +134,7 @@ impl Album {
         }
     }
 
-    pub(crate) fn is_listed(&self) -> bool {
+    pub fn is_listed(&self) -> bool {
         self.id != Id::ZERO
     }
 

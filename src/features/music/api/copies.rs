@@ -19,7 +19,7 @@ pub enum LastCopyPolicy {
 #[non_exhaustive]
 pub struct ForgetResult {
     /// The contents that no peer is known to keep.
-    pub(crate) last: Vec<Id>,
+    pub last: Vec<Id>,
     /// A page of these contents whose other music this node still keeps.
     pub(crate) kept_page: Option<Name>,
 }
@@ -28,9 +28,9 @@ pub struct ForgetResult {
 #[non_exhaustive]
 pub struct KeepResult {
     pub(crate) copies: usize,
-    pub(crate) bytes_max: u64,
+    pub bytes_max: u64,
     /// The bytes of the deleted copies.
     pub(crate) freed: u64,
     /// The number of copies beyond the limit that no peer is known to keep.
-    pub(crate) last: usize,
+    pub last: usize,
 }

@@ -1,8 +1,7 @@
 //! Failures and notes of music, as plain data.
 
+use djdns_api::failure::Failure;
 use djdns_base::id::Id;
-
-use crate::api::failure::Failure;
 
 /// Failures whose remedy is a command.
 #[derive(Clone, Debug, PartialEq, Eq)]

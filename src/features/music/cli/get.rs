@@ -7,18 +7,16 @@ use std::{
 };
 
 use djdns_base::id::{Id, sha256::Hasher};
+use djdns_cli::{
+    context::CommandContext,
+    out::{OutputDestination, is_stdout_path},
+    output,
+};
+use djdns_client::{ClientError, Result, Risk};
 
 use crate::{
-    cli::{
-        context::CommandContext,
-        out::{OutputDestination, is_stdout_path},
-        output,
-    },
-    client::{ClientError, Result, Risk},
-    features::music::{
-        api::Download,
-        client::{Selection, Track},
-    },
+    api::Download,
+    client::{Selection, Track, catalog::find_music, read_track},
 };
 
 /// Where a track is written.
@@ -41,7 +39,7 @@ pub(crate) fn run(
     output: Option<PathBuf>,
     yes: bool,
 ) -> Result<()> {
-    let Selection { tracks, is_album, .. } = context.find_music(name)?;
+    let Selection { tracks, is_album, .. } = find_music(context, name)?;
     let is_stdout = output.as_deref().is_some_and(is_stdout_path);
     if is_album && is_stdout {
         return Err(ClientError::invalid(
@@ -76,7 +74,7 @@ fn fetch_track(
     track: &Track,
     destination: &Destination,
 ) -> Result<Download> {
-    let fetched = context.fetch_track(track)?;
+    let fetched = crate::client::fetch_track(context, track)?;
     for (peer, count) in &fetched.faulty_peers {
         context
             .show_note(format!("{peer} sent {count} corrupt pieces, which were downloaded again"));
@@ -89,7 +87,7 @@ fn fetch_track(
         Destination::New(path) => Some(OutputDestination::create_new(path)?),
     };
     if let Some(mut out) = out {
-        context.read_track(track, &fetched, &mut |bytes| out.write(bytes))?;
+        read_track(context, track, &fetched, &mut |bytes| out.write(bytes))?;
         out.finish()?;
     }
 

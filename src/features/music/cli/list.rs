@@ -1,21 +1,19 @@
 //! `djdns track list`: albums and their tracks.
 
+use djdns_api::text::plain_text::sanitize;
 use djdns_base::id::Id;
+use djdns_cli::{
+    context::CommandContext,
+    output,
+    table::{TextTable, number_cell, text_cell},
+};
+use djdns_client::Result;
 use serde::Serialize;
 
 use crate::{
-    cli::{
-        context::CommandContext,
-        output,
-        table::{TextTable, number_cell, text_cell},
-    },
-    client::Result,
-    features::music::{
-        api::{Album, Track, TrackState, catalog::abbreviate_hash},
-        client::catalog::format_duration,
-        text::format_album_heading,
-    },
-    text::plain_text::sanitize,
+    api::{Album, Track, TrackState, catalog::abbreviate_hash},
+    client::catalog::{format_duration, music},
+    text::format_album_heading,
 };
 
 #[derive(Serialize)]
@@ -55,7 +53,7 @@ fn state_label(state: TrackState) -> &'static str {
 }
 
 pub(super) fn run(context: &mut CommandContext, page: Option<&str>) -> Result<()> {
-    let report = context.music(page)?;
+    let report = music(context, page)?;
     if page.is_none() {
         context.report_omitted_pages()?;
     }

@@ -10,6 +10,15 @@ use djdns_base::{
         plural::{format_count, singular_or_plural, size},
     },
 };
+use djdns_client::{
+    Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result, Risk,
+    propose::{
+        batch::format_first_names,
+        plan::{EditPlan, count_free_slots},
+    },
+};
+use djdns_node::demo;
+use djdns_os::clock;
 use djdns_page::{rdata, rdata::Style, zonefile::TTL_DEFAULT};
 
 use super::{
@@ -20,29 +29,19 @@ use super::{
     storing::{self, format_album_heading},
 };
 use crate::{
-    client::{
-        Client, ClientError, NoteKind, ProposeOptions, ProposedBatch, Result, Risk,
-        propose::{
-            batch::format_first_names,
-            plan::{EditPlan, count_free_slots},
-        },
-    },
-    clock, demo,
-    features::music::{
-        album::{AlbumTrack, ListedAlbum},
-        api::MusicNote,
-        entries,
-        entries::RecordsByName,
-        grouping::{AlbumFile, normalize_title},
-        layout,
-        merge::{MergedAlbum, merge_into_albums},
-    },
+    album::{AlbumTrack, ListedAlbum},
+    api::MusicNote,
+    entries,
+    entries::RecordsByName,
+    grouping::{AlbumFile, normalize_title},
+    layout,
+    merge::{MergedAlbum, merge_into_albums},
 };
 
 /// Replaced tracks that are named, except in a dry run (choice: a screenful).
 const NAMED_REPLACEMENTS_MAX: usize = 40;
 
-/// Options of [`Client::add_music`].
+/// Options of [`add_music`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct AddOptions {
@@ -54,87 +53,72 @@ pub struct AddOptions {
     pub yes: bool,
 }
 
-impl Client {
-    /// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
-    ///
-    /// Files join the album that the page lists, or that an open proposal would list. A file replaces the track at its disc
-    /// and number. That needs consent, by [`AddOptions::yes`] or from the [`Ui`](crate::client::Ui).
-    ///
-    /// Returns `None` if there is nothing to propose or vote on. Albums without a free slot are stored but not proposed:
-    /// see [`ProposedBatch::left_out`].
-    ///
-    /// # Errors
-    /// If a file cannot be read or is not music. Otherwise as [`Client::propose`].
-    pub fn add_music(
-        &mut self,
-        page: &str,
-        paths: &[PathBuf],
-        options: &AddOptions,
-    ) -> Result<Option<ProposedBatch>> {
-        // First, because it may ask for a passphrase, and no connection should be open meanwhile.
-        let dry_run = options.dry_run;
-        let plan = match dry_run {
-            true => EditPlan::dry_run(self, page, &options.propose)?,
-            false => EditPlan::for_page(self, page, &options.propose)?,
-        };
-        let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
-        let user = user.ok_or(ClientError::UnexpectedResponse)?;
-        let files = files::find_music_files(self, paths)?;
-        let now = clock::now();
+/// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
+pub fn add_music(
+    client: &mut Client,
+    page: &str,
+    paths: &[PathBuf],
+    options: &AddOptions,
+) -> Result<Option<ProposedBatch>> {
+    // First, because it may ask for a passphrase, and no connection should be open meanwhile.
+    let dry_run = options.dry_run;
+    let plan = match dry_run {
+        true => EditPlan::dry_run(client, page, &options.propose)?,
+        false => EditPlan::for_page(client, page, &options.propose)?,
+    };
+    let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+    let user = user.ok_or(ClientError::UnexpectedResponse)?;
+    let files = files::find_music_files(client, paths)?;
+    let now = clock::now();
 
-        let listing = ProjectedPage::read(self, page, &user)?;
-        let listed = entries::read_rewritable_albums(&listing.entries);
-        let titles =
-            listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect_tree();
-        let mut found = folders::group_into_albums(self, paths, files, &titles, now);
-        storing::guess_hashes_from_listed(self, &mut found, &listed);
-        report_albums_that_fit(self, &plan, &listing, &listed, &found)?;
-        storing::store_files(self, &mut found, dry_run)?;
+    let listing = ProjectedPage::read(client, page, &user)?;
+    let listed = entries::read_rewritable_albums(&listing.entries);
+    let titles = listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect_tree();
+    let mut found = folders::group_into_albums(client, paths, files, &titles, now);
+    storing::guess_hashes_from_listed(client, &mut found, &listed);
+    report_albums_that_fit(client, &plan, &listing, &listed, &found)?;
+    storing::store_files(client, &mut found, dry_run)?;
 
-        // Storing can take hours, and the page may have changed.
-        let listing = ProjectedPage::read(self, page, &user)?;
-        let mut albums = listing.merge_files(&found.groups);
-        let mut own = storing::store_covers(self, &found, &mut albums, dry_run, now)?;
-        own.extend(added_files(&found.groups).map(|file| file.track.content));
-        let changes = listing.compute_changes(&albums, &found.groups, &own);
-        report_related_albums(self, page, &albums, &changes);
-        if changes.albums.is_empty() && changes.equal.is_empty() {
-            if changes.including.is_empty() {
-                self.show_note(format!("{} already lists all of this music", listing.name));
-            }
-            return Ok(None);
+    // Storing can take hours, and the page may have changed.
+    let listing = ProjectedPage::read(client, page, &user)?;
+    let mut albums = listing.merge_files(&found.groups);
+    let mut own = storing::store_covers(client, &found, &mut albums, dry_run, now)?;
+    own.extend(added_files(&found.groups).map(|file| file.track.content));
+    let changes = listing.compute_changes(&albums, &found.groups, &own);
+    report_related_albums(client, page, &albums, &changes);
+    if changes.albums.is_empty() && changes.equal.is_empty() {
+        if changes.including.is_empty() {
+            client.show_note(format!("{} already lists all of this music", listing.name));
         }
-        confirm_replacements(self, &albums, options)?;
-        plan.change_names(self, &listing.build_name_edits(changes)).map(Some)
+        return Ok(None);
     }
+    confirm_replacements(client, &albums, options)?;
+    plan.change_names(client, &listing.build_name_edits(changes)).map(Some)
+}
 
-    /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
-    ///
-    /// # Errors
-    /// If a file cannot be read or is not music.
-    pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
-        let files = files::find_music_files(self, paths)?;
-        let now = clock::now();
-        let mut found = folders::group_into_albums(self, paths, files, &BTreeSet::new(), now);
-        storing::store_files(self, &mut found, false)?;
-        let mut albums = merge_into_albums(Vec::new(), &found.groups);
-        storing::store_covers(self, &found, &mut albums, false, now)?;
-        let names = entries::assign_album_names(&RecordsByName::new(), &albums, &found.groups);
-        let mut lines = Vec::new();
-        for (merged, owners) in albums.iter().zip(names) {
-            let Some(first) = owners.first() else { continue };
-            for (owner, records) in
-                owners.iter().zip(layout::encode_album_records(&merged.album, first))
-            {
-                for (rtype, data) in records {
-                    let mut line = format!("{owner} {TTL_DEFAULT} {rtype}");
-                    rdata::write_text(rtype, &data, Style::Mnemonic, &mut line);
-                    lines.push(line);
-                }
+/// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
+pub fn store_music(client: &mut Client, paths: &[PathBuf]) -> Result<Vec<String>> {
+    let files = files::find_music_files(client, paths)?;
+    let now = clock::now();
+    let mut found = folders::group_into_albums(client, paths, files, &BTreeSet::new(), now);
+    storing::store_files(client, &mut found, false)?;
+    let mut albums = merge_into_albums(Vec::new(), &found.groups);
+    storing::store_covers(client, &found, &mut albums, false, now)?;
+    let names = entries::assign_album_names(&RecordsByName::new(), &albums, &found.groups);
+    let mut lines = Vec::new();
+    for (merged, owners) in albums.iter().zip(names) {
+        let Some(first) = owners.first() else { continue };
+        for (owner, records) in
+            owners.iter().zip(layout::encode_album_records(&merged.album, first))
+        {
+            for (rtype, data) in records {
+                let mut line = format!("{owner} {TTL_DEFAULT} {rtype}");
+                rdata::write_text(rtype, &data, Style::Mnemonic, &mut line);
+                lines.push(line);
             }
         }
-        Ok(lines)
     }
+    Ok(lines)
 }
 
 fn added_files(groups: &[Vec<AlbumFile>]) -> impl Iterator<Item = &AlbumFile> {

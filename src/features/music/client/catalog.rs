@@ -1,13 +1,12 @@
 //! The albums and tracks that pages list, and the search for one of them.
 
+use djdns_client::{Client, Result};
+
 use super::{
     file_name::name_files,
     lookup::{self, NameMatch},
 };
-use crate::{
-    client::{Client, Result},
-    features::music::api::{Album, Catalog, Track},
-};
+use crate::api::{Album, Catalog, Track};
 
 /// The album or track that a title or hash identifies.
 #[derive(Clone, Debug)]
@@ -20,35 +19,23 @@ pub struct Selection {
     pub(crate) album: Album,
 }
 
-impl Client {
-    /// Lists the music of one page, or of all pages.
-    ///
-    /// # Errors
-    /// If the page is not on this machine.
-    pub fn music(&mut self, page: Option<&str>) -> Result<Catalog> {
-        let mut catalog =
-            self.call(crate::features::music::calls::ListAlbums { page: page.map(str::to_owned) })?;
-        for album in &mut catalog.albums {
-            name_files(&mut album.tracks);
-        }
-        catalog.unlisted.chunks_mut(1).for_each(name_files);
-        Ok(catalog)
-    }
-
-    /// Finds an album or track by its title, or by the first six or more digits of its id or hash.
-    ///
-    /// Case, accents and punctuation are ignored unless they tell titles apart. Words of the artist or album may be added
-    /// to the title, in any order.
-    ///
-    /// # Errors
-    /// If nothing matches, or more than one album or track.
-    pub fn find_music(&mut self, name: &str) -> Result<Selection> {
-        let NameMatch { mut album, is_album } =
-            lookup::find_album_or_track(&self.music(None)?, name)?;
-        // A single track has no number in its name.
+/// Lists the music of one page, or of all pages.
+pub fn music(client: &mut Client, page: Option<&str>) -> Result<Catalog> {
+    let mut catalog = client.call(crate::calls::ListAlbums { page: page.map(str::to_owned) })?;
+    for album in &mut catalog.albums {
         name_files(&mut album.tracks);
-        Ok(Selection { tracks: album.tracks.clone(), is_album, album })
     }
+    catalog.unlisted.chunks_mut(1).for_each(name_files);
+    Ok(catalog)
+}
+
+/// Finds an album or track by its title, or by the first six or more digits of its id or hash.
+pub fn find_music(client: &mut Client, name: &str) -> Result<Selection> {
+    let NameMatch { mut album, is_album } =
+        lookup::find_album_or_track(&music(client, None)?, name)?;
+    // A single track has no number in its name.
+    name_files(&mut album.tracks);
+    Ok(Selection { tracks: album.tracks.clone(), is_album, album })
 }
 
 /// Formats a playing time as `3:07` or `1:02:03`.

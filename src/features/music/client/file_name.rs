@@ -1,13 +1,11 @@
 //! The names of the files that `djdns track get` writes.
 
+use djdns_api::text::plain_text::sanitize;
 use djdns_os::file_names;
 
 use crate::{
-    features::music::{
-        api::{Track, catalog::abbreviate_hash},
-        formats::file_extension,
-    },
-    text::plain_text::sanitize,
+    api::{Track, catalog::abbreviate_hash},
+    formats::file_extension,
 };
 
 /// Characters of a title (choice: a line of a file manager).
@@ -48,7 +46,7 @@ mod tests {
     use djdns_base::id::Id;
 
     use super::*;
-    use crate::features::music::api::TrackState;
+    use crate::api::TrackState;
 
     fn track(title: &str) -> Track {
         let file = Track::for_unlisted(Id::from_bytes([0xab; 32]), 1, TrackState::Stored);

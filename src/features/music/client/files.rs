@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use djdns_base::util::sort::CompactSort as _;
+use djdns_client::{Client, ClientError, Result};
 
 use super::{
     tags::{self, AudioFileError, FileTags},
     walk::{self, CandidateFile, MusicFileScan},
 };
-use crate::client::{Client, ClientError, Result};
 
 /// A file with its tags.
 pub(crate) struct TaggedFile {

@@ -9,6 +9,7 @@ use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_client::Client;
 use djdns_page::rdata::Track;
 
 use super::{
@@ -16,14 +17,11 @@ use super::{
     tags::{self, FileTags},
 };
 use crate::{
-    client::Client,
-    features::music::{
-        details,
-        details::{TrackDetails, TrackPosition},
-        discs, grouping,
-        grouping::{AlbumFile, normalize_title},
-        limits::MUSIC_FOLDER_FILES_MAX,
-    },
+    details,
+    details::{TrackDetails, TrackPosition},
+    discs, grouping,
+    grouping::{AlbumFile, normalize_title},
+    limits::MUSIC_FOLDER_FILES_MAX,
 };
 
 /// The files that are being added, and the other files of their albums.

@@ -3,6 +3,7 @@
 use std::{io::Read, path::Path};
 
 use djdns_base::util::plural::format_exact_byte_size;
+use djdns_client::{Client, ClientError, Result};
 use djdns_content::{
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
     tree::Digester,
@@ -10,10 +11,7 @@ use djdns_content::{
 use djdns_os::file_system;
 use djdns_page::entry::Rdata;
 
-use crate::{
-    client::{Client, ClientError, Result},
-    features::music::api::AddedFile,
-};
+use crate::api::AddedFile;
 
 /// Bytes that are sent to the node in one request.
 const PART_BYTES: u64 = 4 * CONTENT_PIECE_BYTES as u64;
@@ -60,7 +58,7 @@ impl FileImporter {
     pub(crate) fn finish(self, client: &mut Client) -> Result<()> {
         match self.files {
             0 => Ok(()),
-            files => client.call(crate::features::music::calls::CommitImport { files }),
+            files => client.call(crate::calls::CommitImport { files }),
         }
     }
 
@@ -116,12 +114,7 @@ impl FileImporter {
     ) -> Result<Option<AddedFile>> {
         let file = self.files;
         let bytes = Rdata(part.into());
-        match client.call(crate::features::music::calls::ImportFilePart {
-            file,
-            is_first,
-            is_last,
-            bytes,
-        }) {
+        match client.call(crate::calls::ImportFilePart { file, is_first, is_last, bytes }) {
             Ok(stored) if stored.is_some() == is_last => {
                 self.files += u64::from(is_last);
                 Ok(stored)

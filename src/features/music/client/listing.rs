@@ -7,6 +7,11 @@ use djdns_base::{
     key::PublicKey,
     util::{collect::CollectTree as _, sort::CompactSort as _},
 };
+use djdns_client::{
+    Client, ClientError, Result,
+    pages::export,
+    propose::{diff::EntryDiff, plan::NameEdit},
+};
 use djdns_page::{
     entry::{RecordSet, rdata_for_type},
     name::{Name, Owner},
@@ -15,19 +20,12 @@ use djdns_page::{
 };
 
 use crate::{
-    client::{
-        Client, ClientError, Result,
-        pages::export,
-        propose::{diff::EntryDiff, plan::NameEdit},
-    },
-    features::music::{
-        api::ProposedEntry,
-        entries,
-        entries::RecordsByName,
-        grouping::AlbumFile,
-        identity, layout,
-        merge::{MergedAlbum, merge_into_albums},
-    },
+    api::ProposedEntry,
+    entries,
+    entries::RecordsByName,
+    grouping::AlbumFile,
+    identity, layout,
+    merge::{MergedAlbum, merge_into_albums},
 };
 
 /// A page as it will be when its open proposals of music are accepted.
@@ -62,7 +60,7 @@ impl ProjectedPage {
             ProjectedPage { name: contents.name, entries, open: BTreeMap::new(), free_bytes: 0 };
         loop {
             let after = listing.open.keys().next_back().cloned();
-            let part = client.call(crate::features::music::calls::ListProposedMusic {
+            let part = client.call(crate::calls::ListProposedMusic {
                 page: page.to_owned(),
                 user: user.raw(),
                 after,

@@ -2,17 +2,15 @@
 //!
 //! Commands delete and unlist what they find, so a NAME must have the whole title. A part of a title only gives suggestions.
 
+use djdns_api::text::plain_text::sanitize;
 use djdns_base::{id::Id, util::folding::fold};
+use djdns_client::{ClientError, Result, parse, parse::PREFIX_DIGITS_MIN};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::{
-    client::{ClientError, Result, parse, parse::PREFIX_DIGITS_MIN},
-    features::music::{
-        api::{Album, Catalog, MusicError, Track, catalog::abbreviate_hash},
-        search::SearchQuery,
-        text::{format_album_heading, unknown_title_message},
-    },
-    text::plain_text::sanitize,
+    api::{Album, Catalog, MusicError, Track, catalog::abbreviate_hash},
+    search::SearchQuery,
+    text::{format_album_heading, unknown_title_message},
 };
 
 /// Matches that an error lists (choice: half a screen).
@@ -137,7 +135,7 @@ fn format_matches(items: &[AlbumOrTrack]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::music::api::TrackState;
+    use crate::api::TrackState;
 
     fn found(name: &str) -> String {
         let album = |artist: &str, title: &str, tracks: &[&str]| {

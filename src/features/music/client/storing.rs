@@ -6,6 +6,7 @@ use djdns_base::{
     id::Id,
     util::{collect::CollectTree as _, plural::format_count},
 };
+use djdns_client::{Client, Result};
 use djdns_page::rdata::Track;
 
 use super::{
@@ -15,13 +16,10 @@ use super::{
     tags,
 };
 use crate::{
-    client::{Client, Result},
-    features::music::{
-        album::ListedAlbum,
-        api::AddedFile,
-        grouping::{AlbumFile, AlbumSummary, normalize_title},
-        merge::MergedAlbum,
-    },
+    album::ListedAlbum,
+    api::AddedFile,
+    grouping::{AlbumFile, AlbumSummary, normalize_title},
+    merge::MergedAlbum,
 };
 
 /// Albums whose tracks are named while they are stored (choice: more would scroll past unread).

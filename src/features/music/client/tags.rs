@@ -8,17 +8,15 @@ mod audio;
 mod chapters;
 mod fields;
 mod flac;
-mod format;
-#[cfg(any(test, feature = "fuzzing"))]
-pub(crate) mod fuzz;
+pub(crate) mod format;
+pub mod fuzz;
 mod iff;
 mod mp4;
 mod mpeg;
 mod ogg;
 mod quiet;
-#[cfg(test)]
 pub(crate) mod samples;
-mod source;
+pub(crate) mod source;
 mod wavpack;
 
 use std::{
@@ -27,6 +25,7 @@ use std::{
     path::Path,
 };
 
+use djdns_api::text::plain_text::is_bidi_control;
 use djdns_base::util::sort::CompactSort as _;
 use lofty::{
     config::{ParseOptions, ParsingMode},
@@ -39,7 +38,7 @@ use unicode_normalization::UnicodeNormalization;
 
 pub(crate) use self::audio::AudioFileError;
 use self::{audio::AudioInfo, chapters::ChapterHidingReader, source::AudioFileReader};
-use crate::{limits::CONTENT_PICTURE_BYTES_MAX, text::plain_text::is_bidi_control};
+use crate::limits::CONTENT_PICTURE_BYTES_MAX;
 
 /// The formats that are read, for messages.
 pub(crate) const SUPPORTED_FORMATS_TEXT: &str =

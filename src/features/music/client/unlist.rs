@@ -2,109 +2,109 @@
 
 use std::collections::BTreeSet;
 
-use crate::{
-    client::{
-        Client, ClientError, ProposeOptions, ProposedBatch, Result,
-        propose::plan::{EditPlan, NameEdit},
-    },
-    features::music::{
-        album::ListedAlbum, client::listing::ProjectedPage, correction::AlbumCorrection, entries,
-        layout, merge::MergedAlbum,
-    },
+use djdns_client::{
+    Client, ClientError, ProposeOptions, ProposedBatch, Result,
+    propose::plan::{EditPlan, NameEdit},
 };
 
-impl Client {
-    /// Proposes to remove an album, or one track of it.
-    pub(crate) fn unlist_music(
-        &mut self,
-        name: &str,
-        options: &ProposeOptions,
-    ) -> Result<ProposedBatch> {
-        let selection = self.find_music(name)?;
-        if selection.is_album || !selection.album.is_listed() {
-            return self.unlist_album(name, options);
-        }
+use crate::{
+    album::ListedAlbum,
+    client::{catalog::find_music, listing::ProjectedPage},
+    correction::AlbumCorrection,
+    entries, layout,
+    merge::MergedAlbum,
+};
 
-        let remove = selection.album.tracks.iter().map(|track| track.hash.to_string()).collect();
-        self.correct_album(
-            &selection.album.id.to_string(),
-            &AlbumCorrection { remove, ..AlbumCorrection::default() },
-            options,
-        )
+/// Proposes to remove an album, or one track of it.
+pub(crate) fn unlist_music(
+    client: &mut Client,
+    name: &str,
+    options: &ProposeOptions,
+) -> Result<ProposedBatch> {
+    let selection = find_music(client, name)?;
+    if selection.is_album || !selection.album.is_listed() {
+        return unlist_album(client, name, options);
     }
 
-    /// Proposes all changes of an album together.
-    pub(crate) fn correct_album(
-        &mut self,
-        name: &str,
-        correction: &AlbumCorrection,
-        options: &ProposeOptions,
-    ) -> Result<ProposedBatch> {
-        let selection = self.find_music(name)?;
-        if !selection.is_album {
-            return Err(ClientError::refused(format!("`{name}` is a track. Name its album")));
-        }
+    let remove = selection.album.tracks.iter().map(|track| track.hash.to_string()).collect();
+    correct_album(
+        client,
+        &selection.album.id.to_string(),
+        &AlbumCorrection { remove, ..AlbumCorrection::default() },
+        options,
+    )
+}
 
-        let row = selection.album;
-        let plan = EditPlan::for_page(self, &row.page, options)?;
-        let user = plan.author().ok_or(ClientError::UnexpectedResponse)?;
-        let listing = ProjectedPage::read(self, &row.page, &user)?;
-        let is_meant = |album: &ListedAlbum| {
-            album.owners.first().is_some_and(|owner| row.names.contains(owner))
-        };
-        let Some(old) =
-            entries::read_rewritable_albums(&listing.entries).into_iter().find(is_meant)
-        else {
-            return Err(ClientError::refused(format!(
-                "`{}` cannot be corrected, because its records were written by hand, or its removal is proposed",
-                row.title
-            )));
-        };
-
-        let served =
-            entries::read_rewritable_albums(&listing.served_entries()).into_iter().find(is_meant);
-        let served = served.map_or_default(|album| album.items);
-
-        let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
-        for track in old.items.iter().map(|item| &item.track) {
-            if album.items.iter().all(|kept| kept.track.content != track.content) {
-                self.show_note(format!("this change withdraws the track `{}`", track.title));
-            }
-        }
-        if album.items.is_empty() {
-            return self.unlist_album(&row.id.to_string(), options);
-        }
-
-        let changes = listing.compute_changes(
-            &[MergedAlbum { album, ..MergedAlbum::default() }],
-            &[],
-            &BTreeSet::new(),
-        );
-        plan.change_names(self, &listing.build_name_edits(changes))
+/// Proposes all changes of an album together.
+pub(crate) fn correct_album(
+    client: &mut Client,
+    name: &str,
+    correction: &AlbumCorrection,
+    options: &ProposeOptions,
+) -> Result<ProposedBatch> {
+    let selection = find_music(client, name)?;
+    if !selection.is_album {
+        return Err(ClientError::refused(format!("`{name}` is a track. Name its album")));
     }
 
-    /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
-    /// files.
-    ///
-    /// # Errors
-    /// As [`Client::find_music`] and [`Client::propose`], or if the name is a track's.
-    pub fn unlist_album(&mut self, name: &str, options: &ProposeOptions) -> Result<ProposedBatch> {
-        let selection = self.find_music(name)?;
-        if !selection.is_album {
-            return Err(ClientError::refused(format!(
-                "`{name}` is a track. Only a whole album can be unlisted"
-            )));
-        }
-        let page = selection.album.page;
-        let plan = EditPlan::for_page(self, &page, options)?;
+    let row = selection.album;
+    let plan = EditPlan::for_page(client, &row.page, options)?;
+    let user = plan.author().ok_or(ClientError::UnexpectedResponse)?;
+    let listing = ProjectedPage::read(client, &row.page, &user)?;
+    let is_meant =
+        |album: &ListedAlbum| album.owners.first().is_some_and(|owner| row.names.contains(owner));
+    let Some(old) = entries::read_rewritable_albums(&listing.entries).into_iter().find(is_meant)
+    else {
+        return Err(ClientError::refused(format!(
+            "`{}` cannot be corrected, because its records were written by hand, or its removal is proposed",
+            row.title
+        )));
+    };
 
-        let mut edits = Vec::new();
-        for owner in selection.album.names {
-            edits.push(NameEdit::new(owner, |sets| {
-                *sets = layout::replace_music_records(sets, Vec::new());
-                Ok(())
-            }));
+    let served =
+        entries::read_rewritable_albums(&listing.served_entries()).into_iter().find(is_meant);
+    let served = served.map_or_default(|album| album.items);
+
+    let album = correction.apply(&old, &served).map_err(ClientError::refused)?;
+    for track in old.items.iter().map(|item| &item.track) {
+        if album.items.iter().all(|kept| kept.track.content != track.content) {
+            client.show_note(format!("this change withdraws the track `{}`", track.title));
         }
-        plan.change_names(self, &edits)
     }
+    if album.items.is_empty() {
+        return unlist_album(client, &row.id.to_string(), options);
+    }
+
+    let changes = listing.compute_changes(
+        &[MergedAlbum { album, ..MergedAlbum::default() }],
+        &[],
+        &BTreeSet::new(),
+    );
+    plan.change_names(client, &listing.build_name_edits(changes))
+}
+
+/// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
+/// files.
+pub fn unlist_album(
+    client: &mut Client,
+    name: &str,
+    options: &ProposeOptions,
+) -> Result<ProposedBatch> {
+    let selection = find_music(client, name)?;
+    if !selection.is_album {
+        return Err(ClientError::refused(format!(
+            "`{name}` is a track. Only a whole album can be unlisted"
+        )));
+    }
+    let page = selection.album.page;
+    let plan = EditPlan::for_page(client, &page, options)?;
+
+    let mut edits = Vec::new();
+    for owner in selection.album.names {
+        edits.push(NameEdit::new(owner, |sets| {
+            *sets = layout::replace_music_records(sets, Vec::new());
+            Ok(())
+        }));
+    }
+    plan.change_names(client, &edits)
 }

@@ -7,12 +7,10 @@ use std::{
 };
 
 use djdns_base::util::sort::CompactSort as _;
+use djdns_client::{ClientError, Result};
 
 use super::tags::{self, AudioFileError};
-use crate::{
-    client::{ClientError, Result},
-    features::music::limits::MUSIC_FOLDER_DEPTH_MAX,
-};
+use crate::limits::MUSIC_FOLDER_DEPTH_MAX;
 
 /// How the names of files end that djdns reads.
 const SUPPORTED_EXTENSIONS: &str = "aac afc aif aifc aiff ape bwf flac m4a m4b m4r mp+ mp1 mp2 mp3 mp4 mpc mpga mpp oga ogg opus rf64 spx wav wave wv";
@@ -178,7 +176,7 @@ fn has_extension_in(path: &Path, endings: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::music::client::tags::samples::build_mp3;
+    use crate::client::tags::samples::build_mp3;
 
     #[test]
     fn music_is_taken_or_named() {

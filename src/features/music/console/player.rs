@@ -3,13 +3,14 @@
 use std::net::{IpAddr, SocketAddr};
 
 use djdns_base::id::Id;
-use maud::{Html, html};
-
-use crate::console::{
+use djdns_console::{
     Console,
     markup::sanitize,
     ui::{Icon, hue_class, icon},
 };
+use maud::{Html, html};
+
+use crate::client::music_player;
 
 /// A song for the player. `content` and `cover` are hashes.
 #[derive(Clone, Copy, Debug)]
@@ -21,11 +22,9 @@ pub(crate) struct PlayerSong<'a> {
     pub seconds: u64,
 }
 
-impl Console<'_> {
-    /// The content server, as the browser reaches it. `None` if it is off, or listens only on another address.
-    pub(crate) fn content_server_url(&mut self) -> Option<String> {
-        server_url_for_browser(self.host, self.client.music_player().ok()?.address?)
-    }
+/// The content server, as the browser reaches it. `None` if it is off, or listens only on another address.
+pub(crate) fn content_server_url(console: &mut Console<'_>) -> Option<String> {
+    server_url_for_browser(console.host, music_player(console.client).ok()?.address?)
 }
 
 /// The address of a server on this machine, by the name that the browser uses for this machine.

@@ -1,15 +1,13 @@
 //! The console's action that adds music.
 
 use djdns_base::util::plural::format_count;
-
-use crate::{
-    console::server::{
-        actions::uploads,
-        outcome,
-        submission::{FormParseResult, FormSubmission, accept_with_action},
-    },
-    features::music::client::AddOptions,
+use djdns_console::server::{
+    actions::uploads,
+    outcome,
+    submission::{FormParseResult, FormSubmission, accept_with_action},
 };
+
+use crate::client::{AddOptions, add::add_music};
 
 /// Parses the form that adds an uploaded folder.
 pub(crate) fn parse_add_music_form(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -24,7 +22,7 @@ pub(crate) fn parse_add_music_form(form: &mut FormSubmission<'_>) -> FormParseRe
 
     accept_with_action(move |client, form| {
         let options = AddOptions { propose: form.propose_options(), ..AddOptions::default() };
-        let added = client.add_music(&page, std::slice::from_ref(&folder), &options);
+        let added = add_music(client, &page, std::slice::from_ref(&folder), &options);
         uploads::filter_upload_notes(form, &folder);
         let Some(batch) = added.map_err(|error| uploads::to_upload_refusal(error, &folder))? else {
             return Ok("All of this music is in the club already, or is proposed.".to_owned());

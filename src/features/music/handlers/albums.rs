@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use djdns_base::{id::Id, key::RawKey, util::sort::CompactSort as _};
+use djdns_daemon::{handlers::Api, limits::CONTROL_PART_BYTES};
 use djdns_governance::{
     Governance, Proposal, State,
     ballot::Choice,
@@ -12,12 +13,8 @@ use djdns_page::{name::Owner, record::RecordType};
 use djdns_store::content::{ContentStore, Pin};
 
 use crate::{
-    daemon::handlers::Api,
-    features::music::{
-        api::{Album, ProposedEntry, ProposedMusic, Track, TrackState, catalog::DiscTitle},
-        library::{AlbumRelease, Song},
-    },
-    limits::CONTROL_PART_BYTES,
+    api::{Album, ProposedEntry, ProposedMusic, Track, TrackState, catalog::DiscTitle},
+    library::{AlbumRelease, Song},
 };
 
 pub(super) fn report_album(api: Api<'_>, album: &AlbumRelease) -> Album {

@@ -2,22 +2,25 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_config::limits::CONTENT_STORE_BYTES;
 use djdns_content::{
     claims::FileClaim,
     replicas::{Keep, share, share::ReplicaHolder},
 };
+use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_store::content::Pin;
 
 use crate::{
-    api::failure::Failure,
-    daemon::handlers::{Api, registry::Handlers},
-    features::music::{
-        api::copies::{ForgetResult, KeepResult, LastCopyPolicy},
-        calls,
-        limits::MUSIC_COPIES_DEFAULT,
+    api::copies::{ForgetResult, KeepResult, LastCopyPolicy},
+    calls,
+    limits::MUSIC_COPIES_DEFAULT,
+    node::copies::{
+        all_pages_with_music, configured_keep_policy, decline_copies, set_keep_policy,
+        undo_decline_copy,
     },
-    limits::CONTENT_STORE_BYTES,
+    peers::query_file_keepers,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -33,7 +36,7 @@ pub(super) fn register(handlers: &mut Handlers) {
 fn query_peer_copies(api: Api<'_>, roots: &[Id], pages: &[Id]) -> Vec<ReplicaHolder> {
     let mut keepers = match api.peers() {
         Some(peers) if !roots.is_empty() && !pages.is_empty() => {
-            peers.query_file_keepers(roots, pages)
+            query_file_keepers(peers, roots, pages)
         }
         _ => Vec::new(),
     };
@@ -59,7 +62,7 @@ fn forget_with_last_copy_check(
     let roots: Vec<Id> = stored.iter().map(|(_, root)| *root).collect();
 
     let mut pages = Vec::new();
-    for music in api.node.all_pages_with_music() {
+    for music in all_pages_with_music(api.node) {
         if music.files.iter().any(|file| roots.contains(&file.root)) {
             pages.push(music.page);
         }
@@ -85,7 +88,7 @@ pub(super) fn forget_contents(api: Api<'_>, contents: &[Id]) -> Result<ForgetRes
 
     let mut forgotten = ForgetResult::default();
     let mut declined = Vec::new();
-    for music in api.node.all_pages_with_music().into_iter().filter(|music| music.keep.copies > 0) {
+    for music in all_pages_with_music(api.node).into_iter().filter(|music| music.keep.copies > 0) {
         for file in music.files.iter().filter(|file| removed.contains(&file.content)) {
             declined.push(file.root);
             forgotten.kept_page = Some(music.name.clone());
@@ -93,7 +96,7 @@ pub(super) fn forget_contents(api: Api<'_>, contents: &[Id]) -> Result<ForgetRes
     }
 
     // On a full disk the choice can only be written after the files are gone.
-    let saved = api.node.decline_copies(&declined);
+    let saved = decline_copies(api.node, &declined);
     for content in &removed {
         if let Some(peers) = api.peers() {
             peers.cancel_content(content);
@@ -118,13 +121,13 @@ pub(super) fn configure_copies(
     let page = api.select_or_fetch_page(page)?.page().id();
 
     // After `--copies 0`, a request without a number starts to keep copies again.
-    let earlier = node.configured_keep_policy(&page);
+    let earlier = configured_keep_policy(node, &page);
     let earlier_copies = earlier.map(|keep| keep.copies).filter(|copies| *copies > 0);
     let copies = copies.or(earlier_copies).unwrap_or(MUSIC_COPIES_DEFAULT);
     let bytes_max = bytes_max.or(earlier.map(|keep| keep.bytes_max)).unwrap_or(CONTENT_STORE_BYTES);
     let limit = if copies == 0 { 0 } else { bytes_max };
 
-    let music = node.all_pages_with_music().into_iter().find(|music| music.page == page);
+    let music = all_pages_with_music(node).into_iter().find(|music| music.page == page);
     let files = music.map_or_default(|music| music.planned_files());
     let mut me = ReplicaHolder::new(node.key(), copies);
     for file in &files {
@@ -154,7 +157,7 @@ pub(super) fn configure_copies(
         result.freed += store.by_root(root).map_or(0, |(_, stored)| stored.tree.size());
         store.drop_copy(root).map_err(Failure::refused)?;
     }
-    node.set_keep_policy(&page, Some(Keep { copies, bytes_max }))?;
+    set_keep_policy(node, &page, Some(Keep { copies, bytes_max }))?;
 
     schedule_copy_check(api);
     Ok(result)
@@ -162,7 +165,7 @@ pub(super) fn configure_copies(
 
 /// Undoes the removal of a file that the user has fetched again.
 pub(super) fn undo_forget(api: Api<'_>, root: &Id) {
-    if api.node.undo_decline_copy(root) {
+    if undo_decline_copy(api.node, root) {
         schedule_copy_check(api);
     }
 }

@@ -1,11 +1,8 @@
 //! Reports the password for music players as a grant.
 
+use djdns_api::grants::{GrantHolder, GrantedRight};
+use djdns_daemon::handlers::{Api, grants::GrantSearch};
 use djdns_store::files::PLAYER_PASSWORD;
-
-use crate::{
-    api::grants::{GrantHolder, GrantedRight},
-    daemon::handlers::{Api, grants::GrantSearch},
-};
 
 pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
     if api.node.data_dir().join(PLAYER_PASSWORD.name).exists() {

@@ -1,13 +1,11 @@
 //! Stores the files that a client adds: one file, or many files in one run.
 
+use djdns_api::failure::Failure;
+use djdns_daemon::handlers::{registry::Handlers, session_state::Transfer};
+use djdns_node::Node;
 use djdns_store::content::{IncomingFile, StagedFileBatch};
 
-use crate::{
-    api::failure::Failure,
-    daemon::handlers::{registry::Handlers, session_state::Transfer},
-    features::music::{api::AddedFile, calls},
-    node::Node,
-};
+use crate::{api::AddedFile, calls};
 
 /// The files that one connection is adding.
 #[derive(Default)]

@@ -2,6 +2,14 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_api::{
+    change::EntryChange,
+    features::music::review::{
+        AlbumAction, AlbumChange, AlbumEdit, MusicChange, ProposedAlbum, ProposedSong,
+    },
+    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
+    totals::ChangeCounts,
+};
 use djdns_base::id::Id;
 use djdns_governance::Governance;
 use djdns_page::{
@@ -11,15 +19,8 @@ use djdns_page::{
 };
 
 use crate::{
-    api::{change::EntryChange, totals::ChangeCounts},
-    features::music::{
-        api::review::{
-            AlbumAction, AlbumChange, AlbumEdit, MusicChange, ProposedAlbum, ProposedSong,
-        },
-        library::{AlbumRelease, Shelf, Song},
-        limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
-    },
-    limits::{REVIEW_PARTS_MAX, REVIEW_VALUES_MAX},
+    library::{AlbumRelease, Shelf, Song},
+    limits::{REVIEW_COVER_BYTES_MAX, REVIEW_SONGS_MAX},
 };
 
 /// The albums that these changes add, change and remove.

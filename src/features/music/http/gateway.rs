@@ -21,13 +21,13 @@ use hyper::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::features::music::{
+use crate::{
     formats,
     library::{ListedTrack, Shelf},
 };
 
 /// The music that the server shows.
-pub(crate) trait Library: Send + Sync + 'static {
+pub trait Library: Send + Sync + 'static {
     /// Albums and tracks of all pages.
     fn shelf(&self) -> Arc<Shelf>;
     /// This node, as it describes itself to other nodes.
@@ -45,7 +45,7 @@ pub(crate) trait Library: Send + Sync + 'static {
 }
 
 /// The bytes of one content.
-pub(crate) trait Source: Send + Sync {
+pub trait Source: Send + Sync {
     /// Reads up to `most` bytes from a place on, at least one.
     fn read(&self, at: u64, most: usize) -> ReadFuture<'_>;
 }
@@ -58,7 +58,7 @@ pub(crate) type ReadFuture<'s> = Pin<Box<dyn Future<Output = Result<Bytes, Strin
 
 /// A node, by the names of the music network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PeerRow {
+pub struct PeerRow {
     pub peer_id: String,
     pub host: String,
     pub port: u16,
@@ -71,10 +71,10 @@ pub(crate) struct PeerRow {
 const PART_BYTES: usize = 256 * 1024;
 
 /// A response.
-pub(crate) type Answer = Response<Content>;
+pub type Answer = Response<Content>;
 
 /// The body of a response: all of it, or a content as it comes.
-pub(crate) enum Content {
+pub enum Content {
     Whole(Bytes),
     /// Nothing, where so many bytes would be sent.
     Head(u64),
@@ -82,7 +82,7 @@ pub(crate) enum Content {
 }
 
 /// A part of a content that is being sent.
-pub(crate) struct Stream {
+pub struct Stream {
     source: Arc<dyn Source>,
     at: u64,
     end: u64,

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::features::music::library::{AlbumRelease, ListedTrack, Shelf};
+use crate::library::{AlbumRelease, ListedTrack, Shelf};
 
 /// Writes the playlist of a page, by its name, or of an album, by the first digits of its id. `None` if there is neither.
 pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<String> {

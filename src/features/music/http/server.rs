@@ -46,7 +46,7 @@ use super::{
     playlist, subsonic,
 };
 use crate::{
-    features::music::library::{Shelf, is_audio},
+    library::{Shelf, is_audio},
     limits::{CONTENT_CONNECTIONS_MAX, CONTENT_IDLE},
 };
 

@@ -17,17 +17,17 @@
 
 mod auth;
 mod browse;
-mod call;
-mod items;
+pub(crate) mod call;
+pub(crate) mod items;
 mod lists;
 mod media;
 mod playlists;
-mod query;
+pub(crate) mod query;
 mod queue;
-pub(crate) mod read_only;
-mod search;
+pub mod read_only;
+pub(crate) mod search;
 mod stars;
-mod state;
+pub(crate) mod state;
 mod system;
 mod writer;
 
@@ -42,7 +42,7 @@ use hyper::{
 };
 use tokio::sync::Semaphore;
 
-pub(crate) use self::{auth::USER, query::Query, state::SubsonicEnvironment};
+pub use self::auth::USER;
 use self::{
     call::SubsonicCall,
     items::BrowseMode::{Folders, Tags},
@@ -50,8 +50,9 @@ use self::{
     state::SubsonicState,
     writer::SubsonicWriter,
 };
+pub(crate) use self::{query::Query, state::SubsonicEnvironment};
 use super::gateway::{Answer, Library, build_response, send, with_header};
-use crate::features::music::limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS};
+use crate::limits::{PLAYER_FORM_BYTES_MAX, PLAYER_WORKERS};
 
 /// The API for one library.
 pub(super) struct SubsonicServer {

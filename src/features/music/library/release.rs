@@ -7,7 +7,7 @@ use djdns_page::{
 };
 
 use super::is_audio;
-use crate::features::music::{
+use crate::{
     album::{AlbumTrack, ListedAlbum},
     details,
     details::{TrackPosition, VARIOUS_ARTISTS},
@@ -17,7 +17,7 @@ use crate::features::music::{
 
 /// An album with its songs in order. It has at least one song.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct AlbumRelease {
+pub struct AlbumRelease {
     /// Made of its page, first entry and title, so it stays when tracks or other albums are added.
     pub id: Id,
     pub page: Name,
@@ -49,7 +49,7 @@ pub(crate) struct AlbumRelease {
 
 /// A file at a place in an album. One file can be several songs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Song {
+pub struct Song {
     /// Made of the album's id and its [`SongKey`], so it survives corrections. A song that was listed without TAGS
     /// records gets another id when it gains them, and [`Shelf::find_song`](super::Shelf::find_song) finds it by both.
     pub id: Id,
@@ -118,7 +118,7 @@ impl AlbumRelease {
     }
 
     /// The playing time in seconds.
-    pub(crate) fn duration(&self) -> u64 {
+    pub fn duration(&self) -> u64 {
         self.songs.iter().map(|song| u64::from(song.track.duration)).sum()
     }
 }

@@ -17,7 +17,7 @@ use djdns_base::{
 };
 use djdns_page::rdata::Track;
 
-use crate::features::music::{
+use crate::{
     album::{AlbumTrack, ListedAlbum},
     details,
     details::{TrackPosition, VARIOUS_ARTISTS},

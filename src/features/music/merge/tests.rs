@@ -9,7 +9,7 @@ use djdns_page::{
 use proptest::prelude::*;
 
 use super::*;
-use crate::features::music::{
+use crate::{
     details::{TrackDetails, TrackPosition},
     entries,
     entries::RecordsByName,

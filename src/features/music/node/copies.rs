@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{failure::Failure, limits::WISHES_MAX, space::ReplicationWarning};
 use djdns_base::{
     id::Id,
     limits::MIB,
@@ -21,6 +22,7 @@ use djdns_content::{
     claims::StorageOffer,
     replicas::{Keep, share::ListedFile},
 };
+use djdns_node::Node;
 use djdns_page::{codec, name::Name};
 use djdns_store::{
     content::Pin,
@@ -30,14 +32,10 @@ use tokio::sync::Notify;
 
 use super::Track;
 use crate::{
-    api::{failure::Failure, space::ReplicationWarning},
-    features::music::{
-        api::MusicError,
-        library::is_audio,
-        limits::{MUSIC_COPIES_DEFAULT, MUSIC_DECLINED_MAX},
-    },
-    limits::WISHES_MAX,
-    node::Node,
+    api::MusicError,
+    library::is_audio,
+    limits::{MUSIC_COPIES_DEFAULT, MUSIC_DECLINED_MAX},
+    node::{files_by_page, load_shelf},
 };
 
 /// What a host keeps of a page, unless its user has chosen (choice: about twenty albums).
@@ -132,207 +130,204 @@ impl ReplicationSettings {
     }
 }
 
-impl Node {
-    pub(crate) fn replication_state(&self) -> &ReplicationState {
-        self.features.get_or_default()
+pub(crate) fn replication_state(node: &Node) -> &ReplicationState {
+    node.extensions.get_or_default()
+}
+
+fn replication_settings(node: &Node) -> ReplicationSettings {
+    ReplicationSettings::parse(&String::from_utf8_lossy(&node.store.load(KEEPS)))
+}
+
+/// The user's choice for a page.
+pub(crate) fn configured_keep_policy(node: &Node, page: &Id) -> Option<Keep> {
+    replication_settings(node).pages.remove(page)
+}
+
+pub(crate) fn hosts_page(node: &Node, page: &Id) -> bool {
+    node.page(page).is_some_and(|page| !page.page().is_demonstration() && node.is_hosted(&page))
+}
+
+/// The user's choice, or else a host's default.
+fn effective_keep_policy(node: &Node, choices: &ReplicationSettings, page: &Id) -> Option<Keep> {
+    choices
+        .pages
+        .get(page)
+        .copied()
+        .or_else(|| (choices.keeps_hosted && hosts_page(node, page)).then_some(HOST_KEEP_DEFAULT))
+}
+
+/// What peers may leave to this node of a page's music.
+pub(crate) fn replication_offer(node: &Node, page: &Id) -> StorageOffer {
+    let choices = replication_settings(node);
+    let Some(keep) = effective_keep_policy(node, &choices, page).filter(|keep| keep.copies > 0)
+    else {
+        return StorageOffer::default();
+    };
+
+    let all = lock(&replication_state(node).coverage);
+    let coverage = all.get(page);
+    StorageOffer {
+        copies: keep.copies,
+        room: coverage.map_or(keep.bytes_max, |coverage| coverage.room),
+        is_full: coverage.is_some_and(|coverage| coverage.is_full),
+        declined: choices.declined.into_iter().collect_tree(),
+    }
+}
+
+/// Takes no copy of the files with these roots from now on. The choice is in effect even if it could not be written.
+pub(crate) fn decline_copies(node: &Node, roots: &[Id]) -> Result<(), Failure> {
+    if roots.is_empty() {
+        return Ok(());
     }
 
-    fn replication_settings(&self) -> ReplicationSettings {
-        ReplicationSettings::parse(&String::from_utf8_lossy(&self.store.load(KEEPS)))
+    let _guard = lock(&replication_state(node).choosing);
+    let mut choices = replication_settings(node);
+    choices.declined.retain(|root| !roots.contains(root));
+    choices.declined.extend(roots);
+    let excess = choices.declined.len().saturating_sub(MUSIC_DECLINED_MAX);
+    choices.declined.drain(..excess);
+    save_replication_settings(node, &choices)
+}
+
+/// Lets this node take a copy of a file again, because the user has fetched it. Returns whether it was declined.
+pub(crate) fn undo_decline_copy(node: &Node, root: &Id) -> bool {
+    let _guard = lock(&replication_state(node).choosing);
+    let mut choices = replication_settings(node);
+    let was_declined = choices.declined.contains(root);
+    if was_declined {
+        choices.declined.retain(|declined| declined != root);
+        // It is written when the disk allows.
+        let _ = save_replication_settings(node, &choices);
+    }
+    was_declined
+}
+
+fn save_replication_settings(node: &Node, choices: &ReplicationSettings) -> Result<(), Failure> {
+    let saved = node.save_restrictive_change(KEEPS, &choices.encode());
+    replication_state(node).revision.fetch_add(1, Ordering::Relaxed);
+    saved
+}
+
+/// Stores or removes the user's choice for a page. On a full disk, the copies that are no longer kept make space for it.
+pub(crate) fn set_keep_policy(node: &Node, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
+    let guard = lock(&replication_state(node).choosing);
+    let mut choices = replication_settings(node);
+    match keep {
+        Some(keep) => choices.pages.insert(*page, keep),
+        None => choices.pages.remove(page),
+    };
+    if choices.pages.len() >= WISHES_MAX {
+        choices.pages.retain(|page, keep| keep.copies > 0 || hosts_page(node, page));
+    }
+    if choices.pages.len() > WISHES_MAX {
+        return Err(MusicError::TooManyKeptPages.into());
+    }
+    let saved = save_replication_settings(node, &choices);
+    drop(guard);
+
+    // A page that is carried to its successor must free nothing in between.
+    if keep.is_some_and(|keep| keep.copies == 0) {
+        plan_copies(node);
+        node.restore_disk_reserve();
+    }
+    node.retry_saving(saved)
+}
+
+/// All pages with music.
+pub(crate) fn all_pages_with_music(node: &Node) -> Vec<PageMusicReplicas> {
+    node.wait_until_loaded();
+    let choices = replication_settings(node);
+
+    let mut all = Vec::new();
+    let mut keeping_pages: BTreeMap<Id, usize> = BTreeMap::new();
+    for (page, files) in files_by_page(node) {
+        let Some(stored) = node.page(&page) else { continue };
+        let name = stored.page().name().clone();
+        let keep = effective_keep_policy(node, &choices, &page)
+            .unwrap_or(Keep { copies: 0, bytes_max: 0 });
+        for file in files.iter().filter(|_| keep.copies > 0) {
+            *keeping_pages.entry(file.content).or_default() += 1;
+        }
+        all.push(PageMusicReplicas { page, name, keep, files, shared: BTreeSet::new() });
     }
 
-    /// The user's choice for a page.
-    pub(crate) fn configured_keep_policy(&self, page: &Id) -> Option<Keep> {
-        self.replication_settings().pages.remove(page)
+    for music in &mut all {
+        let own = usize::from(music.keep.copies > 0);
+        let is_shared = |content: &Id| keeping_pages.get(content).is_some_and(|n| *n > own);
+        music.shared = music.files.iter().map(|file| file.content).filter(is_shared).collect_tree();
+    }
+    all
+}
+
+/// The pages with music that this node keeps or hosts. All other copies may give way from now on.
+pub(crate) fn plan_copies(node: &Node) -> Vec<PageMusicReplicas> {
+    let mut plan = all_pages_with_music(node);
+    plan.retain(|music| music.keep.copies > 0 || hosts_page(node, &music.page));
+    release_unneeded_copies(node, &plan);
+    plan
+}
+
+fn release_unneeded_copies(node: &Node, plan: &[PageMusicReplicas]) {
+    let Ok(store) = node.content() else { return };
+    let is_known = node.are_page_choices_known()
+        && !node.store.is_file_lost(KEEPS)
+        && node.damage_problems().is_empty()
+        && node.too_large_pages().is_empty();
+    if !is_known {
+        return store.set_released_copies(BTreeSet::new());
     }
 
-    pub(crate) fn hosts_page(&self, page: &Id) -> bool {
-        self.page(page).is_some_and(|page| !page.page().is_demonstration() && self.is_hosted(&page))
-    }
+    let kept = plan.iter().filter(|music| music.keep.copies > 0);
+    let needed: BTreeSet<Id> =
+        kept.flat_map(|music| &music.files).map(|file| file.content).collect_tree();
+    let shelf = load_shelf(node);
+    let now = node.time_for_expiry();
 
-    /// The user's choice, or else a host's default.
-    fn effective_keep_policy(&self, choices: &ReplicationSettings, page: &Id) -> Option<Keep> {
-        choices.pages.get(page).copied().or_else(|| {
-            (choices.keeps_hosted && self.hosts_page(page)).then_some(HOST_KEEP_DEFAULT)
-        })
-    }
-
-    /// What peers may leave to this node of a page's music.
-    pub(crate) fn replication_offer(&self, page: &Id) -> StorageOffer {
-        let choices = self.replication_settings();
-        let Some(keep) = self.effective_keep_policy(&choices, page).filter(|keep| keep.copies > 0)
-        else {
-            return StorageOffer::default();
-        };
-
-        let all = lock(&self.replication_state().coverage);
-        let coverage = all.get(page);
-        StorageOffer {
-            copies: keep.copies,
-            room: coverage.map_or(keep.bytes_max, |coverage| coverage.room),
-            is_full: coverage.is_some_and(|coverage| coverage.is_full),
-            declined: choices.declined.into_iter().collect_tree(),
+    let mut released = BTreeSet::new();
+    for (content, stored) in store.all() {
+        if stored.pin == Pin::Copy && !needed.contains(&content) {
+            released.insert(content);
         }
     }
 
-    /// Takes no copy of the files with these roots from now on. The choice is in effect even if it could not be written.
-    pub(crate) fn decline_copies(&self, roots: &[Id]) -> Result<(), Failure> {
-        if roots.is_empty() {
-            return Ok(());
-        }
+    let saved = node.store.load(UNLISTED_COPIES);
+    let earlier: Vec<(Id, u64)> = codec::decode(&saved, saved.len()).unwrap_or_default();
+    let unlisted = released.iter().filter(|content| shelf.track(content).is_none());
+    let mut dates = update_unlisted_since(unlisted.copied(), &earlier, now);
+    dates.retain(|(content, since)| !has_expired(*since, now) || store.forget(content).is_err());
+    store.set_released_copies(released);
 
-        let _guard = lock(&self.replication_state().choosing);
-        let mut choices = self.replication_settings();
-        choices.declined.retain(|root| !roots.contains(root));
-        choices.declined.extend(roots);
-        let excess = choices.declined.len().saturating_sub(MUSIC_DECLINED_MAX);
-        choices.declined.drain(..excess);
-        self.save_replication_settings(&choices)
+    if dates != earlier {
+        // The next plan tries again, and the copies stay longer.
+        let _ = node.store.save(UNLISTED_COPIES, &codec::encode(&dates));
     }
+}
 
-    /// Lets this node take a copy of a file again, because the user has fetched it. Returns whether it was declined.
-    pub(crate) fn undo_decline_copy(&self, root: &Id) -> bool {
-        let _guard = lock(&self.replication_state().choosing);
-        let mut choices = self.replication_settings();
-        let was_declined = choices.declined.contains(root);
-        if was_declined {
-            choices.declined.retain(|declined| declined != root);
-            // It is written when the disk allows.
-            let _ = self.save_replication_settings(&choices);
+/// The pages with tracks that no known machine keeps, each with the number of these tracks.
+pub(crate) fn music_without_copy(node: &Node) -> Vec<(Name, usize)> {
+    let all = lock(&replication_state(node).coverage);
+    let lacking = all.values().filter(|coverage| coverage.without_copy > 0);
+    lacking.map(|coverage| (coverage.name.clone(), coverage.without_copy)).collect()
+}
+
+pub(crate) fn music_copy_notes(node: &Node) -> Vec<ReplicationWarning> {
+    let choices = replication_settings(node);
+    let mut notes = Vec::new();
+    for (id, coverage) in &*lock(&replication_state(node).coverage) {
+        let page = || coverage.name.clone();
+        if coverage.single_copies > 0 {
+            notes.push(ReplicationWarning::SingleCopies {
+                page: page(),
+                tracks: coverage.single_copies,
+            });
         }
-        was_declined
-    }
-
-    fn save_replication_settings(&self, choices: &ReplicationSettings) -> Result<(), Failure> {
-        let saved = self.save_restrictive_change(KEEPS, &choices.encode());
-        self.replication_state().revision.fetch_add(1, Ordering::Relaxed);
-        saved
-    }
-
-    /// Stores or removes the user's choice for a page. On a full disk, the copies that are no longer kept make space for it.
-    pub(crate) fn set_keep_policy(&self, page: &Id, keep: Option<Keep>) -> Result<(), Failure> {
-        let guard = lock(&self.replication_state().choosing);
-        let mut choices = self.replication_settings();
-        match keep {
-            Some(keep) => choices.pages.insert(*page, keep),
-            None => choices.pages.remove(page),
-        };
-        if choices.pages.len() >= WISHES_MAX {
-            choices.pages.retain(|page, keep| keep.copies > 0 || self.hosts_page(page));
-        }
-        if choices.pages.len() > WISHES_MAX {
-            return Err(MusicError::TooManyKeptPages.into());
-        }
-        let saved = self.save_replication_settings(&choices);
-        drop(guard);
-
-        // A page that is carried to its successor must free nothing in between.
-        if keep.is_some_and(|keep| keep.copies == 0) {
-            self.plan_copies();
-            self.restore_disk_reserve();
-        }
-        self.retry_saving(saved)
-    }
-
-    /// All pages with music.
-    pub(crate) fn all_pages_with_music(&self) -> Vec<PageMusicReplicas> {
-        self.wait_until_loaded();
-        let choices = self.replication_settings();
-
-        let mut all = Vec::new();
-        let mut keeping_pages: BTreeMap<Id, usize> = BTreeMap::new();
-        for (page, files) in self.files_by_page() {
-            let Some(stored) = self.page(&page) else { continue };
-            let name = stored.page().name().clone();
-            let keep = self
-                .effective_keep_policy(&choices, &page)
-                .unwrap_or(Keep { copies: 0, bytes_max: 0 });
-            for file in files.iter().filter(|_| keep.copies > 0) {
-                *keeping_pages.entry(file.content).or_default() += 1;
-            }
-            all.push(PageMusicReplicas { page, name, keep, files, shared: BTreeSet::new() });
-        }
-
-        for music in &mut all {
-            let own = usize::from(music.keep.copies > 0);
-            let is_shared = |content: &Id| keeping_pages.get(content).is_some_and(|n| *n > own);
-            music.shared =
-                music.files.iter().map(|file| file.content).filter(is_shared).collect_tree();
-        }
-        all
-    }
-
-    /// The pages with music that this node keeps or hosts. All other copies may give way from now on.
-    pub(crate) fn plan_copies(&self) -> Vec<PageMusicReplicas> {
-        let mut plan = self.all_pages_with_music();
-        plan.retain(|music| music.keep.copies > 0 || self.hosts_page(&music.page));
-        self.release_unneeded_copies(&plan);
-        plan
-    }
-
-    fn release_unneeded_copies(&self, plan: &[PageMusicReplicas]) {
-        let Ok(store) = self.content() else { return };
-        let is_known = self.are_page_choices_known()
-            && !self.store.is_file_lost(KEEPS)
-            && self.damage_problems().is_empty()
-            && self.too_large_pages().is_empty();
-        if !is_known {
-            return store.set_released_copies(BTreeSet::new());
-        }
-
-        let kept = plan.iter().filter(|music| music.keep.copies > 0);
-        let needed: BTreeSet<Id> =
-            kept.flat_map(|music| &music.files).map(|file| file.content).collect_tree();
-        let shelf = self.shelf();
-        let now = self.time_for_expiry();
-
-        let mut released = BTreeSet::new();
-        for (content, stored) in store.all() {
-            if stored.pin == Pin::Copy && !needed.contains(&content) {
-                released.insert(content);
-            }
-        }
-
-        let saved = self.store.load(UNLISTED_COPIES);
-        let earlier: Vec<(Id, u64)> = codec::decode(&saved, saved.len()).unwrap_or_default();
-        let unlisted = released.iter().filter(|content| shelf.track(content).is_none());
-        let mut dates = update_unlisted_since(unlisted.copied(), &earlier, now);
-        dates
-            .retain(|(content, since)| !has_expired(*since, now) || store.forget(content).is_err());
-        store.set_released_copies(released);
-
-        if dates != earlier {
-            // The next plan tries again, and the copies stay longer.
-            let _ = self.store.save(UNLISTED_COPIES, &codec::encode(&dates));
+        if effective_keep_policy(node, &choices, id).is_none() && hosts_page(node, id) {
+            notes.push(ReplicationWarning::NotAgreed { page: page() });
+        } else if coverage.is_full {
+            notes.push(ReplicationWarning::Full { page: page() });
         }
     }
-
-    /// The pages with tracks that no known machine keeps, each with the number of these tracks.
-    pub(crate) fn music_without_copy(&self) -> Vec<(Name, usize)> {
-        let all = lock(&self.replication_state().coverage);
-        let lacking = all.values().filter(|coverage| coverage.without_copy > 0);
-        lacking.map(|coverage| (coverage.name.clone(), coverage.without_copy)).collect()
-    }
-
-    pub(crate) fn music_copy_notes(&self) -> Vec<ReplicationWarning> {
-        let choices = self.replication_settings();
-        let mut notes = Vec::new();
-        for (id, coverage) in &*lock(&self.replication_state().coverage) {
-            let page = || coverage.name.clone();
-            if coverage.single_copies > 0 {
-                notes.push(ReplicationWarning::SingleCopies {
-                    page: page(),
-                    tracks: coverage.single_copies,
-                });
-            }
-            if self.effective_keep_policy(&choices, id).is_none() && self.hosts_page(id) {
-                notes.push(ReplicationWarning::NotAgreed { page: page() });
-            } else if coverage.is_full {
-                notes.push(ReplicationWarning::Full { page: page() });
-            }
-        }
-        notes
-    }
+    notes
 }
 
 /// Since when each of these copies is unlisted, in seconds since 1970. A copy that was listed again in between starts afresh.

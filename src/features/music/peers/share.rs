@@ -15,15 +15,13 @@ use djdns_content::{
         share::{ReplicaCapacity, ReplicaHolder},
     },
 };
+use djdns_node::Node;
 use djdns_page::rdata::Track;
 use djdns_store::content::{ContentStore, Pin};
 
 use crate::{
-    features::music::{
-        library::is_audio,
-        node::copies::{PageMusicReplicas, ReplicaCoverage},
-    },
-    node::Node,
+    library::is_audio,
+    node::copies::{PageMusicReplicas, ReplicaCoverage, replication_offer, replication_state},
 };
 
 /// The work that needs the peers.
@@ -111,13 +109,13 @@ pub(super) fn apply_replication_rule(
             coverage.single_copies += usize::from(count == 1);
         }
     }
-    lock(&node.replication_state().coverage).insert(music.page, coverage);
+    lock(&replication_state(node).coverage).insert(music.page, coverage);
     Some(PlannedDownloads { files: downloads, copies })
 }
 
 /// This node, as its peers see it.
 fn own_copy_claims(node: &Node, store: &ContentStore, music: &PageMusicReplicas) -> ReplicaHolder {
-    let offer = node.replication_offer(&music.page);
+    let offer = replication_offer(node, &music.page);
     let stored = offer.add_declined_claims(store.claims_for_peers());
 
     let mut me = ReplicaHolder::new(node.key(), offer.copies);

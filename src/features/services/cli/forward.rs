@@ -1,13 +1,12 @@
 //! `djdns forward`: offers a shared service on a loopback port.
 
 use clap::Args;
+use djdns_api::text::shell_word::quote_page_name;
+use djdns_cli::{args, context::CommandContext, output};
+use djdns_client::{Name, Result};
 use serde_json::json;
 
-use crate::{
-    cli::{args, context::CommandContext, output},
-    client::{Name, Result},
-    text::shell_word::quote_page_name,
-};
+use crate::client::forward::forward;
 
 /// Offer a shared service on a local port.
 ///
@@ -26,7 +25,7 @@ pub(crate) struct ForwardCommand {
 
 impl ForwardCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let forwarding = context.forward(&self.name, self.port)?;
+        let forwarding = forward(context, &self.name, self.port)?;
         let address = forwarding.address();
         let name = quote_page_name(&self.name);
         if context.json {

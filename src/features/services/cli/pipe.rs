@@ -9,13 +9,14 @@ use std::{
 };
 
 use clap::Args;
+use djdns_api::failure::Failure;
+use djdns_cli::{args, context::CommandContext};
+use djdns_client::{ClientError, Name, Result};
 use djdns_os::stdio;
 
 use crate::{
-    api::failure::Failure,
-    cli::{args, context::CommandContext},
-    client::{ClientError, Name, Result},
-    features::services::{client::PipeReader, limits::SERVICE_BUFFER_BYTES},
+    client::{PipeReader, pipe},
+    limits::SERVICE_BUFFER_BYTES,
 };
 
 /// Connect standard input and output to a shared service.
@@ -45,7 +46,7 @@ impl PipeCommand {
                 "a pipe carries the service's bytes, and has no --json",
             ));
         }
-        let (reader, mut writer) = context.pipe(&self.name)?;
+        let (reader, mut writer) = pipe(context, &self.name)?;
         let (input_ended, events) = mpsc::channel();
         let output_ended = input_ended.clone();
         thread::spawn(move || {

@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_client::{Client, ClientError, Result, session::ClientFactory};
 use djdns_http::{
     Http, RunningServer, accept,
     accept::{ConnectionTracker, HttpAcceptor},
@@ -31,16 +32,13 @@ use tokio::{
 
 use super::{PipeReader, PipeWriter};
 use crate::{
-    client::{Client, ClientError, Options, Result},
-    features::services::{
-        control::PipeEnd,
-        forward::{ClientKind, ForwardError, detect_client_kind},
-        limits::{
-            FORWARD_FAILURES_MAX, FORWARD_FIRST_BYTES_TIMEOUT, SERVICE_BUFFER_BYTES,
-            SERVICE_LINGER, SERVICE_PIPES_MAX,
-        },
+    client::pipe,
+    control::PipeEnd,
+    forward::{ClientKind, ForwardError, detect_client_kind},
+    limits::{
+        FORWARD_FAILURES_MAX, FORWARD_FIRST_BYTES_TIMEOUT, SERVICE_BUFFER_BYTES, SERVICE_LINGER,
+        SERVICE_PIPES_MAX,
     },
-    hooks::Features,
 };
 
 /// A service on a loopback port. Dropping it closes the port and its connections.
@@ -63,48 +61,49 @@ impl Forwarding {
     }
 }
 
-/// What services need from later features. Implemented by [`Features`].
-pub(crate) trait ServiceHooks {
+/// What services need to know of the names that a browser opens. A later feature implements it.
+pub trait WebNames: Sync {
     /// Whether a stored page lists a name as a service.
-    fn is_service(client: &mut Client, name: &Name) -> Result<bool>;
+    fn is_service(&self, _client: &mut Client, _name: &Name) -> Result<bool> {
+        Ok(false)
+    }
 
     /// Whether a stored page lists a host name as a site or a service.
-    fn is_web_host(client: &mut Client, host: &str) -> Result<bool>;
+    fn is_web_host(&self, _client: &mut Client, _host: &str) -> Result<bool> {
+        Ok(false)
+    }
 }
 
-impl Client {
-    /// Offers the service of a name on a loopback port, or on any free port for 0. The port admits only the programs of this
-    /// user, and no connection that begins as a browser's does: with HTTP/1, TLS or WebRTC.
-    ///
-    /// # Errors
-    /// If no daemon runs, the name is no service, the port is taken, or the system does not tell the user of a connection.
-    pub fn forward(&mut self, name: &Name, port: u16) -> Result<Forwarding> {
-        self.require_daemon()?;
-        if !Features::is_service(self, name)? {
-            // This fetches a missing page, or says what is wrong with the name.
-            self.pipe(name)?;
-        }
-        let (address, listeners) = bind_loopback(name, port).map_err(ClientError::refused)?;
-        let failed = |error| ClientError::refused(ForwardError::Bind(address, error));
-        let runtime = SharedRuntime::start().map_err(failed)?;
-        let (report, failures) = mpsc::sync_channel(FORWARD_FAILURES_MAX);
-        let port =
-            Arc::new(ForwardedPort { options: self.options().clone(), name: name.clone(), report });
-        // Connections beyond the daemon's limit get its refusal, instead of waiting.
-        let connections = ConnectionTracker::new(2 * SERVICE_PIPES_MAX);
-        let start = |listener| {
-            let port = port.clone();
-            let server = HttpAcceptor {
-                name: "a forwarded port",
-                admits: Arc::new(|_| true),
-                connections: connections.clone(),
-                converse: Box::new(move |client| Box::pin(port.clone().serve_connection(client))),
-            };
-            server.start(runtime.spawner(), listener).map_err(failed)
-        };
-        let _listeners = listeners.into_iter().map(start).collect::<Result<_>>()?;
-        Ok(Forwarding { address, failures, _listeners, _runtime: runtime })
+/// Offers the service of a name on a loopback port, or on any free port for 0. The port admits only the programs of this
+/// user, and no connection that begins as a browser's does: with HTTP/1, TLS or WebRTC.
+pub fn forward(own_client: &mut Client, name: &Name, port: u16) -> Result<Forwarding> {
+    own_client.require_daemon()?;
+    if !own_client
+        .any_feature::<dyn WebNames>(|feature, client| feature.is_service(client, name))?
+    {
+        // This fetches a missing page, or says what is wrong with the name.
+        pipe(own_client, name)?;
     }
+    let (address, listeners) = bind_loopback(name, port).map_err(ClientError::refused)?;
+    let failed = |error| ClientError::refused(ForwardError::Bind(address, error));
+    let runtime = SharedRuntime::start().map_err(failed)?;
+    let (report, failures) = mpsc::sync_channel(FORWARD_FAILURES_MAX);
+    let port =
+        Arc::new(ForwardedPort { clients: own_client.factory(), name: name.clone(), report });
+    // Connections beyond the daemon's limit get its refusal, instead of waiting.
+    let connections = ConnectionTracker::new(2 * SERVICE_PIPES_MAX);
+    let start = |listener| {
+        let port = port.clone();
+        let server = HttpAcceptor {
+            name: "a forwarded port",
+            admits: Arc::new(|_| true),
+            connections: connections.clone(),
+            converse: Box::new(move |client| Box::pin(port.clone().serve_connection(client))),
+        };
+        server.start(runtime.spawner(), listener).map_err(failed)
+    };
+    let _listeners = listeners.into_iter().map(start).collect::<Result<_>>()?;
+    Ok(Forwarding { address, failures, _listeners, _runtime: runtime })
 }
 
 /// Binds both loopback addresses, so that no other user can take the port at the other address of `localhost`.
@@ -133,7 +132,7 @@ fn is_this_user(peer: SocketAddr, local: SocketAddr) -> bool {
 }
 
 struct ForwardedPort {
-    options: Options,
+    clients: ClientFactory,
     name: Name,
     report: mpsc::SyncSender<ClientError>,
 }
@@ -198,9 +197,9 @@ impl ForwardedPort {
         // A browser speaks at once, and then the service does not even get a connection.
         let _ = timeout(FORWARD_FIRST_BYTES_TIMEOUT, first.as_mut()).await;
         let early = first.as_mut().take_output().transpose()?;
-        let options = self.options.clone();
+        let mut client = self.clients.create();
         let name = self.name.clone();
-        let opened = spawn_blocking(move || Client::new(options).pipe(&name)).await;
+        let opened = spawn_blocking(move || pipe(&mut client, &name)).await;
         let (reader, writer) = opened.map_err(|_| EarlyClose::Left)?.map_err(EarlyClose::Failed)?;
         let _closing = PipeCloseGuard(writer.0.try_clone().map_err(ForwardError::Broken)?);
         let mut uploading = pin!(async move {

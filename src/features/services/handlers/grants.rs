@@ -1,18 +1,17 @@
 //! Reports who holds the names of services, and whom this machine's services admit besides members.
 
+use djdns_api::{
+    grants::{GrantHolder, GrantProblem, GrantedRight},
+    problem::{InternalProblem, Problem, Remedy},
+};
 use djdns_base::key::PublicKey;
+use djdns_daemon::handlers::{
+    Api,
+    grants::{GrantSearch, entries_with_type},
+};
 use djdns_page::{rdata::ServiceRecord, record::RecordType};
 
-use crate::{
-    api::{
-        grants::{GrantHolder, GrantProblem, GrantedRight},
-        problem::{InternalProblem, Problem, Remedy},
-    },
-    daemon::handlers::{
-        Api,
-        grants::{GrantSearch, entries_with_type},
-    },
-};
+use crate::node::shared_services;
 
 pub(crate) fn collect_page_grants(search: &mut GrantSearch<'_>) {
     for page in search.pages() {
@@ -30,7 +29,7 @@ pub(crate) fn collect_page_grants(search: &mut GrantSearch<'_>) {
 }
 
 pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
-    let services = api.node.shared_services();
+    let services = shared_services(api.node);
 
     for share in services.list() {
         if share.is_public {
@@ -53,7 +52,7 @@ pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
 
 /// A problem for each gateway that a share names, but refuses.
 pub(crate) fn refused_gateway_problems(api: Api<'_>) -> Vec<Problem> {
-    let services = api.node.shared_services();
+    let services = shared_services(api.node);
     let mut problems = Vec::new();
 
     // A missing page is a problem of its own.

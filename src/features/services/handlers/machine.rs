@@ -5,21 +5,21 @@
 
 use std::time::Duration;
 
+use djdns_api::trace::{MachineState, ServiceMachine};
 use djdns_base::key::PublicKey;
+use djdns_daemon::handlers::{Api, quorum::NodeAttendance};
 use djdns_governance::{Governance, operation::Register};
+use djdns_node::Node;
 
 use super::shares;
 use crate::{
-    api::trace::{MachineState, ServiceMachine},
-    daemon::handlers::{Api, quorum::NodeAttendance},
-    features::services::{
-        ServiceTarget, limits::SERVICE_RECENT_DISCONNECT_WINDOW, node::sole_owner_presence,
-    },
-    node::Node,
+    ServiceTarget,
+    limits::SERVICE_RECENT_DISCONNECT_WINDOW,
+    node::{shared_services, sole_owner_presence},
 };
 
 /// The machine of a service. `None` if its page is not stored here, or its key is invalid. May block.
-pub(crate) fn find_service_machine(api: Api<'_>, target: &ServiceTarget) -> Option<ServiceMachine> {
+pub fn find_service_machine(api: Api<'_>, target: &ServiceTarget) -> Option<ServiceMachine> {
     let node = api.node;
     let page = node.page(&target.page)?;
     let key = PublicKey::admit(target.node).ok()?;
@@ -27,7 +27,7 @@ pub(crate) fn find_service_machine(api: Api<'_>, target: &ServiceTarget) -> Opti
     let owner =
         member.and_then(|member| Some(page.presence(&member)?.as_presence()?.name()?.to_owned()));
     if key == node.key() {
-        let share = node.shared_services().get(&target.name);
+        let share = shared_services(node).get(&target.name);
         let is_shared = share.is_some();
         let is_listening =
             share.is_some_and(|share| shares::report_share(node, share).is_listening);

@@ -1,20 +1,13 @@
 //! Reports whether a share works: whether its name leads here, and its app listens (W4).
 
+use djdns_api::features::services::{share::Share, visit::ServiceFault};
 use djdns_governance::operation::Register;
+use djdns_node::Node;
 use djdns_os::tcp_owner;
 use djdns_page::{name::Name, record::RecordType};
+use djdns_web::{WebDestination, WebLookupResult, WebName};
 
-use crate::{
-    features::{
-        services::{
-            api::ShareReport,
-            share::Share,
-            visit::{ServiceFault, Visit},
-        },
-        web::{WebDestination, WebLookupResult, WebName},
-    },
-    node::Node,
-};
+use crate::{api::ShareReport, node::shared_services, visit::Visit};
 
 pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {
     let key = node.key().raw();
@@ -53,9 +46,9 @@ pub(super) fn is_removal_proposed(node: &Node, share: &Share) -> bool {
 }
 
 pub(super) fn look_up_name(node: &Node, name: &Name) -> WebLookupResult {
-    crate::features::web::dns::look_up_web_name(&node.view().load(), name)
+    djdns_web::dns::look_up_web_name(&node.view().load(), name)
 }
 
 pub(super) fn last_fault(node: &Node, share: &Share) -> Option<ServiceFault> {
-    node.shared_services().visits.for_share(share).as_ref().and_then(Visit::fault).cloned()
+    shared_services(node).visits.for_share(share).as_ref().and_then(Visit::fault).cloned()
 }

@@ -8,23 +8,23 @@
 
 use std::{sync::Arc, thread};
 
+use djdns_api::{
+    failure::Failure,
+    features::services::{share::Share, visit::ServiceFault},
+};
 use djdns_base::util::backoff::Backoff;
-use djdns_os::runtime::Spawner;
+use djdns_daemon::{handle::DaemonHandle, handlers::Api};
+use djdns_node::Node;
+use djdns_os::{clock, runtime::Spawner};
 use futures_util::{StreamExt, stream};
 use tokio::{runtime::Builder, time::sleep};
 
 use crate::{
-    api::failure::Failure,
-    clock,
-    daemon::{handle::DaemonHandle, handlers::Api},
-    features::services::{
-        api::ShareError,
-        limits::{CONCURRENT_TRIALS_MAX, TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX},
-        peers::{connector::ShareConnector, trial::ShareTrial},
-        share::Share,
-        visit::{ServiceFault, Visit},
-    },
-    node::Node,
+    api::ShareError,
+    limits::{CONCURRENT_TRIALS_MAX, TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_RETRY_PAUSE_MAX},
+    node::shared_services,
+    peers::{connector::ShareConnector, trial::ShareTrial},
+    visit::Visit,
 };
 
 /// Tries a share, unless it is never tried.
@@ -47,7 +47,7 @@ pub(super) async fn try_share(
 pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: Vec<Share>) {
     let trial = |share: Share| async move {
         if let Some(visit) = try_share(node, connector, &share).await {
-            node.shared_services().record_visit(&share, visit, clock::monotonic_now());
+            shared_services(node).record_visit(&share, visit, clock::monotonic_now());
         }
     };
     let trials: Vec<_> = shares.into_iter().map(trial).collect();
@@ -59,17 +59,17 @@ pub(super) async fn try_shares(node: &Node, connector: &ShareConnector, shares: 
 /// that a problem goes away once it is mended.
 pub(crate) fn start_trial_task(runtime: &Spawner, node: &Arc<Node>, daemon: &Arc<DaemonHandle>) {
     let daemon = Arc::downgrade(daemon);
-    let _ = node.shared_services().resolver.set(Box::new(move |view, begun, wanted| match daemon
-        .upgrade()
-    {
-        Some(daemon) => daemon.follow(view, begun, wanted),
-        None => begun,
+    let _ = shared_services(node).resolver.set(Box::new(move |view, begun, wanted| {
+        match daemon.upgrade() {
+            Some(daemon) => daemon.follow(view, begun, wanted),
+            None => begun,
+        }
     }));
     runtime.spawn(run_trial_loop(node.clone(), ShareConnector::new(node)));
 }
 
 async fn run_trial_loop(node: Arc<Node>, connector: ShareConnector) {
-    let services = node.shared_services();
+    let services = shared_services(&node);
     let mut pause = TRIAL_INTERVAL_AFTER_FAILURE;
     loop {
         let mut due = services.list();
@@ -104,7 +104,7 @@ pub(super) async fn check_url_and_pin_key(
     if !proxy.url.is_tls || proxy.pin.is_some() {
         return Ok(share);
     }
-    let earlier = node.shared_services().get(&share.name).and_then(|earlier| earlier.proxy);
+    let earlier = shared_services(node).get(&share.name).and_then(|earlier| earlier.proxy);
     proxy.pin = match earlier.filter(|earlier| earlier.url == proxy.url) {
         Some(earlier) => earlier.pin,
         None => match connector.open_url(&proxy).await {

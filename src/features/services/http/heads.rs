@@ -5,23 +5,21 @@
 
 use std::net::Ipv6Addr;
 
+use djdns_api::features::services::{share::Proxy, url::UrlHost};
 use djdns_base::key::PublicKey;
 use djdns_page::name::Name;
+use djdns_web::http::headers::{
+    FORWARDED_MEMBER, get_str, remove_hop_by_hop, remove_proxy_claims, set_header,
+};
 use hyper::{
     HeaderMap, StatusCode, Uri, Version, header,
     http::{request, response},
 };
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::features::{
-    services::{
-        share::{Proxy, VisitorIdentity},
-        url::UrlHost,
-        visitor_address::{address_behind_gateway, visitor_address},
-    },
-    web::http::headers::{
-        FORWARDED_MEMBER, get_str, remove_hop_by_hop, remove_proxy_claims, set_header,
-    },
+use crate::{
+    share::VisitorIdentity,
+    visitor_address::{address_behind_gateway, visitor_address},
 };
 
 /// The address of one request, as the visitor and as the application know it.
@@ -80,7 +78,7 @@ impl<'a> HeaderRewriter<'a> {
 
         let HeaderRewriter { scheme, host, .. } = self;
         set_header(headers, "host", host);
-        // Applications compare these headers with `UrlHost`. Another site's origin stays as it is.
+        // Applications compare these headers with `Host`. Another site's origin stays as it is.
         for name in ["origin", "referer", "destination"] {
             let rest =
                 get_str(headers, name).and_then(|url| url.strip_prefix(&self.visitor_origin));

@@ -3,8 +3,10 @@
 use std::sync::LazyLock;
 
 use data_encoding::HEXLOWER;
+use djdns_api::features::services::{url::UrlHost, visit::ServiceFault};
 use djdns_base::util::crypto_provider::crypto_provider;
 use djdns_os::{root_certificates, runtime::spawn_blocking};
+use djdns_web::http::dane;
 use rustls::{
     CertificateError, RootCertStore,
     client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
@@ -15,13 +17,8 @@ use sha2::{Digest, Sha256};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
-use crate::features::{
-    services::{url::UrlHost, visit::ServiceFault},
-    web::http::dane,
-};
-
 /// Connects by TLS. Nothing is sent to a server that fails the check. `now` is for the dates of a certificate without a pin.
-pub(crate) async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
+pub async fn handshake<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     host: &UrlHost,
     pin: Option<&str>,

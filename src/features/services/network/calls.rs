@@ -20,7 +20,7 @@ use quinn::Connection;
 use tokio::{sync::watch, time::timeout};
 
 use super::{ServiceConnections, ServiceStream, StreamCounter, StreamGuard};
-use crate::features::services::{
+use crate::{
     CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
     limits::{
         SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_IDLE_TIMEOUT,

@@ -16,7 +16,7 @@ use super::{
 };
 
 /// A byte stream to a service. Like a TCP connection, it can be shut down for writing, and dropping it closes it.
-pub(crate) struct ServiceStream {
+pub struct ServiceStream {
     kind: ServiceStreamKind,
     /// Whether data is left that was never sent. Dropping the stream then resets it.
     is_incomplete: bool,
@@ -57,7 +57,7 @@ impl ServiceStream {
     }
 
     /// Resets the stream, so that the service does not take what it has received for complete.
-    pub(crate) fn abort(mut self) {
+    pub fn abort(mut self) {
         self.is_incomplete = true;
     }
 

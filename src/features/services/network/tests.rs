@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use djdns_base::id::Id;
+use djdns_base::{features::FeatureList, id::Id};
 use djdns_network::{
     testing,
     testing::{How, Node, SURELY},
@@ -17,7 +17,7 @@ use tokio::{
 };
 
 use super::{calls::open_service, *};
-use crate::features::services::{
+use crate::{
     CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
     limits::{
         SERVICE_GATEWAY_CONNECTIONS, SERVICE_STREAMS_MAX, SERVICE_UPLOAD_WINDOW_BYTES,
@@ -32,7 +32,7 @@ fn node(n: u8) -> Node {
 }
 
 fn node_with(n: u8, how: How) -> Node {
-    testing::node_with(n, How { features: &[&ServiceProtocol], ..how })
+    testing::node_with(n, How { features: FeatureList(&[crate::FEATURE]), ..how })
 }
 
 /// Admits one node to one port, until `revoked` changes.

@@ -30,7 +30,7 @@ use super::{
     AdmittedConnection, ERROR_CODE_BROKEN, ERROR_CODE_REVOKED, ServiceConnections, ServiceHost,
     ServiceSocket, StreamCounter, StreamGuard, window::ReceiveWindow,
 };
-use crate::features::services::{
+use crate::{
     STATUS_OPEN, StreamRefusal, StreamRequest,
     limits::{
         SERVICE_BUFFER_BYTES, SERVICE_CONNECTIONS_PER_PEER_MAX, SERVICE_IDLE_TIMEOUT,

@@ -10,7 +10,7 @@ use quinn::Connection;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{StreamCounter, StreamGuard};
-use crate::features::services::limits::SERVICE_UPLOAD_WINDOW_BYTES;
+use crate::limits::SERVICE_UPLOAD_WINDOW_BYTES;
 
 /// The receive window of one connection.
 pub(super) struct ReceiveWindow {

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
+use djdns_api::features::services::{ShareEnd, share::Share};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     util::collect::CollectTree as _,
 };
 use djdns_governance::{Governance, statement::Statement};
+use djdns_node::Node;
 use djdns_page::{codec::reader::from_named_slice, name::Name};
 use djdns_store::files::SERVICES;
 
@@ -17,8 +19,8 @@ use super::{
     lifetime::{ShareLifetime, ShareVerdict, SharedEntry},
 };
 use crate::{
-    features::services::{api::ShareEnd, limits::SERVICES_MAX, share::Share},
-    node::Node,
+    limits::SERVICES_MAX,
+    node::unconfirmed::{keep_renamed_share_unconfirmed, select_unconfirmed_shares},
 };
 
 /// The first word of a line that has a name with its [`ShareLifetime`].
@@ -111,7 +113,7 @@ impl ShareTable {
 
         for (share, name, owner) in renamed {
             if self.shares.contains_key(&name)
-                || node.keep_renamed_share_unconfirmed(&share.name, &name).is_err()
+                || keep_renamed_share_unconfirmed(node, &share.name, &name).is_err()
             {
                 continue;
             }
@@ -170,7 +172,7 @@ impl SharedServices {
             tracing::warn!("cannot store the shared services: {error}");
         }
         self.table.send_modify(|table| {
-            table.unconfirmed = node.select_unconfirmed_shares(&stored.shares);
+            table.unconfirmed = select_unconfirmed_shares(node, &stored.shares);
             table.stored = stored;
         });
     }

@@ -11,6 +11,7 @@
 //!
 //! So no vote can open a share that has ended. The rules read only the page, and so also see what the owner does on her other machines.
 
+use djdns_api::features::services::{ShareEnd, share::Share};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
@@ -31,7 +32,6 @@ use djdns_page::{
 use serde::{Deserialize, Serialize};
 
 use super::{members_listing_node, sole_owner_presence};
-use crate::features::services::{api::ShareEnd, share::Share};
 
 /// What a node remembers about the name of a share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

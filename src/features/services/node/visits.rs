@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use djdns_api::features::services::{share::Share, visit::ServiceFault};
 use djdns_base::{time::Tick, util::mutex::lock};
 use djdns_page::name::Name;
 use tokio::sync::Notify;
 
-use crate::features::services::{
+use crate::{
     limits::{TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_INTERVAL_AFTER_SUCCESS},
-    share::Share,
-    visit::{ServiceFault, Visit},
+    visit::Visit,
 };
 
 /// The last visits, at most one for each shared name. They are not stored.

@@ -12,38 +12,35 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
+use djdns_api::features::services::{
+    share::Proxy,
+    url::{ServiceUrl, UrlHost},
+    visit::ServiceFault,
+};
 use djdns_base::util::{mutex::lock, octets};
 use djdns_dns::{Answer, OutsideQuery, Source, View, query_name::QueryName};
 use djdns_http::upload_socket::ResetOnDropSocket;
+use djdns_node::Node;
 use djdns_os::{
-    interfaces, port_helper,
+    clock, interfaces, port_helper,
     runtime::{spawn_blocking, spawn_blocking_with_permit},
     sockets, tcp_owner,
     tcp_owner::ListenerId,
 };
 use djdns_page::{name::Name, record::RecordType};
+use djdns_web::{http::AsyncStream, limits::ORIGIN_KEEPALIVE, origin::is_never_remote};
 use lru::LruCache;
 use rustls::pki_types::UnixTime;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
 
 use crate::{
-    clock,
-    features::{
-        services::{
-            http::tls,
-            limits::{
-                SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIMEOUT, SERVICE_LOOKUPS_MAX,
-                SERVICE_REQUEST_TIMEOUT, SERVICES_MAX,
-            },
-            node::UpstreamResolveFn,
-            share::Proxy,
-            url::{ServiceUrl, UrlHost, is_permitted_address},
-            visit::ServiceFault,
-        },
-        web::{http::AsyncStream, limits::ORIGIN_KEEPALIVE},
+    http::tls,
+    limits::{
+        SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIMEOUT, SERVICE_LOOKUPS_MAX,
+        SERVICE_REQUEST_TIMEOUT, SERVICES_MAX,
     },
-    node::Node,
+    node::{UpstreamResolveFn, shared_services},
 };
 
 /// Opens the connections of shares. A clone shares what is known about listeners.
@@ -60,7 +57,7 @@ impl ShareConnector {
         let addresses = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
         ShareConnector {
             view: node.view().clone(),
-            resolver: node.shared_services().resolver.clone(),
+            resolver: shared_services(node).resolver.clone(),
             checked: Arc::new(Mutex::new(LruCache::new(addresses))),
         }
     }
@@ -249,4 +246,25 @@ fn is_local_address(address: IpAddr) -> bool {
 
 fn unreachable_fault(error: &io::Error) -> ServiceFault {
     ServiceFault::Unreachable(error.kind().to_string())
+}
+
+/// Whether a share may lead to an address. A link-local address is another machine in each network, and clouds hand out
+/// credentials there.
+fn is_permitted_address(address: IpAddr) -> bool {
+    address.to_canonical().is_loopback() || !is_never_remote(address)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// W4 refuses: link-local, multicast and unspecified addresses, also in IPv4-mapped form.
+    #[test]
+    fn a_share_leads_to_no_link_local_address() {
+        let leads = |text: &str| is_permitted_address(text.parse().unwrap());
+        let refused =
+            "169.254.7.7 ::ffff:169.254.7.7 ::169.254.7.7 fe80::1 0.0.0.0 :: 224.0.0.1 ff02::1";
+        assert_eq!(refused.split(' ').find(|text| leads(text)), None);
+        assert!("127.0.0.1 ::1 192.168.1.20 fd00::5".split(' ').all(leads));
+    }
 }

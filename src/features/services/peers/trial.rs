@@ -3,26 +3,28 @@
 //! A trial requests the front page under both of the gateway's addresses, and follows the redirects that stay in the
 //! application. After an error it varies the request, to learn which header the application objects to. It only sends GET.
 
+use djdns_api::features::services::{
+    share::{Proxy, Share},
+    url::UrlHost,
+    visit::{KnownApplication, Rejection, ServiceFault},
+};
 use djdns_base::key::PublicKey;
 use djdns_http::upstream::BackendConnection;
+use djdns_web::http::{AsyncStream, body::from_bytes, headers::get_str};
 use http_body_util::BodyExt;
 use hyper::{Request, header};
 use tokio::{io::AsyncReadExt, time::timeout};
 use url::{Position, Url};
 
 use super::connector::ShareConnector;
-use crate::features::{
-    services::{
-        http::heads::HeaderRewriter,
-        limits::{
-            TRIAL_BODY_BYTES_MAX, TRIAL_GREETING_TIMEOUT, TRIAL_REDIRECTS_MAX,
-            TRIAL_RESPONSE_TIMEOUT, TRIAL_TIMEOUT,
-        },
-        share::{Proxy, Share, VisitorIdentity},
-        url::UrlHost,
-        visit::{KnownApplication, Rejection, ServiceFault, StatusClass, Visit},
+use crate::{
+    http::heads::HeaderRewriter,
+    limits::{
+        TRIAL_BODY_BYTES_MAX, TRIAL_GREETING_TIMEOUT, TRIAL_REDIRECTS_MAX, TRIAL_RESPONSE_TIMEOUT,
+        TRIAL_TIMEOUT,
     },
-    web::http::{AsyncStream, body::from_bytes, headers::get_str},
+    share::VisitorIdentity,
+    visit::{StatusClass, Visit},
 };
 
 /// The gateway's two addresses: a scheme, and what follows the name. The port is the default of the visitor's gateway.

@@ -2,11 +2,12 @@
 //!
 //! There, a share without options is a plain line: its page id, its port, `public` or `participants`, and its name.
 
+use djdns_api::features::services::share::Share;
 use djdns_base::id::Id;
 use djdns_page::name::Name;
 use djdns_store::{Store, files::SERVICES, migrate::MigrationStep};
 
-use crate::features::services::share::{Share, encode_share};
+use crate::share::encode_share;
 
 pub(crate) const ENCODE_PLAIN_SHARES: MigrationStep =
     MigrationStep { format: 10, subject: "shared services", run: encode_plain_shares };
@@ -36,7 +37,7 @@ fn parse_plain_share(line: &str) -> Option<Share> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::features::services::share::parse_shares;
+    use crate::share::parse_shares;
 
     const PAGE: Id = Id::from_bytes([1; 32]);
 

@@ -2,7 +2,9 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::{features::services::forward::ForwardError, text::shell_word::quote_page_name};
+use djdns_api::text::shell_word::quote_page_name;
+
+use crate::forward::ForwardError;
 
 impl Display for ForwardError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {

@@ -2,6 +2,10 @@
 
 use std::path::PathBuf;
 
+use djdns_api::{
+    failure::Failure,
+    features::sites::{ExternalHosts, ListExcerpt},
+};
 use djdns_page::{
     name::{Name, Owner},
     rdata::SiteRecord,
@@ -10,12 +14,8 @@ use djdns_page::{
 
 use super::SiteLocation;
 use crate::{
-    api::failure::Failure,
-    features::sites::{
-        findings::{BadLink, BasePath, MisnamedFile},
-        hosts::{ExternalHosts, ListExcerpt},
-        rules::IgnoredRule,
-    },
+    findings::{BadLink, BasePath, MisnamedFile},
+    rules::IgnoredRule,
 };
 
 /// What makes a file too secret to publish.

@@ -3,16 +3,18 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use djdns_api::failure::Failure;
 use djdns_base::util::plural::{format_count, singular_or_plural};
+use djdns_cli::{args, context::CommandContext, output, output::sanitize};
+use djdns_client::{Result, signing::KeyNames};
+use djdns_os::clock;
 use djdns_page::name::Name;
 use serde_json::json;
 
 use crate::{
-    api::failure::Failure,
-    cli::{args, context::CommandContext, output, output::sanitize},
-    client::{Result, signing::KeyNames},
-    clock,
-    features::sites::{api::SiteVersion, limits::SITE_CHANGES_LISTED_MAX},
+    api::SiteVersion,
+    client::get::{copy_site, find_site_version, require_site_versions},
+    limits::SITE_CHANGES_LISTED_MAX,
 };
 
 /// Copy the files of a site into a new folder.
@@ -47,8 +49,8 @@ pub(crate) struct SiteVersionsCommand {
 
 impl SiteGetCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let version = context.find_site_version(&self.name, self.version.as_deref())?;
-        let copy = context.copy_site(version.record, &self.folder)?;
+        let version = find_site_version(context, &self.name, self.version.as_deref())?;
+        let copy = copy_site(context, version.record, &self.folder)?;
         context.record_folder_versions(&self.folder, &self.name, vec![version.record.root]);
         if context.json {
             output::print_json(&json!({ "version": version.record.root, "copy": copy }))?;
@@ -80,7 +82,7 @@ impl SiteGetCommand {
 
 impl SiteVersionsCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let versions = context.require_site_versions(&self.name)?;
+        let versions = require_site_versions(context, &self.name)?;
         if context.json {
             return output::print_json(&versions.iter().map(to_json).collect::<Vec<_>>());
         }

@@ -10,24 +10,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_agents::daemon::secrets;
+use djdns_api::features::sites::{
+    PathRefusal, SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX,
+};
 use djdns_base::util::{plural::format_exact_byte_size, sort::CompactSort as _};
+use djdns_client::{ClientError, Result};
+use djdns_console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX};
 use djdns_os::file_system;
 
 use super::secret_search::find_secret;
-use crate::{
-    client::{ClientError, Result},
-    console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX},
-    features::{
-        agents::daemon::secrets,
-        sites::{
-            PathRefusal,
-            api::error::SiteActionError,
-            check_path,
-            layout::SourceFile,
-            limits::{SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX},
-        },
-    },
-};
+use crate::{api::error::SiteActionError, check_path, layout::SourceFile};
 
 /// A file or a folder that a site does not include.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

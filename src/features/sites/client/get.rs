@@ -6,22 +6,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::{features::sites::SiteRefusal, text::plain_text::sanitize};
 use djdns_base::id::Id;
-use djdns_os::{file_names, file_system, platform::Platform};
+use djdns_client::{Client, ClientError, Result, parse};
+use djdns_os::{clock, file_names, file_system, platform::Platform};
 use djdns_page::{name::Name, rdata::SiteRecord};
 
 use crate::{
-    client::{Client, ClientError, Result, parse},
-    clock,
-    features::sites::{
-        Manifest, SiteFile, SiteIndex, SitePart, SiteRefusal,
-        api::{SiteVersion, VersionState, error::SiteActionError},
-        calls,
-        file_names::SafePathMapper,
-        limits::SITE_COPY_FAILURES_MAX,
-        zip::{file_options, reserve_archive},
-    },
-    text::plain_text::sanitize,
+    Manifest, SiteFile, SiteIndex, SitePart,
+    api::{SiteVersion, VersionState, error::SiteActionError},
+    calls,
+    file_names::SafePathMapper,
+    limits::SITE_COPY_FAILURES_MAX,
+    zip::{file_options, reserve_archive},
 };
 
 /// The file beside the site's folder in an archive, which names missing and renamed files.
@@ -55,119 +52,116 @@ impl SiteCopyReport {
     }
 }
 
-impl Client {
-    /// The versions of a site that this machine or other machines keep. The served version comes first.
-    pub(crate) fn available_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
-        self.call(calls::ListSiteVersions { name: name.clone() })
+/// The versions of a site that this machine or other machines keep. The served version comes first.
+pub(crate) fn available_site_versions(
+    client: &mut Client,
+    name: &Name,
+) -> Result<Vec<SiteVersion>> {
+    client.call(calls::ListSiteVersions { name: name.clone() })
+}
+
+/// [`available_site_versions`], but it is an error if there is none.
+pub(crate) fn require_site_versions(client: &mut Client, name: &Name) -> Result<Vec<SiteVersion>> {
+    let versions = available_site_versions(client, name)?;
+    if versions.is_empty() {
+        return Err(SiteActionError::NoVersions { name: name.clone() }.into());
     }
+    Ok(versions)
+}
 
-    /// [`Client::available_site_versions`], but it is an error if there is none.
-    pub(crate) fn require_site_versions(&mut self, name: &Name) -> Result<Vec<SiteVersion>> {
-        let versions = self.available_site_versions(name)?;
-        if versions.is_empty() {
-            return Err(SiteActionError::NoVersions { name: name.clone() }.into());
+/// The version whose id begins with these digits. By default the served version, or else the newest previous version.
+pub(crate) fn find_site_version(
+    client: &mut Client,
+    name: &Name,
+    id: Option<&str>,
+) -> Result<SiteVersion> {
+    let prefix = id.map(parse::parse_id_prefix).transpose().map_err(ClientError::invalid)?;
+    let is_meant = |version: &SiteVersion| match &prefix {
+        Some(prefix) => version.record.root.has_hex_prefix(prefix),
+        None => matches!(version.state, VersionState::Served | VersionState::Previous),
+    };
+    require_site_versions(client, name)?.into_iter().find(is_meant).ok_or_else(|| {
+        SiteActionError::NoSuchVersion { name: name.clone(), has_id: id.is_some() }.into()
+    })
+}
+
+/// Writes the files of a version into a folder that is new or empty.
+pub(crate) fn copy_site(
+    client: &mut Client,
+    record: SiteRecord,
+    folder: &Path,
+) -> Result<SiteCopyReport> {
+    check_folder_empty(folder)?;
+    let (mut parts, index) = SitePartReader::open(client, record)?;
+    let allowed = |name: &str| sanitize_file_name(Platform::CURRENT, name);
+    let mut names = SafePathMapper::new(&allowed, Platform::CURRENT != Platform::Linux);
+    let mut copy = SiteCopyReport::default();
+    let mut progress = parts.client.start_progress();
+    let mut done = 0;
+    for (path, file) in index.files() {
+        let local = names.map_path(path);
+        let target: PathBuf = folder.iter().chain(local.split('/').map(AsRef::as_ref)).collect();
+        let failed = |error: io::Error| ClientError::from_file_error("written", &target, &error);
+        fs::create_dir_all(target.parent().unwrap_or(folder)).map_err(failed)?;
+        let mut out = fs::File::create_new(&target).map_err(failed)?;
+        let copied =
+            parts.copy_file(&index, file, &mut |bytes| out.write_all(bytes).map_err(failed));
+        drop(out);
+        if !matches!(copied, Ok(true)) {
+            file_system::remove_file(&target).map_err(failed)?;
         }
-        Ok(versions)
+        copy.record_file(path, &local, copied?);
+        done += file.size;
+        progress.update("copying", done, record.bytes);
     }
-
-    /// The version whose id begins with these digits. By default the served version, or else the newest previous version.
-    pub(crate) fn find_site_version(
-        &mut self,
-        name: &Name,
-        id: Option<&str>,
-    ) -> Result<SiteVersion> {
-        let prefix = id.map(parse::parse_id_prefix).transpose().map_err(ClientError::invalid)?;
-        let is_meant = |version: &SiteVersion| match &prefix {
-            Some(prefix) => version.record.root.has_hex_prefix(prefix),
-            None => matches!(version.state, VersionState::Served | VersionState::Previous),
-        };
-        self.require_site_versions(name)?.into_iter().find(is_meant).ok_or_else(|| {
-            SiteActionError::NoSuchVersion { name: name.clone(), has_id: id.is_some() }.into()
-        })
+    if folder.is_dir() {
+        file_system::sync_tree(folder)
+            .map_err(|error| ClientError::from_file_error("written", folder, &error))?;
     }
+    Ok(copy)
+}
 
-    /// Writes the files of a version into a folder that is new or empty.
-    pub(crate) fn copy_site(
-        &mut self,
-        record: SiteRecord,
-        folder: &Path,
-    ) -> Result<SiteCopyReport> {
-        check_folder_empty(folder)?;
-        let (mut parts, index) = SitePartReader::open(self, record)?;
-        let allowed = |name: &str| sanitize_file_name(Platform::CURRENT, name);
-        let mut names = SafePathMapper::new(&allowed, Platform::CURRENT != Platform::Linux);
-        let mut copy = SiteCopyReport::default();
-        let mut progress = parts.client.start_progress();
-        let mut done = 0;
-        for (path, file) in index.files() {
-            let local = names.map_path(path);
-            let target: PathBuf =
-                folder.iter().chain(local.split('/').map(AsRef::as_ref)).collect();
-            let failed =
-                |error: io::Error| ClientError::from_file_error("written", &target, &error);
-            fs::create_dir_all(target.parent().unwrap_or(folder)).map_err(failed)?;
-            let mut out = fs::File::create_new(&target).map_err(failed)?;
-            let copied =
-                parts.copy_file(&index, file, &mut |bytes| out.write_all(bytes).map_err(failed));
-            drop(out);
-            if !matches!(copied, Ok(true)) {
-                file_system::remove_file(&target).map_err(failed)?;
-            }
-            copy.record_file(path, &local, copied?);
-            done += file.size;
-            progress.update("copying", done, record.bytes);
+/// A ZIP archive with the files of a version in the folder `top`. Every system allows its names.
+pub(crate) fn zip_site(
+    client: &mut Client,
+    record: SiteRecord,
+    top: &str,
+) -> Result<(Vec<u8>, SiteCopyReport)> {
+    let (mut parts, index) = SitePartReader::open(client, record)?;
+    let allowed = |name: &str| sanitize_file_name(Platform::Windows, name);
+    let top = allowed(top);
+    let mut names = SafePathMapper::new(&allowed, true);
+    let sizes =
+        index.files().map(|(path, file)| (top.len() + 1 + names.map_path(path).len(), file.size));
+    let mut zip = reserve_archive(sizes).map_err(|_| SiteActionError::ArchiveTooLarge)?;
+    let options = file_options(clock::now());
+    let mut copy = SiteCopyReport::default();
+    for (path, file) in index.files() {
+        let local = names.map_path(path);
+        // Taking a file back looks at all others in the archive, which is too slow for thousands of missing files.
+        if let Some((part, _)) = index.locate_offset(file, 0)
+            && parts.fetch_part(part)?.is_none()
+        {
+            copy.record_file(path, &local, false);
+            continue;
         }
-        if folder.is_dir() {
-            file_system::sync_tree(folder)
-                .map_err(|error| ClientError::from_file_error("written", folder, &error))?;
+
+        zip.start_file(format!("{top}/{local}"), options).map_err(archive_error)?;
+        let is_whole = parts
+            .copy_file(&index, file, &mut |bytes| zip.write_all(bytes).map_err(archive_error))?;
+        if !is_whole {
+            zip.abort_file().map_err(archive_error)?;
         }
-        Ok(copy)
+        copy.record_file(path, &local, is_whole);
     }
-
-    /// A ZIP archive with the files of a version in the folder `top`. Every system allows its names.
-    pub(crate) fn zip_site(
-        &mut self,
-        record: SiteRecord,
-        top: &str,
-    ) -> Result<(Vec<u8>, SiteCopyReport)> {
-        let (mut parts, index) = SitePartReader::open(self, record)?;
-        let allowed = |name: &str| sanitize_file_name(Platform::Windows, name);
-        let top = allowed(top);
-        let mut names = SafePathMapper::new(&allowed, true);
-        let sizes = index
-            .files()
-            .map(|(path, file)| (top.len() + 1 + names.map_path(path).len(), file.size));
-        let mut zip = reserve_archive(sizes).map_err(|_| SiteActionError::ArchiveTooLarge)?;
-        let options = file_options(clock::now());
-        let mut copy = SiteCopyReport::default();
-        for (path, file) in index.files() {
-            let local = names.map_path(path);
-            // Taking a file back looks at all others in the archive, which is too slow for thousands of missing files.
-            if let Some((part, _)) = index.locate_offset(file, 0)
-                && parts.fetch_part(part)?.is_none()
-            {
-                copy.record_file(path, &local, false);
-                continue;
-            }
-
-            zip.start_file(format!("{top}/{local}"), options).map_err(archive_error)?;
-            let is_whole = parts.copy_file(&index, file, &mut |bytes| {
-                zip.write_all(bytes).map_err(archive_error)
-            })?;
-            if !is_whole {
-                zip.abort_file().map_err(archive_error)?;
-            }
-            copy.record_file(path, &local, is_whole);
-        }
-        let remarks: String = copy.warning_lines().map(|line| line + "\r\n").collect();
-        if !remarks.is_empty() {
-            let legend = "A file is missing if no machine that is on has it.\r\n\
+    let remarks: String = copy.warning_lines().map(|line| line + "\r\n").collect();
+    if !remarks.is_empty() {
+        let legend = "A file is missing if no machine that is on has it.\r\n\
                           A file is renamed if Windows or macOS does not allow its name.\r\n\r\n";
-            zip.start_file(NOTE_FILE, options).map_err(archive_error)?;
-            write!(zip, "{legend}{remarks}").map_err(archive_error)?;
-        }
-        Ok((zip.finish().map_err(archive_error)?.into_inner(), copy))
+        zip.start_file(NOTE_FILE, options).map_err(archive_error)?;
+        write!(zip, "{legend}{remarks}").map_err(archive_error)?;
     }
+    Ok((zip.finish().map_err(archive_error)?.into_inner(), copy))
 }
 
 fn archive_error(error: impl std::fmt::Display) -> ClientError {

@@ -5,19 +5,15 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
+use djdns_agents::daemon::secrets::SECRET_FILE_PREFIXES;
 use djdns_base::limits::KIB;
+use djdns_client::keys::code::contains_recovery_code;
 use flate2::bufread::{DeflateDecoder, MultiGzDecoder};
 use memchr::memmem;
 
 use crate::{
-    client::keys::code::contains_recovery_code,
-    features::{
-        agents::daemon::secrets::SECRET_FILE_PREFIXES,
-        sites::{
-            api::error::SecretKind,
-            limits::{SITE_ARCHIVE_DEPTH_MAX, SITE_UNPACKED_BYTES_MAX},
-        },
-    },
+    api::error::SecretKind,
+    limits::{SITE_ARCHIVE_DEPTH_MAX, SITE_UNPACKED_BYTES_MAX},
 };
 
 /// Bytes that are searched at a time.
@@ -185,13 +181,13 @@ mod tests {
     use std::io::Write;
 
     use djdns_base::key::SecretKey;
+    use djdns_client::keys::code::format_recovery_code;
     use flate2::{
         Compression,
         write::{DeflateEncoder, GzEncoder},
     };
 
     use super::*;
-    use crate::client::keys::code::format_recovery_code;
 
     const MATERIAL: &str = "MC4CAQAwBQYDK2VwBCIEIAcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcH";
 

@@ -1,6 +1,18 @@
 //! The console's action that publishes a site, and the download of a site as a ZIP archive.
 
 use djdns_base::id::Id;
+use djdns_client::{Client, ClientError, Result, parse};
+use djdns_console::{
+    FormFields,
+    server::{
+        actions::{record_fields, records, uploads},
+        outcome,
+        submission::{
+            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
+        },
+    },
+    strip_root_dot,
+};
 use djdns_page::{entry::RecordSet, name::Name, record::RecordType};
 use http_body_util::Full;
 use hyper::{
@@ -9,20 +21,10 @@ use hyper::{
     header::{self, HeaderValue},
 };
 
-use crate::{
-    client::{Client, ClientError, Result, parse},
-    console::{
-        FormFields,
-        server::{
-            actions::{record_fields, records, uploads},
-            outcome,
-            submission::{
-                FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-            },
-        },
-        strip_root_dot,
-    },
-    features::sites::client::PublishOptions,
+use crate::client::{
+    PublishOptions,
+    get::{find_site_version, zip_site},
+    locate_site, publish_site,
 };
 
 /// The archive of the version that the query names.
@@ -31,11 +33,11 @@ pub(crate) fn serve_zip_download(
     query: &FormFields,
 ) -> Result<Response<Full<Bytes>>> {
     let name = parse::parse_name(query.get("name")).map_err(ClientError::invalid)?;
-    let version = client.find_site_version(&name, Some(query.get("version")))?;
+    let version = find_site_version(client, &name, Some(query.get("version")))?;
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-.".contains(letter);
     let host = name.to_host().replace(|letter| !is_plain(letter), "_");
     let top = format!("{}-{}", host.trim_start_matches('.'), version.record.root.short());
-    let (archive, copy) = client.zip_site(version.record, &top)?;
+    let (archive, copy) = zip_site(client, version.record, &top)?;
     let state = if copy.missing.is_empty() { "" } else { "-incomplete" };
     let attachment = format!("attachment; filename=\"{top}{state}.zip\"");
     let mut response = Response::new(Full::new(Bytes::from(archive)));
@@ -69,7 +71,7 @@ pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResu
         }
         let options =
             PublishOptions { propose: form.propose_options(), ..PublishOptions::default() };
-        let published = client.publish_site(&folder, &name, &options);
+        let published = publish_site(client, &folder, &name, &options);
         uploads::filter_upload_notes(form, &folder);
         Ok(match published.map_err(|error| uploads::to_upload_refusal(error, &folder))?.proposal {
             Some(proposal) => outcome::describe_new_proposal(client, &page, proposal.id),
@@ -80,13 +82,13 @@ pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResu
 }
 
 /// Checks that a name can become a site or an app, and that this machine finds the name in this page. Returns its records.
-pub(crate) fn check_web_name(
+pub fn check_web_name(
     client: &mut Client,
     page: &str,
     name: &Name,
     rtype: RecordType,
 ) -> Result<Vec<RecordSet>, FormRefusal> {
-    let place = client.locate_site(name).at_field("owner")?;
+    let place = locate_site(client, name).at_field("owner")?;
     let name = name.to_string();
 
     if Id::from_hex(page).is_some_and(|page| page != place.page) {

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use djdns_api::features::sites::{ExternalHosts, SITE_FINDINGS_LISTED_MAX, SiteError};
 use djdns_os::{runtime, runtime::spawn_blocking};
 use tokio::{sync::OnceCell, task::coop::consume_budget, time::timeout};
 
 use super::OpenSite;
-use crate::features::sites::{
+use crate::{
     SiteFile, SiteIndex,
-    api::SiteError,
-    hosts::{ExternalHosts, HostSearch},
+    hosts::HostSearch,
     limits::{
-        SITE_FINDINGS_LISTED_MAX, SITE_HOST_SCAN_TIMEOUT, SITE_RULES_BYTES_MAX,
-        SITE_SEARCHED_BYTES_MAX, SITE_SEARCHED_FILE_BYTES_MAX,
+        SITE_HOST_SCAN_TIMEOUT, SITE_RULES_BYTES_MAX, SITE_SEARCHED_BYTES_MAX,
+        SITE_SEARCHED_FILE_BYTES_MAX,
     },
     references,
     rules::{HEADERS_FILE, REDIRECTS_FILE, SiteRules},
@@ -33,12 +33,12 @@ pub(super) fn estimate_memory_bytes(index: &SiteIndex) -> usize {
 
 impl OpenSite {
     /// The rules, if they have been read.
-    pub(crate) fn cached_rules(&self) -> Option<&SiteRules> {
+    pub fn cached_rules(&self) -> Option<&SiteRules> {
         self.contents.rules.get()
     }
 
     /// Reads the rules, and fetches them if necessary.
-    pub(crate) async fn load_rules(&self) -> Result<&SiteRules, SiteError> {
+    pub async fn load_rules(&self) -> Result<&SiteRules, SiteError> {
         let read = || async {
             let redirects = self.read_rule_file(REDIRECTS_FILE).await?;
             let headers = self.read_rule_file(HEADERS_FILE).await?;

@@ -6,6 +6,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use djdns_api::features::sites::SiteError;
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_os::runtime;
 use futures_util::future::BoxFuture;
@@ -14,8 +15,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::SiteError;
-use crate::features::sites::{
+use crate::{
     SitePart,
     limits::{SITE_FETCH_LINGER, SITE_FETCHES_MAX, SITE_FETCHES_PER_VERSION_MAX},
 };

@@ -9,9 +9,18 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::{
+    features::sites::{MissingPart, SiteError},
+    problem::{Problem, ProblemKind, Remedy},
+};
 use djdns_base::util::{backoff::Backoff, mutex::lock};
-use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_music::limits::*;
+use djdns_os::{
+    clock,
+    runtime::{Spawner, spawn_blocking},
+};
 use djdns_page::rdata::SiteRecord;
+use djdns_peers::limits::*;
 use futures_util::{StreamExt, stream};
 use tokio::{
     sync::watch,
@@ -20,18 +29,16 @@ use tokio::{
 
 use super::SiteManager;
 use crate::{
-    api::problem::{Problem, ProblemKind, Remedy},
-    clock,
-    features::sites::{
-        SitePart,
-        api::{MissingPart, SiteError},
-        limits::{
-            SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX, SITE_FETCHES_PER_SITE,
-            SITE_RETRY_DELAY_MAX, SITE_VERSIONS_MAX,
-        },
-        retention::ListedVersion,
+    SitePart,
+    limits::{
+        SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX, SITE_FETCHES_PER_SITE,
+        SITE_RETRY_DELAY_MAX, SITE_VERSIONS_MAX,
     },
-    limits::*,
+    node::{
+        listed_sites, site_store, update_site_retention, wait_for_site_change, wait_for_site_damage,
+    },
+    peers::wait_for_new_peer,
+    retention::ListedVersion,
 };
 
 /// Starts both tasks.
@@ -49,7 +56,7 @@ pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
     if failures.is_empty() {
         return Vec::new();
     }
-    let store = node.site_store();
+    let store = site_store(node);
     let is_complete = |record: &SiteRecord| {
         store
             .read_manifest(record)
@@ -68,7 +75,7 @@ pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
             SiteError::Invalid(reason) => Problem::new(ProblemKind::SiteInvalid { site, reason }),
         })
     };
-    let listed = node.listed_sites();
+    let listed = listed_sites(node);
     listed
         .iter()
         .filter(|version| version.is_hosted && version.proposal.is_none())
@@ -83,7 +90,7 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
         let tidying = node.clone();
         let begun = clock::monotonic_now();
         let planned = spawn_blocking(move || {
-            let plan = tidying.update_site_retention();
+            let plan = update_site_retention(&tidying);
             let proposed = plan.proposed.iter().take(SITE_VERSIONS_MAX);
             let proposed: HashMap<_, _> =
                 proposed.map(|record| (record.preview_label(), *record)).collect();
@@ -107,7 +114,7 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
         let rest = (clock::monotonic_now().since(begun) * 4)
             .clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
         let rested = sleep(rest);
-        let changed = node.wait_for_site_change();
+        let changed = wait_for_site_change(node);
         match plan.next_expiry.map(|at| at.since(node.timestamp())) {
             Some(left) => _ = timeout(left, changed).await,
             None => changed.await,
@@ -138,7 +145,7 @@ async fn prefetch_hosted_sites(
                 Ok(()) => pause = Duration::ZERO,
                 Err(_) => return,
             },
-            () = sites.parts.node.wait_for_site_damage() => done.clear(),
+            () = wait_for_site_damage(&sites.parts.node) => done.clear(),
         }
     }
 }
@@ -177,7 +184,7 @@ async fn fetch_missing_versions(
 async fn wait_for_retry(sites: &SiteManager, pause: &mut Duration) {
     *pause = Backoff::new(CONTENT_ASKED_EVERY, SITE_RETRY_DELAY_MAX).next_delay(*pause);
     match sites.parts.peers.get() {
-        Some(peers) => _ = timeout(*pause, peers.wait_for_new_peer()).await,
+        Some(peers) => _ = timeout(*pause, wait_for_new_peer(peers)).await,
         None => sleep(*pause).await,
     }
 }
@@ -188,7 +195,7 @@ async fn fetch_version(sites: &SiteManager, record: SiteRecord) -> Result<(), Si
     let node = sites.parts.node.clone();
     let first = SitePart::for_manifest(&record)?;
     let missing = spawn_blocking(move || {
-        let store = node.site_store();
+        let store = site_store(&node);
         store.mark_version_needed(&record, &manifest);
         let all = [&first].into_iter().chain(manifest.parts());
         all.filter(|part| !store.has(part)).copied().collect::<Vec<SitePart>>()
@@ -200,7 +207,7 @@ async fn fetch_version(sites: &SiteManager, record: SiteRecord) -> Result<(), Si
     sites.open_version(&record).await?;
     let fetch = |part: SitePart| async move {
         sites.parts.clone().fetch(record.root, part).await?;
-        match sites.parts.node.site_store().has(&part) {
+        match site_store(&sites.parts.node).has(&part) {
             true => Ok(()),
             false => Err(SiteError::Unavailable(MissingPart::NoSpace)),
         }

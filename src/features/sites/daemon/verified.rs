@@ -12,15 +12,12 @@ use std::{
 };
 
 use djdns_base::{time::Tick, util::mutex::lock};
-use djdns_os::{file_system, file_system::FileVersion, runtime::spawn_blocking};
+use djdns_os::{clock, file_system, file_system::FileVersion, runtime::spawn_blocking};
 use lru::LruCache;
 
 use crate::{
-    clock,
-    features::sites::{
-        SitePart,
-        limits::{SITE_VERIFICATION_TTL, SITE_VERIFIED_PARTS_MAX},
-    },
+    SitePart,
+    limits::{SITE_VERIFICATION_TTL, SITE_VERIFIED_PARTS_MAX},
 };
 
 /// Changes with every write to a file.

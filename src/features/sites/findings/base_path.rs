@@ -9,9 +9,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::features::sites::{
+use crate::{
     limits::{SITE_BASE_PATH_SEGMENTS_MAX, SITE_FINDINGS_COUNTED_MAX},
-    paths::{self, FindFileFn},
+    paths,
+    paths::FindFileFn,
     rules::{RoutingDecision, SiteRules},
 };
 
@@ -83,7 +84,7 @@ impl BasePathSearch {
 
 #[cfg(test)]
 mod tests {
-    use crate::features::sites::findings::check_in_memory;
+    use crate::findings::check_in_memory;
 
     fn rule(page: &str, redirects: &str) -> Option<String> {
         let findings = check_in_memory(&[

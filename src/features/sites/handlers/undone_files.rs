@@ -5,18 +5,17 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::timeline::ProposedEntry;
 use djdns_base::id::Id;
+use djdns_daemon::handlers::{Api, hooks::EarlierChange};
+use djdns_node::Node;
 use djdns_page::{delta::find_record_set, entry::RecordSet, rdata::SiteRecord, record::RecordType};
 
 use crate::{
-    api::timeline::ProposedEntry,
-    daemon::handlers::{Api, hooks::EarlierChange},
-    features::sites::{
-        SiteIndex, SitePart, changes,
-        daemon::OpenSite,
-        limits::{SITE_PREVIOUS_VERSIONS_MAX, SITE_REVIEW_REPEAT_TIMEOUT, SITE_REVIEW_TIMEOUT},
-    },
-    node::Node,
+    SiteIndex, SitePart, changes,
+    daemon::{OpenSite, find_site_manager},
+    limits::{SITE_PREVIOUS_VERSIONS_MAX, SITE_REVIEW_REPEAT_TIMEOUT, SITE_REVIEW_TIMEOUT},
+    node::{read_site_part, site_store},
 };
 
 /// For each change of the site whose work is undone, its number and the files. `history` has the newest change first.
@@ -115,8 +114,8 @@ enum SiteVersionIndex {
 
 impl SiteVersionIndex {
     fn from_disk(node: &Node, record: SiteRecord) -> Option<SiteVersionIndex> {
-        let manifest = node.site_store().read_manifest(&record)?;
-        let read = |part: &SitePart| node.read_site_part(part);
+        let manifest = site_store(node).read_manifest(&record)?;
+        let read = |part: &SitePart| read_site_part(node, part);
         let parts: Vec<Vec<u8>> = manifest.index.iter().map(read).collect::<Option<_>>()?;
 
         let parts: Vec<&[u8]> = parts.iter().map(Vec::as_slice).collect();
@@ -125,7 +124,7 @@ impl SiteVersionIndex {
 
     fn fetch(api: Api<'_>, record: SiteRecord, time_limit: Duration) -> Option<SiteVersionIndex> {
         let daemon = api.daemon?;
-        let sites = daemon.sites()?.clone();
+        let sites = find_site_manager(daemon)?.clone();
 
         let (sender, opened) = mpsc::channel();
         daemon.runtime().spawn(async move {

@@ -3,11 +3,14 @@
 //! The two previous versions are found in this machine's history of the page. An older version is listed only while this machine keeps
 //! it.
 
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_daemon::handlers::Api;
 use djdns_governance::{
     Governance,
     operation::{Change, Register},
 };
+use djdns_node::Node;
 use djdns_page::{
     entry::Rdata,
     name::{Name, Owner},
@@ -17,15 +20,11 @@ use djdns_page::{
 
 use super::locate_site;
 use crate::{
-    api::failure::Failure,
-    daemon::{handle::DaemonHandle, handlers::Api},
-    features::sites::{
-        SitePart,
-        api::{SiteVersion, VersionState},
-        built_in,
-        limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_VERSIONS_MAX},
-    },
-    node::Node,
+    SitePart,
+    api::{SiteVersion, VersionState},
+    built_in,
+    limits::{SITE_HISTORY_STEPS_MAX, SITE_PREVIOUS_VERSIONS_MAX},
+    node::{listed_sites, read_site_part, retained_site_versions, site_store},
 };
 
 /// The served version of a name, the previous versions from the newest on, and the versions that were never served.
@@ -40,7 +39,7 @@ pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>
             .site_record()
             .map(|record| (record, VersionState::Served, None)),
     );
-    let kept = node.retained_site_versions(place.page, &place.owner);
+    let kept = retained_site_versions(node, place.page, &place.owner);
     let since =
         |record: SiteRecord| kept.iter().find(|version| version.record == record)?.unused_since();
     // Other machines keep these versions, even if this machine never had them.
@@ -48,7 +47,7 @@ pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>
     let served = kept.iter().filter(|version| version.was_served).map(|version| version.record);
     found
         .extend(recent.chain(served).map(|record| (record, VersionState::Previous, since(record))));
-    let listed = node.listed_sites();
+    let listed = listed_sites(node);
     let open =
         listed.iter().filter(|version| version.page == place.page && version.owner == place.owner);
     found.extend(open.clone().map(|version| (version.record, VersionState::Proposed, None)));
@@ -78,12 +77,12 @@ pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>
 }
 
 /// Whether this machine has all parts of a version.
-pub(crate) fn has_all_parts(node: &Node, record: &SiteRecord) -> bool {
+pub fn has_all_parts(node: &Node, record: &SiteRecord) -> bool {
     if built_in::has_version(record) {
         return true;
     }
 
-    let store = node.site_store();
+    let store = site_store(node);
     store.read_manifest(record).is_some_and(|manifest| manifest.parts().all(|part| store.has(part)))
 }
 
@@ -116,13 +115,15 @@ fn published_versions(
 
 /// The verified bytes of a part of the version `site`. With `fetch`, a running daemon requests a missing part from peers.
 pub(super) fn read_part(api: Api<'_>, site: Id, part: SitePart, fetch: bool) -> Option<Rdata> {
-    let bytes = match api.daemon.zip(api.daemon.and_then(DaemonHandle::sites)).filter(|_| fetch) {
+    let bytes = match api
+        .daemon
+        .zip(api.daemon.and_then(crate::daemon::find_site_manager))
+        .filter(|_| fetch)
+    {
         Some((daemon, sites)) => {
             daemon.runtime().block_on(sites.fetch_part(site, part)).ok()?.to_vec()
         }
-        None => api
-            .node
-            .read_site_part(&part)
+        None => read_site_part(api.node, &part)
             .or_else(|| built_in::find_part(&part).map(<[u8]>::to_vec))?,
     };
     Some(Rdata(bytes.into()))

@@ -4,7 +4,7 @@ use super::*;
 
 /// The first line is the path of a request, and the rest is both files. No redirect leads to another port, and no header sets
 /// a cookie or lets a browser keep a file.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let end = bytes.iter().position(|byte| *byte == b'\n').unwrap_or(bytes.len());
     let (path, text) = bytes.split_at(end);
     let rules = SiteRules::parse(text, text, &mut |_| {});
@@ -26,8 +26,7 @@ pub(crate) fn run(bytes: &[u8]) {
     assert!(caching.is_none_or(|value| !value.iter().any(|byte| (b'1'..=b'9').contains(byte))));
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     let seeds = [
         "/go//b/%C3%BC\n/x /y\n/go/* /:splat 302!\n/* /index.html 200\n",
         "/news/1/a\n/news/:year/* https://example.net/:year?rest=:splat#top 308\n",

@@ -11,7 +11,7 @@ use hyper::{
 };
 
 use super::{HEADERS_FILE, IgnoredRule, IgnoredRuleReason, pattern::PathPattern};
-use crate::features::sites::{limits::SITE_RULE_BYTES_MAX, media_types::is_safe_content_type};
+use crate::{limits::SITE_RULE_BYTES_MAX, media_types::is_safe_content_type};
 
 /// The headers whose value is a list. Their lines below one path are joined, as on Netlify.
 const LIST_VALUED_HEADERS: [&str; 5] = [

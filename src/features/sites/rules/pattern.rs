@@ -1,7 +1,7 @@
 //! The paths of rules, with placeholders as in `/news/:year/*`. Matching never backtracks.
 
 use super::IgnoredRuleReason;
-use crate::features::sites::{limits::SITE_RULE_BYTES_MAX, paths};
+use crate::{limits::SITE_RULE_BYTES_MAX, paths};
 
 /// The name for what `*` has matched.
 const SPLAT: &str = "splat";

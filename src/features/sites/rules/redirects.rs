@@ -3,7 +3,7 @@
 //! A final slash in `/from` makes no difference.
 
 use super::{IgnoredRuleReason, pattern::PathPattern};
-use crate::features::sites::{limits::SITE_RULE_BYTES_MAX, paths};
+use crate::{limits::SITE_RULE_BYTES_MAX, paths};
 
 const ALLOWED_STATUSES: [u16; 9] = [200, 301, 302, 303, 307, 308, 404, 410, 451];
 

@@ -2,15 +2,11 @@
 
 use std::{env, ffi::OsString, path, process::Command};
 
+use djdns_api::text::shell_word::shell_quote;
 use djdns_base::util::plural::join_displayed;
+use djdns_cli::context::CommandContext;
+use djdns_client::{ClientError, Result, session::read_env_var};
 use djdns_os::{platform::Platform, privileges, process};
-
-use crate::{
-    cli::context::CommandContext,
-    client::{ClientError, Result, session::read_env_var},
-    config,
-    text::shell_word::shell_quote,
-};
 
 /// At a terminal the command replaces this process, and asks for the password. A script only gets the command.
 pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
@@ -61,8 +57,8 @@ fn build_root_command_line(context: &CommandContext) -> Result<Vec<OsString>> {
 
     let from_home = |name: &str| read_env_var(name).filter(|_| name == "HOME");
     if context.options().config_file.is_none()
-        && let Ok(file) = config::own_file(&read_env_var)
-        && config::own_file(&from_home).ok().as_ref() != Some(&file)
+        && let Ok(file) = djdns_config::own_file(&read_env_var)
+        && djdns_config::own_file(&from_home).ok().as_ref() != Some(&file)
         && context.config().is_ok_and(|config| config.file.as_ref() == Some(&file))
     {
         add("--config", &file);

@@ -6,25 +6,22 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_os::{platform::Platform, windows_services};
+use djdns_client::{ClientError, Result};
+use djdns_daemon::{
+    log_output,
+    ports::{Port53Conflicts, SECOND_LOOPBACK},
+    systemd::notify,
+};
+use djdns_os::{clock, platform::Platform, windows_services};
 
 use crate::{
-    client::{ClientError, Result},
-    clock,
-    daemon::{
-        log_output,
-        ports::{Port53Conflicts, SECOND_LOOPBACK},
-        systemd::notify,
+    api::SystemError,
+    client::{
+        service::{DAEMON_LOG, ServiceKind},
+        systemd,
     },
-    features::system::{
-        api::SystemError,
-        client::{
-            service::{DAEMON_LOG, ServiceKind},
-            systemd,
-        },
-        daemon::{ERROR_FILE, SUFFIX_LIST_FILE, write_public},
-        limits::{ROUTES_UPDATE_INTERVAL, SERVICE_START_TIMEOUT},
-    },
+    daemon::{ERROR_FILE, SUFFIX_LIST_FILE, write_public},
+    limits::{ROUTES_UPDATE_INTERVAL, SERVICE_START_TIMEOUT},
 };
 
 /// The addresses at which the service on Linux tries to get port 53. The second is for a machine with another local resolver.

@@ -3,6 +3,8 @@
 //! The order: write and sync the record of old files, change the files, run the commands, mark the
 //! record as done. Undoing follows the same order, and removes the record last.
 
+use djdns_client::{ClientError, Result};
+
 use super::{
     detect::{OriginalFiles, RESOLV_CONF, detect_resolver_setup},
     files::FilesystemRoot,
@@ -11,10 +13,7 @@ use super::{
     record::{ChangePhase, ChangeRecord, RECORD_DIR, RECORD_FILE, RecordedFileChange},
     writer::{self, ResolvConfWriter},
 };
-use crate::{
-    client::{ClientError, Result},
-    features::system::api::FileState,
-};
+use crate::api::FileState;
 
 /// Runs commands and returns a sentence for each that failed.
 pub(crate) type RunCommandsFn<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<String>;

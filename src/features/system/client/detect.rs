@@ -2,23 +2,20 @@
 //!
 //! Runs no commands. Files that djdns has changed are read from the record, as they were before.
 
+use djdns_api::{files::SERVICE_CHANGES_FILE, limits::TEXT_FILE_BYTES_MAX};
+use djdns_client::Result;
+use djdns_config::{
+    file, resolved_conf,
+    resolved_conf::{OURS, ResolvedConf, is_ours},
+    system_dns,
+    system_dns::nsswitch_uses_resolved,
+};
 use djdns_os::file_system::MOUNT_TABLE;
 
 use super::{
     engines,
     files::{FilesystemRoot, PathEntry},
     record::ChangeRecord,
-};
-use crate::{
-    api::files::SERVICE_CHANGES_FILE,
-    client::Result,
-    config::{
-        file, resolved_conf,
-        resolved_conf::{OURS, ResolvedConf, is_ours},
-        system_dns,
-        system_dns::nsswitch_uses_resolved,
-    },
-    limits::TEXT_FILE_BYTES_MAX,
 };
 
 pub(crate) const RESOLV_CONF: &str = system_dns::RESOLV_CONF;

@@ -1,7 +1,8 @@
 //! Finds the machine's container engines, and reads the nameservers in their settings.
 
+use djdns_api::{features::system::ContainerEngine, upstream::CONTAINER_NAMESERVER};
+
 use super::files::FilesystemRoot;
-use crate::{api::upstream::CONTAINER_NAMESERVER, features::system::api::ContainerEngine};
 
 /// An engine as a package installs it.
 pub(crate) struct EngineInstallation {

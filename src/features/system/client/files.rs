@@ -11,16 +11,13 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use djdns_api::limits::TEXT_FILE_BYTES_MAX;
 use djdns_base::util::sort::CompactSort as _;
+use djdns_client::{ClientError, Result};
+use djdns_config::{file, system_dns};
 use djdns_os::{file_system, permissions, platform::Platform};
 use djdns_store::disk::sync_dir;
 use serde::{Deserialize, Serialize};
-
-use crate::{
-    client::{ClientError, Result},
-    config::{file, system_dns},
-    limits::TEXT_FILE_BYTES_MAX,
-};
 
 /// The file, link or nothing at a path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,6 +11,7 @@ use serde_json::json;
 mod entries;
 pub(crate) mod policies;
 
+use djdns_client::{Client, Result};
 use entries::AddedPolicyEntries;
 use policies::{FIREFOX_POLICIES, build_replacement_file, effective_policies, has_firefox};
 
@@ -19,12 +20,9 @@ use super::{
     record::{self, RECORD_DIR},
 };
 use crate::{
-    client::{Client, Result},
-    features::system::{
-        api::SystemAdvice,
-        daemon::{COMMON_SUFFIX, is_valid_suffix},
-        limits::ROUTES_REPAIR_INTERVALS,
-    },
+    api::SystemAdvice,
+    daemon::{COMMON_SUFFIX, is_valid_suffix},
+    limits::ROUTES_REPAIR_INTERVALS,
 };
 
 /// Only `system enable` creates the record, so an update of djdns changes no policy.

@@ -9,14 +9,11 @@ use std::{
 };
 
 use djdns_base::time;
-use djdns_os::process;
+use djdns_client::{ClientError, Result};
+use djdns_os::{clock, process};
 
 use super::{detect, files::FilesystemRoot, record::ChangeRecord};
-use crate::{
-    client::{ClientError, Result},
-    clock,
-    features::system::api::PauseEndTrigger,
-};
+use crate::api::PauseEndTrigger;
 
 /// The name of the systemd timer that ends a pause.
 const RESUME_TIMER_NAME: &str = "djdns-system-pause";

@@ -12,13 +12,14 @@
 //! Pages have no DNSSEC signatures, so a validating resolver would reject their names. Their domains therefore get negative trust
 //! anchors in systemd-resolved, and in an Unbound whose configuration includes `unbound.conf.d`.
 
+use djdns_client::{ClientError, Result};
+
 use super::{
     detect::{OriginalFiles, RESOLV_CONF, ResolvConfManager, ResolverSetup},
     network_manager, plain,
     plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
     resolvconf, resolved,
 };
-use crate::client::{ClientError, Result};
 
 /// Plans the changes for a machine.
 ///

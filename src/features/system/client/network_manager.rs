@@ -6,12 +6,13 @@
 //!
 //! `--split` is not supported: NetworkManager's dnsmasq could do it, but would take the port of djdns.
 
+use djdns_client::Result;
+
 use super::{
     detect::ResolverSetup,
     plain,
     plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
-use crate::client::Result;
 
 const DROP_IN_DIR: &str = "/etc/NetworkManager/conf.d";
 

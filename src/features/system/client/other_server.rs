@@ -14,7 +14,11 @@ use std::{
     path::Path,
 };
 
-use djdns_os::{interfaces, port_owner, systemd};
+use djdns_api::features::system::other_server::{
+    ForwarderSettings, OtherServerProblem, ServerProgram,
+};
+use djdns_gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE};
+use djdns_os::{clock, interfaces, port_owner, systemd};
 
 use super::{
     files::FilesystemRoot,
@@ -22,15 +26,8 @@ use super::{
     service::{check, is_routable, is_same_path},
 };
 use crate::{
-    clock,
-    features::{
-        gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE},
-        system::{
-            api::other_server::{ForwarderSettings, OtherServerProblem, ServerProgram},
-            daemon::{COMMON_SUFFIX, is_valid_suffix, loopback_dns_address},
-            limits::ADGUARD_QUERY_INTERVAL,
-        },
-    },
+    daemon::{COMMON_SUFFIX, is_valid_suffix, loopback_dns_address},
+    limits::ADGUARD_QUERY_INTERVAL,
 };
 
 const DNSMASQ_CONFIG: &str = "/etc/dnsmasq.conf";

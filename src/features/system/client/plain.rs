@@ -2,16 +2,15 @@
 
 use std::net::IpAddr;
 
+use djdns_client::Result;
+use djdns_config::{resolv_conf::ResolvConf, system_dns::SAVED_RESOLV_CONF};
+
 use super::{
     detect::{RESOLV_CONF, ResolverSetup, parse_nameservers},
     files::PathEntry,
     plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
-use crate::{
-    client::Result,
-    config::{resolv_conf::ResolvConf, system_dns::SAVED_RESOLV_CONF},
-    features::system::api::SystemAdvice,
-};
+use crate::api::SystemAdvice;
 
 /// The script of vpnc and OpenConnect restores its copy only over a file with this comment.
 pub(crate) const VPNC_MARKER: &str = "#@VPNC_GENERATED@";

@@ -4,13 +4,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_api::upstream::CONTAINER_NAMESERVER;
+use djdns_client::{ClientError, Result};
 use serde::{Deserialize, Serialize};
 
 use super::files::PathEntry;
-use crate::{
-    api::upstream::CONTAINER_NAMESERVER,
-    client::{ClientError, Result},
-};
 
 /// The first line of every file that djdns writes.
 pub(crate) const GENERATED_FILE_HEADER: &str =

@@ -12,22 +12,20 @@ use std::{
     time::Duration,
 };
 
-use djdns_os::users;
+use djdns_api::{
+    control::{calls, greeting::Greeting},
+    status::NodeStatus,
+};
+use djdns_client::{
+    Client, ClientError, Result,
+    location::NodeLocation,
+    session::{SERVICE_DIR, call_daemon_at, greet_daemon_at, read_env_var},
+};
+use djdns_os::{clock, random, users};
 use djdns_page::{name::Name, record::RecordType};
 
 use super::plan::DesiredSetup;
-use crate::{
-    api::status::NodeStatus,
-    client::{
-        Client, ClientError, Result,
-        location::NodeLocation,
-        session::{SERVICE_DIR, call_daemon_at, greet_daemon_at, read_env_var},
-    },
-    clock,
-    control::{calls, greeting::Greeting},
-    features::system::{api::SystemError, daemon::COMMON_SUFFIX, limits::GUARD_PROBE_TIMEOUT},
-    random,
-};
+use crate::{api::SystemError, daemon::COMMON_SUFFIX, limits::GUARD_PROBE_TIMEOUT};
 
 /// Response codes (RFC 1035 section 4.1.1).
 pub(crate) const NOERROR: u8 = 0;
@@ -124,7 +122,7 @@ pub(crate) fn list_service_domains(data_dir: &Path) -> Vec<String> {
 
 /// Attempts after SERVFAIL, and the pause between them.
 ///
-/// Together they last over twice [`crate::config::watch::EVERY`] (choice): by then djdns knows the
+/// Together they last over twice [`djdns_config::watch::EVERY`] (choice): by then djdns knows the
 /// resolvers of a new network.
 const SERVFAIL_ATTEMPTS: u32 = 4;
 const SERVFAIL_RETRY_DELAY: Duration = Duration::from_secs(2);

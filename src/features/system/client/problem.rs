@@ -2,7 +2,12 @@
 
 use std::path::Path;
 
-use djdns_os::platform::Platform;
+use djdns_api::{
+    features::system::NameserverProblem,
+    problem::{InternalProblem, Problem},
+};
+use djdns_client::Client;
+use djdns_os::{clock, platform::Platform};
 use djdns_page::name::Name;
 
 use super::{
@@ -12,12 +17,7 @@ use super::{
     service, show,
     systemd::{self, ServiceRecord},
 };
-use crate::{
-    api::problem::{InternalProblem, Problem},
-    client::Client,
-    clock,
-    features::system::api::{NameserverProblem, SystemStatus},
-};
+use crate::api::SystemStatus;
 
 /// The worst problem that concerns the node of this data directory.
 pub(crate) fn find_worst_problem(data_dir: &Path) -> Option<Problem> {

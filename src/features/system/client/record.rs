@@ -3,6 +3,8 @@
 //! It is synced before the first change. It belongs to root, can be read by all users, and is not part
 //! of a data directory.
 
+use djdns_client::{ClientError, Result};
+use djdns_config::system_dns::RESOLV_CONF;
 use djdns_os::permissions;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -10,11 +12,7 @@ use super::{
     files::{FilesystemRoot, PathEntry},
     plan::DesiredSetup,
 };
-use crate::{
-    client::{ClientError, Result},
-    config::system_dns::RESOLV_CONF,
-    features::system::api::FileState,
-};
+use crate::api::FileState;
 
 /// The directory of the record, which only root can write.
 ///
@@ -23,7 +21,7 @@ use crate::{
 pub(crate) const RECORD_DIR: &str = "/var/lib/djdns-system";
 
 /// The file of the record.
-pub(crate) const RECORD_FILE: &str = crate::api::files::SYSTEM_CHANGES_FILE;
+pub(crate) const RECORD_FILE: &str = djdns_api::files::SYSTEM_CHANGES_FILE;
 
 /// The progress of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

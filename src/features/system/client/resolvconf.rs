@@ -5,11 +5,13 @@
 //!
 //! Debian's lists the network's servers after djdns, so a program that starts before djdns can send a page name to these servers.
 
+use djdns_api::upstream::CONTAINER_NAMESERVER;
+use djdns_client::Result;
+
 use super::{
     detect::OriginalFiles,
     plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
-use crate::{api::upstream::CONTAINER_NAMESERVER, client::Result};
 
 const DEBIAN_HEAD_FILE: &str = "/etc/resolvconf/resolv.conf.d/head";
 const DEBIAN_BASE_FILE: &str = "/etc/resolvconf/resolv.conf.d/base";

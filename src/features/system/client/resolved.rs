@@ -8,11 +8,12 @@
 
 use std::net::SocketAddr;
 
+use djdns_client::{ClientError, Result};
+
 use super::{
     detect::ResolverSetup,
     plan::{DesiredSetup, GENERATED_FILE_HEADER, SetupPlan},
 };
-use crate::client::{ClientError, Result};
 
 const DROP_IN_DIR: &str = "/etc/systemd/resolved.conf.d";
 const DELEGATE_FILE: &str = "/etc/systemd/dns-delegate.d/djdns.dns-delegate";

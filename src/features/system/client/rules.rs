@@ -14,7 +14,7 @@ use std::{
 
 use djdns_os::{autostart::unit_command, privileges, process};
 
-use crate::features::system::limits::{NFT_TABLE_CHECK_INTERVAL, NFT_TIMEOUT};
+use crate::limits::{NFT_TABLE_CHECK_INTERVAL, NFT_TIMEOUT};
 
 /// Where distributions install `nft`. After `su` this directory may be missing from `$PATH`.
 pub(crate) const NFT_PATH: &str = "/usr/sbin/nft";

@@ -13,14 +13,16 @@ pub(super) mod apply;
 pub(super) mod check;
 mod follow;
 pub(super) mod https;
-mod machine;
-mod plan;
+pub(crate) mod machine;
+pub(crate) mod plan;
 mod route_table;
-mod routes;
-mod setup;
-mod status;
+pub(crate) mod routes;
+pub(crate) mod setup;
+pub(crate) mod status;
 
-use djdns_os::platform::Platform;
+use djdns_api::problem::{Problem, ProblemKind};
+use djdns_client::{Client, ClientError, Result, options::SystemOptions};
+use djdns_os::{clock, platform::Platform};
 pub(crate) use machine::{DAEMON_LOG, ServiceMachineState};
 pub(crate) use plan::ServiceKind;
 use plan::{InstallRecord, InstallStep};
@@ -28,15 +30,11 @@ pub(super) use routes::is_routable;
 pub(super) use setup::{check_data_dir, is_same_path, path_to_argument};
 pub(super) use status::collect_status;
 
-use super::{NameserverOptions, SystemChange, SystemOptions, SystemPlan, files::FilesystemRoot};
+use super::{NameserverOptions, SystemChange, SystemPlan, files::FilesystemRoot};
 use crate::{
-    api::problem::{Problem, ProblemKind},
-    client::{Client, ClientError, Result},
-    clock,
-    features::system::{
-        api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
-        daemon::is_valid_suffix,
-    },
+    api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
+    client::writable_machine,
+    daemon::is_valid_suffix,
 };
 
 pub(super) fn enable(
@@ -317,7 +315,7 @@ fn to_system_plan(machine: &ServiceMachineState, steps: &[InstallStep]) -> Syste
 pub(crate) fn prepare_route_service(
     options: &SystemOptions,
 ) -> Result<(PathBuf, impl FnOnce() -> Result<()> + Send + use<>)> {
-    let Some(machine) = options.writable_machine()? else {
+    let Some(machine) = writable_machine(options)? else {
         return Err(ClientError::refused("only Windows and macOS have a service for the routes"));
     };
     Ok((machine.root.real_path(&machine.layout.file_path("routes.log")), move || {

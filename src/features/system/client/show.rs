@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use djdns_client::Result;
 use djdns_os::platform::Platform;
 
 use super::{
@@ -12,10 +13,7 @@ use super::{
     files::{FilesystemRoot, PathEntry},
     record::{ChangePhase, ChangeRecord},
 };
-use crate::{
-    client::Result,
-    features::system::api::{ChangedFile, FileState, SystemAdvice, SystemState, SystemStatus},
-};
+use crate::api::{ChangedFile, FileState, SystemAdvice, SystemState, SystemStatus};
 
 /// Finds the status of a machine.
 pub(crate) fn collect_status(root: &FilesystemRoot, now: u64) -> Result<SystemStatus> {

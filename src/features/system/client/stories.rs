@@ -2,12 +2,13 @@
 
 use std::{fs, net::SocketAddr, path::Path};
 
+use djdns_config::{system_dns, watch::Watch};
+
 use super::{
     apply::{self, ResumeAction},
     tests::{disable_on, enable_on, machine, text},
     *,
 };
-use crate::config::{system_dns, watch::Watch};
 
 const UPLINKS: &str = "/run/systemd/resolve/resolv.conf";
 const UNIT: &str = "/etc/systemd/system/multi-user.target.wants/djdns-system.service";

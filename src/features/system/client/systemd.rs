@@ -8,25 +8,29 @@ use std::{
     path::{Path, PathBuf},
 };
 
-mod commands;
+pub(crate) mod commands;
 mod containers;
-mod fallback;
+pub(crate) mod fallback;
 mod guard;
 mod household;
 mod install;
-mod link;
+pub(crate) mod link;
 mod lookup;
-mod networks;
-mod record;
+pub(crate) mod networks;
+pub(crate) mod record;
 mod relay;
 mod reports;
-mod setup;
-mod status;
+pub(crate) mod setup;
+pub(crate) mod status;
 mod units;
 mod vpn;
 
 pub(super) use containers::advise_stale_relay_settings;
-use djdns_os::{platform::Platform, systemd};
+use djdns_api::upstream::ResolverRequirements;
+use djdns_client::{
+    Client, ClientError, QuestionKind, Result, options::SystemOptions, session::SERVICE_DIR,
+};
+use djdns_os::{clock, platform::Platform, systemd};
 use djdns_page::name::Name;
 pub(super) use household::is_service_behind_other_server;
 pub(super) use install::has_installed_files;
@@ -38,7 +42,7 @@ pub(super) use status::{add_service_status, find_worst_problem};
 pub(super) use vpn::repair_stale_resolv_conf;
 
 use super::{
-    NameserverOptions, SystemChange, SystemOptions, SystemPlan, apply,
+    NameserverOptions, SystemChange, SystemPlan, apply,
     detect::{OriginalFiles, ResolvConfManager, detect_resolver_setup, parse_nameservers},
     engines,
     files::FilesystemRoot,
@@ -54,15 +58,10 @@ use super::{
     writer,
 };
 use crate::{
-    api::upstream::ResolverRequirements,
-    client::{Client, ClientError, QuestionKind, Result, session::SERVICE_DIR},
-    clock,
-    features::system::{
-        api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
-        daemon::{SuffixList, is_valid_suffix},
-        limits::SERVICE_SETTLE_TIMEOUT,
-    },
-    node,
+    api::{PauseEndTrigger, RollbackOutcome, SystemAdvice, SystemError},
+    client::{filesystem_root, writable_root},
+    daemon::{SuffixList, is_valid_suffix},
+    limits::SERVICE_SETTLE_TIMEOUT,
 };
 
 /// Whether this machine can have the service. The directory of a test cannot.
@@ -720,7 +719,7 @@ pub(super) fn unit_runs_data_dir(data_dir: &Path) -> bool {
 pub(crate) fn missing_data_dir() -> Option<PathBuf> {
     let record = ServiceRecord::load(&FilesystemRoot::new(Path::new("/"))).ok()??;
     let data_dir = PathBuf::from(record.data_dir);
-    (matches!(record.daemon, DaemonUnitKind::Own { .. }) && node::is_new(&data_dir))
+    (matches!(record.daemon, DaemonUnitKind::Own { .. }) && djdns_node::is_new(&data_dir))
         .then_some(data_dir)
 }
 
@@ -731,12 +730,12 @@ pub(crate) fn initial_dns_address() -> Option<SocketAddr> {
 
 /// Runs the guard until it is killed.
 pub(crate) fn run_guard(options: &SystemOptions) -> Result<()> {
-    guard::run_guard_loop(&options.writable_root()?)
+    guard::run_guard_loop(&writable_root(options)?)
 }
 
 /// Runs the containers' relay until it is killed.
 pub(crate) fn run_relay(options: &SystemOptions) -> Result<()> {
-    let root = options.root();
+    let root = filesystem_root(options);
     if !root.is_real_machine() || ServiceRecord::load(&root)?.is_none() {
         return Err(ClientError::refused(
             "the relay has nothing to do, because the service is not set up",

@@ -6,7 +6,7 @@ use super::{
     record::{ChangeRecord, RECORD_FILE},
     *,
 };
-use crate::features::system::api::SystemState;
+use crate::api::SystemState;
 
 const STUB: &str = "# This is /run/systemd/resolve/stub-resolv.conf managed by man:systemd-resolved(8).\n\
                     nameserver 127.0.0.53\noptions edns0 trust-ad\nsearch lan\n";

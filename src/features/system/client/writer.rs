@@ -9,6 +9,8 @@
 
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 
+use djdns_client::Result;
+use djdns_config::system_dns::NETWORK_MANAGER;
 use djdns_dns::special;
 use djdns_os::interfaces::INTERFACES_DIR;
 
@@ -20,7 +22,6 @@ use super::{
     plain,
     record::{ChangePhase, ChangeRecord},
 };
-use crate::{client::Result, config::system_dns::NETWORK_MANAGER};
 
 /// What DHCP clients and network managers write into the first line.
 const NETWORK_WRITER_MARKERS: [&str; 8] = [

@@ -1,8 +1,7 @@
 //! Failures of requests about secrets, as plain data.
 
+use djdns_api::failure::Failure;
 use djdns_page::name::Name;
-
-use crate::api::failure::Failure;
 
 /// Why a request about secrets has failed.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,11 +5,10 @@ use std::{
     path::PathBuf,
 };
 
-use crate::{
-    client::{Name, RecordType},
-    config::door::HttpListen,
-    features::updates::api::NewSecret,
-};
+use djdns_client::{Name, RecordType};
+use djdns_config::door::HttpListen;
+
+use crate::api::NewSecret;
 
 /// The TSIG algorithm that the recipes give to clients.
 pub(crate) const TSIG_ALGORITHM: &str = "hmac-sha256";
@@ -145,7 +144,7 @@ fn build_dyndns_recipes(
         client: "router_config",
         heading: format!(
             "For a router, set these at the top of {}, and restart djdns",
-            file.as_deref().unwrap_or(crate::config::directories::DEFAULT_PATHS.own_file)
+            file.as_deref().unwrap_or(djdns_config::directories::DEFAULT_PATHS.own_file)
         ),
         lines: format!("http = \"{listener}\"\nallow = [\"{router}/32\"]\n"),
     };

@@ -12,7 +12,7 @@ use djdns_dns::{
     answer::{EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED},
 };
 
-use crate::features::updates::{UpdateRefusal, UpdateRejection};
+use crate::{UpdateRefusal, UpdateRejection};
 
 impl UpdateRejection {
     /// The response code (RFC 2136 section 2.2, RFC 8945 section 5.2) with the reason.

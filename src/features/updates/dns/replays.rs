@@ -10,7 +10,7 @@ use djdns_base::{id::Id, time::Timestamp};
 use djdns_dns::limits::TSIG_FUDGE;
 use djdns_page::name::Name;
 
-use crate::features::updates::{
+use crate::{
     UpdateRefusal,
     limits::{
         UPDATE_KEYS_MAX, UPDATE_REORDERING_WINDOW, UPDATE_RETRANSMISSION_WINDOW,

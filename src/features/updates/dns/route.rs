@@ -28,7 +28,7 @@ use tokio::task::spawn_blocking;
 use super::{
     AuthenticatedClient, UpdateRejection, UpdateService, parse_update, replays::SenderAddress,
 };
-use crate::features::updates::{DnsUpdate, UpdateBackend};
+use crate::{DnsUpdate, UpdateBackend};
 
 /// An update with a valid signature.
 struct SignedUpdate {

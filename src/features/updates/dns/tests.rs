@@ -8,14 +8,21 @@ use std::{
 use arc_swap::ArcSwap;
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_dns::{
-    OutsideQuery, PageMeta, Resolver, Transport, View,
+    Answer, Client, OutsideQuery, PageMeta, Rcode, Resolver, Service, Transfers, Transport, View,
     answer::Part,
-    service::{LookupFuture, MessageDispatch, QueryStartOutcome},
+    service::{LookupFuture, MessageDispatch, QueryStartOutcome, TransportKind},
     shutdown::ShutdownSignal,
-    transfer::{Algorithm, Key, Rules, tsig::Signer},
+    transfer::{Algorithm, Key, Rules, tsig, tsig::Signer},
 };
+use djdns_os::limits::DNS_UDP_QUERY_BYTES_MAX;
 use djdns_page::{
-    Page, change::RecordUpdate, credential::Credential, name::Name, rdata, record::RecordType,
+    Page,
+    change::RecordUpdate,
+    credential::Credential,
+    entry::RecordSets,
+    name::{Name, Owner},
+    rdata,
+    record::RecordType,
 };
 use djdns_store::{
     disk::Disk,
@@ -27,15 +34,10 @@ use hickory_proto::{
 };
 use tokio::sync::{Semaphore, watch};
 
-use crate::features::updates::{
+use crate::{
     DnsUpdate, UpdateBackend, UpdateFuture, UpdateOutcome, UpdateRefusal, dns::UpdateService,
     store::SignatureTimeFile,
 };
-use djdns_dns::{
-    Answer, Client, Rcode, Service, Transfers, service::TransportKind, transfer::tsig,
-};
-use djdns_os::limits::DNS_UDP_QUERY_BYTES_MAX;
-use djdns_page::{entry::RecordSets, name::Owner};
 
 const PERMITS: usize = djdns_dns::limits::PAGE_QUERIES_RESERVED + 4;
 

@@ -4,7 +4,7 @@ use djdns_page::Page;
 use futures_util::FutureExt;
 
 use super::*;
-use crate::features::updates::UpdateFuture;
+use crate::UpdateFuture;
 
 /// Has one credential, and accepts every update.
 struct SingleCredentialBackend(Arc<Credential>);
@@ -30,7 +30,7 @@ impl UpdateBackend for SingleCredentialBackend {
 }
 
 /// The lines of the input are the query, the `Authorization` header and a form. Only the right password updates a name.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let mut lines = bytes.splitn(3, |byte| *byte == b'\n');
     let [query, login, form] = [(); 3].map(|()| lines.next().unwrap_or_default());
     let request = Request::post([b"/nic/update?", query].concat())
@@ -55,8 +55,7 @@ pub(crate) fn run(bytes: &[u8]) {
     }
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
+pub fn seeds() -> Vec<Vec<u8>> {
     let login = BASE64.encode(b"home:AAAA");
     [
         format!("hostname=home,a.home&myip=192.0.2.1,2001:db8::1\nBasic {login}"),

@@ -8,24 +8,22 @@ use std::{
 };
 
 use arc_swap::ArcSwapOption;
+use djdns_api::{failure::Failure, grants::StoredAccess};
 use djdns_base::{
     id::Id,
     limits::NOTE_BYTES_MAX,
     util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
 };
+use djdns_node::{Node, hooks::AccessFile, name_keys::NameKey, sentence};
 use djdns_page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType};
 use djdns_store::files::UPDATE_SECRETS;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::{
-    api::{failure::Failure, grants::StoredAccess},
-    features::updates::{
-        api::SecretError,
-        credential,
-        limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
-    },
-    node::{Node, hooks::AccessFile, name_keys::NameKey, sentence},
+    api::SecretError,
+    credential,
+    limits::{CREDENTIAL_TYPES_MAX, CREDENTIALS_MAX},
 };
 
 /// A credential as the file has it.
@@ -51,128 +49,126 @@ pub(crate) struct CredentialCache {
     file: Mutex<()>,
 }
 
-impl Node {
-    /// The credential with this id, once [`Node::credentials`] has read the file.
-    pub(crate) fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        let found =
-            self.features.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
-        found.filter(|credential| {
-            self.name_key(&credential.page).is_some()
-                && !self.is_unconfirmed(UPDATE_SECRETS, &to_access(credential))
-        })
-    }
+/// The credential with this id, once [`credentials`] has read the file.
+pub(crate) fn find_credential(node: &Node, id: &Name) -> Option<Arc<Credential>> {
+    let found =
+        node.extensions.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
+    found.filter(|credential| {
+        node.name_key(&credential.page).is_some()
+            && !node.is_unconfirmed(UPDATE_SECRETS, &to_access(credential))
+    })
+}
 
-    pub(crate) fn list_secret_access(&self) -> AccessFile {
-        let all = self.credentials().ok();
-        let entries = all.map(|all| all.iter().map(|credential| to_access(credential)).collect());
-        AccessFile { file: UPDATE_SECRETS, entries }
-    }
+pub(crate) fn list_secret_access(node: &Node) -> AccessFile {
+    let all = credentials(node).ok();
+    let entries = all.map(|all| all.iter().map(|credential| to_access(credential)).collect());
+    AccessFile { file: UPDATE_SECRETS, entries }
+}
 
-    /// All credentials, in the order of their ids.
-    ///
-    /// # Errors
-    /// If a file is damaged or cannot be read.
-    pub(crate) fn credentials(&self) -> Result<Vec<Arc<Credential>>, Failure> {
-        let _file = lock(&self.features.get_or_default::<CredentialCache>().file);
-        Ok(self.valid_credentials()?.into_values().collect())
-    }
+/// All credentials, in the order of their ids.
+///
+/// # Errors
+/// If a file is damaged or cannot be read.
+pub(crate) fn credentials(node: &Node) -> Result<Vec<Arc<Credential>>, Failure> {
+    let _file = lock(&node.extensions.get_or_default::<CredentialCache>().file);
+    Ok(valid_credentials(node)?.into_values().collect())
+}
 
-    /// Creates a credential for `name` in the page of `key`. No types: all types.
-    ///
-    /// # Errors
-    /// For a type that no update can change, at the limit, or if the file cannot be written.
-    pub(crate) fn create_credential(
-        &self,
-        key: &NameKey,
-        name: Name,
-        mut types: Vec<RecordType>,
-    ) -> Result<Arc<Credential>, Failure> {
-        types.order();
-        types.dedup();
-        let is_fixed = |rtype: &&RecordType| {
-            !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)
-        };
-        if let Some(rtype) = types.iter().find(is_fixed) {
-            return Err(Failure::refused(format!(
-                "updates cannot change {rtype} records\n\
+/// Creates a credential for `name` in the page of `key`. No types: all types.
+///
+/// # Errors
+/// For a type that no update can change, at the limit, or if the file cannot be written.
+pub(crate) fn create_credential(
+    node: &Node,
+    key: &NameKey,
+    name: Name,
+    mut types: Vec<RecordType>,
+) -> Result<Arc<Credential>, Failure> {
+    types.order();
+    types.dedup();
+    let is_fixed = |rtype: &&RecordType| {
+        !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)
+    };
+    if let Some(rtype) = types.iter().find(is_fixed) {
+        return Err(Failure::refused(format!(
+            "updates cannot change {rtype} records\n\
                  List types such as A,AAAA or TXT, or leave out --types to allow all types"
-            )));
-        }
-        if types.len() > CREDENTIAL_TYPES_MAX {
-            return Err(Failure::refused(format!(
-                "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
-            )));
-        }
-        let _file = lock(&self.features.get_or_default::<CredentialCache>().file);
-        let mut all = self.valid_credentials()?;
-        if all.len() >= CREDENTIALS_MAX {
-            return Err(SecretError::TooMany.into());
-        }
-        let random = Zeroizing::new(self.random());
-        let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
-        let page = key.page();
-        let zone = key.name().clone();
-        let created = self.now();
-        let new = Arc::new(Credential { id, secret, page, zone, name, types, created });
-        all.insert(new.id.clone(), new.clone());
-        self.replace_credentials(all)?;
-        Ok(new)
+        )));
     }
+    if types.len() > CREDENTIAL_TYPES_MAX {
+        return Err(Failure::refused(format!(
+            "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
+        )));
+    }
+    let _file = lock(&node.extensions.get_or_default::<CredentialCache>().file);
+    let mut all = valid_credentials(node)?;
+    if all.len() >= CREDENTIALS_MAX {
+        return Err(SecretError::TooMany.into());
+    }
+    let random = Zeroizing::new(node.random());
+    let (id, secret) = credential::generate(&name, &random, &|id| all.contains_key(id));
+    let page = key.page();
+    let zone = key.name().clone();
+    let created = node.now();
+    let new = Arc::new(Credential { id, secret, page, zone, name, types, created });
+    all.insert(new.id.clone(), new.clone());
+    replace_credentials(node, all)?;
+    Ok(new)
+}
 
-    /// Removes a credential. Updates that it signed and that still wait are refused.
-    ///
-    /// # Errors
-    /// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
-    pub(crate) fn revoke_credential(&self, id: &str) -> Result<Arc<Credential>, Failure> {
-        let _file = lock(&self.features.get_or_default::<CredentialCache>().file);
-        let mut all = self.valid_credentials()?;
-        let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
-            return Err(SecretError::Unknown { id: id.to_owned() }.into());
-        };
-        let stored = self.save_restrictive_change(UPDATE_SECRETS, &encode_credentials(&all));
-        self.features.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
-        stored.map(|()| revoked)
-    }
+/// Removes a credential. Updates that it signed and that still wait are refused.
+///
+/// # Errors
+/// If there is no such credential, or the file cannot be written. The credential is then revoked in memory.
+pub(crate) fn revoke_credential(node: &Node, id: &str) -> Result<Arc<Credential>, Failure> {
+    let _file = lock(&node.extensions.get_or_default::<CredentialCache>().file);
+    let mut all = valid_credentials(node)?;
+    let Some(revoked) = Name::parse(id).ok().and_then(|id| all.remove(&id)) else {
+        return Err(SecretError::Unknown { id: id.to_owned() }.into());
+    };
+    let stored = node.save_restrictive_change(UPDATE_SECRETS, &encode_credentials(&all));
+    node.extensions.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
+    stored.map(|()| revoked)
+}
 
-    /// The credentials whose pages have a name key. The caller holds the file's lock.
-    fn valid_credentials(&self) -> Result<CredentialsById, Failure> {
-        let cached = &self.features.get_or_default::<CredentialCache>().all;
-        let mut all = match cached.load_full() {
-            Some(all) => CredentialsById::clone(&all),
-            None => {
-                let all = self.read_credentials()?;
-                cached.store(Some(Arc::new(all.clone())));
-                all
-            }
-        };
-        if !all.is_empty() {
-            let keys = self.name_keys()?;
-            all.retain(|_, credential| keys.iter().any(|key| key.page() == credential.page));
+/// The credentials whose pages have a name key. The caller holds the file's lock.
+fn valid_credentials(node: &Node) -> Result<CredentialsById, Failure> {
+    let cached = &node.extensions.get_or_default::<CredentialCache>().all;
+    let mut all = match cached.load_full() {
+        Some(all) => CredentialsById::clone(&all),
+        None => {
+            let all = read_credentials(node)?;
+            cached.store(Some(Arc::new(all.clone())));
+            all
         }
-        Ok(all)
+    };
+    if !all.is_empty() {
+        let keys = node.name_keys()?;
+        all.retain(|_, credential| keys.iter().any(|key| key.page() == credential.page));
     }
+    Ok(all)
+}
 
-    fn read_credentials(&self) -> Result<CredentialsById, Failure> {
-        let damaged = || Failure::from(SecretError::FileDamaged);
-        let bytes = self.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?;
-        if bytes.is_empty() {
-            return Ok(CredentialsById::new());
-        }
-        let rows: Vec<StoredCredential> =
-            codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
-        let entry = |StoredCredential { id, secret, page, zone, name, types, created }| {
-            let secret = Zeroizing::new(secret.0.into_vec());
-            let credential = Credential { id, secret, page, zone, name, types, created };
-            (credential.id.clone(), Arc::new(credential))
-        };
-        Ok(rows.into_iter().map(entry).collect_tree())
+fn read_credentials(node: &Node) -> Result<CredentialsById, Failure> {
+    let damaged = || Failure::from(SecretError::FileDamaged);
+    let bytes = node.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?;
+    if bytes.is_empty() {
+        return Ok(CredentialsById::new());
     }
+    let rows: Vec<StoredCredential> =
+        codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+    let entry = |StoredCredential { id, secret, page, zone, name, types, created }| {
+        let secret = Zeroizing::new(secret.0.into_vec());
+        let credential = Credential { id, secret, page, zone, name, types, created };
+        (credential.id.clone(), Arc::new(credential))
+    };
+    Ok(rows.into_iter().map(entry).collect_tree())
+}
 
-    fn replace_credentials(&self, all: CredentialsById) -> Result<(), Failure> {
-        self.store.save(UPDATE_SECRETS, &encode_credentials(&all)).map_err(sentence)?;
-        self.features.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
-        Ok(())
-    }
+fn replace_credentials(node: &Node, all: CredentialsById) -> Result<(), Failure> {
+    node.store.save(UPDATE_SECRETS, &encode_credentials(&all)).map_err(sentence)?;
+    node.extensions.get_or_default::<CredentialCache>().all.store(Some(Arc::new(all)));
+    Ok(())
 }
 
 fn to_access(credential: &Credential) -> StoredAccess {

@@ -4,7 +4,9 @@
 
 use std::sync::Arc;
 
+use djdns_api::problem::{Problem, ProblemKind};
 use djdns_base::id::Id;
+use djdns_node::Node;
 use djdns_os::runtime::{Spawner, spawn_blocking};
 use djdns_page::{
     Page,
@@ -20,11 +22,9 @@ use tokio::sync::{
 
 use super::{UpdateJob, UpdateResult};
 use crate::{
-    api::problem::{Problem, ProblemKind},
-    features::updates::{
-        DnsUpdate, UpdateBackend, UpdateFuture, UpdateRefusal, limits::UPDATES_WAITING_MAX,
-    },
-    node::Node,
+    DnsUpdate, UpdateBackend, UpdateFuture, UpdateRefusal,
+    limits::UPDATES_WAITING_MAX,
+    node::{commit_update_batch, credentials::credentials, current_update_page},
 };
 
 /// A job with its page, and the channel for its result.
@@ -42,7 +42,7 @@ impl UpdateQueue {
     /// Starts the task, which sleeps until an update arrives.
     pub(crate) fn start(runtime: &Spawner, node: &Arc<Node>) -> Arc<UpdateQueue> {
         // Reads the credentials now, so that no listener waits for the disk.
-        if let Err(failure) = node.credentials()
+        if let Err(failure) = credentials(node)
             && !are_secrets_lost(node)
         {
             node.add_problem(Problem::new(ProblemKind::UpdateSecretsUnreadable {
@@ -75,7 +75,7 @@ fn commit_updates(node: &Node, mut waiting: Vec<QueuedUpdate>) {
         let mut done = 0;
         let mut senders = senders.into_iter();
         while done < jobs.len() {
-            let results = node.commit_update_batch(&page, &jobs[done..]);
+            let results = commit_update_batch(node, &page, &jobs[done..]);
             done += results.len();
             for (result, sender) in results.into_iter().zip(&mut senders) {
                 // The client may be gone.
@@ -91,7 +91,7 @@ fn are_secrets_lost(node: &Node) -> bool {
 
 impl UpdateBackend for UpdateQueue {
     fn find_credential(&self, id: &Name) -> Option<Arc<Credential>> {
-        self.node.find_credential(id)
+        crate::node::credentials::find_credential(&self.node, id)
     }
 
     fn record_time_error(&self, error: Option<String>) {
@@ -117,7 +117,7 @@ impl UpdateBackend for UpdateQueue {
     }
 
     fn unsealed_entries(&self, credential: &Credential, name: &Name) -> Vec<(Owner, RecordSets)> {
-        self.node.unsealed_entries(&credential.page, name).unwrap_or_default()
+        crate::node::unsealed_entries(&self.node, &credential.page, name).unwrap_or_default()
     }
 
     fn page_with_unsealed_changes(
@@ -125,6 +125,6 @@ impl UpdateBackend for UpdateQueue {
         credential: &Credential,
         zone: &Name,
     ) -> Result<Page, UpdateRefusal> {
-        self.node.current_update_page(credential, zone)
+        current_update_page(&self.node, credential, zone)
     }
 }

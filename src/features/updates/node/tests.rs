@@ -5,13 +5,18 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
+use djdns_node::{env::Environment, publish, testing::BEGIN};
 use djdns_page::{entry::RecordSets, name::Owner, rdata, record::RecordType};
 use djdns_store::fake::{FakeDisk, Survival};
 
 use super::*;
 use crate::{
-    features::updates::WireRecord,
-    node::{env::Environment, freshness::tests::BEGIN, publish},
+    WireRecord,
+    node::{
+        commit_update_batch,
+        credentials::{create_credential, find_credential, revoke_credential},
+        current_update_page, unsealed_entries,
+    },
 };
 
 /// A node that serves the page `home.`, with a credential for all of it.
@@ -36,6 +41,7 @@ fn open(disk: &FakeDisk) -> Arc<Node> {
         random: Arc::new(move || *Id::hash(&[&next()]).as_bytes()),
         demonstration: false,
         ends_with_process: false,
+        features: crate::TEST_FEATURES,
     };
     Node::open_in(env, Path::new("/data"), "a test", &mut |_, _, _| {}).unwrap()
 }
@@ -70,7 +76,7 @@ impl Home {
         node.host_name_page(&key).unwrap();
         node.join(key.name(), &key.page()).unwrap();
         node.view();
-        let credential = node.create_credential(&key, name("home"), vec![]).unwrap();
+        let credential = create_credential(&node, &key, name("home"), vec![]).unwrap();
         Home { node, disk, key, credential }
     }
 
@@ -79,8 +85,11 @@ impl Home {
             update: message(text).unwrap(),
             credential: Some(credential.clone()),
         };
-        self.node
-            .commit_update_batch(&self.key.page(), &messages.iter().map(job).collect::<Vec<_>>())
+        commit_update_batch(
+            &self.node,
+            &self.key.page(),
+            &messages.iter().map(job).collect::<Vec<_>>(),
+        )
     }
 
     /// The response code of one message.
@@ -169,7 +178,7 @@ fn a_refused_update_writes_nothing() {
 fn a_credential_changes_only_its_grant() {
     let home = Home::new();
     let nas =
-        home.node.create_credential(&home.key, name("nas.home"), vec![RecordType::A]).unwrap();
+        create_credential(&home.node, &home.key, name("nas.home"), vec![RecordType::A]).unwrap();
     assert_eq!(home.send("nas.home IN TXT 60 x"), 0);
     let inside = "x.nas.home IN A 60 192.0.2.1";
     let messages = ["xnas.home ANY A", "nas.home ANY TXT", "nas.home ANY ANY", inside];
@@ -178,12 +187,15 @@ fn a_credential_changes_only_its_grant() {
     let text = Err(UpdateRefusal::TypeNotGranted(RecordType::TXT));
     let expect = [Err(outside), text.clone(), text, Ok(UpdateOutcome::Changed)];
     assert_eq!(home.commit(&nas, &messages), expect);
-    assert!(home.node.current_update_page(&nas, home.key.name()).is_err());
-    home.node.revoke_credential(&nas.id.to_string()).unwrap();
+    assert!(current_update_page(&home.node, &nas, home.key.name()).is_err());
+    revoke_credential(&home.node, &nas.id.to_string()).unwrap();
     assert_eq!(home.commit(&nas, &[inside]), [Err(UpdateRefusal::Revoked)]);
     home.node.remove_name_key(&home.key.page()).unwrap();
     assert_eq!(
-        (home.node.find_credential(&home.credential.id), home.node.credentials().unwrap()),
+        (
+            find_credential(&home.node, &home.credential.id),
+            credentials::credentials(&home.node).unwrap()
+        ),
         (None, vec![])
     );
 }
@@ -198,7 +210,7 @@ fn a_group_is_one_write_and_keeps_its_order() {
     let in_use = Err(UpdateRefusal::NameInUse(name("lock.home")));
     assert_eq!(results, [Ok(UpdateOutcome::Changed), in_use, Ok(UpdateOutcome::Changed)]);
     assert_eq!((writes(), home.page().batches().count()), (before + 1, 1));
-    let current = home.node.current_update_page(&home.credential, home.key.name()).unwrap();
+    let current = current_update_page(&home.node, &home.credential, home.key.name()).unwrap();
     assert_eq!((current.entry_count(), home.page().page().entry_count()), (2, 0));
 }
 
@@ -213,7 +225,7 @@ fn an_update_is_on_disk_or_not_served() {
     for survival in Survival::all().take(2) {
         let again = open(&home.disk.reboot(survival));
         assert_eq!(again.page(&home.key.page()).unwrap().contents().len(), 2);
-        let credentials = again.credentials().unwrap();
+        let credentials = credentials::credentials(&again).unwrap();
         assert_eq!(credentials, std::slice::from_ref(&home.credential));
     }
 }
@@ -237,12 +249,12 @@ fn a_zone_above_the_page_stands_for_the_page() {
     let send = |text: &str| {
         let update = DnsUpdate { zone: Name::root(), ..message(text).unwrap() };
         let job = UpdateJob { update, credential: Some(home.credential.clone()) };
-        home.node.commit_update_batch(&home.key.page(), &[job]).remove(0)
+        commit_update_batch(&home.node, &home.key.page(), &[job]).remove(0)
     };
     assert_eq!(send("nas.home IN A 3600 192.0.2.1"), Ok(UpdateOutcome::Changed));
     let refusal = UpdateRefusal::OutsideGrant { name: name("club"), granted: name("home") };
     assert_eq!(send("nas.home ANY A; club IN A 60 192.0.2.1"), Err(refusal));
-    let unsealed = home.node.unsealed_entries(&home.key.page(), &name("nas.home")).unwrap();
+    let unsealed = unsealed_entries(&home.node, &home.key.page(), &name("nas.home")).unwrap();
     let ttls = unsealed.iter().flat_map(|(_, sets)| sets.iter()).map(|set| set.ttl);
     assert!(ttls.eq([3600]));
 }

@@ -21,14 +21,14 @@ use rustls::{
     server::ParsedCertificate,
 };
 
-use crate::features::web::origin::{Tlsa, TlsaUsage};
+use crate::origin::{Tlsa, TlsaUsage};
 
 /// The error for a chain in which no record names a certificate.
-pub(crate) const NO_TLSA_MATCH_ERROR: CertificateError =
+pub const NO_TLSA_MATCH_ERROR: CertificateError =
     CertificateError::ApplicationVerificationFailure;
 
 /// The TLS settings for a server with these records. `base` is the name that has them.
-pub(crate) fn client_config(
+pub fn client_config(
     records: &[Tlsa],
     base: ServerName<'static>,
 ) -> Result<Arc<ClientConfig>, Error> {
@@ -37,12 +37,12 @@ pub(crate) fn client_config(
 
 /// The TLS settings for a caller that checks the certificate itself, before it sends anything. The handshake only proves that
 /// the server has the certificate's key.
-pub(crate) fn config_for_any_key(name: ServerName<'static>) -> Result<Arc<ClientConfig>, Error> {
+pub fn config_for_any_key(name: ServerName<'static>) -> Result<Arc<ClientConfig>, Error> {
     build_client_config(None, name)
 }
 
 /// The SubjectPublicKeyInfo of a certificate.
-pub(crate) fn extract_public_key_info(certificate: &[u8]) -> Option<&[u8]> {
+pub fn extract_public_key_info(certificate: &[u8]) -> Option<&[u8]> {
     CertificateFields::from_der(certificate).map(|fields| fields.key)
 }
 

@@ -51,10 +51,10 @@ const AUTHENTIK_CSRF: &str = "x-authentik-csrf";
 
 /// The header in which a public gateway names the member whose pass a request has. A gateway removes the
 /// visitor's headers with this beginning, so no visitor can forge it.
-pub(crate) const FORWARDED_MEMBER: &str = "x-forwarded-member";
+pub const FORWARDED_MEMBER: &str = "x-forwarded-member";
 
 /// Removes the headers that an application may read as a proxy's statement about the visitor.
-pub(crate) fn remove_proxy_claims(headers: &mut HeaderMap) {
+pub fn remove_proxy_claims(headers: &mut HeaderMap) {
     let claims: Vec<HeaderName> =
         headers.keys().filter(|name| is_proxy_claim(name)).cloned().collect();
     for name in claims {
@@ -72,11 +72,11 @@ fn is_proxy_claim(name: &HeaderName) -> bool {
             .any(|beginning| name.starts_with(beginning))
 }
 
-pub(crate) fn get_str<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
+pub fn get_str<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     str::from_utf8(headers.get(name)?.as_bytes()).ok()
 }
 
-pub(crate) fn set_header(headers: &mut HeaderMap, name: &'static str, value: &str) {
+pub fn set_header(headers: &mut HeaderMap, name: &'static str, value: &str) {
     match HeaderValue::from_bytes(value.as_bytes()) {
         Ok(value) => headers.insert(name, value),
         Err(_) => headers.remove(name),
@@ -84,24 +84,24 @@ pub(crate) fn set_header(headers: &mut HeaderMap, name: &'static str, value: &st
 }
 
 /// The items of a header that is a list.
-pub(crate) fn list_items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
+pub fn list_items(headers: &HeaderMap, name: HeaderName) -> impl Iterator<Item = &[u8]> {
     let values = headers.get_all(name).into_iter();
     values.flat_map(|value| value.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii)
 }
 
 /// Whether a head is part of a WebSocket handshake. Other upgrades, such as `h2c`, would carry requests past the gateway.
-pub(crate) fn is_websocket(headers: &HeaderMap) -> bool {
+pub fn is_websocket(headers: &HeaderMap) -> bool {
     list_items(headers, header::CONNECTION).any(|item| item.eq_ignore_ascii_case(b"upgrade"))
         && list_items(headers, header::UPGRADE).any(|item| item.eq_ignore_ascii_case(b"websocket"))
 }
 
 /// Whether a body has a transfer coding that hyper does not undo.
-pub(crate) fn has_unsupported_transfer_coding(headers: &HeaderMap) -> bool {
+pub fn has_unsupported_transfer_coding(headers: &HeaderMap) -> bool {
     list_items(headers, header::TRANSFER_ENCODING)
         .any(|item| !item.eq_ignore_ascii_case(b"chunked"))
 }
 
-pub(crate) fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
+pub fn remove_hop_by_hop(headers: &mut HeaderMap, is_websocket: bool) {
     if headers.contains_key(header::TRANSFER_ENCODING) {
         headers.remove(header::CONTENT_LENGTH);
     }

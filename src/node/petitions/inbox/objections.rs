@@ -6,6 +6,7 @@
 //! A stored row has one verdict. It keeps the refusal until the operation is final, because the page shows the operation again
 //! after a restart.
 
+use djdns_api::failure::Failure;
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance, Proposal,
@@ -24,20 +25,17 @@ use super::{
     find_admitting_operation, mark_proposed_for_authors, refusal_error, require_row,
     require_stored_page, with_inbox, write_row,
 };
-use crate::{
-    api::failure::Failure,
-    node::{Node, petitions::taken_up},
-};
+use crate::{Node, petitions::taken_up};
 
 /// The refusal or withdrawal of a petition that is being voted on.
-pub(crate) struct PetitionObjection {
+pub struct PetitionObjection {
     pub petition: Petition,
     pub refusal: Refusal,
     pub operation: Id,
 }
 
 /// The objections to the operations of a page that are not final.
-pub(crate) fn list_open(node: &Node, page: &Governance, now: Timestamp) -> Vec<PetitionObjection> {
+pub fn list_open(node: &Node, page: &Governance, now: Timestamp) -> Vec<PetitionObjection> {
     let found = with_inbox(node, &page.page().id(), |inbox| {
         let rows = inbox.iter().filter(|row| row.refusal().is_some());
         let petitions: Vec<Id> = rows.map(|row| row.petition.id()).collect();
@@ -58,7 +56,7 @@ pub(crate) fn list_open(node: &Node, page: &Governance, now: Timestamp) -> Vec<P
 }
 
 /// Whether an operation takes up only requests that their authors have replaced by later changes.
-pub(crate) fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
+pub fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
     let Some((own, _)) = proposal.author_citation() else { return false };
     let page = proposal.statement().page();
     if !is_replaced(node, &page, &own) {
@@ -86,7 +84,7 @@ fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
 }
 
 /// The objection to one petition.
-pub(crate) fn find_for_petition(
+pub fn find_for_petition(
     node: &Node,
     petition: &Petition,
 ) -> Result<Option<Refusal>, Failure> {
@@ -94,7 +92,7 @@ pub(crate) fn find_for_petition(
 }
 
 /// Takes in a withdrawal, or a refusal that was made on another host. The first of them stays.
-pub(crate) fn record_objection(
+pub fn record_objection(
     node: &Node,
     refusal: &Refusal,
     now: Timestamp,

@@ -1,13 +1,12 @@
 //! What is known about a page whose log gives no state.
 
-use djdns_base::id::Id;
-use djdns_page::name::Name;
-
-use crate::api::{
+use djdns_api::{
     draft::PageSelector,
     page::PageDamage,
     report::{PageSummary, UNKNOWN_NAME},
 };
+use djdns_base::id::Id;
+use djdns_page::name::Name;
 
 /// A damaged page, and what is wrong with it.
 #[derive(Clone)]
@@ -32,7 +31,7 @@ impl DamagedPage {
     }
 
     /// The fault, if the log may be replaced by a copy of the page from a peer or a bundle.
-    pub(in crate::node::recovery) fn repairable_fault(&self) -> Option<String> {
+    pub(in crate::recovery) fn repairable_fault(&self) -> Option<String> {
         let PageDamage::Unreadable { fault } = &self.what else { return None };
         self.is_repairable.then(|| fault.clone())
     }

@@ -15,7 +15,7 @@ use djdns_base::{
 use djdns_governance::{Governance, limits::DUE_PER_PEER_MAX, statement::Statement};
 use djdns_store::{Cursor, Record};
 
-use crate::node::{
+use crate::{
     Node, NodeState,
     log::rewrite::{decode_seal_record, replay_records},
     publish::{built, with_page},

@@ -10,7 +10,7 @@ use djdns_governance::{Governance, statement::Statement};
 use djdns_page::bundle;
 use djdns_store::{Record, salvage::SalvagedRecords};
 
-use crate::node::log::{
+use crate::log::{
     repair::RepairState,
     replay,
     replay::{Cause, Check, Note, PageLog, Step},

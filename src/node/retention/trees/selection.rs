@@ -12,7 +12,7 @@ use crate::limits::{TREE_LINKS_MAX, TREE_PAGES_MAX};
 
 /// A page with the pages below it.
 #[derive(Clone, Debug)]
-pub(crate) struct PageSubtree {
+pub struct PageSubtree {
     pub link: MissingPage,
     /// For a missing page, as far as it is known.
     pub size: PageFootprint,
@@ -20,7 +20,7 @@ pub(crate) struct PageSubtree {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct PageFootprint {
+pub struct PageFootprint {
     pub bytes: u64,
     pub links: u64,
 }

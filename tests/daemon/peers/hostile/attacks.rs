@@ -3,7 +3,6 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-use djdns::testing::{clock, random};
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     seal::{Certificate, Contents, Seal, SealRecord},
@@ -14,6 +13,7 @@ use djdns_network::{
     limits::NETWORK_STREAMS_MAX,
     wire::{AnswerHead, Head, NoticeHead, RequestHead, Status},
 };
+use djdns_os::{clock, random};
 use djdns_page::{codec, entry::Rdata};
 use djdns_sync::{
     delta_codec,

@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{
+    people::{BatchOutcomeCounts, ProposalSetback},
+    report::effect::fingerprint,
+};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
 use djdns_governance::{
     agenda::is_in_effect,
@@ -11,13 +15,7 @@ use djdns_governance::{
 };
 
 use super::{ProposalHistory, SetbackRow};
-use crate::{
-    api::{
-        people::{BatchOutcomeCounts, ProposalSetback},
-        report::effect::fingerprint,
-    },
-    limits::INBOX_OPERATIONS_MAX,
-};
+use crate::limits::INBOX_OPERATIONS_MAX;
 
 /// The setback of an operation outside batches, or of a whole batch.
 pub(super) struct GroupedSetback {

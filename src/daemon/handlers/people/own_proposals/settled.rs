@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::report::effect::fingerprint;
 use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
 use djdns_governance::{
     BlockingOperation, Proposal, State,
@@ -11,15 +12,11 @@ use djdns_governance::{
     operation::{Change, Operation, Register, RosterChange},
     statement::Statement,
 };
+use djdns_node::{limits::REVIEW_ROSTER_STEPS_MAX, log::versions::EntryVersionLog};
 use djdns_page::delta::EntryDelta;
 
 use super::{ProposalHistory, SetbackRow};
-use crate::{
-    api::report::effect::fingerprint,
-    daemon::handlers::{entry_version::find_records_at_version, last_votes::read_last_choices},
-    limits::REVIEW_ROSTER_STEPS_MAX,
-    node::log::versions::EntryVersionLog,
-};
+use crate::handlers::{entry_version::find_records_at_version, last_votes::read_last_choices};
 
 impl ProposalHistory<'_> {
     /// Marks the failed operations that were withdrawn or made again. Of equal operations only the first stays.

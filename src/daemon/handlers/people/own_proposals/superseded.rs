@@ -2,24 +2,24 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::{inbox::SupersededProposal, people::ProposalSetback};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{Governance, ballot::Choice, history::Outcome, statement::Statement};
+use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 
 use super::{ProposalHistory, SetbackRow};
 use crate::{
-    api::{inbox::SupersededProposal, people::ProposalSetback},
-    daemon::handlers::{
+    handlers::{
         last_votes::read_last_choices, operations::describe_subject,
         people::reported::ReportedHeights,
     },
-    limits::{SUPERSEDED_TOLD, SUPERSEDED_TOLD_MAX},
-    node::Node,
+    limits::SUPERSEDED_TOLD_MAX,
 };
 
 /// The operations of an author that were superseded in the last days, or are about to be. Each operation of a batch has its own row.
 ///
 /// Omits a change of a name if its author approves the winner.
-pub(in crate::daemon::handlers) fn list_superseded(
+pub(in crate::handlers) fn list_superseded(
     node: &Node,
     page: &Governance,
     author: &PublicKey,

@@ -2,23 +2,23 @@
 
 use std::collections::{HashMap, HashSet};
 
+use djdns_api::{
+    change::ChangeDetails, failure::Failure, proposal::ProposalState, sentence::ChangeReview,
+    timeline::EventCards,
+};
 use djdns_base::id::Id;
 use djdns_governance::{Governance, history::Outcome, statement::Statement};
+use djdns_node::{Node, sentence};
 use djdns_store::Cursor;
 
 use super::{ChangeDescriber, LogTail, list_final_changes_of_seal, replaced_keys};
 use crate::{
-    api::{
-        change::ChangeDetails, failure::Failure, proposal::ProposalState, sentence::ChangeReview,
-        timeline::EventCards,
-    },
-    daemon::handlers::{Api, operations::closed_state},
+    handlers::{Api, operations::closed_state},
     limits::REVIEW_ENDED_OPERATIONS_MAX,
-    node::{Node, sentence},
 };
 
 /// The proposals of these seals, ballots, batches and operations, which are in the order of the history: newest first.
-pub(in crate::daemon::handlers::review) fn build_proposal_cards(
+pub(in crate::handlers::review) fn build_proposal_cards(
     api: Api<'_>,
     page: &Governance,
     events: &[Id],

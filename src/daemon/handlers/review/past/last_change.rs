@@ -1,25 +1,23 @@
 //! Finds the row of the timeline that has the last final change of a name.
 
+use djdns_api::{
+    change::{ChangeDetails, ChangeTense},
+    failure::Failure,
+    limits::REVIEW_PARTS_MAX,
+    review::FinalChange,
+    timeline::LastChange,
+};
 use djdns_base::id::{Id, Kind};
 use djdns_governance::{Governance, operation, seal::SealRecord};
+use djdns_node::{Node, sentence};
 use djdns_page::{name::Owner, origin_version};
 use djdns_store::{Cursor, Record};
 
 use super::{ChangeDescriber, KnownOperation, LogTail, build_final_change, build_timeline_row};
-use crate::{
-    api::{
-        change::{ChangeDetails, ChangeTense},
-        failure::Failure,
-        review::FinalChange,
-        timeline::LastChange,
-    },
-    daemon::handlers::Api,
-    limits::{REVIEW_HISTORY_READS_MAX, REVIEW_PARTS_MAX},
-    node::{Node, sentence},
-};
+use crate::{handlers::Api, limits::REVIEW_HISTORY_READS_MAX};
 
 /// `None` if the name is as the page was founded.
-pub(in crate::daemon::handlers::review) fn find_last_change(
+pub(in crate::handlers::review) fn find_last_change(
     api: Api<'_>,
     page: &Governance,
     owner: &Owner,

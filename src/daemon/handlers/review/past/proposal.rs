@@ -7,6 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use djdns_api::{
+    change::{ChangeTense, WithdrawalKind},
+    error::proposal::ProposalError,
+    failure::Failure,
+    proposal::ProposalState,
+    review::{Voter, VoterGroup},
+    timeline::{ProposalCard, ProposalPlace},
+};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
@@ -16,21 +24,13 @@ use djdns_governance::{
     Governance, ballot::Choice, history::Outcome, limits::OPERATION_LIFE, operation::RosterChange,
     seal::SealRecord, statement::Statement,
 };
+use djdns_node::{Node, sentence};
 use djdns_store::Cursor;
 
 use super::{ChangeDescriber, LogTail, replaced_keys};
 use crate::{
-    api::{
-        change::{ChangeTense, WithdrawalKind},
-        error::proposal::ProposalError,
-        failure::Failure,
-        proposal::ProposalState,
-        review::{Voter, VoterGroup},
-        timeline::{ProposalCard, ProposalPlace},
-    },
-    daemon::handlers::{Api, operations},
+    handlers::{Api, operations},
     limits::REVIEW_HISTORY_READS_MAX,
-    node::{Node, sentence},
 };
 
 /// The statements with one prefix that are read (choice: six digits rarely match two).
@@ -39,7 +39,7 @@ const MATCHES_MAX: usize = 64;
 const NOT_VOTED_NAMED_MAX: usize = 30;
 
 /// The operation or batch whose id begins with these digits, in one page or by default in the user's pages.
-pub(in crate::daemon::handlers) fn find(
+pub(in crate::handlers) fn find(
     node: &Node,
     page: Option<&Governance>,
     digits: &str,
@@ -78,7 +78,7 @@ pub(in crate::daemon::handlers) fn find(
 }
 
 /// The card of an operation or a batch, with its votes also if it has ended.
-pub(in crate::daemon::handlers) fn card(
+pub(in crate::handlers) fn card(
     api: Api<'_>,
     page: &Governance,
     id: Id,
@@ -135,7 +135,7 @@ pub(in crate::daemon::handlers) fn card(
 }
 
 /// The rejections of some operations that one seal has applied: for each proposal or batch, the ballot of each objector.
-pub(in crate::daemon::handlers) fn outvoted_ballots(
+pub(in crate::handlers) fn outvoted_ballots(
     node: &Node,
     page: &Governance,
     ids: &[Id],

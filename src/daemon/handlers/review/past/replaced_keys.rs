@@ -1,12 +1,9 @@
 //! Finds the members behind keys that have been replaced, so that the timeline can still name them.
 
+use djdns_api::{change::ChangeDetails, sentence::ChangeReview};
 use djdns_base::{key::PublicKey, util::people::ReplacedKey};
 use djdns_governance::{Governance, operation::RosterChange};
-
-use crate::{
-    api::{change::ChangeDetails, sentence::ChangeReview},
-    node::Node,
-};
+use djdns_node::Node;
 
 /// The replaced keys of a page, as far as its log has them.
 pub(super) fn list_for_page(node: &Node, page: &Governance) -> Vec<ReplacedKey> {

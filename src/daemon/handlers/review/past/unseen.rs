@@ -1,23 +1,21 @@
 //! Finds the rows of the timeline that a member has not seen since her admission.
 
+use djdns_api::{
+    change::ChangeDetails,
+    failure::Failure,
+    timeline::{SeenHeight, UnseenChanges},
+};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{Governance, ballot::Choice, petition::citation::RequestCitation};
 
 use super::{AppliedSeal, ChangeDescriber, LogTail, build_final_change};
 use crate::{
-    api::{
-        change::ChangeDetails,
-        failure::Failure,
-        timeline::{SeenHeight, UnseenChanges},
-    },
-    daemon::handlers::{
-        Api, absences, news::decisions::find_name_owner, review::pages_with_participants,
-    },
+    handlers::{Api, absences, news::decisions::find_name_owner, review::pages_with_participants},
     limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
 };
 
 /// The unseen changes of each club of these keys that has had a seal since its mark.
-pub(in crate::daemon::handlers::review) fn list_unseen_changes(
+pub(in crate::handlers::review) fn list_unseen_changes(
     api: Api<'_>,
     keys: &[PublicKey],
     seen: &[SeenHeight],

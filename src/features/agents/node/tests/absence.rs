@@ -1,7 +1,7 @@
 //! Messages for a node that is off for a long time, while its page changes its hosts (A1, A6).
 
 use super::*;
-use crate::features::agents::{
+use crate::{
     Change,
     attachment::SealedContent,
     card::{Card, CardBody},

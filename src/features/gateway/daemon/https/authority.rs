@@ -11,6 +11,7 @@ use std::{
 
 use data_encoding::{BASE64, HEXLOWER};
 use djdns_base::{time::Timestamp, util::mutex::lock};
+use djdns_daemon::certificate::{encode_pem, matches_key};
 use djdns_page::{
     icann,
     outside_use::{RESERVED_TLDS, is_tld_accepted_by_browsers},
@@ -30,16 +31,13 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
-use crate::{
-    daemon::certificate::{encode_pem, matches_key},
-    features::gateway::limits::https::{
-        HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFETIME, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
-        HTTPS_ROOT_LIFETIME, HTTPS_ROOT_RENEWAL_WINDOW,
-    },
+use crate::limits::https::{
+    HTTPS_LEAF_BACKDATING, HTTPS_LEAF_LIFETIME, HTTPS_LEAVES_MAX, HTTPS_ROOT_BACKDATING,
+    HTTPS_ROOT_LIFETIME, HTTPS_ROOT_RENEWAL_WINDOW,
 };
 
 /// Checks that a root may be made for this label, which is in lower case and has no dot.
-pub(crate) fn check_label(label: &str) -> Result<(), String> {
+pub fn check_label(label: &str) -> Result<(), String> {
     if !is_tld_accepted_by_browsers(label) {
         return Err(format!(
             "browsers accept no certificate for names below `{label}`\n\
@@ -63,7 +61,7 @@ pub(crate) fn check_label(label: &str) -> Result<(), String> {
 
 /// The public part of a label's authority.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct LabelAuthority {
+pub struct LabelAuthority {
     pub label: String,
     /// Distinguishes it from earlier authorities of the label, whose roots stay in Firefox profiles.
     pub id: String,
@@ -76,7 +74,7 @@ pub(crate) struct LabelAuthority {
 
 impl LabelAuthority {
     /// Creates an authority. Also returns the intermediate's key, in PEM.
-    pub(crate) fn create(
+    pub fn create(
         label: &str,
         now: Timestamp,
     ) -> Result<(LabelAuthority, Zeroizing<String>), String> {
@@ -103,17 +101,17 @@ impl LabelAuthority {
     }
 
     /// How its files are named. The name has the id, so that a key is never taken for another certificate's.
-    pub(crate) fn file_stem(&self) -> String {
+    pub fn file_stem(&self) -> String {
         format!("{}-{}", self.label, self.id)
     }
 
     /// The root in PEM.
-    pub(crate) fn root_pem(&self) -> String {
+    pub fn root_pem(&self) -> String {
         encode_pem("CERTIFICATE", &decode_certificate(&self.root))
     }
 
     /// Whether it expires soon, or is not valid yet because the clock was wrong when it was made.
-    pub(crate) fn needs_renewal(&self, now: Timestamp) -> bool {
+    pub fn needs_renewal(&self, now: Timestamp) -> bool {
         now < self.valid_from() || now + HTTPS_ROOT_RENEWAL_WINDOW > self.expires
     }
 

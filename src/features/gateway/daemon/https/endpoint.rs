@@ -8,7 +8,7 @@ use std::net::{self, Ipv4Addr, SocketAddr};
 use djdns_os::{port_helper, tcp_owner};
 use tokio::net::TcpStream;
 
-use crate::features::gateway::limits::https::HTTPS_PROBE_TIMEOUT;
+use crate::limits::https::HTTPS_PROBE_TIMEOUT;
 
 const WEB_PORTS: [u16; 2] = [80, 443];
 
@@ -17,7 +17,7 @@ const REDIRECTED_PORTS: [u16; 2] = [28, 30];
 
 /// The gateway's address and ports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct GatewayEndpoint {
+pub struct GatewayEndpoint {
     pub address: Ipv4Addr,
     pub is_redirected: bool,
 }
@@ -29,7 +29,7 @@ impl GatewayEndpoint {
     }
 
     /// Where the gateway listens for http and for https.
-    pub(crate) fn listen_addresses(self) -> [SocketAddr; 2] {
+    pub fn listen_addresses(self) -> [SocketAddr; 2] {
         let ports = if self.is_redirected { REDIRECTED_PORTS } else { WEB_PORTS };
         ports.map(|port| (self.address, port).into())
     }

@@ -9,35 +9,36 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_api::limits::TEXT_FILE_BYTES_MAX;
+use djdns_config::file;
 use djdns_os::platform::Platform;
 use serde::{Deserialize, Serialize};
 
 use super::{authority::LabelAuthority, endpoint::GatewayEndpoint};
-use crate::{config::file, limits::TEXT_FILE_BYTES_MAX};
 
 /// The directory of the files on Linux, and its name in the folder of the service on Windows and macOS.
 const LINUX_DIR: &str = "/var/lib/djdns-system/https";
-pub(crate) const DIR_NAME: &str = "https";
+pub const DIR_NAME: &str = "https";
 
 /// The file of the [`HttpsSettings`]: its name, and its path on Linux.
-pub(crate) const SETTINGS_NAME: &str = "gateway.json";
-pub(crate) const SETTINGS_FILE: &str = "/var/lib/djdns-system/https/gateway.json";
+pub const SETTINGS_NAME: &str = "gateway.json";
+pub const SETTINGS_FILE: &str = "/var/lib/djdns-system/https/gateway.json";
 
 /// The socket of the port helper.
-pub(crate) const HELPER_SOCKET: &str = match Platform::CURRENT {
+pub const HELPER_SOCKET: &str = match Platform::CURRENT {
     Platform::MacOs => "/var/run/djdns-https/ports.sock",
     Platform::Linux | Platform::Windows => "/run/djdns-https/ports.sock",
 };
 
 /// The directory of the files on this machine.
-pub(crate) fn settings_dir() -> io::Result<PathBuf> {
+pub fn settings_dir() -> io::Result<PathBuf> {
     let home = Platform::CURRENT.service_home()?;
     Ok(home.map_or(LINUX_DIR.into(), |home| Path::new(&home).join(DIR_NAME)))
 }
 
 /// The gateway of this machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HttpsSettings {
+pub struct HttpsSettings {
     pub address: Ipv4Addr,
     /// Whether an nftables rule leads ports 80 and 443 of the address to other ports, so that a web server can have them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -55,7 +56,7 @@ pub(crate) struct HttpsSettings {
 
 impl HttpsSettings {
     /// Reads the settings. `None` if https is not set up.
-    pub(crate) fn load(path: &Path) -> io::Result<Option<HttpsSettings>> {
+    pub fn load(path: &Path) -> io::Result<Option<HttpsSettings>> {
         match file::read(path, TEXT_FILE_BYTES_MAX) {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -63,16 +64,16 @@ impl HttpsSettings {
         }
     }
 
-    pub(crate) fn endpoint(&self) -> GatewayEndpoint {
+    pub fn endpoint(&self) -> GatewayEndpoint {
         GatewayEndpoint { address: self.address, is_redirected: self.is_redirected }
     }
 
-    pub(crate) fn labels(&self) -> Vec<String> {
+    pub fn labels(&self) -> Vec<String> {
         self.authorities.iter().map(|authority| authority.label.clone()).collect()
     }
 }
 
 /// The file of an intermediate's key on Linux, by [`LabelAuthority::file_stem`].
-pub(crate) fn key_file(name: &str) -> String {
+pub fn key_file(name: &str) -> String {
     format!("{LINUX_DIR}/{name}.key")
 }

@@ -1,15 +1,13 @@
 //! Asks the machines that share the start page's services whether they admit this gateway (W7).
 
+use djdns_services::{CallerKind, ServiceError};
+use djdns_web::{WebDestination, WebName};
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
-use crate::features::{
-    gateway::{
-        daemon::{passes::PassService, service_target},
-        limits::passes::{START_PAGE_CHECK_TIMEOUT, START_PAGE_CHECKS_MAX},
-    },
-    services::{self, CallerKind, ServiceError},
-    web::{WebDestination, WebName},
+use crate::{
+    daemon::{passes::PassService, service_target},
+    limits::passes::{START_PAGE_CHECK_TIMEOUT, START_PAGE_CHECKS_MAX},
 };
 
 /// Whether a member can open a service at this gateway.
@@ -40,7 +38,7 @@ async fn check_service(passes: &PassService, service: &WebName) -> Availability 
     let caller = CallerKind::Gateway { has_pass: true };
     let shared = service_target(record, service);
     let request =
-        services::daemon::fetch_allowed_origins(&passes.node, &passes.daemon, shared, caller);
+        djdns_services::daemon::fetch_allowed_origins(&passes.node, &passes.daemon, shared, caller);
 
     match timeout(START_PAGE_CHECK_TIMEOUT, request).await {
         Ok(Ok(_) | Err(ServiceError::Busy)) => Availability::Open,

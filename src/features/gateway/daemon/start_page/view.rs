@@ -3,13 +3,17 @@
 use std::sync::LazyLock;
 
 use data_encoding::BASE64;
+use djdns_api::text::sentence::ReaderContext;
 use djdns_base::{
     id::Id,
     key::PublicKey,
     time::{Timestamp, date},
     util::plural::format_count,
 };
+use djdns_config::gateway::public::PublicSettings;
+use djdns_music::http::subsonic::USER;
 use djdns_page::name::Name;
+use djdns_web::{WebName, http::body::from_bytes};
 use hyper::{
     Response, StatusCode,
     header::{self, HeaderValue},
@@ -18,18 +22,10 @@ use maud::{DOCTYPE, Html, html};
 
 use super::services::Availability;
 use crate::{
-    features::{
-        gateway::{
-            handlers::votes::PendingVotes,
-            http::{Body, render_paragraph},
-            notice::PassNotice,
-            pass::{Pass, PassRefusal},
-            public::PublicSettings,
-        },
-        music::http::subsonic::USER,
-        web::{WebName, http::body::from_bytes},
-    },
-    text::sentence::ReaderContext,
+    handlers::votes::PendingVotes,
+    http::{Body, render_paragraph},
+    notice::PassNotice,
+    pass::{Pass, PassRefusal},
 };
 
 /// The path that takes a pass.

@@ -16,6 +16,7 @@
 use std::pin::pin;
 
 use djdns_page::name::Name;
+use djdns_web::{WebDestination, WebLookupResult, http::body::Body};
 use hyper::{
     HeaderMap, Method, Response, Uri,
     header::{self, HeaderValue},
@@ -23,10 +24,7 @@ use hyper::{
 use tokio::time::timeout;
 
 use super::{ProxyRoute, headers::RequestAddresses, preflight};
-use crate::features::{
-    gateway::limits::origins::PROXY_ORIGINS_TIMEOUT,
-    web::{WebDestination, WebLookupResult, http::body::Body},
-};
+use crate::limits::origins::PROXY_ORIGINS_TIMEOUT;
 
 /// The origins that a page of a service may reach besides its own. It is an extension of the response.
 #[derive(Clone)]

@@ -3,6 +3,7 @@
 //! The visitor's node key admits each request, and many services have no login. The router refuses what another origin
 //! loads or submits (W2). This module covers the three ways that are left.
 
+use djdns_web::http::body::{Body, from_bytes};
 use hyper::{
     Request, Response, StatusCode,
     header::{self, HeaderValue},
@@ -10,10 +11,7 @@ use hyper::{
 use maud::html;
 
 use super::headers::RequestAddresses;
-use crate::features::{
-    gateway::http::pages::render_page_with_script,
-    web::http::body::{Body, from_bytes},
-};
+use crate::http::pages::render_page_with_script;
 
 const SCRIPT: &str = include_str!("guard.js");
 

@@ -11,14 +11,13 @@
 use std::net::Ipv6Addr;
 
 use djdns_base::key::PublicKey;
+use djdns_web::http::headers::{
+    FORWARDED_MEMBER, get_str, list_items, remove_hop_by_hop, remove_proxy_claims, set_header,
+};
 use hyper::{
     StatusCode, Uri, Version,
     header::{self, HeaderValue},
     http::{request, response},
-};
-
-use crate::features::web::http::headers::{
-    FORWARDED_MEMBER, get_str, list_items, remove_hop_by_hop, remove_proxy_claims, set_header,
 };
 
 /// Response headers that outlive the records of a name, or that reach other names.

@@ -3,15 +3,13 @@
 //! A browser sends no cookie with a preflight, so it has no pass and cannot reach a members' service. The request that follows
 //! has the pass, and the application's own CORS headers decide whether the script may read the response.
 
+use djdns_web::http::body::{Body, from_bytes};
 use hyper::{
     HeaderMap, Method, Response, StatusCode,
     header::{self, HeaderValue},
 };
 
-use crate::features::{
-    gateway::limits::passes::PREFLIGHT_CACHE_TIME,
-    web::http::body::{Body, from_bytes},
-};
+use crate::limits::passes::PREFLIGHT_CACHE_TIME;
 
 pub(super) fn is_preflight(method: &Method, headers: &HeaderMap) -> bool {
     method == Method::OPTIONS

@@ -10,7 +10,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::features::gateway::{
+use crate::{
     http::visitor::Visitor,
     limits::{WEB_VISITOR_CHECK_INTERVAL, origins::PROXY_TUNNEL_BUFFER_BYTES},
 };

@@ -6,10 +6,9 @@ use std::{
     task::{Context, Poll},
 };
 
+use djdns_web::http::AsyncStream;
 use futures_util::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-
-use crate::features::web::http::AsyncStream;
 
 pub(crate) struct PassBoundStream {
     /// The stream and the end of its pass. `None` after that end.

@@ -9,21 +9,19 @@ use std::{mem, sync::Arc};
 
 use bytes::Bytes;
 use djdns_page::name::Name;
+use djdns_web::http::{
+    body::Body,
+    headers::{get_str, set_header},
+};
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::{HeaderMap, Response, StatusCode, body::Frame, header};
 use memchr::{memchr, memchr_iter};
 
 use super::manifest;
-use crate::features::{
-    gateway::{
-        limits::public::{PUBLIC_MEASURED_PAGE_BYTES_MAX, PUBLIC_TAG_BYTES_MAX},
-        public::COMPRESS_HEADER,
-    },
-    web::http::{
-        body::Body,
-        headers::{get_str, set_header},
-    },
+use crate::{
+    limits::public::{PUBLIC_MEASURED_PAGE_BYTES_MAX, PUBLIC_TAG_BYTES_MAX},
+    public::COMPRESS_HEADER,
 };
 
 /// The attributes whose value is a link. `url` is the part of a `<meta>` that refreshes.

@@ -13,6 +13,10 @@ use std::{
 
 use djdns_base::util::mutex::lock;
 use djdns_os::open_files;
+use djdns_web::{
+    WebDestination, WebName,
+    http::{body::Body, headers::get_str},
+};
 use futures_util::{future::BoxFuture, stream};
 use http_body_util::{BodyExt, StreamBody};
 use hyper::{
@@ -25,20 +29,14 @@ use tokio::{sync::oneshot, time::timeout};
 use super::schedule::{
     AdmissionDecisions, RequestFlow, RequestId, RequestScheduler, RequestSender, RequestTarget,
 };
-use crate::features::{
-    gateway::{
-        http::{proxy::UpstreamPool, visitor::Visitor},
-        limits::{
-            passes::PASS_RECHECK_INTERVAL,
-            public::{
-                PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_QUEUE_TIMEOUT,
-                PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_WEIGHT_UNIT_BYTES,
-            },
+use crate::{
+    http::{proxy::UpstreamPool, visitor::Visitor},
+    limits::{
+        passes::PASS_RECHECK_INTERVAL,
+        public::{
+            PUBLIC_CONNECTIONS_MAX, PUBLIC_MEMBER_ADDRESSES_MAX, PUBLIC_QUEUE_TIMEOUT,
+            PUBLIC_QUIET_TIME, PUBLIC_SMALL_UPLOAD_BYTES, PUBLIC_WEIGHT_UNIT_BYTES,
         },
-    },
-    web::{
-        WebDestination, WebName,
-        http::{body::Body, headers::get_str},
     },
 };
 
@@ -311,7 +309,7 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::features::gateway::http::visitor::{RequestRoute, Scheme};
+    use crate::http::visitor::{RequestRoute, Scheme};
 
     fn arrival() -> IncomingRequestInfo {
         let address = ([127, 0, 0, 1], 1).into();

@@ -10,7 +10,7 @@ use djdns_base::key::{PublicKey, RawKey};
 use djdns_page::name::Name;
 use foldhash::HashMap;
 
-use crate::features::gateway::limits::public::{
+use crate::limits::public::{
     PUBLIC_CLIENT_WAITING_MAX, PUBLIC_FLOW_OPEN_MIN, PUBLIC_MACHINE_REQUESTS_MAX,
     PUBLIC_MACHINE_UPLOADS_MAX, PUBLIC_OPEN_REQUESTS_MAX, PUBLIC_PASS_CHECKS_MAX,
     PUBLIC_RESERVE_DIVISOR, PUBLIC_SERVICE_FACTOR, PUBLIC_STUCK_WAITING_MAX, PUBLIC_TURNS_DIVISOR,

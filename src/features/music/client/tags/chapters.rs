@@ -11,7 +11,7 @@ use std::{
 
 /// Words that stay (choice: each could begin a level of recursion, which takes up to 20 KB of stack, and several times as
 /// much in an unoptimised build).
-const VISIBLE_CHAPTER_IDS_MAX: usize = if cfg!(unoptimised) { 8 } else { 32 };
+const VISIBLE_CHAPTER_IDS_MAX: usize = if djdns_base::IS_OPTIMISED { 32 } else { 8 };
 /// Bytes that decide: a frame header, a group, a data length, and the header of zlib.
 const LOOKAHEAD_BYTES: usize = 17;
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use lofty::tag::{ItemKey, Tag};
 
 use super::{FileTags, sanitize_text};
-use crate::features::music::limits::MUSIC_TAG_VALUES_MAX;
+use crate::limits::MUSIC_TAG_VALUES_MAX;
 
 /// The separators of artists in one text. `AC/DC`, `Simon & Garfunkel` and `Tyler, the Creator` are one artist each.
 const ARTIST_SEPARATORS: [&str; 6] = [";", " / ", " feat. ", " Feat. ", " ft. ", " featuring "];

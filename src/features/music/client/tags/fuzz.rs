@@ -3,7 +3,7 @@
 use std::{env, fs, process};
 
 /// A file is refused, or has a playing time and texts in one line.
-pub(crate) fn run(bytes: &[u8]) {
+pub fn run(bytes: &[u8]) {
     let path = env::temp_dir().join(format!("djdns-fuzz-{}", process::id()));
     fs::write(&path, bytes).expect("the temporary directory is writable");
     if let Ok(tags) = super::read_tags(&path) {
@@ -16,9 +16,8 @@ pub(crate) fn run(bytes: &[u8]) {
     fs::remove_file(&path).expect("it was just written");
 }
 
-#[cfg(test)]
-pub(crate) fn seeds() -> Vec<Vec<u8>> {
-    use super::{samples::*, tests};
+pub fn seeds() -> Vec<Vec<u8>> {
+    use super::samples::*;
     let tag = build_id3v2_tag(&[
         ("TIT2", "Title"),
         ("TPE1", "Alice\0Bob"),
@@ -31,9 +30,9 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         [build_nested_chapters(3, build_plain_frame_header), build_mp3(&[9])].concat(),
         b"\xff\xf1\x50\x80\x01\x1f\xfc\0".repeat(5),
         build_flac(0, 2, &["TITLE=Title", "ARTIST=Alice"]),
-        tests::ogg_flac(1),
-        tests::rf64()[..120].to_vec(),
-        tests::aiff()[..120].to_vec(),
+        ogg_flac(1),
+        rf64()[..120].to_vec(),
+        aiff()[..120].to_vec(),
         build_fragmented_mp4(b"mp4a"),
         padded(b"wvpk\x68\0\0\0\x10\x04\0\0\0\0\0\0\0\0\0\0\x40\x1f\0\0\0\x18\x80\0"),
         padded(b"MAC \x96\x0f\0\0\x34\0\0\0\x18\0\0\0"),

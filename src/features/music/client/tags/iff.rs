@@ -8,7 +8,7 @@ use super::{
     audio::{AudioFileError, AudioInfo},
     source::{AudioFileReader, read_big_endian, read_little_endian, samples_to_seconds},
 };
-use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
+use crate::limits::MUSIC_TAGS_BYTES_MAX;
 
 /// Chunks that are looked at (choice: files have fewer than twenty).
 const CHUNKS_MAX: usize = 1000;

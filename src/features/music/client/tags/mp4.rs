@@ -8,7 +8,7 @@ use super::{
     audio::{AudioFileError, AudioInfo},
     source::{AudioFileReader, read_big_endian, samples_to_seconds},
 };
-use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
+use crate::limits::MUSIC_TAGS_BYTES_MAX;
 
 /// Boxes in a file or in another box that are looked at (choice: two for each second of three days).
 const BOXES_MAX: usize = 500_000;

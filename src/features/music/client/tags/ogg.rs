@@ -9,7 +9,7 @@ use super::{
     flac,
     source::{AudioFileReader, read_little_endian, samples_to_seconds},
 };
-use crate::features::music::limits::MUSIC_TAGS_BYTES_MAX;
+use crate::limits::MUSIC_TAGS_BYTES_MAX;
 
 /// The longest header of a page.
 const HEADER_BYTES_MAX: u64 = 27 + 255;

@@ -1,4 +1,4 @@
-//! Builds small music files for tests. Their sound is not decodable.
+//! Builds small music files for tests and fuzzing. Their sound is not decodable.
 
 use super::flac::crc8;
 
@@ -109,4 +109,26 @@ pub(crate) fn build_nested_chapters(depth: usize, header: impl Fn(u32) -> [u8; 6
 pub(crate) fn build_plain_frame_header(size: u32) -> [u8; 6] {
     let [a, b, c, d] = size.to_be_bytes();
     [a, b, c, d, 0, 0]
+}
+
+pub(super) fn ogg_flac(stream: u8) -> Vec<u8> {
+    let [info, comments] = build_flac_blocks(0, &["TITLE=In Ogg"]);
+    let first = [&b"\x7fFLAC\x01\0\0\x01"[..], &info].concat();
+    [
+        build_ogg_page(2, stream, 0, &first),
+        build_ogg_page(0, stream, 0, &comments),
+        build_ogg_page(4, stream, 24_000, b"sound"),
+    ]
+    .concat()
+}
+
+pub(super) fn rf64() -> Vec<u8> {
+    let lengths = [&b"ds64\x18\0\0\0"[..], &[0; 8], &16_000u64.to_le_bytes(), &[0; 8]].concat();
+    let info = b"LIST\x12\0\0\0INFOINAM\x06\0\0\0Large\0";
+    [build_streamed_wave(b"RF64", &lengths, 16_000), info.to_vec()].concat()
+}
+
+pub(super) fn aiff() -> Vec<u8> {
+    let format = b"COMM\0\0\0\x12\0\x01\0\0\0\0\0\x08\x40\x0b\xfa\0\0\0\0\0\0\0";
+    [&b"FORM\0\0\0\0AIFFNAME\0\0\0\x04Name"[..], format, b"SSND\0\0\0\0", &[0; 16_008]].concat()
 }

@@ -10,28 +10,6 @@ fn read_as(name: &str, bytes: &[u8]) -> Result<FileTags, AudioFileError> {
     read_tags(&dir.path().join(name))
 }
 
-pub(super) fn ogg_flac(stream: u8) -> Vec<u8> {
-    let [info, comments] = build_flac_blocks(0, &["TITLE=In Ogg"]);
-    let first = [&b"\x7fFLAC\x01\0\0\x01"[..], &info].concat();
-    [
-        build_ogg_page(2, stream, 0, &first),
-        build_ogg_page(0, stream, 0, &comments),
-        build_ogg_page(4, stream, 24_000, b"sound"),
-    ]
-    .concat()
-}
-
-pub(super) fn rf64() -> Vec<u8> {
-    let lengths = [&b"ds64\x18\0\0\0"[..], &[0; 8], &16_000u64.to_le_bytes(), &[0; 8]].concat();
-    let info = b"LIST\x12\0\0\0INFOINAM\x06\0\0\0Large\0";
-    [build_streamed_wave(b"RF64", &lengths, 16_000), info.to_vec()].concat()
-}
-
-pub(super) fn aiff() -> Vec<u8> {
-    let format = b"COMM\0\0\0\x12\0\x01\0\0\0\0\0\x08\x40\x0b\xfa\0\0\0\0\0\0\0";
-    [&b"FORM\0\0\0\0AIFFNAME\0\0\0\x04Name"[..], format, b"SSND\0\0\0\0", &[0; 16_008]].concat()
-}
-
 #[test]
 fn files_without_a_length_are_measured() {
     let variable = [[9; 20].as_slice(), &[14; 172]].concat();

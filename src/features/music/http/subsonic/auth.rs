@@ -6,7 +6,7 @@ use md5::{Digest, Md5};
 use super::query::{Query, SubsonicError, SubsonicResult};
 
 /// The user that players sign in as.
-pub(crate) const USER: &str = "djdns";
+pub const USER: &str = "djdns";
 
 pub(super) fn sign_in(query: &Query, password: Option<&str>) -> SubsonicResult {
     let password =

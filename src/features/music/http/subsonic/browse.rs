@@ -8,7 +8,7 @@ use super::{
     query::{MUSIC_FOLDER_ID, SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
-use crate::features::music::index::LibraryItem;
+use crate::index::LibraryItem;
 
 pub(super) fn get_music_folders(out: &mut SubsonicWriter) -> SubsonicResult {
     out.write_object("musicFolders", |out| {

@@ -8,7 +8,7 @@ use super::{
     query::{Query, SubsonicError, SubsonicResult},
     state::{CachedPlayerFile, SubsonicState},
 };
-use crate::features::music::{
+use crate::{
     index::{LibraryIndex, LibraryItem},
     listening::{
         PlayHistory, PlayStats, PlayerFileContent, QueueAndBookmarks, StarAndRating,

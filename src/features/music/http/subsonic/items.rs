@@ -5,7 +5,7 @@
 use djdns_base::time::Timestamp;
 
 use super::{call::SubsonicCall, writer::SubsonicWriter};
-use crate::features::music::{formats, index::LibraryItem, listening::PlayStats};
+use crate::{formats, index::LibraryItem, listening::PlayStats};
 
 /// The API has most calls twice: for players that browse folders, and for players that browse by tags.
 #[derive(Clone, Copy, PartialEq, Eq)]

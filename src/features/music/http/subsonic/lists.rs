@@ -14,7 +14,7 @@ use super::{
     stars,
     writer::SubsonicWriter,
 };
-use crate::features::music::{index::LibraryItem, limits::PLAYER_LIST_ITEMS_MAX};
+use crate::{index::LibraryItem, limits::PLAYER_LIST_ITEMS_MAX};
 
 /// The part of a list that starts at an offset.
 pub(super) fn paginate(items: &[usize], offset: usize, size: usize) -> &[usize] {

@@ -6,7 +6,7 @@ use super::{
     query::{Query, SubsonicError},
     state::SubsonicState,
 };
-use crate::features::music::{index::LibraryIndex, library::ListedTrack};
+use crate::{index::LibraryIndex, library::ListedTrack};
 
 /// The file of a song, or the content with this hash.
 pub(super) fn find_song_file<'i>(

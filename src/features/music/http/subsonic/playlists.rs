@@ -12,7 +12,7 @@ use super::{
     system,
     writer::SubsonicWriter,
 };
-use crate::features::music::{
+use crate::{
     index::{LibraryItem, PagePlaylist},
     listening::{Playlist, Playlists},
 };

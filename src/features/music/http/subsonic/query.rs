@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use djdns_base::id::Id;
 
-use crate::features::music::limits::PLAYER_NAME_BYTES_MAX;
+use crate::limits::PLAYER_NAME_BYTES_MAX;
 
 /// An error code of the API, and a message.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use super::{
     query::{SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
-use crate::features::music::listening::{Bookmark, PlayQueue};
+use crate::listening::{Bookmark, PlayQueue};
 
 /// The songs of a queue that are listed, the index of the current song among them, and the position in it. If the current
 /// song is not listed, the queue resumes at the start of the next song.

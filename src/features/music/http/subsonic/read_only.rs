@@ -20,22 +20,19 @@ use super::{
     writer::SubsonicWriter,
 };
 use crate::{
-    features::music::{
-        http::gateway::{Answer, Library, with_header},
-        limits::PLAYER_READ_ONLY_FORM_BYTES_MAX,
-    },
-    limits::CONTENT_IDLE,
+    http::gateway::{Answer, Library, with_header},
+    limits::{CONTENT_IDLE, PLAYER_READ_ONLY_FORM_BYTES_MAX},
 };
 
 /// A request below `/rest/` that needs a password.
-pub(crate) struct PlayerRequest {
+pub struct PlayerRequest {
     head: Parts,
     query: Query,
 }
 
 impl PlayerRequest {
     /// Reads a request. The error is the response to a request that is invalid, or needs no password.
-    pub(crate) async fn read(request: Request<Incoming>) -> Result<PlayerRequest, Box<Answer>> {
+    pub async fn read(request: Request<Incoming>) -> Result<PlayerRequest, Box<Answer>> {
         let (head, body) = request.into_parts();
         let form = match head.method {
             Method::OPTIONS => return Err(Box::new(preflight_response())),
@@ -59,12 +56,12 @@ impl PlayerRequest {
         }
     }
 
-    pub(crate) fn has_password(&self, password: &str) -> bool {
+    pub fn has_password(&self, password: &str) -> bool {
         auth::sign_in(&self.query, Some(password)).is_ok()
     }
 
     /// The response if the request has none of the passwords.
-    pub(crate) fn wrong_password_response(&self) -> Answer {
+    pub fn wrong_password_response(&self) -> Answer {
         let code = if self.query.get("apiKey").is_some() { 44 } else { 40 };
         let words = "Wrong username or password. The club's start page shows both";
         document_response(SubsonicWriter::for_error(
@@ -74,7 +71,7 @@ impl PlayerRequest {
     }
 
     /// The response to a client that has to wait before its password is checked.
-    pub(crate) fn rate_limited_response(&self, seconds: u64) -> Answer {
+    pub fn rate_limited_response(&self, seconds: u64) -> Answer {
         let refusal =
             SubsonicError::other("Too many wrong passwords from this address. Try again later");
         let mut answer = document_response(SubsonicWriter::for_error(&self.query, &refusal));
@@ -84,10 +81,10 @@ impl PlayerRequest {
 }
 
 /// The read-only API for one library.
-pub(crate) struct ReadOnlySubsonicApi(Arc<SubsonicServer>);
+pub struct ReadOnlySubsonicApi(Arc<SubsonicServer>);
 
 impl ReadOnlySubsonicApi {
-    pub(crate) fn new(
+    pub fn new(
         library: Arc<dyn Library>,
         host: Arc<dyn SubsonicEnvironment>,
     ) -> ReadOnlySubsonicApi {
@@ -98,7 +95,7 @@ impl ReadOnlySubsonicApi {
     }
 
     /// Answers a request whose password the caller has accepted.
-    pub(crate) async fn serve_request(&self, request: Arc<PlayerRequest>) -> Answer {
+    pub async fn serve_request(&self, request: Arc<PlayerRequest>) -> Answer {
         let server = self.0.clone();
         let job = move || {
             let PlayerRequest { head, query } = &*request;

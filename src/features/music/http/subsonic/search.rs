@@ -9,7 +9,7 @@ use super::{
     query::SubsonicResult,
     writer::SubsonicWriter,
 };
-use crate::features::music::search::SearchQuery;
+use crate::search::SearchQuery;
 
 /// `search2` and `search3`.
 pub(super) fn search_library(

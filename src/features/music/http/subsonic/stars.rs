@@ -11,7 +11,7 @@ use super::{
     query::{SubsonicError, SubsonicResult},
     writer::SubsonicWriter,
 };
-use crate::features::music::{index::LibraryItem, limits::PLAYER_PLAYING_GRACE};
+use crate::{index::LibraryItem, limits::PLAYER_PLAYING_GRACE};
 
 /// The listed items with a star, the most recently starred first.
 #[derive(Default)]

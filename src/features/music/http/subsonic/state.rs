@@ -12,7 +12,7 @@ use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
 use djdns_page::codec;
 
 use super::query::SubsonicError;
-use crate::features::music::{
+use crate::{
     index::LibraryIndex,
     library::Shelf,
     limits::PLAYER_SESSIONS_MAX,
@@ -23,7 +23,7 @@ use crate::features::music::{
 };
 
 /// The clock, randomness and disk of the machine.
-pub(crate) trait SubsonicEnvironment: Send + Sync {
+pub trait SubsonicEnvironment: Send + Sync {
     /// Milliseconds since 1970.
     fn now_millis(&self) -> u64;
     fn random_bytes(&self) -> [u8; 32];

@@ -19,7 +19,7 @@ use md5::{Digest, Md5};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::features::music::{
+use crate::{
     http::gateway::{Content, PeerRow, PeersFuture, ReadFuture, Source},
     library::Shelf,
     limits::{PLAYER_NAME_BYTES_MAX, PLAYER_SESSIONS_MAX},

@@ -1,12 +1,10 @@
 //! Reads and formats the policy file of Firefox on Linux.
 
+use djdns_api::limits::TEXT_FILE_BYTES_MAX;
+use djdns_config::file;
 use serde_json::{Value, json};
 
-use crate::{
-    config::file,
-    features::system::client::files::{FileContent, FilesystemRoot, PathEntry},
-    limits::TEXT_FILE_BYTES_MAX,
-};
+use crate::client::files::{FileContent, FilesystemRoot, PathEntry};
 
 /// The one policy file of Firefox, which djdns shares with the administrator.
 pub(crate) const FIREFOX_POLICIES: &str = "/etc/firefox/policies/policies.json";

@@ -8,7 +8,7 @@ use super::{
     FIREFOX_POLICIES, FilesystemRoot, FirefoxPolicyUpdater, diagnose_policy_file, disable, enable,
     plan_disable, plan_enable,
 };
-use crate::features::system::client::tests::{machine, picture, text};
+use crate::client::tests::{machine, picture, text};
 
 const FIREFOX: (&str, &str) = ("/usr/bin/firefox", "");
 const ADMINISTRATORS: &str = r#"{ "policies": { "DisableTelemetry": true,

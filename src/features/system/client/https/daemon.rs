@@ -4,13 +4,10 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_client::{Client, ClientError, Result, session::SERVICE_DIR};
 use djdns_os::permissions;
 
-use crate::{
-    client::{Client, ClientError, Result, session::SERVICE_DIR},
-    features::system::client::{probe, probe::RunningDaemon},
-    node,
-};
+use crate::client::{probe, probe::RunningDaemon};
 
 /// A daemon, which need not be running.
 pub(crate) struct GatewayDaemonInfo {
@@ -26,7 +23,8 @@ pub(crate) struct GatewayDaemonInfo {
 impl GatewayDaemonInfo {
     /// `None` if the directory has no node. Fails if its daemon has another version.
     fn from_data_dir(data_dir: &Path) -> Result<Option<GatewayDaemonInfo>> {
-        let Some(data_dir) = data_dir.canonicalize().ok().filter(|dir| !node::is_new(dir)) else {
+        let Some(data_dir) = data_dir.canonicalize().ok().filter(|dir| !djdns_node::is_new(dir))
+        else {
             return Ok(None);
         };
         let Ok(metadata) = data_dir.metadata() else { return Ok(None) };

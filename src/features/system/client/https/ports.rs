@@ -13,8 +13,15 @@ use std::{
 };
 
 use djdns_beacon::scope::is_carrier_grade_nat;
+use djdns_client::{ClientError, Result, session::call_daemon_at};
+use djdns_daemon::systemd::notify;
+use djdns_gateway::daemon::https::{
+    endpoint::GatewayEndpoint,
+    settings,
+    settings::{HELPER_SOCKET, HttpsSettings, SETTINGS_NAME},
+};
 use djdns_os::{
-    autostart,
+    autostart, clock,
     interfaces::is_local,
     port_helper,
     port_helper::{ADDRESS_LABEL, PortHelperSocket, PortReservation},
@@ -23,25 +30,12 @@ use djdns_os::{
 
 use super::redirect::{KEEPER_UNIT_FILE, NFT_TABLE};
 use crate::{
-    client::{ClientError, Result, session::call_daemon_at},
-    clock,
-    daemon::systemd::notify,
-    features::{
-        gateway,
-        gateway::daemon::https::{
-            endpoint::GatewayEndpoint,
-            settings,
-            settings::{HELPER_SOCKET, HttpsSettings, SETTINGS_NAME},
-        },
-        system::{
-            api::{PortRedirectBlocker, SystemError},
-            client::{
-                files::{FilesystemRoot, PathEntry, SymlinkTarget},
-                has_systemd,
-                plan::SetupPlan,
-                service,
-            },
-        },
+    api::{PortRedirectBlocker, SystemError},
+    client::{
+        files::{FilesystemRoot, PathEntry, SymlinkTarget},
+        has_systemd,
+        plan::SetupPlan,
+        service,
     },
 };
 
@@ -347,7 +341,7 @@ pub(crate) fn run_port_helper() -> Result<()> {
     }
     notify::report_ready(&format!("opening ports 80 and 443 of {address} for the daemon"));
     // A daemon that started first has no ports yet. It requests them before it responds.
-    std::thread::spawn(move || call_daemon_at(&data_dir, gateway::calls::ReloadHttps));
+    std::thread::spawn(move || call_daemon_at(&data_dir, djdns_gateway::calls::ReloadHttps));
     let open = || match &reserved {
         Some(reserved) => listen_on_reserved_ports(reserved)
             .map_err(|error| format!("cannot listen on {address}: {error}\nRemove the cause")),

@@ -8,14 +8,14 @@
 
 use std::net::Ipv4Addr;
 
-use crate::features::{
-    gateway::daemon::https::endpoint::GatewayEndpoint,
-    system::{
-        api::PortRedirectBlocker,
-        client::{
-            files::FilesystemRoot,
-            rules::{self, NFT_PATH, NftTable},
-        },
+use djdns_gateway::daemon::https::endpoint::GatewayEndpoint;
+
+use crate::{
+    api::PortRedirectBlocker,
+    client::{
+        files::FilesystemRoot,
+        rules,
+        rules::{NFT_PATH, NftTable},
     },
 };
 

@@ -2,12 +2,15 @@
 
 use std::fs;
 
+use djdns_client::Options;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::{
-    client::Options,
-    features::system::client::tests::{machine, picture, text},
+use crate::client::{
+    filesystem_root,
+    https::{plan_https_enable, plan_system_https, system_https, system_https_off},
+    system_disable,
+    tests::{machine, picture, text},
 };
 
 const ADMINISTRATORS: &str = "{ \"policies\":{\"DisableTelemetry\":true,\n\"Certificates\":{\"Install\":[\"/etc/work.crt\"]}}}";
@@ -24,19 +27,20 @@ impl Fixture {
     fn with(files: &[(&str, &str)]) -> Fixture {
         let base = [("/usr/local/share/ca-certificates/other.crt", ""), ("/data/pages/x", "")];
         let dir = machine(&[&base[..], files].concat());
-        let client = Client::new(Options::default().data_dir(dir.path().join("data")));
+        let client =
+            Client::new(crate::TEST_FEATURES, Options::default().data_dir(dir.path().join("data")));
         let options =
             SystemOptions { root: Some(dir.path().to_owned()), ..SystemOptions::default() };
         Fixture { dir, client, options }
     }
 
     fn on(&self, label: &str) -> Result<SystemChange> {
-        self.client.system_https(&https_options(label), &self.options)
+        system_https(&self.client, &https_options(label), &self.options)
     }
 
     fn off(&self, labels: &[&str]) -> Result<SystemChange> {
         let labels: Vec<Name> = labels.iter().map(|label| Name::parse(label).unwrap()).collect();
-        self.client.system_https_off(&labels, &self.options)
+        system_https_off(&self.client, &labels, &self.options)
     }
 
     fn json(&self, path: &str) -> Value {
@@ -44,7 +48,7 @@ impl Fixture {
     }
 
     fn write(&self, path: &str, text: &str) {
-        fs::write(self.options.root().real_path(path), text).unwrap();
+        fs::write(filesystem_root(&self.options).real_path(path), text).unwrap();
     }
 }
 
@@ -74,7 +78,7 @@ fn labels_are_added_and_removed_one_by_one() {
     assert_eq!(fixture.json(FIREFOX_POLICIES), merged);
     fixture.off(&["choir"]).unwrap();
     assert_eq!(picture(path), one);
-    fixture.client.system_disable(&fixture.options).unwrap();
+    system_disable(&fixture.client, &fixture.options).unwrap();
     assert_eq!(picture(path), before);
     assert_eq!(fixture.off(&[]).unwrap(), SystemChange::HttpsDisabled { labels: Vec::new() });
 }
@@ -84,7 +88,7 @@ fn a_dry_run_shows_every_file_and_no_key() {
     let fixture = Fixture::with(&[]);
     let before = picture(fixture.dir.path());
     let plan =
-        fixture.client.plan_system_https(&https_options("ourclub"), &fixture.options).unwrap();
+        plan_system_https(&fixture.client, &https_options("ourclub"), &fixture.options).unwrap();
     assert_eq!(picture(fixture.dir.path()), before);
     assert!(!plan.to_string().contains("PRIVATE KEY"));
     fixture.on("ourclub").unwrap();
@@ -113,7 +117,7 @@ fn later_edits_of_firefox_policies_stay() {
 fn roots_and_names_in_firefox_are_undone_alone() {
     for names_come_first in [true, false] {
         let fixture = Fixture::with(&[("/usr/bin/firefox", "")]);
-        let root = fixture.options.root();
+        let root = filesystem_root(&fixture.options);
         let before = picture(fixture.dir.path());
         let add_names = || firefox::enable(&root, &["ourclub".to_owned()], true).unwrap();
         let has = |policy: &str| fixture.json(FIREFOX_POLICIES)["policies"].get(policy).is_some();
@@ -129,7 +133,7 @@ fn roots_and_names_in_firefox_are_undone_alone() {
 
         fixture.off(&[]).unwrap();
         assert!(!has("Certificates") && has("DNSOverHTTPS"));
-        fixture.client.system_disable(&fixture.options).unwrap();
+        system_disable(&fixture.client, &fixture.options).unwrap();
         assert_eq!(picture(fixture.dir.path()), before);
     }
 }
@@ -149,7 +153,8 @@ fn bad_input_changes_nothing() {
     let fixture = Fixture::with(&[(FIREFOX_POLICIES, r#"{"policies":[]}"#)]);
     let before = picture(fixture.dir.path());
     let check = |https: HttpsOptions, why: &str| {
-        let error = fixture.client.system_https(&https, &fixture.options).unwrap_err().to_string();
+        let error =
+            system_https(&fixture.client, &https, &fixture.options).unwrap_err().to_string();
         assert!(error.contains(why), "{error}");
         assert_eq!(picture(fixture.dir.path()), before);
     };
@@ -182,17 +187,17 @@ fn an_edited_file_needs_force() {
 fn an_interrupted_change_is_finished_or_undone() {
     for steps in 0.. {
         let fixture = Fixture::with(&[(FIREFOX_POLICIES, ADMINISTRATORS)]);
-        let root = fixture.options.root();
+        let root = filesystem_root(&fixture.options);
         let before = picture(fixture.dir.path());
-        let (_, on) = fixture
-            .client
-            .plan_https_enable(&root, &https_options("ourclub"), &fixture.options)
-            .unwrap();
+        let (_, on) =
+            plan_https_enable(&fixture.client, &root, &https_options("ourclub"), &fixture.options)
+                .unwrap();
         root.fuse.set(Some(steps));
         let is_finished = on.apply(&root, &mut |_| Vec::new()).is_ok();
         if steps % 2 == 0 {
             fixture.on("ourclub").unwrap();
-            let (https, advice) = read_https_status(&fixture.options.root()).unwrap().unwrap();
+            let (https, advice) =
+                read_https_status(&filesystem_root(&fixture.options)).unwrap().unwrap();
             let is_whole = https.changes.iter().all(|file| file.state == FileState::AsWritten);
             assert!(is_whole && advice.is_empty(), "{steps}: {https:?} {advice:?}");
             let (_, off, _) = plan_https_off(&root, &[], &fixture.options).unwrap().unwrap();

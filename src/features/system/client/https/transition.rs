@@ -1,10 +1,12 @@
 //! Plans and applies the change from one https setup to another; safe to interrupt and repeat at any point.
 //!
-//! The order is that of [`apply`](crate::features::system::client::apply): sync a record of the old and the new files, change the
+//! The order is that of [`apply`](crate::client::apply): sync a record of the old and the new files, change the
 //! files, run the commands, mark the record as done.
 
 use std::path::Path;
 
+use djdns_client::{ClientError, Result};
+use djdns_gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE, key_file};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -14,19 +16,15 @@ use super::{
     trust,
 };
 use crate::{
-    client::{ClientError, Result},
-    features::{
-        gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE, key_file},
-        system::{
-            api::{FileState, SystemAdvice},
-            client::{
-                apply::{ApplyOutcome, RunCommandsFn, fail_on_differences},
-                files::{FileContent, FilesystemRoot, PathEntry},
-                firefox::{self, policies::FIREFOX_POLICIES},
-                plan::SetupPlan,
-                record::{self, ChangePhase, RECORD_DIR, RecordedFileChange, write_public_file},
-            },
-        },
+    api::{FileState, SystemAdvice},
+    client::{
+        apply::{ApplyOutcome, RunCommandsFn, fail_on_differences},
+        files::{FileContent, FilesystemRoot, PathEntry},
+        firefox,
+        firefox::policies::FIREFOX_POLICIES,
+        plan::SetupPlan,
+        record,
+        record::{ChangePhase, RECORD_DIR, RecordedFileChange, write_public_file},
     },
 };
 

@@ -1,23 +1,15 @@
 //! Plans the files that make Chromium, Firefox and the system's store trust the roots (W3).
 
+use djdns_client::{ClientError, Result};
+use djdns_gateway::daemon::https::authority::LabelAuthority;
 use serde_json::{Value, json};
 
-use crate::{
-    client::{ClientError, Result},
-    features::{
-        gateway::daemon::https::authority::LabelAuthority,
-        system::client::{
-            files::{FilesystemRoot, PathEntry},
-            firefox::{
-                self,
-                policies::{
-                    FIREFOX_POLICIES, build_replacement_file, effective_policies, read_text,
-                },
-            },
-            plan::SetupPlan,
-            record::RecordedFileChange,
-        },
-    },
+use crate::client::{
+    files::{FilesystemRoot, PathEntry},
+    firefox,
+    firefox::policies::{FIREFOX_POLICIES, build_replacement_file, effective_policies, read_text},
+    plan::SetupPlan,
+    record::RecordedFileChange,
 };
 
 /// The stores of Debian, Fedora, Arch and openSUSE: the directory of added roots, and the commands that apply an

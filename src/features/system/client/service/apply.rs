@@ -3,8 +3,11 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use anyhow::{Context, bail};
+use djdns_client::{Client, ClientError, Options, Result};
+use djdns_config::file;
+use djdns_daemon::limits::SERVICE_LOG_BYTES_MAX;
 use djdns_os::{
-    autostart::LAUNCH_AGENT, launchd, launchd::launchctl, limits::SERVICE_CHANGE_TIMEOUT,
+    autostart::LAUNCH_AGENT, clock, launchd, launchd::launchctl, limits::SERVICE_CHANGE_TIMEOUT,
     pending_file::PendingFile, permissions, platform::Platform, windows_services,
 };
 
@@ -14,15 +17,9 @@ use super::{
     route_table, routes,
 };
 use crate::{
-    client::{Client, ClientError, Options, Result},
-    clock,
-    config::file,
-    features::system::{
-        api::SystemAdvice,
-        client::{files::PathEntry, probe},
-        limits::{SERVICE_POLL_INTERVAL, SERVICE_RESTART_DELAY, SERVICE_SETTLE_TIMEOUT},
-    },
-    limits::SERVICE_LOG_BYTES_MAX,
+    api::SystemAdvice,
+    client::{files::PathEntry, probe},
+    limits::{SERVICE_POLL_INTERVAL, SERVICE_RESTART_DELAY, SERVICE_SETTLE_TIMEOUT},
 };
 
 const FIREWALL_RULE: &str = "name=djdns-service";
@@ -230,7 +227,7 @@ fn stop_service(is_windows: bool, name: &str) -> anyhow::Result<()> {
 }
 
 pub(crate) fn stop_user_daemon(client: &Client, data_dir: &str) -> Result<()> {
-    let mut own = Client::new(Options::default().data_dir(data_dir));
+    let mut own = Client::new(client.feature_list(), Options::default().data_dir(data_dir));
     if own.daemon_runs()? {
         own.stop_daemon()?;
         client.show_note("stopped your daemon, because the service replaces it");

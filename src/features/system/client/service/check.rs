@@ -9,23 +9,17 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
+use djdns_api::control::calls;
+use djdns_client::{Result, session::call_daemon_at};
+use djdns_os::{clock, random};
 use djdns_page::{entry::RecordSet, record::RecordType};
 
 use super::machine::ServiceMachineState;
 use crate::{
-    client::{Result, session::call_daemon_at},
-    clock,
-    control::calls,
-    features::{
-        gateway,
-        system::{
-            api::SystemAdvice,
-            client::{https::top_label, probe},
-            daemon::COMMON_SUFFIX,
-            limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_UPDATE_INTERVAL},
-        },
-    },
-    random,
+    api::SystemAdvice,
+    client::{https::top_label, probe},
+    daemon::COMMON_SUFFIX,
+    limits::{RESOLVER_CHECK_NAMES_MAX, RESOLVER_CHECK_TRIES, ROUTES_UPDATE_INTERVAL},
 };
 
 /// As [`check_resolution_once`], but gives the resolver time to read new routes.
@@ -89,7 +83,7 @@ fn page_hosts_with_address(
 ) -> Vec<String> {
     let mut hosts = Vec::new();
     if !https_labels.is_empty()
-        && let Some(Ok(links)) = call_daemon_at(data_dir, gateway::calls::ListWebLinks)
+        && let Some(Ok(links)) = call_daemon_at(data_dir, djdns_gateway::calls::ListWebLinks)
     {
         let web = links.into_iter().map(|link| link.name.to_host());
         hosts.extend(web.filter(|host| https_labels.contains(&top_label(host))));

@@ -4,18 +4,16 @@
 
 use std::fs;
 
+use djdns_client::{ClientError, Result};
 use djdns_os::{
+    clock,
     platform::Platform,
     sessions,
     signals::{HangupHandler, SignalHandlers},
 };
 
 use super::{apply, https, machine::ServiceMachineState};
-use crate::{
-    client::{ClientError, Result},
-    clock,
-    features::system::limits::{ROUTES_REPAIR_INTERVALS, ROUTES_UPDATE_INTERVAL},
-};
+use crate::limits::{ROUTES_REPAIR_INTERVALS, ROUTES_UPDATE_INTERVAL};
 
 /// Runs until it is asked to stop, and then removes the routes. Its first update removes the rules that a crash has left.
 pub(crate) fn run_route_service(machine: &ServiceMachineState) -> Result<()> {

@@ -12,9 +12,15 @@ use anyhow::Context as _;
 use rustls::pki_types::{CertificateDer, pem::PemObject as _};
 
 mod macos;
-mod plan;
+pub(crate) mod plan;
 mod windows;
 
+use djdns_client::{Client, ClientError, Result, options::SystemOptions};
+use djdns_gateway::daemon::https::{
+    authority::LabelAuthority,
+    settings,
+    settings::{HttpsSettings, SETTINGS_NAME},
+};
 use djdns_os::{pending_file::PendingFile, permissions, platform::Platform};
 pub(crate) use macos::add_loopback_alias;
 use plan::{CurrentHttpsState, HttpsSetupStep};
@@ -23,23 +29,13 @@ use super::{
     apply, load_completed_record, machine::ServiceMachineState, plan::DaemonRunConfig, setup,
 };
 use crate::{
-    client::{Client, ClientError, Result},
-    features::{
-        gateway::daemon::https::{
-            authority::LabelAuthority,
-            settings,
-            settings::{HttpsSettings, SETTINGS_NAME},
-        },
-        system::{
-            api::{HttpsStatus, SystemAdvice, SystemError},
-            client::{
-                SystemChange, SystemOptions, SystemPlan,
-                apply::ApplyOutcome,
-                https,
-                https::{DesiredHttps, HttpsOptions, NewPemKeys},
-                report_outcome,
-            },
-        },
+    api::{HttpsStatus, SystemAdvice, SystemError},
+    client::{
+        SystemChange, SystemPlan,
+        apply::ApplyOutcome,
+        https,
+        https::{DesiredHttps, HttpsOptions, NewPemKeys, build_desired_https},
+        report_outcome,
     },
 };
 
@@ -169,7 +165,7 @@ fn prepare_enable(
     let old = present.settings.as_ref();
     let data_dir = Path::new(&record.daemon.data_dir);
     let mut wanted =
-        client.build_desired_https(&machine.root, https, old, Some(data_dir), &has_key)?;
+        build_desired_https(client, &machine.root, https, old, Some(data_dir), &has_key)?;
     if !setup::is_same_path(&wanted.settings.data_dir, data_dir) {
         let DaemonRunConfig { data_dir, config, .. } = record.daemon;
         return Err(SystemError::OtherSetup { platform, data_dir, config }.into());

@@ -6,6 +6,13 @@ use std::{
     process::{Command, Stdio},
 };
 
+use djdns_api::limits::TEXT_FILE_BYTES_MAX;
+use djdns_client::{ClientError, Result};
+use djdns_config::file;
+use djdns_gateway::daemon::https::{
+    settings,
+    settings::{HttpsSettings, SETTINGS_NAME},
+};
 use djdns_os::{launchd, platform::Platform, windows_services};
 
 use super::{
@@ -14,21 +21,10 @@ use super::{
     routes::{DesiredRoutes, DnsRouteRule, DnsRouteTable},
 };
 use crate::{
-    client::{ClientError, Result},
-    config::file,
-    features::{
-        gateway::daemon::https::{
-            settings,
-            settings::{HttpsSettings, SETTINGS_NAME},
-        },
-        system::{
-            api::SystemError,
-            client::files::FilesystemRoot,
-            daemon::{SUFFIX_LIST_FILE, SuffixList},
-            limits::SUFFIX_LIST_BYTES_MAX,
-        },
-    },
-    limits::TEXT_FILE_BYTES_MAX,
+    api::SystemError,
+    client::files::FilesystemRoot,
+    daemon::{SUFFIX_LIST_FILE, SuffixList},
+    limits::SUFFIX_LIST_BYTES_MAX,
 };
 
 /// The name of the daemon's log, in its directory.

@@ -2,13 +2,11 @@
 
 use std::{io, net::SocketAddr};
 
+use djdns_client::{ClientError, Result};
 use djdns_os::{nrpt, permissions, platform::Platform};
 
 use super::routes::{DnsRouteRule, DnsRouteTable, RULE_PREFIX, namespace_to_suffix};
-use crate::{
-    client::{ClientError, Result},
-    features::system::client::files::{FilesystemRoot, PathEntry},
-};
+use crate::client::files::{FilesystemRoot, PathEntry};
 
 const RESOLVER_DIR: &str = "/etc/resolver";
 

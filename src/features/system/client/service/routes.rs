@@ -9,7 +9,7 @@ use djdns_base::util::sort::CompactSort as _;
 use djdns_os::platform::Platform;
 use djdns_page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name};
 
-use crate::features::system::{
+use crate::{
     daemon::{COMMON_SUFFIX, SuffixList},
     limits::NRPT_RULE_NAMESPACES_MAX,
 };

@@ -2,19 +2,15 @@
 
 use std::path::{self, Path, PathBuf};
 
+use djdns_client::{Client, ClientError, Result, session::read_env_var};
+use djdns_config::Config;
 use djdns_os::{platform::Platform, users};
 
 use super::{
     machine::ServiceMachineState,
     plan::{DaemonRunConfig, SudoUser},
 };
-use crate::{
-    client::{Client, ClientError, Result, session::read_env_var},
-    config,
-    config::Config,
-    features::system::api::SystemError,
-    node,
-};
+use crate::api::SystemError;
 
 /// The group `staff`, to which macOS adds every user.
 const STAFF_GROUP_ID: u32 = 20;
@@ -54,9 +50,9 @@ pub(crate) fn choose_daemon_config(
     let configured = Config::load(config_file, &env).map_err(ClientError::refused)?.data_dir;
     let data_dir = match named_dir.or(configured) {
         Some(dir) => check_data_dir(&dir).map(|()| dir)?,
-        None => config::default_data_dir(&env).map_err(ClientError::refused)?,
+        None => djdns_config::default_data_dir(&env).map_err(ClientError::refused)?,
     };
-    let own_file = config::own_file(&env).map_err(ClientError::refused)?;
+    let own_file = djdns_config::own_file(&env).map_err(ClientError::refused)?;
     let daemon = DaemonRunConfig {
         data_dir: path_to_argument(&data_dir)?,
         config: path_to_argument(config_file.unwrap_or(&own_file))?,
@@ -91,7 +87,7 @@ fn canonicalize_path(path: &Path) -> PathBuf {
 /// The service gets access to everything in the directory, so a mistyped path must not pass.
 pub(crate) fn check_data_dir(dir: &Path) -> Result<()> {
     let has_files = dir.read_dir().is_ok_and(|mut entries| entries.next().is_some());
-    match has_files && node::is_new(dir) {
+    match has_files && djdns_node::is_new(dir) {
         true => Err(ClientError::refused(format!(
             "{} has files, but no pages\nChoose a data directory of djdns, or an empty directory",
             dir.display()

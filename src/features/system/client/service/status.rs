@@ -1,5 +1,6 @@
 //! `djdns system status` on Windows and macOS.
 
+use djdns_client::Result;
 use djdns_os::{nrpt, platform::Platform};
 
 use super::{
@@ -10,11 +11,8 @@ use super::{
     routes::DesiredRoutes,
 };
 use crate::{
-    client::Result,
-    features::system::{
-        api::{ServiceStatus, SystemAdvice, SystemState, SystemStatus},
-        client::probe,
-    },
+    api::{ServiceStatus, SystemAdvice, SystemState, SystemStatus},
+    client::probe,
 };
 
 pub(crate) fn collect_status(machine: &ServiceMachineState, now: u64) -> Result<SystemStatus> {

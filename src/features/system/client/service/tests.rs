@@ -2,10 +2,16 @@
 
 use std::{collections::BTreeMap, fs};
 
+use djdns_client::Options;
+
 use super::{plan::DaemonRunConfig, *};
 use crate::{
-    client::Options,
-    features::system::{api::SystemState, daemon::SUFFIX_LIST_FILE},
+    api::SystemState,
+    client::{
+        system_disable, system_enable, system_pause, system_status, system_update,
+        windows_or_macos_machine,
+    },
+    daemon::SUFFIX_LIST_FILE,
 };
 
 #[cfg(target_os = "linux")]
@@ -29,8 +35,8 @@ impl Mac {
         let program = dir.path().join("djdns");
         fs::write(&program, "version 1").unwrap();
         let options = SystemOptions { force: false, root: Some(root), program: Some(program) };
-        let machine = options.windows_or_macos_machine().unwrap().unwrap();
-        Mac { dir, machine, options, client: Client::new(Options::default()) }
+        let machine = windows_or_macos_machine(&options).unwrap().unwrap();
+        Mac { dir, machine, options, client: Client::new(crate::TEST_FEATURES, Options::default()) }
     }
 
     /// The steps of a first `enable`, whose user would come from the environment.
@@ -60,11 +66,11 @@ impl Mac {
     }
 
     fn update(&self) -> Result<bool> {
-        self.client.system_update(&self.options)
+        system_update(&self.client, &self.options)
     }
 
     fn enable(&self) -> Result<SystemChange> {
-        self.client.system_enable(&NameserverOptions::default(), &self.options)
+        system_enable(&self.client, &NameserverOptions::default(), &self.options)
     }
 
     /// Writes the daemon's list, and returns the suffixes that are then routed at this time.
@@ -75,7 +81,7 @@ impl Mac {
     }
 
     fn state(&self) -> SystemState {
-        self.client.system_status(&self.options).unwrap().state
+        system_status(&self.client, &self.options).unwrap().state
     }
 
     fn text(&self, path: &str) -> String {
@@ -106,7 +112,7 @@ fn routes_follow_and_foreign_files_stay() {
     assert!(mac.text("/etc/resolver/ct").ends_with("\nnameserver ::1\nport 53\nflags a aaaa\n"));
     assert!(mac.publish("192.0.2.7:53\nct\n", 0).is_empty());
     mac.publish("[::1]:53\nct\n", 0);
-    mac.client.system_disable(&mac.options).unwrap();
+    system_disable(&mac.client, &mac.options).unwrap();
     assert_eq!(mac.tree(), before);
 }
 
@@ -141,7 +147,7 @@ fn a_foreign_file_can_name_another_domain() {
 fn a_pause_ends_by_itself() {
     let mac = Mac::installed();
     let list = "127.0.0.1:5300\nct\n";
-    mac.client.system_pause(u64::MAX, &mac.options).unwrap();
+    system_pause(&mac.client, u64::MAX, &mac.options).unwrap();
     assert_eq!(mac.state(), SystemState::Paused);
     assert!(mac.publish(list, u64::MAX - 1).is_empty());
     assert_eq!(mac.publish(list, u64::MAX), ["ct"]);
@@ -165,7 +171,7 @@ fn an_interrupted_enable_is_finished_or_undone() {
             mac.enable().unwrap();
             assert_eq!(mac.state(), SystemState::Enabled);
         }
-        mac.client.system_disable(&mac.options).unwrap();
+        system_disable(&mac.client, &mac.options).unwrap();
         assert_eq!(mac.tree(), before, "after {steps} steps");
     }
 }
@@ -214,7 +220,7 @@ fn a_foreign_service_is_not_touched() {
     fs::write(mac.machine.root.real_path("/Library/LaunchDaemons/djdns.plist"), "mine").unwrap();
     let before = mac.tree();
     assert!(mac.enable().unwrap_err().to_string().contains("did not install"));
-    mac.client.system_disable(&mac.options).unwrap();
+    system_disable(&mac.client, &mac.options).unwrap();
     assert_eq!(mac.tree(), before);
 }
 
@@ -223,9 +229,9 @@ fn a_damaged_record_needs_force() {
     let mac = Mac::installed();
     mac.publish("127.0.0.1:5300\nct\n", 0);
     fs::write(mac.machine.root.real_path(&mac.machine.layout.record_path()), "{").unwrap();
-    let error = mac.client.system_disable(&mac.options).unwrap_err().to_string();
+    let error = system_disable(&mac.client, &mac.options).unwrap_err().to_string();
     assert!(error.contains("disable --force"), "{error}");
-    mac.client.system_disable(&SystemOptions { force: true, ..mac.options.clone() }).unwrap();
+    system_disable(&mac.client, &SystemOptions { force: true, ..mac.options.clone() }).unwrap();
     assert_eq!(mac.state(), SystemState::Off);
 }
 
@@ -235,7 +241,7 @@ fn an_update_replaces_the_copy_and_keeps_a_pause() {
 
     let mac = Mac::installed();
     let until = clock::now() + 600;
-    mac.client.system_pause(until, &mac.options).unwrap();
+    system_pause(&mac.client, until, &mac.options).unwrap();
     fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
 
     assert!(mac.update().unwrap());

@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
 
-use crate::features::system::client::files::FilesystemRoot;
+use crate::client::files::FilesystemRoot;
 
 /// Runs `systemctl`. It waits until a unit has started or stopped.
 pub(crate) fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {

@@ -10,17 +10,17 @@
 
 use std::net::IpAddr;
 
+use djdns_api::{features::system::NameserverProblem, upstream::CONTAINER_NAMESERVER};
+use djdns_client::Client;
+
 use super::{commands::systemctl, relay, units::RELAY_UNIT};
 use crate::{
-    api::upstream::CONTAINER_NAMESERVER,
-    client::Client,
-    features::system::{
-        api::{NameserverProblem, SystemAdvice},
-        client::{
-            detect::{RESOLV_CONF, parse_nameservers},
-            engines::{self, EngineInstallation},
-            files::FilesystemRoot,
-        },
+    api::SystemAdvice,
+    client::{
+        detect::{RESOLV_CONF, parse_nameservers},
+        engines,
+        engines::EngineInstallation,
+        files::FilesystemRoot,
     },
 };
 

@@ -10,18 +10,16 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
+use djdns_api::text::shell_word::shell_quote;
+use djdns_client::{ClientError, Result};
 use djdns_os::file_system;
 use sha2::{Digest, Sha256};
 
-use crate::{
-    client::{ClientError, Result},
-    features::system::client::{
-        detect::{OPENRESOLV_HEADER, RESOLV_CONF, ResolvConfManager},
-        files::{FilesystemRoot, PathEntry},
-        plan::GENERATED_FILE_MARKER,
-        record::{ChangeRecord, RECORD_FILE, RecordedFileChange},
-    },
-    text::shell_word::shell_quote,
+use crate::client::{
+    detect::{OPENRESOLV_HEADER, RESOLV_CONF, ResolvConfManager},
+    files::{FilesystemRoot, PathEntry},
+    plan::GENERATED_FILE_MARKER,
+    record::{ChangeRecord, RECORD_FILE, RecordedFileChange},
 };
 
 pub(crate) const SCRIPT: &str = "/var/lib/djdns-system/fallback.sh";

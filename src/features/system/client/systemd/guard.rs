@@ -12,6 +12,11 @@
 
 use std::{fs, net::SocketAddr, time::SystemTime};
 
+use djdns_client::{ClientError, Result};
+use djdns_config::system_dns::SAVED_RESOLV_CONF;
+use djdns_daemon::systemd::notify;
+use djdns_os::clock;
+
 use super::{
     commands, containers, fallback, household, link,
     record::ServiceRecord,
@@ -20,27 +25,22 @@ use super::{
     vpn::{self, ForwardingProbe},
 };
 use crate::{
-    client::{ClientError, Result},
-    clock,
-    config::system_dns::SAVED_RESOLV_CONF,
-    daemon::systemd::notify,
-    features::system::{
-        api::FileState,
-        client::{
-            apply::{self, ResumeAction},
-            detect::RESOLV_CONF,
-            engines,
-            files::{FilesystemRoot, PathEntry},
-            firefox::FirefoxPolicyUpdater,
-            plan::DesiredSetup,
-            probe,
-            record::{ChangePhase, ChangeRecord, RECORD_FILE, RecordedFileChange},
-        },
-        daemon::{ERROR_FILE, SuffixList, write_public},
-        limits::{
-            BOOT_TIMEOUT, GUARD_MISSES_MAX, GUARD_PROBE_INTERVALS, GUARD_PROBE_TIMEOUT,
-            GUARD_RETRY_INTERVALS, ROUTES_UPDATE_INTERVAL, SERVICE_POLL_INTERVAL,
-        },
+    api::FileState,
+    client::{
+        apply,
+        apply::ResumeAction,
+        detect::RESOLV_CONF,
+        engines,
+        files::{FilesystemRoot, PathEntry},
+        firefox::FirefoxPolicyUpdater,
+        plan::DesiredSetup,
+        probe,
+        record::{ChangePhase, ChangeRecord, RECORD_FILE, RecordedFileChange},
+    },
+    daemon::{ERROR_FILE, SuffixList, write_public},
+    limits::{
+        BOOT_TIMEOUT, GUARD_MISSES_MAX, GUARD_PROBE_INTERVALS, GUARD_PROBE_TIMEOUT,
+        GUARD_RETRY_INTERVALS, ROUTES_UPDATE_INTERVAL, SERVICE_POLL_INTERVAL,
     },
 };
 

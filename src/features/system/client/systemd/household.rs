@@ -5,29 +5,26 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use djdns_api::features::system::other_server::OtherServerProblem;
+use djdns_client::Client;
+use djdns_config::{resolved_conf::ResolvedConf, system_dns::nsswitch_uses_resolved};
+use djdns_daemon::ports::{DNS_FALLBACK, SECOND_LOOPBACK};
 use djdns_os::interfaces;
 
 use super::{record::ServiceRecord, reports};
 use crate::{
-    client::Client,
-    config::{resolved_conf::ResolvedConf, system_dns::nsswitch_uses_resolved},
-    daemon::ports::{DNS_FALLBACK, SECOND_LOOPBACK},
-    features::system::{
-        api::other_server::OtherServerProblem,
-        client::{
-            SystemChange,
-            detect::{
-                OriginalFiles, RESOLV_CONF, ResolvConfManager, detect_resolver_setup,
-                parse_nameservers,
-            },
-            files::FilesystemRoot,
-            other_server::{ForwardingTarget, OtherServer, is_port_53_bound},
-            probe,
-            record::ChangeRecord,
-            service::check::find_unresolved_name,
+    client::{
+        SystemChange,
+        detect::{
+            OriginalFiles, RESOLV_CONF, ResolvConfManager, detect_resolver_setup, parse_nameservers,
         },
-        daemon::{COMMON_SUFFIX, SuffixList},
+        files::FilesystemRoot,
+        other_server::{ForwardingTarget, OtherServer, is_port_53_bound},
+        probe,
+        record::ChangeRecord,
+        service::check::find_unresolved_name,
     },
+    daemon::{COMMON_SUFFIX, SuffixList},
 };
 
 /// Whether this machine's programs cannot ask djdns at this address. Only systemd-resolved can use another port than 53.

@@ -3,7 +3,9 @@
 use std::{fs, path::Path};
 
 use anyhow::{Context, bail};
-use djdns_os::{systemd::USER_SERVICE, users};
+use djdns_api::files::SERVICE_CHANGES_FILE;
+use djdns_client::Client;
+use djdns_os::{clock, systemd::USER_SERVICE, users};
 
 use super::{
     commands::{run_command, systemctl},
@@ -15,23 +17,17 @@ use super::{
     vpn,
 };
 use crate::{
-    api::files::SERVICE_CHANGES_FILE,
-    client::Client,
-    clock,
-    features::system::{
-        client::{
-            files::{FilesystemRoot, PathEntry},
-            probe,
-            record::RECORD_DIR,
-            service::apply::{
-                create_public_dir, remove_dir, remove_file, replace_program, stop_user_daemon,
-                wait_until,
-            },
+    client::{
+        files::{FilesystemRoot, PathEntry},
+        probe,
+        record::RECORD_DIR,
+        service::apply::{
+            create_public_dir, remove_dir, remove_file, replace_program, stop_user_daemon,
+            wait_until,
         },
-        daemon::{ENDED_FILE, ERROR_FILE, SuffixList},
-        limits::{SERVICE_SETTLE_TIMEOUT, SERVICE_START_TIMEOUT},
     },
-    node,
+    daemon::{ENDED_FILE, ERROR_FILE, SuffixList},
+    limits::{SERVICE_SETTLE_TIMEOUT, SERVICE_START_TIMEOUT},
 };
 
 /// The program from before an update, until the new program runs.
@@ -71,7 +67,7 @@ pub(crate) fn write_files(
 /// Creates the data directory as its user. The service never does that, because a missing directory may only be unmounted.
 pub(crate) fn create_data_dir(record: &ServiceRecord) -> anyhow::Result<()> {
     let DaemonUnitKind::Own { user, group, .. } = record.daemon else { return Ok(()) };
-    if !node::is_new(record.data_dir.as_ref()) {
+    if !djdns_node::is_new(record.data_dir.as_ref()) {
         return Ok(());
     }
 
@@ -220,7 +216,7 @@ pub(crate) fn start_user_daemon(record: &ServiceRecord) -> bool {
     by_command.envs(home_dir(*user).map(|home| ("HOME", home)));
     by_command.args(["serve", "--background", "--data-dir", &record.data_dir]).args(options);
 
-    let has_node = !node::is_new(record.data_dir.as_ref());
+    let has_node = !djdns_node::is_new(record.data_dir.as_ref());
     runs()
         || has_node
             && [by_unit, by_command].iter_mut().any(|start| run_command(start).is_ok() && runs())

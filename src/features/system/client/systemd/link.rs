@@ -10,21 +10,19 @@
 //! and djdns cannot stop it.
 
 use anyhow::Context;
+use djdns_config::{resolved_conf::ResolvedConf, system_dns::RESOLVED_LINKS};
 use djdns_os::interfaces::INTERFACES_DIR;
 
 use super::commands::run_command_line;
 use crate::{
-    config::{resolved_conf::ResolvedConf, system_dns::RESOLVED_LINKS},
-    features::system::{
-        client::{
-            detect::{ResolvConfManager, ResolverSetup},
-            files::FilesystemRoot,
-            plan::DesiredSetup,
-            resolved::{BROWSER_CANARY, search_and_route_domains},
-        },
-        daemon::write_public,
-        limits::ROUTED_SUFFIXES_MAX,
+    client::{
+        detect::{ResolvConfManager, ResolverSetup},
+        files::FilesystemRoot,
+        plan::DesiredSetup,
+        resolved::{BROWSER_CANARY, search_and_route_domains},
     },
+    daemon::write_public,
+    limits::ROUTED_SUFFIXES_MAX,
 };
 
 pub(crate) const LINK_NAME: &str = "djdns0";

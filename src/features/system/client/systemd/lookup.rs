@@ -1,5 +1,10 @@
 //! Looks names up as a program does, and finds what stands between programs and a running service.
 
+use djdns_api::features::system::NameserverProblem;
+use djdns_config::{
+    resolv_conf::ResolvConf,
+    system_dns::{RESOLVED_LINKS, SAVED_RESOLV_CONF},
+};
 use djdns_dns::icann;
 
 use super::{
@@ -9,21 +14,14 @@ use super::{
     reports, vpn,
 };
 use crate::{
-    config::{
-        resolv_conf::ResolvConf,
-        system_dns::{RESOLVED_LINKS, SAVED_RESOLV_CONF},
+    client::{
+        detect::{RESOLV_CONF, parse_nameservers},
+        files::FilesystemRoot,
+        plain, probe,
+        record::ChangeRecord,
+        service::check::find_unresolved_name,
     },
-    features::system::{
-        api::NameserverProblem,
-        client::{
-            detect::{RESOLV_CONF, parse_nameservers},
-            files::FilesystemRoot,
-            plain, probe,
-            record::ChangeRecord,
-            service::check::find_unresolved_name,
-        },
-        daemon::COMMON_SUFFIX,
-    },
+    daemon::COMMON_SUFFIX,
 };
 
 /// The first obstacle. Known obstacles come before the lookup of a page name, which would send that name to another server.

@@ -10,28 +10,28 @@
 
 use std::net::IpAddr;
 
+use djdns_api::{
+    features::system::{
+        BlockedContainerNetwork, ContainerEngine, CutOffNetworks, NameserverProblem, RelayBarrier,
+    },
+    upstream::CONTAINER_NAMESERVER,
+};
+use djdns_config::system_dns::SAVED_RESOLV_CONF;
 use djdns_os::{interfaces, privileges, systemd};
 use serde::Deserialize;
 
 use super::{commands::output_with_timeout, record::ServiceRecord, relay};
 use crate::{
-    api::upstream::CONTAINER_NAMESERVER,
-    config::system_dns::SAVED_RESOLV_CONF,
-    features::system::{
-        api::{
-            BlockedContainerNetwork, ContainerEngine, CutOffNetworks, NameserverProblem,
-            RelayBarrier, SystemAdvice,
-        },
-        client::{
-            apply,
-            detect::{RESOLV_CONF, ResolvConfManager, parse_nameservers},
-            engines,
-            engines::EngineInstallation,
-            files::FilesystemRoot,
-            plan::DesiredSetup,
-        },
-        limits::{ENGINE_COMMAND_TIMEOUT_SECONDS, ENGINE_NETWORKS_MAX},
+    api::SystemAdvice,
+    client::{
+        apply,
+        detect::{RESOLV_CONF, ResolvConfManager, parse_nameservers},
+        engines,
+        engines::EngineInstallation,
+        files::FilesystemRoot,
+        plan::DesiredSetup,
     },
+    limits::{ENGINE_COMMAND_TIMEOUT_SECONDS, ENGINE_NETWORKS_MAX},
 };
 
 /// Podman has a file for each network of root, except for the default network. Rootless containers cannot join the LAN.

@@ -4,25 +4,25 @@
 
 use std::{net::SocketAddr, path::Path};
 
+use djdns_api::{
+    features::system::BlockedContainerNetwork, files::SERVICE_CHANGES_FILE,
+    limits::TEXT_FILE_BYTES_MAX,
+};
+use djdns_client::Result;
+use djdns_config::file;
 use djdns_os::{platform::Platform, systemd::USER_SERVICE};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    api::files::SERVICE_CHANGES_FILE,
-    client::Result,
-    config::file,
-    features::system::{
-        api::{BlockedContainerNetwork, SystemError},
-        client::{
-            files::FilesystemRoot,
-            plan::DesiredSetup,
-            record::to_json_file,
-            service::{is_routable, is_same_path},
-        },
-        daemon::{COMMON_SUFFIX, SuffixList},
-        limits::ROUTED_SUFFIXES_MAX,
+    api::SystemError,
+    client::{
+        files::FilesystemRoot,
+        plan::DesiredSetup,
+        record::to_json_file,
+        service::{is_routable, is_same_path},
     },
-    limits::TEXT_FILE_BYTES_MAX,
+    daemon::{COMMON_SUFFIX, SuffixList},
+    limits::ROUTED_SUFFIXES_MAX,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

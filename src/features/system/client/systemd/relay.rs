@@ -19,6 +19,9 @@ use std::{
 };
 
 use anyhow::Context;
+use djdns_api::upstream::CONTAINER_NAMESERVER;
+use djdns_config::system_dns;
+use djdns_daemon::systemd::notify;
 use djdns_discovery::is_on_container_bridge;
 use djdns_os::{interfaces::INTERFACES_DIR, network_namespace, privileges, runtime};
 use tokio::{
@@ -30,15 +33,10 @@ use tokio::{
 
 use super::commands::run_command_line;
 use crate::{
-    api::upstream::CONTAINER_NAMESERVER,
-    config::system_dns,
-    daemon::systemd::notify,
-    features::system::{
-        client::{detect::ResolvConfManager, files::FilesystemRoot, probe, record::ChangeRecord},
-        limits::{
-            GUARD_PROBE_TIMEOUT, RELAY_CONNECTION_TIME_MAX, RELAY_CONNECTIONS_MAX,
-            RELAY_DATAGRAM_BYTES_MAX, RELAY_QUERIES_MAX, RELAY_SERVER_TIMEOUT,
-        },
+    client::{detect::ResolvConfManager, files::FilesystemRoot, probe, record::ChangeRecord},
+    limits::{
+        GUARD_PROBE_TIMEOUT, RELAY_CONNECTION_TIME_MAX, RELAY_CONNECTIONS_MAX,
+        RELAY_DATAGRAM_BYTES_MAX, RELAY_QUERIES_MAX, RELAY_SERVER_TIMEOUT,
     },
 };
 

@@ -2,19 +2,17 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use djdns_api::{features::system::OutageCause, text::plain_text::sanitize};
+use djdns_config::file;
+
 use super::{
     relay,
     units::{DAEMON_DIR, GUARD_DIR},
 };
 use crate::{
-    config::file,
-    features::system::{
-        api::OutageCause,
-        client::{files::FilesystemRoot, probe},
-        daemon::{ENDED_FILE, ERROR_FILE, SUFFIX_LIST_FILE, SuffixList},
-        limits::{GUARD_PROBE_TIMEOUT, SERVICE_REPORT_BYTES_MAX, SUFFIX_LIST_BYTES_MAX},
-    },
-    text::plain_text::sanitize,
+    client::{files::FilesystemRoot, probe},
+    daemon::{ENDED_FILE, ERROR_FILE, SUFFIX_LIST_FILE, SuffixList},
+    limits::{GUARD_PROBE_TIMEOUT, SERVICE_REPORT_BYTES_MAX, SUFFIX_LIST_BYTES_MAX},
 };
 
 /// The daemon's list, and the time at which the daemon has last renewed it.

@@ -2,6 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_client::{
+    Client, ClientError, Result,
+    session::{SERVICE_DIR, read_env_var},
+};
+use djdns_config::{Config, dnssec, variables};
 use djdns_dns::{Upstream, upstream::Transport};
 use djdns_os::{
     launcher,
@@ -13,20 +18,12 @@ use djdns_os::{
 
 use super::record::{DaemonUnitKind, ServiceRecord};
 use crate::{
+    api::SystemError,
     client::{
-        Client, ClientError, Result,
-        session::{SERVICE_DIR, read_env_var},
-    },
-    config,
-    config::{Config, dnssec, variables},
-    features::system::{
-        api::SystemError,
-        client::{
-            files::FilesystemRoot,
-            probe,
-            record::ChangeRecord,
-            service::{check_data_dir, path_to_argument},
-        },
+        files::FilesystemRoot,
+        probe,
+        record::ChangeRecord,
+        service::{check_data_dir, path_to_argument},
     },
 };
 
@@ -139,7 +136,9 @@ fn running_daemon_options(invocation: &Invocation, config: Option<String>) -> Re
 
     // The service does not get $XDG_CONFIG_HOME.
     let of_variable = invocation.env_variable("XDG_CONFIG_HOME").and_then(|_| {
-        config::own_file(&|name| invocation.env_variable(name)).ok().filter(|file| file.is_file())
+        djdns_config::own_file(&|name| invocation.env_variable(name))
+            .ok()
+            .filter(|file| file.is_file())
     });
     let own = invocation.option("--config").map(|file| invocation.directory.join(file));
     let own = own.or(of_variable).as_deref().map(path_to_argument).transpose()?;

@@ -1,5 +1,6 @@
 //! The state of the service on Linux, and what has happened to it. Needs no privileges.
 
+use djdns_api::features::system::{NameserverProblem, OutageCause};
 use djdns_os::platform::Platform;
 
 use super::{
@@ -11,8 +12,8 @@ use super::{
     units::{DAEMON_DIR, GUARD_DIR, PROGRAM_PATH},
     vpn,
 };
-use crate::features::system::{
-    api::{NameserverProblem, OutageCause, ServiceStatus, SystemAdvice, SystemState, SystemStatus},
+use crate::{
+    api::{ServiceStatus, SystemAdvice, SystemState, SystemStatus},
     client::{
         files::FilesystemRoot, plan::DesiredSetup, probe, record::ChangeRecord,
         service::is_routable,

@@ -5,12 +5,13 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
+use djdns_api::features::system::{NameserverProblem, OutageCause};
+
 use super::{
     guard::{DaemonHealthMonitor, NameserverGoal, apply_goal, choose_goal},
     *,
 };
-use crate::features::system::{
-    api::{NameserverProblem, OutageCause},
+use crate::{
     client::tests::{machine, machines, picture, plain},
     limits::GUARD_PROBE_INTERVALS,
 };

@@ -16,7 +16,7 @@ use super::{
     record::{DaemonUnitKind, ServiceRecord},
     relay::HOST_VETH_NAME,
 };
-use crate::features::system::{
+use crate::{
     client::{
         detect::RESOLV_CONF,
         engines,

@@ -9,24 +9,24 @@
 //! If the user has refused the fallback, the other program's file is overwritten, unless it is a link to the file of a resolver
 //! manager. A VPN that forwards to djdns loses its entry when the fallback applies, and has to be restarted after `disable`.
 
+use djdns_api::upstream::CONTAINER_NAMESERVER;
+use djdns_client::Result;
+
 use super::{commands::systemctl, fallback, record::ServiceRecord, units};
 use crate::{
-    api::upstream::CONTAINER_NAMESERVER,
-    client::Result,
-    features::system::{
-        client::{
-            apply,
-            detect::{
-                OPENRESOLV_HEADER, OriginalFiles, RESOLV_CONF, ResolvConfManager,
-                detect_resolver_setup, parse_nameservers,
-            },
-            files::{FilesystemRoot, PathEntry},
-            plain, probe,
-            record::{ChangeRecord, RECORD_FILE},
-            writer::{self, ResolvConfWriter},
+    client::{
+        apply,
+        detect::{
+            OPENRESOLV_HEADER, OriginalFiles, RESOLV_CONF, ResolvConfManager,
+            detect_resolver_setup, parse_nameservers,
         },
-        limits::FORWARDER_PROBES,
+        files::{FilesystemRoot, PathEntry},
+        plain, probe,
+        record::{ChangeRecord, RECORD_FILE},
+        writer,
+        writer::ResolvConfWriter,
     },
+    limits::FORWARDER_PROBES,
 };
 
 /// Copies of a VPN's resolv.conf: while the VPN has the file, and after djdns or a DHCP client has overwritten it. In both cases the

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use djdns_base::key::SecretKey;
 
 use super::*;
-use crate::features::gateway::limits::public::PUBLIC_CONNECTIONS_MAX;
+use crate::limits::public::PUBLIC_CONNECTIONS_MAX;
 
 /// A schedule, with its open requests in the order in which they began.
 struct Run {

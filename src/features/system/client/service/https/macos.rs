@@ -9,7 +9,7 @@ use anyhow::{Context as _, ensure};
 use djdns_os::{launchd, launchd::LAUNCHCTL, permissions, process};
 
 use super::{HttpsPlatform, RootCertificate};
-use crate::features::system::{
+use crate::{
     api::SystemAdvice,
     client::{
         files::PathEntry,

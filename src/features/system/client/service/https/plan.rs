@@ -6,14 +6,12 @@
 use std::net::Ipv4Addr;
 
 use djdns_base::util::sort::CompactSort as _;
-
-use crate::features::{
-    gateway::daemon::https::{
-        authority::LabelAuthority,
-        settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
-    },
-    system::{api::SystemAdvice, client::service::plan::ServiceFileLayout},
+use djdns_gateway::daemon::https::{
+    authority::LabelAuthority,
+    settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
 };
+
+use crate::{api::SystemAdvice, client::service::plan::ServiceFileLayout};
 
 /// What a machine has. Keys and roots are listed by [`LabelAuthority::file_stem`].
 #[derive(Clone, Debug, Default)]

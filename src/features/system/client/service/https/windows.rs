@@ -8,7 +8,7 @@ use anyhow::ensure;
 use djdns_os::{root_store, windows_services, windows_services::ServicePathAccess};
 
 use super::{HttpsPlatform, RootCertificate};
-use crate::features::system::{
+use crate::{
     api::SystemAdvice,
     client::service::{
         apply::wait_until,

@@ -4,13 +4,13 @@ use djdns_os::file_system;
 use djdns_page::name::Name;
 
 use super::*;
-use crate::features::system::client::https::HttpsOptions;
+use crate::client::{https::HttpsOptions, system_disable};
 
 impl Mac {
     /// The service is installed for a data directory that exists.
     fn with_programs() -> Mac {
         let mac = Mac::installed();
-        let mock = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/mock-macos");
+        let mock = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/cli/mock-macos");
         for program in ["/usr/bin/security", "/bin/launchctl", "/sbin/ifconfig"] {
             let link = mac.machine.root.real_path(program);
             fs::create_dir_all(link.parent().unwrap()).unwrap();
@@ -21,7 +21,10 @@ impl Mac {
         fs::create_dir_all(data_dir.join("pages/x")).unwrap();
         record.daemon.data_dir = data_dir.display().to_string();
         apply::run_steps(&mac.client, &mac.machine, &[InstallStep::Save(record)]).unwrap();
-        Mac { client: Client::new(Options::default().data_dir(data_dir)), ..mac }
+        Mac {
+            client: Client::new(crate::TEST_FEATURES, Options::default().data_dir(data_dir)),
+            ..mac
+        }
     }
 
     fn https_on(&self) -> Result<SystemChange> {
@@ -73,7 +76,7 @@ fn damaged_settings_are_removed_by_force() {
     fs::write(mac.machine.root.real_path("/Library/djdns-service/https/gateway.json"), "{")
         .unwrap();
     assert!(https::read_https_status(&mac.machine).1[0].contains("--off --force"));
-    assert!(mac.client.system_disable(&mac.options).is_err());
+    assert!(system_disable(&mac.client, &mac.options).is_err());
     let removed = https::disable(&mac.client, &mac.machine, &[], true).unwrap();
     assert_eq!((removed, mac.counts(), mac.tree()), (vec!["ourclub".to_owned()], [0; 4], before));
 }
@@ -89,6 +92,6 @@ fn a_root_is_removed_even_without_its_file() {
     assert!(
         https::read_https_status(&mac.machine).1[0].starts_with("files for https were removed")
     );
-    mac.client.system_disable(&mac.options).unwrap();
+    system_disable(&mac.client, &mac.options).unwrap();
     assert_eq!(mac.counts(), [0; 4]);
 }

@@ -1,0 +1,20 @@
+//! The calls about claimed names.
+
+use djdns_page::name::Name;
+
+use crate::{
+    control::call::declare_calls,
+    names::{ClaimReport, Scope},
+};
+
+declare_calls! {
+    /// Founds a page with a new name key, or finishes an earlier claim. `parent` is the id of the page that is to link it.
+    /// Without a parent, the page is trusted for its name.
+    ClaimName { name: Name, parent: Option<String> } -> ClaimReport;
+    /// All claimed names.
+    ListClaims -> Vec<ClaimReport>;
+    /// Deletes a name key. Replies with the name as it was before.
+    ReleaseName { name: Name } -> ClaimReport;
+    /// Lets a name follow this machine's addresses. `None` stops that.
+    FollowName { name: Name, scope: Option<Scope> } -> ClaimReport;
+}

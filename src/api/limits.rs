@@ -1,0 +1,55 @@
+//! The limits and intervals of this crate, each with its unit and the source of its number (P5).
+
+use std::time::Duration;
+
+use djdns_base::limits::MIB;
+
+/// Bytes of a scenario, the list of people, or a file of the system's resolver (choice: a thousand times the typical size).
+pub const TEXT_FILE_BYTES_MAX: u64 = 16 * MIB as u64;
+
+/// Bytes of one request or answer on the control socket.
+pub const CONTROL_MESSAGE_BYTES_MAX: usize = 64 * MIB;
+/// Silence after which a client of the control socket is disconnected (choice).
+pub const CONTROL_IDLE: Duration = Duration::from_secs(60);
+/// The same during an upload or a download in parts (choice: longer than a slow disk or a program in a pipe pauses).
+pub(crate) const CONTROL_TRANSFER_IDLE: Duration = Duration::from_hours(24);
+/// Interval at which a node confirms on the control socket that it still works on a request
+/// (choice: so short that a busy machine does not reach [`CONTROL_SILENCE`]).
+pub const CONTROL_ALIVE: Duration = Duration::from_secs(2);
+/// Silence after which a command stops waiting: the node is stopped, or hangs (choice: seven
+/// confirmations missed).
+pub const CONTROL_SILENCE: Duration = Duration::from_secs(15);
+/// Clients of the control socket at one time (choice).
+pub(crate) const CONTROL_CLIENTS_MAX: usize = 64;
+
+/// The followed trees (choice: a tree covers a whole hierarchy).
+pub const TREES_MAX: usize = 64;
+
+/// Name keys of one node (choice: a home has a few names; each costs a page and its seals).
+pub const NAME_KEYS_MAX: usize = 256;
+
+/// Pages with their own sync settings (choice).
+pub const WISHES_MAX: usize = 10_000;
+
+/// How long portal mode lasts by default (choice: enough to type a room number and accept the terms).
+pub const PORTAL_DURATION_DEFAULT: Duration = Duration::from_secs(5 * 60);
+/// The longest portal mode (choice: enough for a payment or a code by text message, too short to be forgotten).
+pub const PORTAL_DURATION_MAX: Duration = Duration::from_secs(30 * 60);
+
+/// Changes of a batch that are described one by one (choice: half a screen).
+pub const REVIEW_PARTS_MAX: usize = 10;
+/// Records of one type that a sentence names (choice: a line or two).
+pub const REVIEW_VALUES_MAX: usize = 6;
+/// Characters of one text in a sentence (choice: a DKIM key of 2048 bits fits).
+pub(crate) const REVIEW_TEXT_CHARS_MAX: usize = 450;
+/// People that a vote count names in each group (choice: a line or two).
+pub const REVIEW_PEOPLE_MAX: usize = 8;
+/// The members, or proposals, in such a list (choice: one screen).
+pub const SHORT_LIST_ROWS: usize = 20;
+
+/// People, circles and faults of one kind that a report on loans names (choice: a line or two).
+pub const LOAN_NAMES_MAX: usize = 8;
+/// Time after which an absence is not taken for a holiday (choice).
+pub const ABSENCE_LONG_AFTER: Duration = Duration::from_hours(30 * 24);
+/// Absent members whom a warning lists (choice: a list that a reader can check).
+pub const ABSENT_REMOVED_MAX: usize = 50;

@@ -1,0 +1,157 @@
+//! Describes what has moved to a page's successor, and what is left.
+
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{
+        advice::{Advice, advice},
+        plural::format_count,
+    },
+};
+use djdns_page::{
+    name::{Name, Owner},
+    renaming::OldNameDependency,
+};
+
+use super::shell_word::{quote_page_name, shell_quote};
+use crate::carry_over::{CarryOverReport, PageBoundItem, PageReplacement};
+
+/// The items that one message names (choice: a screen).
+const LISTED_ITEMS_MAX: usize = 20;
+
+/// What has moved, or `None` if nothing has.
+pub fn describe_moved_items(carried: &CarryOverReport) -> Option<String> {
+    let CarryOverReport { pages, moved, .. } = carried;
+    let new_noun = |binding: &PageBoundItem| match binding {
+        PageBoundItem::Share { name } => describe_bound_item(&PageBoundItem::Share {
+            name: pages.map_to_new_name(name).unwrap_or_else(|| name.clone()),
+        }),
+        other => describe_bound_item(other),
+    };
+
+    let list = format_item_list(moved.iter().map(new_noun).collect());
+    (!moved.is_empty())
+        .then(|| format!("moved to the new page of {}:\n{list}", quote_page_name(&pages.new.name)))
+}
+
+/// What still belongs to the old page. `command` moves what the daemon can move.
+pub fn describe_leftover_items(
+    pages: &PageReplacement,
+    left: &[PageBoundItem],
+    command: Option<&str>,
+) -> Advice {
+    let line = |binding: &PageBoundItem| match describe_manual_step(pages, binding) {
+        Some(step) if command.is_none() || !binding.is_movable() => {
+            format!("{}: {step}", describe_bound_item(binding))
+        }
+        _ => describe_bound_item(binding),
+    };
+    let list = format_item_list(left.iter().map(line).collect());
+    let ending = command.filter(|_| left.iter().any(PageBoundItem::is_movable)).map(|command| {
+        format!("\nTo move that, and admit only the members of the page in use: {command}")
+    });
+
+    advice!(
+        "some settings of this machine still belong to the replaced page of {}", quote_page_name(&pages.old.name);
+        "{list}{}", ending.unwrap_or_default()
+    )
+}
+
+/// Says that this machine seals a successor in place of the member's earlier sealing machine.
+pub fn describe_sealer_replaced(page: Id, sealer: &PublicKey) -> String {
+    format!(
+        "this machine seals the new page for you, because your sealing machine does not have it yet\n\
+         Once that machine has the page, hand over with `djdns host {} --node {sealer}`",
+        page.short()
+    )
+}
+
+/// What a renaming leaves to people.
+pub fn describe_renaming_leftovers(
+    old: &Name,
+    new: &Name,
+    leftovers: &[(OldNameDependency, Owner)],
+) -> String {
+    let line = |(kind, owner): &(OldNameDependency, Owner)| {
+        let at =
+            |page: &Name| owner.at(page).map_or_else(|_| owner.to_string(), |name| name.to_host());
+        match kind {
+            OldNameDependency::Link => format!(
+                "{} is a subpage or claimed name. It needs a successor or a new claim as {}",
+                at(old),
+                at(new)
+            ),
+            OldNameDependency::Delegation => format!(
+                "{} is delegated. Its name servers and DS records have to change to {}",
+                at(old),
+                at(new)
+            ),
+            OldNameDependency::Text => {
+                format!("{} has text with the old name, which stays as it is", at(old))
+            }
+        }
+    };
+
+    format!(
+        "some names of {} do not move by themselves:\n{}",
+        quote_page_name(old),
+        format_item_list(leftovers.iter().map(line).collect())
+    )
+}
+
+/// A binding as a noun.
+pub fn describe_bound_item(binding: &PageBoundItem) -> String {
+    match binding {
+        PageBoundItem::Share { name } => format!("the service {}", quote_page_name(name)),
+        PageBoundItem::Agent { name } => format!("the agent {}", shell_quote(name)),
+        PageBoundItem::Sites => "the sites that were published here".to_owned(),
+        PageBoundItem::MusicCopies => "the copies of music".to_owned(),
+        PageBoundItem::FollowSettings => "the follow settings".to_owned(),
+        PageBoundItem::ClaimedName { name } => {
+            format!("the claimed name {}", quote_page_name(name))
+        }
+        PageBoundItem::GatewaySetting => "the public gateway".to_owned(),
+        PageBoundItem::TransferSetting => "the zone transfers".to_owned(),
+        PageBoundItem::Requests { count } => format_count(*count, "undecided request"),
+    }
+}
+
+/// What the user does about a binding that has not moved.
+fn describe_manual_step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<String> {
+    let old = pages.old.name.to_host();
+    let new = pages.new.name.to_host();
+
+    match binding {
+        PageBoundItem::Share { name } => Some(format!(
+            "its new name is in use or too long. End it with `djdns unshare {} --no-propose`",
+            quote_page_name(name)
+        )),
+        PageBoundItem::ClaimedName { name } => Some(format!(
+            "run `djdns name claim {}`, and make new update secrets",
+            quote_page_name(&pages.map_to_new_name(name)?)
+        )),
+        PageBoundItem::GatewaySetting if pages.is_renaming() => {
+            Some(format!("replace {old} with {new} in `pages` of [gateway] in the configuration"))
+        }
+        PageBoundItem::TransferSetting => Some(format!(
+            "add {new} where [transfer] or [public] has {old}, and configure it on the secondaries"
+        )),
+        PageBoundItem::Requests { .. } => Some("their authors have to send them again".to_owned()),
+        PageBoundItem::Agent { .. }
+        | PageBoundItem::Sites
+        | PageBoundItem::MusicCopies
+        | PageBoundItem::FollowSettings
+        | PageBoundItem::GatewaySetting => None,
+    }
+}
+
+/// One line for each item, up to a limit.
+fn format_item_list(mut items: Vec<String>) -> String {
+    if items.len() > LISTED_ITEMS_MAX {
+        let more = items.split_off(LISTED_ITEMS_MAX).len();
+        items.push(format!("{more} more"));
+    }
+
+    let lines: Vec<String> = items.iter().map(|item| format!("* {item}")).collect();
+    lines.join("\n")
+}

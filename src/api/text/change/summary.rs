@@ -1,0 +1,54 @@
+//! Summarizes an operation in one line: `set www A -TXT`.
+
+use std::fmt;
+
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    util::people::DisplayNames,
+};
+use djdns_governance::operation::RosterChange;
+
+use crate::change::OperationSubject;
+
+impl OperationSubject {
+    /// The summary with the names of people. The audit log hashes the summary without names, so the words must not change.
+    pub fn named(&self, people: &DisplayNames) -> String {
+        let name = |key: RawKey| {
+            PublicKey::admit(key)
+                .map_or_else(|refusal| refusal.to_string(), |key| people.brief_name(&key))
+        };
+        match self {
+            OperationSubject::Entry { owner, is_deletion: true, .. } => format!("delete {owner}"),
+            OperationSubject::Entry { owner, set, removed, .. } => {
+                let set = set.iter().map(|rtype| format!(" {rtype}"));
+                let types: String =
+                    set.chain(removed.iter().map(|rtype| format!(" -{rtype}"))).collect();
+                format!("set {owner}{types}")
+            }
+            OperationSubject::Link { owner, page: Some(page) } => {
+                format!("relink {owner} to page {}", page.short())
+            }
+            OperationSubject::Link { owner, page: None } => format!("unlink {owner}"),
+            OperationSubject::Roster(change) => match &**change {
+                RosterChange::Add(new) => format!("add {} with power {}", name(new.key), new.power),
+                RosterChange::Remove(key) => format!("remove {}", name(*key)),
+                RosterChange::SetPower(power) => {
+                    format!("set the power of {} to {}", name(power.key), power.power)
+                }
+                RosterChange::Replace(keys) => {
+                    format!("replace {} by {}", name(keys.old), name(keys.new))
+                }
+                RosterChange::SetParameters(parameters) => {
+                    let rows = parameters.rows().map(|(name, value)| format!("{name}={value}"));
+                    format!("parameters {}", rows.join(" "))
+                }
+            },
+        }
+    }
+}
+
+impl fmt::Display for OperationSubject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.named(&DisplayNames::unnamed()))
+    }
+}

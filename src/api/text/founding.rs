@@ -1,0 +1,99 @@
+//! The notices before and during the founding of a page.
+
+use djdns_base::{
+    key::PublicKey,
+    util::{advice::Advice, people::DisplayNames, plural::format_count},
+};
+use djdns_page::{
+    name::Name,
+    outside_use::{OutsideUse, allows_https, is_reverse_zone},
+};
+
+use super::{display_domain, display_page_name, shell_word::quote_page_name};
+use crate::report::PageReport;
+
+/// How far the founding of a page has come (G14).
+pub struct FoundingProgress<'p> {
+    pub page: &'p Name,
+    pub founder: PublicKey,
+    /// The number of expected friends, and of admitted friends.
+    pub friends: u32,
+    pub admitted: usize,
+    /// The members who have not named a node yet.
+    pub without_node: Vec<PublicKey>,
+    /// Whether the founder still decides alone.
+    pub is_open: bool,
+}
+
+impl PageReport {
+    /// `None` if the page is not being founded.
+    pub fn founding_progress(&self) -> Option<FoundingProgress<'_>> {
+        let (founder, friends) = self.find_founder()?;
+        let without_node = self.roster.iter().filter(|member| member.node.is_none());
+
+        Some(FoundingProgress {
+            page: &self.summary.name,
+            founder,
+            friends,
+            admitted: self.summary.participants - 1,
+            without_node: without_node.map(|member| member.key).collect(),
+            is_open: self.parameters.min_voters == 1,
+        })
+    }
+}
+
+/// Says who decides alone while a page is being founded, and what has to happen next.
+///
+/// `is_ending`: the founder has proposed the end of the founding.
+pub fn founding_notice(
+    progress: &FoundingProgress<'_>,
+    is_ending: bool,
+    people: &DisplayNames,
+) -> String {
+    let FoundingProgress { page, friends, admitted, is_open, .. } = *progress;
+    let founder = people.person(&progress.founder);
+    let page_name = quote_page_name(page);
+    let without_node: Vec<String> =
+        progress.without_node.iter().map(|key| people.person(key)).collect();
+
+    let next = if !is_ending && is_open && admitted < friends as usize {
+        format!("{admitted} of {} admitted so far", format_count(friends, "friend"))
+    } else if !is_ending {
+        format!("The founder ends the founding with `djdns admit {page_name} --done`")
+    } else if without_node.is_empty() {
+        "All votes become equal about a minute after a friend has voted for that, while the founder's machine is on".to_owned()
+    } else {
+        format!(
+            "All votes become equal once these friends have opened djdns again: {}",
+            without_node.join(", ")
+        )
+    };
+    let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
+    format!("{} is being founded, and {founder} {rule}. {next}", display_page_name(page))
+}
+
+/// The warning before a page is founded whose sites can have no https. `None` for other names, and for reverse zones.
+pub fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
+    let top = name.labels().next_back()?;
+
+    // A page cannot have a name below `localhost` at all.
+    if allows_https(name) || is_reverse_zone(name) || top == b"localhost" {
+        return None;
+    }
+
+    let page = display_domain(name);
+    let cause = match OutsideUse::for_name(name) {
+        Some(usage) => {
+            format!("{page} {}, so djdns makes no certificates for it", usage.describe_use())
+        }
+        None => "Browsers accept no certificate for a name with this ending".to_owned(),
+    };
+    Some(Advice::new(
+        format!("djdns can never give https to the sites of {page}"),
+        format!(
+            "{cause}\n\
+             A browser opens its sites and services only with `djdns open` or through a public gateway, and not by their names\n\
+             To rename a page later, every member has to switch. A made-up name, such as ourclub, has no such limit"
+        ),
+    ))
+}

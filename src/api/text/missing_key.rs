@@ -1,0 +1,44 @@
+//! The sentences about identity keys that are lost, or that a backup would lose.
+
+use std::path::Path;
+
+use djdns_base::util::advice::{Advice, advice};
+
+use super::shell_word::shell_quote;
+use crate::missing_key::MissingKey;
+
+/// The loss in one line.
+pub fn title(missing: &MissingKey) -> String {
+    format!("your key `{}` ({}) is missing or damaged", missing.name, missing.key.stub())
+}
+
+pub fn advice(missing: &MissingKey) -> Advice {
+    advice!(
+        "{}", title(missing);
+        "You cannot propose or vote with it. Take it from a backup with keys: `djdns repair --from BACKUP`\n\
+         Or use `djdns key import`, or your recovery code with `djdns join INVITATION --recover`\n\
+         To go on without it: `djdns repair --reset {}`",
+        missing.file_name()
+    )
+}
+
+/// Why an earlier backup stays. `key` is the name of a key that only that backup has.
+pub fn explain_retained_backup(
+    kept: &Path,
+    written: &Path,
+    key: &str,
+    is_here: bool,
+) -> String {
+    let remedy = match is_here {
+        true => "Add --keys, or choose another file".to_owned(),
+        false => format!(
+            "If the key is yours, get it back: `djdns repair --from {}`. Otherwise choose another file",
+            shell_quote(kept.display())
+        ),
+    };
+    format!(
+        "{} was not replaced, because the new backup lacks its key `{key}`\nThe new backup is {}. {remedy}",
+        kept.display(),
+        written.display()
+    )
+}

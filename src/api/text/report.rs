@@ -1,0 +1,111 @@
+//! Sentences about the state of this machine's copy of a page.
+
+use std::fmt::{self, Display, Formatter};
+
+use djdns_base::util::people::{DisplayNames, DisplayWithNames, display_unnamed};
+use djdns_store::limits::TOO_LARGE_MESSAGE;
+
+use super::shell_word::shell_quote;
+use crate::{
+    freshness::{FreshnessReason, PageFreshness},
+    page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
+    problem::FetchProgress,
+};
+
+impl Display for AwaitedSeal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "waits for the seal {} at height {}", self.seal.short(), self.height)
+    }
+}
+
+impl FetchState {
+    /// The word that `page join` prints.
+    pub fn word(self) -> &'static str {
+        match self {
+            FetchState::Stored => "held",
+            FetchState::Fetched => "fetched",
+            FetchState::Fetching => "fetching",
+            FetchState::Wanted => "wanted",
+        }
+    }
+}
+
+/// A few words that may follow "damaged", except for a page that is too large.
+impl Display for PageDamage {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            PageDamage::Unreadable { fault } => f.write_str(fault),
+            PageDamage::InRepair { fault, height } => {
+                write!(f, "{fault}; being repaired up to height {height}")
+            }
+            PageDamage::TooLarge => f.write_str(TOO_LARGE_MESSAGE),
+        }
+    }
+}
+
+display_unnamed!(PageFreshness);
+
+impl DisplayWithNames for PageFreshness {
+    fn fmt_with_names(&self, f: &mut Formatter<'_>, people: &DisplayNames) -> fmt::Result {
+        use FreshnessReason::*;
+        match &self.reason {
+            Stale(reason) => reason.fmt_with_names(f, people),
+            Demonstration => write!(f, "demonstration pages are always up to date"),
+            Unsealable => write!(f, "no node can seal the page yet, so there is no newer seal"),
+            Confirmed => write!(
+                f,
+                "nodes with enough voting power confirm that this machine has the newest seal"
+            ),
+        }?;
+        self.postponed.map_or(Ok(()), |seal| write!(f, "; {}", seal.words()))
+    }
+}
+
+impl Display for JoinProgress {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use JoinProgress::*;
+        match self {
+            LightCopy => {
+                write!(f, "a light copy is here. Peers send its names when queries need them")
+            }
+            Fetched { is_in_sync: true } => write!(f, "the page is here, and is kept in sync"),
+            Fetched { is_in_sync: false } => {
+                write!(f, "the page is here. Its open proposals are still being fetched")
+            }
+            Running(progress) => write!(f, "{progress}. `djdns status` shows the progress"),
+            Delayed { trusted_as: None, cause } => write!(f, "{cause}"),
+            Delayed { trusted_as: Some(name), cause } => write!(
+                f,
+                "{cause}. Names below {name} do not resolve until then. `djdns page forget {name} --untrust` \
+                 withdraws the trust"
+            ),
+            Wanted { progress: FetchProgress::SendsRefused, unreached: Some(problem) } => {
+                write!(f, "{problem}")
+            }
+            Wanted { progress, unreached: None } => write!(f, "{progress}"),
+            Wanted { progress, unreached: Some(problem) } => write!(f, "{progress}; {problem}"),
+        }
+    }
+}
+
+impl Display for PageCopyState {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        use PageCopyState::*;
+        match self {
+            Light => write!(f, "a light copy"),
+            LightOnceFetched => write!(f, "a light copy, once it is fetched"),
+            Shrunk => write!(f, "a light copy. The whole page is deleted here"),
+            Whole => write!(f, "the whole page"),
+            WholeOnceFetched(None) => write!(f, "the whole page, once it is fetched"),
+            WholeOnceFetched(Some(progress)) => write!(
+                f,
+                "the whole page, once it is fetched: {progress}\nThe light copy answers until then"
+            ),
+            AlreadyWhole(name) => write!(
+                f,
+                "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
+                shell_quote(name)
+            ),
+        }
+    }
+}

@@ -1,0 +1,393 @@
+//! Says in everyday words how far a proposal is, and what keeps changes from becoming final.
+//!
+//! Reports carry the same facts in the protocol's terms, from [`crate::text::quorum`] and the daemon. `--details` and JSON show those.
+
+use std::time::Duration;
+
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Timestamp, lasted, left},
+    util::{
+        advice::Advice,
+        people::DisplayNames,
+        plural::{format_count, join_displayed, singular_or_plural},
+    },
+};
+use djdns_governance::ballot::Choice;
+use djdns_page::name::Name;
+
+use crate::{
+    change::ChangeTense,
+    petition::Petition,
+    proposal::ProposalState,
+    quorum::{NextSigner, ParticipantSample, QuorumObstacle, QuorumWarning, SealProgress},
+    report::machines::NextSealStatus,
+    review::VoterGroup,
+    sentence::{ChangeReview, RichText, SentencePart},
+    text::{
+        display_domain,
+        sentence::{ReaderContext, words},
+        shell_word::{quote_page_name, shell_quote},
+    },
+    vote::VoteCaution,
+};
+
+/// The state of a proposal, as the words after its id.
+pub fn describe_proposal_state(
+    state: ProposalState,
+    expires_in: Option<Duration>,
+) -> String {
+    use ProposalState::*;
+    let words = match (state, expires_in) {
+        (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
+        (Open, None) => "is open",
+        (Withdrawn, _) => "was withdrawn",
+        (Ratified, _) => "has taken effect, but is not final yet",
+        (Passed, _) => "has enough votes, and takes effect when it is final",
+        (Outvoted, _) => "has lost against another proposal for the same name",
+        (Defeated, _) => "can no longer get enough votes",
+        (Waiting, _) => "builds on an earlier change that has not arrived here yet",
+        (Displaced, _) => "was replaced by its author",
+        (Faulty, _) => "can never take effect",
+        (Sealed, _) => "is final",
+        (Superseded, _) => "was replaced by another change, which is final",
+        (Expired, _) => "has expired",
+        (Dropped, _) => "was dropped, because the members or the rules have changed",
+        (Unknown, _) => "is in an unknown state",
+    };
+    words.to_owned()
+}
+
+/// The state of a batch that is no longer offered, after its id.
+pub const INCOMPLETE_BATCH_LABEL: &str =
+    "is no longer offered, because one of its changes was withdrawn or has failed";
+/// The state of an operation that is no longer offered, after its id.
+pub const WOULD_SPLIT_BATCH_LABEL: &str =
+    "is no longer offered, because a batch has changed the same name";
+
+/// The warning about a target of a vote.
+pub fn describe_vote_caution(caution: VoteCaution, page: &str) -> String {
+    let target = caution.target().short();
+    let page = quote_page_name(page);
+    match caution {
+        VoteCaution::Part { batch, .. } => format!(
+            "{target} is only one of the changes of the batch {0}\n\
+             To vote on all of them, use the id of the batch: `djdns vote {page} {0}`",
+            batch.short()
+        ),
+        VoteCaution::Corrected { later, .. } => format!(
+            "the author has corrected {target}, so your vote covers only a part of the later batch\n\
+             To read it: `djdns proposals {page} --batch {}`",
+            later.short()
+        ),
+        VoteCaution::Remainder { changes, .. } => format!(
+            "your vote covers only {} of {target}, because its other changes were withdrawn or have failed\n\
+             Its author can propose the missing changes again",
+            format_count(changes, "change")
+        ),
+        VoteCaution::Incomplete(_) => format!(
+            "{target} got no vote, because one of its changes was withdrawn or has failed\n\
+             Only a part of the batch would take effect. Its author can propose it again"
+        ),
+        VoteCaution::WouldSplit(_) => format!(
+            "{target} got no vote, because a batch has changed the same name\n\
+             Only a part of that batch would stay in effect. The author of {target} can propose it again"
+        ),
+        VoteCaution::Conflict { rival, .. } => format!(
+            "{target} got no vote, because it conflicts with {}, which you have approved\n\
+             A vote for both could apply a part of each",
+            rival.short()
+        ),
+    }
+}
+
+/// The failure of a command whose approval covers only a part of these batches.
+pub fn describe_partial_approval(batches: &[Id]) -> String {
+    let batches = join_displayed(batches.iter().map(Id::short), ", ");
+    format!("your approval was cast, but for only a part of {batches}")
+}
+
+/// The note for a voter who withdraws from a batch that was replaced.
+pub fn describe_replaced_batch_vote(batch: Id, later: Id) -> String {
+    format!("your withdrawal covers {}, which has replaced {}", later.short(), batch.short())
+}
+
+/// The warning for an author whose vote on a batch that she has corrected is not cast.
+pub fn warn_already_withdrawn(batch: Id, later: Id, page: &str) -> String {
+    format!(
+        "nothing has changed, because your correction {0} has replaced {1}\n\
+         To take the correction back: `djdns vote {2} {0} --withdraw`",
+        later.short(),
+        batch.short(),
+        quote_page_name(page)
+    )
+}
+
+/// The warning about an approval of a proposal that its author has taken back.
+pub fn warn_of_withdrawn_proposal(
+    id: Id,
+    author: &str,
+    review: Option<&ChangeReview>,
+    reader: ReaderContext<'_>,
+) -> String {
+    let mut lines = vec![format!("{author} has taken the proposal {} back", id.short())];
+    if let Some(review) = review {
+        lines.push(words!["It is ", review.description.aim(), "."].line(reader));
+        let parts = review.description.parts(ChangeTense::Wants);
+        lines.extend(parts.iter().map(|part| words!["* ", part.clone()].line(reader)));
+    }
+
+    lines.push(
+        "With your approval it can still take effect, and the members read that you want it"
+            .to_owned(),
+    );
+    lines.join("\n")
+}
+
+/// The error of a vote that comes too late, with what the voter can still do.
+pub fn closed(
+    id: Id,
+    ending: ProposalState,
+    page: &str,
+    choice: Choice,
+    reason: &str,
+) -> String {
+    let id = id.short();
+    if ending == ProposalState::Unknown {
+        return format!("the proposal {id} is closed");
+    }
+
+    let fact = format!("the proposal {id} is closed: it {}", describe_proposal_state(ending, None));
+    match (ending == ProposalState::Sealed, choice == Choice::Approve) {
+        (true, true) => fact,
+        (true, false) => {
+            let mut command = format!("djdns propose {} revert {id}", quote_page_name(page));
+            if !reason.is_empty() {
+                command += &format!(" --reason {}", shell_quote(reason));
+            }
+            format!("{fact}\nTo propose to undo it: `{command}`")
+        }
+        (false, true) => format!("{fact}\nIts author can propose it again with `djdns retry`"),
+        (false, false) => format!("{fact}\nIt has not taken effect, so there is nothing to undo"),
+    }
+}
+
+/// The error for the id of a request, where a proposal is expected.
+pub fn request_instead(petition: &Petition) -> String {
+    let id = petition.id.short();
+    let page = quote_page_name(&petition.page);
+    format!("`{id}` is a request, not a proposal\nTo read it: `djdns requests {page} {id}`")
+}
+
+/// The line about the members without a vote, if there are any.
+pub fn not_voted(
+    members: &VoterGroup,
+    is_open: bool,
+    reader: ReaderContext<'_>,
+) -> Option<String> {
+    let label = if is_open { "Not voted yet: " } else { "Did not vote: " };
+    (!members.is_empty()).then(|| words![label, members.format_names("and"), "."].line(reader))
+}
+
+/// The line about an operation that is shown without the rest of its batch.
+pub fn part_of_batch(batch: Id) -> String {
+    format!("This is one change of a batch. To read all of it: `djdns proposals {}`", batch.short())
+}
+
+/// The last line of an ended proposal whose outcome this machine does not know.
+pub fn forgotten(id: Id) -> String {
+    format!("{} has ended. This machine has no seal that made all of it final", id.short())
+}
+
+/// The next command that the card of a proposal suggests.
+pub fn next_step(review: &ChangeReview, state: Option<ProposalState>) -> Option<String> {
+    let id = review.id.short();
+    match state? {
+        ProposalState::Open if !review.is_taken_back => {
+            Some(format!("To approve it: `djdns vote {id}`. To reject it, add --reject"))
+        }
+        ProposalState::Sealed if review.changes_names() => {
+            Some(format!("To undo it: `djdns undo {id}`"))
+        }
+        _ => None,
+    }
+}
+
+/// Whose machine the accepted changes of a page wait for. `None` before signing begins.
+pub fn describe_awaited_signatures(
+    page: &Name,
+    seal: &NextSealStatus,
+    now: Timestamp,
+    reader: ReaderContext<'_>,
+) -> Option<String> {
+    if seal.waiting == 0 || now < seal.due {
+        return None;
+    }
+    let mut text = words![format!(
+        "changes of {} have {} % of the signatures that make them final",
+        display_domain(page),
+        seal.percent
+    )];
+    if seal.awaited.is_empty() {
+        text = text.and(". They wait for the machines of other members");
+    } else {
+        let owners = seal.awaited.iter().map(|key| SentencePart::Possessive(*key).into());
+        text = words![text, ". They wait for ", RichText::list(owners, 0, "or"), " machine"];
+    }
+    Some(text.line(reader))
+}
+
+/// The way out for a user whose own seat is on another machine, if a seal waits for that machine.
+pub fn advise_if_own_machine_awaited(
+    progress: &SealProgress,
+    own_keys: &[PublicKey],
+) -> Option<String> {
+    let NextSigner::Offline { owners, .. } = &progress.next else { return None };
+    owners.first.iter().find(|owner| own_keys.contains(owner))?;
+
+    Some(format!(
+        "Another machine signs for you. If it is permanently lost, run `djdns host {} --old-node-lost` here",
+        quote_page_name(&progress.page)
+    ))
+}
+
+impl NextSealStatus {
+    /// Whose machines must sign: "3 of 4 members".
+    pub fn signers(&self) -> String {
+        self.shares.describe_as_members(self.quorum)
+    }
+
+    /// Why this node holds the seal back.
+    pub fn held_back(&self, people: &DisplayNames) -> Option<Advice> {
+        Some(self.delay.as_ref()?.advice(people))
+    }
+
+    /// Why no seal is possible.
+    pub fn blocked(&self, reader: ReaderContext<'_>) -> Option<Advice> {
+        Some(describe_obstacle(self.obstacle.as_ref()?, reader))
+    }
+}
+
+pub fn describe_obstacle(obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -> Advice {
+    build_obstacle_advice("", obstacle, reader)
+}
+
+pub fn describe_quorum_warning(
+    warning: &QuorumWarning,
+    reader: ReaderContext<'_>,
+) -> Advice {
+    match warning {
+        QuorumWarning::Obstacle(obstacle) => {
+            build_obstacle_advice("after this change, ", obstacle, reader)
+        }
+        QuorumWarning::AllNeeded { page, participants } => Advice::new(
+            format!(
+                "after this change, the machines of all {participants} members are needed to make changes of {} final",
+                display_domain(page)
+            ),
+            "They need not be on together: `djdns status` says whose turn it is".to_owned(),
+        ),
+    }
+}
+
+fn build_obstacle_advice(
+    when: &str,
+    obstacle: &QuorumObstacle,
+    reader: ReaderContext<'_>,
+) -> Advice {
+    let QuorumObstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
+    let host = format!("djdns host {}", quote_page_name(page));
+    let names = |them| format_participants(them, reader);
+    let needed = shortfall.shares.describe_as_members(shortfall.quorum);
+    let fact = format!(
+        "{when}changes of {} cannot become final until the machines of {needed} can sign",
+        display_domain(page)
+    );
+    let mut lines = Vec::new();
+    if moved.count > 0 {
+        lines.push(format!(
+            "Start the machine that still signs for {}. If it is lost for good, run `{host} --old-node-lost` here",
+            names(moved)
+        ));
+    }
+    if lost.count > 0 {
+        lines.push(format!(
+            "Start the {} of {}",
+            singular_or_plural(lost.count, "machine", "machines"),
+            names(lost)
+        ));
+        lines.push(format!("If a machine is lost for good, its member runs `{host} --old-node-lost` on another machine"));
+    }
+    if stranded.count > 0 {
+        lines.push(format!(
+            "The machine that signs for {0} was not seen for a week. If it is lost for good, {0} can run `{host} --old-node-lost`",
+            names(stranded)
+        ));
+    }
+    if lost.count > 0 && obstacle.can_remove_lost {
+        lines.push(
+            "Once enough other machines can sign, a member who is gone can also be removed"
+                .to_owned(),
+        );
+    }
+    if unnamed.count > 0 {
+        let after = if obstacle.newcomers > 0 {
+            ". djdns does that for a new member after the admission"
+        } else {
+            ""
+        };
+        lines.push(format!(
+            "{} still {} to run `{host}`{after}",
+            names(unnamed),
+            singular_or_plural(unnamed.count, "has", "have")
+        ));
+    }
+    Advice::new(fact, lines.join("\n"))
+}
+
+fn format_participants(
+    ParticipantSample { count, first }: &ParticipantSample,
+    reader: ReaderContext<'_>,
+) -> String {
+    // A name, and never "you": the verbs are in the third person.
+    let names = first.iter().map(|(key, unseen_for)| {
+        let unseen = unseen_for.map(|seconds| format!(" (not seen for {})", lasted(seconds)));
+        words![reader.people.name_for_raw_key(*key), unseen.unwrap_or_default()]
+    });
+    RichText::list(names, count.saturating_sub(first.len()), "and").line(reader)
+}
+
+#[cfg(test)]
+mod tests {
+    use djdns_base::key::SecretKey;
+
+    use super::*;
+    use crate::{quorum::QuorumShortfall, shares::PowerShares};
+
+    #[test]
+    fn an_obstacle_has_names_and_no_raw_power() {
+        let mut lost = ParticipantSample::default();
+        let ann = SecretKey::from_seed(&[1; 32]).public();
+        let people = DisplayNames::new([(ann, "ann".to_owned())]);
+        lost.add(ann.raw(), Some(8 * 86_400));
+        let shares = PowerShares::of([1_000_000, 1, 1]);
+        let stuck = QuorumObstacle {
+            stranded: ParticipantSample::default(),
+            page: Name::parse("ourclub").unwrap(),
+            is_demonstration: false,
+            shortfall: QuorumShortfall { shares, quorum: 700_002, named: 1_000_002, able: 2 },
+            moved: ParticipantSample::default(),
+            lost,
+            unnamed: ParticipantSample::default(),
+            newcomers: 0,
+            can_remove_lost: false,
+        };
+        let advice = describe_obstacle(&stuck, ReaderContext::new(&people));
+        assert_eq!(
+            advice.fact,
+            "changes of ourclub cannot become final until the machines of members with 70 % of the votes can sign"
+        );
+        assert!(advice.remedy.starts_with("Start the machine of ann (not seen for 8 days)\n"));
+    }
+}

@@ -1,0 +1,137 @@
+//! Describes known seals, other histories and holes in a history.
+
+use std::ops::RangeInclusive;
+
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        advice::{Advice, advice, display_advice},
+        people::DisplayNames,
+        plural::join_displayed,
+    },
+};
+use djdns_governance::known_seal::KnownSeal;
+
+use super::{display_domain, links::format_parent_name, shell_word::quote_page_name};
+use crate::trust::{
+    HistoryGap, HistoryGapCause, KnownSealComparison, LinkWeakness, TrustFault, TrustProblem,
+};
+
+/// The signers that a message names (choice: a line or two).
+const SIGNERS_MAX: usize = 12;
+
+display_advice!(TrustProblem, &DisplayNames::unnamed());
+
+impl TrustProblem {
+    pub fn advice(&self, people: &DisplayNames) -> Advice {
+        let name = display_domain(&self.name);
+        let id = self.page.short();
+
+        match &self.fault {
+            TrustFault::Unproved { known, is_from_link: true } => advice!(
+                "{name} is not served: no peer proves the known seal {} of its link", abbreviate_known_seal(*known);
+                "The peers are behind, run an older version or have another history, or the link is wrong. The search continues\n\
+                 If a member's machine is online, ask her for an invitation, and run `djdns join LINE --only-follow`"
+            ),
+            TrustFault::Unproved { known, is_from_link: false } => advice!(
+                "no peer proves the known seal {} of {name}", abbreviate_known_seal(*known);
+                "The peers are behind, run an older version or have another history, or the seal is wrong. The search continues\n\
+                 If a member's machine is online, ask her for a new invitation. `djdns page forget {id} --untrust` ends the search"
+            ),
+            TrustFault::NotInBundle(known) => advice!(
+                "the bundle of {name} is refused: it does not prove the known seal {}", abbreviate_known_seal(*known);
+                "The bundle is older than that seal or has another history, or the seal in your invitation or in the link is wrong\n\
+                 Ask a member for a new bundle: `djdns page export {id} --format bundle -o FILE`"
+            ),
+            TrustFault::Unconfirmed(known) => advice!(
+                "neither a peer nor the stored copy of {name} proves the known seal {}", abbreviate_known_seal(*known);
+                "The stored copy is unchanged. It may be behind or have another history, or the seal is wrong\n\
+                 If you are sure of the seal, `djdns page forget {id}` deletes the copy, so that the page can start from that seal\n\
+                 Otherwise ask a member for her known seal, and run `djdns page choose {id} HEIGHT:SEAL`"
+            ),
+            TrustFault::Contradicted { known, is_from_link } => advice!(
+                "the stored copy of {name} contradicts the known seal {}",
+                if *is_from_link { "of its link" } else { "that you gave" };
+                "The copy or that seal is wrong. Ask a member for the known seal in her `djdns page show {}`\n\
+                 Then run `djdns page choose {id} HEIGHT:SEAL` with her seal. The contradicting seal is {known}",
+                quote_page_name(&self.name)
+            ),
+            TrustFault::OtherHistory { rival, signers } => advice!(
+                "{name} has another history from height {} on, which is ignored", rival.height;
+                "It was signed for {}, by machines that have too little power in the stored history\n\
+                 Ask a member for the known seal in her `djdns page show {}`\n\
+                 `djdns page choose {id} HEIGHT:SEAL` with her seal keeps or fetches her history, and ends this notice",
+                format_signers(signers, people), quote_page_name(&self.name)
+            ),
+            TrustFault::Holes { holes, cause } => advice!(
+                "this machine has not counted the votes of {name} at {}", format_height_ranges(&holes.iter().map(HistoryGap::heights).collect::<Vec<_>>());
+                "It took the result from a snapshot, and {}",
+                match cause {
+                    HistoryGapCause::NoSource => format!(
+                        "no connected peer has sent these seals\n\
+                         Let a machine that has them connect, or run `djdns page export {id} --format bundle -o FILE` there and \
+                         `djdns page carry FILE` here"
+                    ),
+                    HistoryGapCause::TooLarge => format!(
+                        "what a peer has sent for these seals exceeds the size limit\n\
+                         Import them with `djdns page carry FILE`, or do without them: `djdns page follow {id} --history recent`"
+                    ),
+                    HistoryGapCause::NoSpace => "the disk has no space for these seals\nFree up some space".to_owned(),
+                }
+            ),
+            TrustFault::FalseSeal(found) => advice!(
+                "the seal of {name} at height {} does not follow from its votes", found.seal.height;
+                "The page's names may be forged. The seal was signed for {}\n\
+                 The replay says: {}\n\
+                 Tell the other members, and check the names. `djdns page renew {id}` continues the club on a new page",
+                format_signers(&found.signers, people), found.cause
+            ),
+            TrustFault::WeakLink(weakness) => advice!(
+                "the link to {name} in {} needs a newer known seal", format_parent_name(&self.name);
+                "{}\nThe members of the parent have to approve it. If no member has a request open, run `djdns page ask-parent {}`",
+                match weakness {
+                    LinkWeakness::FormerQuorum => "Keys that have lost their share of the power could show new readers another history",
+                    LinkWeakness::Relinked => "The link has had no known seal since it was moved to this page",
+                    LinkWeakness::Unprovable => "This machine cannot prove the link's seal, so new readers may not get the page",
+                },
+                quote_page_name(&self.name)
+            ),
+        }
+    }
+}
+
+fn abbreviate_known_seal(known: KnownSeal) -> String {
+    format!("{}:{}", known.height, known.id.short())
+}
+
+fn format_signers(signers: &[PublicKey], people: &DisplayNames) -> String {
+    let shown =
+        join_displayed(signers.iter().take(SIGNERS_MAX).map(|key| people.person(key)), ", ");
+    match signers.len().saturating_sub(SIGNERS_MAX) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
+
+/// For example "height 3", or "heights 1 to 9, 12".
+pub fn format_height_ranges(ranges: &[RangeInclusive<u64>]) -> String {
+    let text = |range: &RangeInclusive<u64>| match (range.start(), range.end()) {
+        (first, last) if first == last => first.to_string(),
+        (first, last) => format!("{first} to {last}"),
+    };
+
+    let is_single = matches!(ranges, [only] if only.start() == only.end());
+    let noun = if is_single { "height" } else { "heights" };
+    format!("{noun} {}", join_displayed(ranges.iter().map(text), ", "))
+}
+
+/// What the user has to know before a known seal replaces the stored history.
+pub fn warn_before_history_switch(copy: &KnownSealComparison) -> String {
+    format!(
+        "the known seal belongs to another history of {} than this machine has\n\
+         A former member can sign such a history, so check the seal with members you know.\n\
+         Replacing deletes the stored history. To keep a copy: `djdns page export {} --format bundle -o FILE`",
+        display_domain(&copy.name),
+        copy.page.short()
+    )
+}

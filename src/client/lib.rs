@@ -1,0 +1,193 @@
+//! The actions of a user: identity keys and signing, founding and joining, proposals and votes, backups and notices.
+//!
+//! It parses no command line, prints nothing and reads no terminal. It reaches the node only by calls.
+//!
+//! The root crate's `Client` forwards to this crate's [`Client`], and has the documentation for other programs.
+
+#![warn(clippy::unwrap_used, unreachable_pub)]
+
+pub mod attendance;
+mod autostart;
+pub mod background;
+mod backup;
+mod beacon;
+pub mod bundle;
+mod configuration;
+mod consent;
+mod copied_home;
+pub mod demo_names;
+pub mod dht_entry;
+pub mod error;
+pub mod founding;
+pub mod gone_machines;
+pub mod grants;
+pub mod hooks;
+pub mod inbox;
+pub mod input;
+pub mod interactive_command;
+pub mod json;
+pub mod key_prefix;
+pub mod keys;
+mod late_disk;
+pub mod limits;
+pub mod links;
+pub mod location;
+mod lookup;
+mod machine_list;
+pub mod machine_states;
+mod machines;
+mod maintenance;
+pub mod moderation;
+mod monitoring;
+mod name_list;
+mod names;
+mod notes;
+pub mod notices;
+mod omissions;
+pub mod options;
+pub mod pages;
+pub mod parse;
+pub mod participant;
+mod peers;
+pub mod pending_join;
+mod people;
+pub mod petition;
+mod portal;
+pub mod presence;
+mod proposal;
+pub mod propose;
+mod question;
+mod remarks;
+mod reopen;
+pub mod repair;
+
+mod restart;
+mod restore;
+mod returning;
+pub mod review;
+pub mod session;
+pub mod settings_file;
+mod sign_options;
+pub mod signing;
+pub mod status;
+pub mod timeline;
+pub mod tree_file;
+mod ui;
+pub mod undo;
+mod uninstall;
+mod untouched;
+pub mod user_files;
+pub mod vote;
+pub mod vote_flow;
+
+pub use attendance::{Attendance, Attendee, NodeContact, PageAttendance};
+pub use autostart::StartedDaemon;
+pub use backup::{BackupContents, BackupOptions};
+pub use beacon::{Beacon, DecodedBeacon};
+pub use bundle::ImportedBundle;
+pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
+pub use consent::Risk;
+pub use djdns_api::{
+    draft::PageSelector,
+    failure::{Failure, FailureKind},
+    features::{
+        gateway::{GatewayProblem, HttpsProblem},
+        music::MusicProblem,
+        services::{
+            share::{AdmittedGateway, Proxy, Share},
+            url::{InvalidUrl, ServiceUrl},
+            visit::{KnownApplication, Rejection, ServiceFault},
+        },
+        sites::{MissingPart, SiteRefusal},
+    },
+    inbox::{Inbox, PageInbox},
+    lookup::{AnswerRecord, AnswerStatus, ResponseCode},
+    machines::{MemberMachine, MemberMachines, RemovedMachine},
+    names::{ClaimState, FollowedName, Scope},
+    page::{FetchState, ImportOutcome},
+    petition::{Petition, PetitionList, PetitionState},
+    problem::{
+        BindFailure, BindReason, ConfigFault, DaemonProblem, FetchProgress, HeldBack, LiteralPath,
+        LogDamage, MemoryLimit, NameProblem, OtherProblem, OtherRemedy, Outage, PeerProblem,
+        Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, SecondaryFault, SecondaryProblem,
+        SettingProblem, Severity, StaleReason, StorageProblem,
+    },
+    proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
+    quorum::{QuorumObstacle, SealProgress},
+    report::{Power, history::AuditRow},
+};
+pub use djdns_base::{
+    id::{Id, Kind as IdKind},
+    key::{KeyRefusal, KnownKeys, PublicKey, RawKey, Signature, SignerRefusal, WrongSignature},
+    time::Timestamp,
+};
+pub use djdns_dns::transfer::secondary::Refusal as TransferRefusal;
+pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
+pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
+pub use djdns_page::{
+    genesis::{ParameterRefusal, Parameters},
+    name::{Name, NameRefusal, Owner},
+    record::RecordType,
+};
+pub use djdns_store::{
+    LogFault, Notice as LogNotice,
+    files::{FileLossKind, FileNotice},
+};
+pub use djdns_sync::{Pace, light_copy::Staleness};
+pub use error::{ClientError, ErrorKind, Result};
+pub use founding::{
+    FoundOptions, FoundedPage,
+    admit::{AdmitOptions, Admitted, Applicant, FoundingState},
+};
+pub use keys::{
+    actions::{Identity, SecretText},
+    code::RecoveryCode,
+    replacement::ReplacedKey,
+    retired::actions::KeyProposal,
+};
+pub use lookup::{Explanation, ProvenPage, Resolution};
+pub use machines::{AddMachineOptions, RemoveMachineOptions};
+pub use monitoring::{Log, LogLevel, LogLine, Stats};
+pub use name_list::{ListedName, ListedRecord, NameList, NamesOptions};
+pub use names::{Claim, ClaimOptions, ClaimedName, Release, ReleaseOptions};
+pub use options::Options;
+pub use pages::{
+    accept::Acceptance,
+    anchor::TrustedPage,
+    audit::{AuditFormat, AuditLog},
+    create::{CreatedPage, NewPage},
+    export::{ExportFormat, ExportOptions},
+    follow::{FollowOptions, FollowSettings},
+    forget::{ForgetOptions, ForgottenPage},
+    history::{EventKind, HistoryEvent, HistoryOptions},
+    integrity::{ChosenSeal, Freshness, Verification},
+    invite::Invitation,
+    join::{JoinOptions, JoinRequest, JoinedPage},
+    light::LightCopy,
+    renew::{RenewOptions, RenewedPage},
+    summary::{Page, PageDetails, Participant},
+    survival::{Survival, Tolerance},
+    watch::{Decision, PageChange},
+    zone::ZoneFile,
+};
+pub use peers::{Connected, Peer, Peers};
+pub use petition::RequestOptions;
+pub use presence::{DelegateOptions, HostOptions, PresenceUpdate, seats};
+pub use propose::{
+    apply::ApplyOptions,
+    batch::{NameChange, ProposedBatch},
+    change::{Change, NewRecord},
+    everyday::SetOptions,
+    plan::Submitted,
+    revert::Reverted,
+};
+pub use question::{DeferredConsent, OutputMode, QuestionKind};
+pub use restore::{HostingChange, RestoreOptions, Restored};
+pub use session::Client;
+pub use sign_options::{KeyRef, ProposeOptions, SignOptions};
+pub use status::{Status, UserStatus};
+pub(crate) use ui::ProgressReporter;
+pub use ui::{HASHING_TASK, NoteKind, Passphrase, Silent, Ui};
+pub use vote::Tally;
+
+pub use crate::options::SystemOptions;

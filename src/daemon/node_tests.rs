@@ -1,0 +1,4 @@
+//! Tests of the node that also need its peers or the handlers of calls.
+
+mod light;
+mod remote;

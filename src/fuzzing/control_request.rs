@@ -1,0 +1,14 @@
+//! The fuzz target for the requests of all calls of the program.
+
+use std::sync::LazyLock;
+
+#[cfg(test)]
+pub(super) use djdns_daemon::handlers::registry::fuzz::seeds;
+use djdns_daemon::handlers::registry::{Handlers, fuzz};
+
+use crate::FEATURES;
+
+pub(super) fn run(message: &[u8]) {
+    static HANDLERS: LazyLock<Handlers> = LazyLock::new(|| Handlers::new(FEATURES));
+    fuzz::run(&HANDLERS, message);
+}

@@ -1,0 +1,103 @@
+//! The documented methods for names.
+
+use super::Client;
+use crate::client::{
+    Claim, ClaimOptions, ClaimedName, Explanation, Name, NameList, NamesOptions, RecordType,
+    Release, ReleaseOptions, Resolution, Result, Scope,
+};
+
+impl Client {
+    /// Resolves a name as the daemon does. A name that does not exist is no error: see [`Resolution::code`].
+    ///
+    /// # Errors
+    /// If records cannot have the type, or the node cannot be reached.
+    pub fn resolve(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
+        self.0.resolve(name, rtype)
+    }
+
+    /// Resolves a name from the pages on this machine, without querying upstream resolvers or peers.
+    ///
+    /// # Errors
+    /// As [`Client::resolve`].
+    pub fn resolve_offline(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
+        self.0.resolve_offline(name, rtype)
+    }
+
+    /// Explains the answer for a name: its page, whether it is final, and which votes are missing.
+    ///
+    /// # Errors
+    /// If the node cannot be reached.
+    pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
+        self.0.explain(name)
+    }
+
+    /// Lists the names of a page with their records, as `djdns names` does.
+    ///
+    /// # Errors
+    /// If the page is not on this machine, or the node cannot be reached.
+    pub fn names(&mut self, page: &str, options: &NamesOptions) -> Result<NameList> {
+        self.0.names(page, options)
+    }
+
+    /// Claims a name directly below a page: founds a subpage with a new name key, and requests the link to it.
+    ///
+    /// A participant proposes the link, and any other user sends a petition. Records that the name has move into the
+    /// subpage. Another call repeats only the missing steps, and moves the page to this node after a restore.
+    ///
+    /// ```
+    /// use djdns::client::{ClaimOptions, ClaimState, Client, Name, NewPage, Options};
+    ///
+    /// # let dir = tempfile::tempdir()?;
+    /// # let mut client = Client::new(Options::default().data_dir(dir.path().join("data")).key_dir(dir.path().join("keys")));
+    /// let (ann, ben) = (client.new_key("ann", None)?, client.new_key("ben", None)?);
+    /// client.create_page(&NewPage::new(Name::parse("ourclub")?).participant(ann.key, 1).participant(ben.key, 1))?;
+    ///
+    /// let mut options = ClaimOptions::default();
+    /// options.key = Some("ann".to_owned());
+    /// let claim = client.claim_name(&Name::parse("home.ourclub")?, &options)?;
+    /// assert_eq!(claim.claimed.state, ClaimState::Waiting);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// If the page above is not on this machine, or the name is taken.
+    pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
+        self.0.claim_name(name, options)
+    }
+
+    /// Founds a page whose only participant is a new name key, and trusts it for its name on this machine.
+    ///
+    /// # Errors
+    /// If the name comes from another page.
+    pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
+        self.0.claim_page(name)
+    }
+
+    /// Lists the names that this machine has claimed.
+    ///
+    /// # Errors
+    /// If the node cannot be reached, or cannot read its name keys.
+    pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
+        self.0.claimed_names()
+    }
+
+    /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
+    ///
+    /// `None` stops that, and leaves the records as they are. Only a running daemon changes records.
+    ///
+    /// # Errors
+    /// If the name is not claimed, or cannot have addresses.
+    pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
+        self.0.follow_name(name, scope)
+    }
+
+    /// Gives up a claimed name: deletes its name key, and the records of a subpage.
+    ///
+    /// A participant of the page above also proposes to remove the link, or withdraws the open claim.
+    ///
+    /// # Errors
+    /// [`ClientError::OnlyCopy`] if neither `force` nor the user allows it, or if the name is not claimed.
+    pub fn release_name(&mut self, name: &Name, options: &ReleaseOptions) -> Result<Release> {
+        self.0.release_name(name, options)
+    }
+}

@@ -1,0 +1,7 @@
+//! Unit tests that need all features.
+
+mod calls;
+mod command_line;
+mod guesses;
+mod help;
+mod names;
