@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     ballot::Choice,
@@ -361,7 +360,7 @@ impl EntryChange {
         let before = self.known_before();
         let after = &self.after;
         let types = before.iter().chain(after.iter()).map(|set| set.rtype);
-        types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect_tree()
+        types.filter(|rtype| before.get(*rtype) != after.get(*rtype)).collect()
     }
 }
 

@@ -3,7 +3,6 @@
 pub mod advice;
 pub mod backoff;
 pub mod chunks;
-pub mod collect;
 pub mod crypto_provider;
 pub mod extensions;
 pub mod folding;
@@ -18,7 +17,6 @@ pub mod quota;
 pub mod rate_limiter;
 pub mod retries;
 pub mod serde_text;
-pub mod sort;
 pub mod text_file;
 pub mod turns;
 pub mod version;

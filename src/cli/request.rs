@@ -10,7 +10,7 @@ use djdns_api::{
     petition::PetitionOrigin,
     text::{display_domain, display_page_name},
 };
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_client::{
     Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
     petition::{RequestedChange, parse_page_id, zone::request_zone},
@@ -446,8 +446,7 @@ fn show_own_requests(context: &mut CommandContext) -> Result<()> {
         return Ok(());
     }
     let known = KeyNames::load(context);
-    let pages: BTreeSet<String> =
-        own.iter().map(|petition| petition.page.to_string()).collect_tree();
+    let pages: BTreeSet<String> = own.iter().map(|petition| petition.page.to_string()).collect();
     let of = |page: String| -> String {
         let asked: Vec<Petition> =
             own.iter().filter(|petition| petition.page.to_string() == page).cloned().collect();

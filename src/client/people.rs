@@ -7,7 +7,7 @@ use djdns_api::{
     report::PageSummary,
     text::{display_domain_ascii, shell_word::quote_page_name},
 };
-use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::key::PublicKey;
 use djdns_governance::presence::is_name;
 use djdns_node::demo;
 use djdns_page::name::Name;
@@ -123,11 +123,7 @@ impl Client {
     }
 
     /// [`Client::find_member_by_name`] for each name. A member who is named twice comes once.
-    pub fn find_members_by_name(
-        &mut self,
-        page: &str,
-        names: &[String],
-    ) -> Result<Vec<PublicKey>> {
+    pub fn find_members_by_name(&mut self, page: &str, names: &[String]) -> Result<Vec<PublicKey>> {
         let (members, club) = self.list_named_members(page)?;
 
         let mut keys = Vec::new();
@@ -214,7 +210,7 @@ fn select_member(members: &[NamedMember], name: &str, club: &str) -> Result<Publ
                 .iter()
                 .map(|member| member.names.first().cloned().unwrap_or_else(|| member.key.stub()))
                 .collect();
-            names.order();
+            names.sort();
             let names = format_first_names(names.iter().map(String::as_str));
             Err(ClientError::not_found(format!(
                 "{club} has no member called {name}\nIts members are {names}"

@@ -6,7 +6,6 @@ use std::{
     path::Path,
 };
 
-use djdns_base::util::collect::CollectTree as _;
 use djdns_dns::{
     Upstream, forward::home::is_home_domain, special, upstream::home_network::HomeNetwork,
 };
@@ -26,7 +25,7 @@ impl LocalIpv6Subnets {
             IpAddr::V6(address) if !address.is_loopback() => Some(subnet_prefix(address)),
             _ => None,
         });
-        LocalIpv6Subnets(subnets.collect_tree())
+        LocalIpv6Subnets(subnets.collect())
     }
 
     /// A machine with only link-local IPv6 addresses reaches no public IPv6 address.
@@ -81,8 +80,7 @@ pub(super) fn read_home_network(
     };
 
     let search = announced.search.into_iter().chain(system_dns::search_domains(root, own));
-    let domains: BTreeSet<Name> =
-        search.filter_map(|domain| Name::parse(&domain).ok()).collect_tree();
+    let domains: BTreeSet<Name> = search.filter_map(|domain| Name::parse(&domain).ok()).collect();
     let (domains, public_domains) = domains.into_iter().partition(is_home_domain);
 
     HomeNetwork { resolvers: announced.resolvers, nearby, domains, public_domains, consent: None }

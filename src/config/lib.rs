@@ -67,7 +67,7 @@ pub mod watch;
 pub mod web;
 
 use djdns_api::problem::ConfigFault;
-use djdns_base::util::{collect::CollectTree as _, text_file};
+use djdns_base::util::text_file;
 use djdns_dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrder};
 use djdns_os::platform::Platform;
 use djdns_page::{apex::Nameservers, name::Name};
@@ -220,7 +220,7 @@ impl Config {
         let public = || self.public.keys().map(|zone| (zone.0.clone(), self.nameservers(&zone.0)));
         let rules = self.transfer.rules()?;
         Ok(rules.map(|rules| {
-            rules.with_public(public().collect_tree()).with_pages(self.transferable_pages())
+            rules.with_public(public().collect()).with_pages(self.transferable_pages())
         }))
     }
 
@@ -284,7 +284,7 @@ impl Config {
         let places: SettingPlaces = top
             .iter()
             .map(|(key, value)| (key.get_ref().to_string(), value.span().start))
-            .collect_tree();
+            .collect();
 
         // These two kinds of settings have parsers of their own.
         let sections = take_settings(Some(&mut *top), &["rules", "overrides"]);

@@ -8,7 +8,6 @@ use std::{
     net::IpAddr,
 };
 
-use djdns_base::util::{collect::CollectTree as _, sort::CompactSort as _};
 use djdns_page::name::Name;
 use serde::Deserialize;
 use toml::Spanned;
@@ -59,8 +58,8 @@ impl RawPatternSections {
         let rules = index_by_name(PatternSection::Rules, &self.rules, &mut unused)?;
         let overrides = index_by_name(PatternSection::Overrides, &self.overrides, &mut unused)?;
         Ok(NamePatterns {
-            rules: rules.into_iter().map(|(name, to)| (Domain(name), to)).collect_tree(),
-            overrides: overrides.into_iter().map(|(name, to)| (OneName(name), to)).collect_tree(),
+            rules: rules.into_iter().map(|(name, to)| (Domain(name), to)).collect(),
+            overrides: overrides.into_iter().map(|(name, to)| (OneName(name), to)).collect(),
             unused,
         })
     }
@@ -72,7 +71,7 @@ fn index_by_name<V: Clone + PartialEq>(
     unused: &mut Vec<PositionedMessage>,
 ) -> Result<BTreeMap<Name, V>, PositionedMessage> {
     let mut written: Vec<(&Spanned<String>, &V)> = written.iter().collect();
-    written.order_by_key(|(key, _)| key.span().start);
+    written.sort_by_cached_key(|(key, _)| key.span().start);
     let mut rows = Vec::new();
     for (key, value) in written {
         let at = key.span().start;
@@ -81,7 +80,7 @@ fn index_by_name<V: Clone + PartialEq>(
         rows.push((form, names, at, key, value));
     }
     // Of two prefixes with a common zone, the longer prefix has fewer zones.
-    rows.order_by_key(|(form, names, ..)| (*form, names.len()));
+    rows.sort_by_key(|(form, names, ..)| (*form, names.len()));
     let mut all: BTreeMap<Name, V> = BTreeMap::new();
     for (form, names, at, key, value) in rows {
         let mut lost = Vec::new();

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use djdns_base::util::{collect::CollectTree as _, plural::to_strings};
+use djdns_base::util::plural::to_strings;
 use djdns_page::{
     apex::{Nameservers, SoaFields},
     name::Name,
@@ -66,7 +66,7 @@ impl Config {
 
         // The nameservers of a public domain have the key, and often belong to a provider.
         let domains = self.public.keys().map(|domain| domain.0.clone());
-        (!self.public.is_empty()).then(|| domains.collect_tree())
+        (!self.public.is_empty()).then(|| domains.collect())
     }
 
     pub fn transfer_pages_row(&self) -> SettingRow {
@@ -108,7 +108,7 @@ impl TryFrom<Vec<Domain>> for TransferablePages {
                 "`pages` is empty. List the pages that the key may copy, or remove the line",
             );
         }
-        Ok(TransferablePages(names.into_iter().map(|name| name.0).collect_tree()))
+        Ok(TransferablePages(names.into_iter().map(|name| name.0).collect()))
     }
 }
 

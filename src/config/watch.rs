@@ -11,7 +11,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_os::{
     change_notices::ChangeNotices, clock, file_system::FileVersion, platform::Platform,
 };
@@ -86,7 +85,7 @@ impl Watch {
                 .flatten()
                 .filter_map(|entry| Some(entry.ok()?.path()))
                 .collect();
-            entries.order();
+            entries.sort();
             seen.extend(entries.into_iter().chain([at]).map(|path| {
                 let version =
                     fs::metadata(&path).ok().map(|file| FileVersion::from_metadata(&file));

@@ -14,7 +14,7 @@ use djdns_api::{
     sentence::{RichText, SentencePart},
     text::sentence::{ReaderContext, words},
 };
-use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
+use djdns_base::{key::PublicKey, time::Timestamp};
 use maud::{Html, html};
 
 use super::{
@@ -141,7 +141,7 @@ pub(crate) fn sort_participants<'r>(
     roster: &'r [Member],
 ) -> Vec<&'r Member> {
     let mut roster: Vec<&Member> = roster.iter().collect();
-    roster.order_by_key(|member| {
+    roster.sort_by_cached_key(|member| {
         (
             !is_user(console, member),
             Reverse(member.power),

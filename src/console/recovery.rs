@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use djdns_api::{machines::MemberMachines, old_key::OldKeyProblem, text::capitalize};
-use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::key::PublicKey;
 use djdns_client::{Result, signing::fetch_draft_unchecked};
 use djdns_governance::petition::is_namesake;
 use maud::{Html, html};
@@ -148,7 +148,7 @@ fn render_replace_key_form(
     let form = console.form_state("replace-key");
     let machines = lists.iter().flat_map(|list| &list.machines).filter(|machine| !machine.is_this);
     let others: BTreeMap<String, &str> =
-        machines.map(|machine| (machine.node.short_form(), machine.name.as_str())).collect_tree();
+        machines.map(|machine| (machine.node.short_form(), machine.name.as_str())).collect();
 
     html! {
         form .stack method="post" action="do" {

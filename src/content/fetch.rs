@@ -12,7 +12,6 @@ use std::{
 use djdns_base::{
     key::PublicKey,
     time::{Tick, to_millis},
-    util::collect::CollectTree as _,
 };
 
 use super::pieces::Pieces;
@@ -80,7 +79,7 @@ pub enum Outcome {
 impl Fetch {
     /// A content of which these pieces are here.
     pub fn new(have: Pieces) -> Fetch {
-        let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect_tree();
+        let open = (0..have.count()).filter(|piece| !have.has(*piece)).collect();
         let asked = Default::default();
         let peers = Default::default();
         Fetch { have, open, reader: 0, asked, peers }

@@ -3,7 +3,6 @@
 use std::{sync::Arc, time::Duration};
 
 use djdns_api::report::day::{HourReport, LatencyTotal};
-use djdns_base::util::collect::CollectTree as _;
 use djdns_node::Node;
 use djdns_peers::PeersService;
 
@@ -17,7 +16,7 @@ pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport
         microseconds: times.sum.as_micros() as u64,
     });
     let sources =
-        counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree();
+        counted.sources.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect();
     let (received_bytes, sent_bytes) = daemon.peers().map_or_default(PeersService::traffic_bytes);
     daemon.hours.record_totals(
         now,

@@ -15,7 +15,7 @@ use std::{
 
 use djdns_base::{
     id::Id,
-    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock},
+    util::{backoff::Backoff, mutex::lock},
 };
 use djdns_dns::{
     Fetch, Transfers,
@@ -137,7 +137,7 @@ impl TransferService {
             successors(name.parent(), Name::parent).any(|above| touched.contains(&above))
         };
         let names: BTreeSet<&Name> =
-            zones.names.values().filter(is_below).chain(&touched).collect_tree();
+            zones.names.values().filter(is_below).chain(&touched).collect();
         for name in names.into_iter().filter(|name| !rules.is_public_domain(name)) {
             let page = match rules.allows_page(name).then(|| self.node.find_intended_page(name)) {
                 Some(IntendedPage::Page(id)) => self.node.page(&id),

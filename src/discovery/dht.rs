@@ -14,7 +14,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     time::MonotonicClock,
-    util::{octets, sort::CompactSort as _},
+    util::octets,
 };
 use djdns_beacon::Beacon;
 
@@ -36,8 +36,7 @@ pub mod topic;
 pub use djdns_beacon::scope::{is_global, is_public};
 use driver::{EngineDriver, JobHandle};
 use engine::DhtEngine;
-pub use engine::DhtRole;
-pub use engine::JobPriority;
+pub use engine::{DhtRole, JobPriority};
 use krpc::{KrpcBody, KrpcQuery, MutableItem};
 use lookup::RespondingNode;
 pub use routing::DhtKey;
@@ -265,7 +264,7 @@ fn dedup_and_shuffle_peers(order: Id, mut found: impl FnMut(SocketAddr)) -> impl
     move |body| {
         let mut new: Vec<SocketAddr> =
             body.peer_addresses().filter(|peer| seen.insert(*peer)).collect();
-        new.order_by_key(|peer| Id::hash(&[order.as_bytes(), &octets::from_socket(*peer)]));
+        new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &octets::from_socket(*peer)]));
         new.into_iter().for_each(&mut found);
     }
 }

@@ -2,7 +2,6 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_beacon::{
     Beacon,
     limits::BEACON_ADDRESSES_MAX,
@@ -57,7 +56,7 @@ pub fn publishable_addresses() -> Vec<IpAddr> {
             && local.age != AddressLifetime::Deprecated
     });
     locals.retain(|local| local.link != InterfaceKind::Vpn || is_global(local.ip));
-    locals.order_by_key(|local| (local.link, local.age, local.ip));
+    locals.sort_by_key(|local| (local.link, local.age, local.ip));
     locals.iter().map(|local| local.ip).collect()
 }
 
@@ -240,7 +239,7 @@ fn select_listen_addresses(
     };
     let best = found.iter().map(|(local, _)| tier(local)).min();
     found.retain(|(local, _)| Some(tier(local)) == best);
-    found.order_by_key(|(local, port)| {
+    found.sort_by_cached_key(|(local, port)| {
         let rank = rank_address(&local.ip);
         (
             rank == OFF_LINK_RANK_MAX,
@@ -285,7 +284,7 @@ pub(crate) fn broadcast_addresses() -> Vec<Ipv4Addr> {
         _ => None,
     };
     let mut addresses: Vec<Ipv4Addr> = active_interfaces().iter().filter_map(broadcast).collect();
-    addresses.order();
+    addresses.sort();
     addresses.dedup();
     addresses
 }
@@ -297,7 +296,7 @@ pub(crate) fn multicast_indices() -> Vec<u32> {
         _ => None,
     };
     let mut indices: Vec<u32> = active_interfaces().iter().filter_map(index).collect();
-    indices.order();
+    indices.sort();
     indices.dedup();
     indices
 }

@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::{
-    key::{RawKey, Signature},
-    util::sort::CompactSort as _,
-};
+use djdns_base::key::{RawKey, Signature};
 use djdns_page::entry::Rdata;
 
 use super::{
@@ -66,7 +63,7 @@ impl Governance {
         let power = |(speaker, _): &SeatPrecommit<'_>| {
             roster.power(&speaker.participant).map_or(0, u64::from)
         };
-        signers.order_by_key(|signer| {
+        signers.sort_by_cached_key(|signer| {
             (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_presence_bytes(signer))
         });
 

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 
 pub use super::envelope::is_covered;
 use super::{envelope::NO_SIGNATURE, operation::Change, seal::Contents, statement::Statement};
@@ -28,7 +28,7 @@ impl BatchCoverage {
         contents: &Contents,
         listed: impl IntoIterator<Item = &'s Statement>,
     ) -> BatchCoverage {
-        let applied: BTreeSet<&Id> = contents.operations.iter().collect_tree();
+        let applied: BTreeSet<&Id> = contents.operations.iter().collect();
         let mut rows = BTreeSet::new();
         for statement in listed {
             let Some(batch) = statement.as_batch() else { continue };

@@ -16,10 +16,7 @@ mod exchange;
 mod lacking;
 mod replacement;
 
-use djdns_base::{
-    key::{RawKey, SecretKey},
-    util::collect::CollectTree as _,
-};
+use djdns_base::key::{RawKey, SecretKey};
 use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 
 use super::{
@@ -384,7 +381,7 @@ impl OpenHeight {
     pub fn newest_voters(&self) -> BTreeSet<RawKey> {
         let newest = self.votes.keys().next_back().map(|(round, step, ..)| (*round, *step));
         let votes = self.votes.keys().filter(|(round, step, ..)| Some((*round, *step)) == newest);
-        votes.map(|(_, _, node, _)| *node).collect_tree()
+        votes.map(|(_, _, node, _)| *node).collect()
     }
 
     /// Notes that the answer of one peer is enough, since the journal is not expected to be outdated (S5).
@@ -648,7 +645,7 @@ impl OpenHeight {
                 .candidates
                 .values()
                 .flat_map(|candidate| candidate.value.contents.ids())
-                .collect_tree();
+                .collect();
             self.listed.retain(|id, _| ids.contains(id));
         }
 

@@ -21,7 +21,6 @@ mod trace;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use djdns_base::util::collect::CollectTree as _;
 use imbl::OrdMap;
 
 use super::{ballot::Choice, tally::Tally};
@@ -340,7 +339,7 @@ impl Flow {
             after: arrivals_before(y),
         };
         let mut changes: BTreeMap<u32, IncomingPowerChange> =
-            change.arrivals_before.iter().map(|(who, _)| (*who, unchanged(*who))).collect_tree();
+            change.arrivals_before.iter().map(|(who, _)| (*who, unchanged(*who))).collect();
         if !self.casters.contains_key(&who) {
             let turn = LendingChange {
                 who,

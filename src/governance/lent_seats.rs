@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use serde::{Deserialize, Serialize};
 
@@ -140,7 +139,7 @@ impl Governance {
         lends_to: &[(PublicKey, u16)],
     ) -> Lending {
         let positions: BTreeSet<u32> =
-            members.iter().filter_map(|key| self.roster_position(key)).collect_tree();
+            members.iter().filter_map(|key| self.roster_position(key)).collect();
         let rows = lends_to.iter().map(|(to, bp)| Row { to: self.roster_position(to), bp: *bp });
         let rows = Rows::new(rows);
         let changed = positions.iter().filter_map(|position| Some((*position, rows.clone()?)));

@@ -14,7 +14,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_page::{
     Head, Roll, Seat,
@@ -379,15 +378,14 @@ impl LightSealState {
         let roll = Roll::read(deciding_excerpt(proof), &below.state_root);
         let roll = roll.map_err(|why| ChainRefusal::Roll { height: below.head.height, why })?;
         let commits = proof.certificate.commits.iter();
-        let nodes: BTreeMap<&RawKey, RawKey> = commits
-            .flat_map(|commit| commit.seats.iter().map(|key| (key, commit.node)))
-            .collect_tree();
+        let nodes: BTreeMap<&RawKey, RawKey> =
+            commits.flat_map(|commit| commit.seats.iter().map(|key| (key, commit.node))).collect();
         let mut signers = KnownRoster::from_roll(&roll);
         signers.seats.retain(|seat| nodes.contains_key(&seat.key));
         let earlier = self.signers.seats.iter().map(|seat| &seat.key).chain(&self.others);
         let others = earlier.filter(|key| !nodes.contains_key(key)).take(LIGHT_SEATS_MAX);
         let history: BTreeSet<(u64, Id)> =
-            self.history.iter().copied().chain(seal_ids_in_proof(proof)).collect_tree();
+            self.history.iter().copied().chain(seal_ids_in_proof(proof)).collect();
         let forgotten = history.len().saturating_sub(SEALS_REPLAYED_MAX);
         Ok(LightSealState {
             newest: VerifiedSealHead::from_known(&TrustedSeal::seal(&proof.seal)),

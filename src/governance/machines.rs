@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 
 use super::{presence::Presence, speakers::OLD_NODE_LOST};
@@ -132,7 +131,7 @@ impl PresenceChangeStamps {
             name,
             lending,
             forgotten,
-            removals: words.filter_map(removal).collect_tree(),
+            removals: words.filter_map(removal).collect(),
         })
     }
 

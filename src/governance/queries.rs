@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::collect::CollectTree as _;
 use djdns_page::{
     EncodedEntry,
     genesis::{Parameters, Roster},
@@ -77,7 +76,7 @@ impl Governance {
 
     /// All record sets of the page as ratified, sorted by owner.
     pub fn contents(&self) -> Vec<(Owner, RecordSets)> {
-        let soft: BTreeSet<&Owner> = self.soft_owners().collect_tree();
+        let soft: BTreeSet<&Owner> = self.soft_owners().collect();
         let sealed = self.page.entries().map(|entry| (entry.owner, entry.sets));
         let sealed = sealed.filter(|(owner, _)| !soft.contains(owner));
         let changed = soft.iter().map(|owner| ((*owner).clone(), self.ratified(owner).0));
@@ -89,7 +88,7 @@ impl Governance {
 
     /// All entries as ratified, in no meaningful order: owner, record types, and the record sets.
     pub fn outline(&self) -> impl Iterator<Item = (Owner, Vec<RecordType>, RatifiedSets)> {
-        let soft: BTreeSet<&Owner> = self.soft_owners().collect_tree();
+        let soft: BTreeSet<&Owner> = self.soft_owners().collect();
         let changed: Vec<(Owner, Vec<RecordType>, RatifiedSets)> = soft
             .iter()
             .map(|owner| ((*owner).clone(), self.ratified(owner).0))

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::sort::CompactSort as _,
 };
 use djdns_page::codec;
 use serde::{Deserialize, Serialize};
@@ -117,7 +116,7 @@ impl BundleVisitLog {
         }
 
         let mut seen = BTreeSet::new();
-        self.rows.order_by(|a, b| (b.time, b.height).cmp(&(a.time, a.height)));
+        self.rows.sort_by(|a, b| (b.time, b.height).cmp(&(a.time, a.height)));
         self.rows.retain(|row| seen.insert(row.node));
 
         // The order of the visits has to be right even if this machine's clock is slow.

@@ -12,7 +12,6 @@ use djdns_base::{
     id,
     id::{Id, Kind},
     key::{KeyRefusal, PublicKey, RawKey, SecretKey, Signature},
-    util::collect::CollectTree as _,
 };
 use djdns_page::{Head, Page, codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
@@ -229,7 +228,7 @@ pub(super) fn nodes_from_presences(presences: &[Rdata]) -> BTreeMap<PublicKey, P
         .filter_map(|statement| {
             Some((statement.author(), PresenceNode::from_statement(&statement)?))
         })
-        .collect_tree()
+        .collect()
 }
 
 /// The nodes that may sign for each participant at one height (S2).
@@ -408,7 +407,7 @@ impl Certificate {
         let has_signed =
             self.verify_signed_seats(seal, page, sealed, &mut |key| presence_node(&sealed(key)?))?;
         let seats = page.roster().iter().zip(has_signed);
-        Ok(seats.filter_map(|((key, _), has_signed)| has_signed.then_some(*key)).collect_tree())
+        Ok(seats.filter_map(|((key, _), has_signed)| has_signed.then_some(*key)).collect())
     }
 
     /// [`Certificate::check`], which returns for each row of the roster whether it has signed.

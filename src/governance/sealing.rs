@@ -9,7 +9,7 @@ use std::{
     collections::{BTreeSet, HashMap},
 };
 
-use djdns_base::{time::date, util::collect::CollectTree as _};
+use djdns_base::time::date;
 use djdns_page::Changes;
 
 use super::{
@@ -598,7 +598,7 @@ impl Contents {
 
     fn is_normalized(&self) -> bool {
         let sorted = [&self.presences, &self.batches, &self.ballots];
-        let distinct: BTreeSet<&Id> = self.operations.iter().collect_tree();
+        let distinct: BTreeSet<&Id> = self.operations.iter().collect();
         sorted.iter().all(|ids| ids.is_sorted_by(|a, b| a < b))
             && distinct.len() == self.operations.len()
     }

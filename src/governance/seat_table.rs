@@ -12,7 +12,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::sort::CompactSort as _,
 };
 use djdns_page::genesis::Roster;
 
@@ -129,7 +128,7 @@ impl SeatTable {
         for (node, seats) in table.by_node.iter_mut().filter(|(_, seats)| seats.owner.is_none()) {
             seats.owner = page.seating.participants_listing(node).next();
         }
-        table.owners.order();
+        table.owners.sort();
         table
     }
 

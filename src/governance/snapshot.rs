@@ -14,7 +14,6 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::util::collect::CollectTree as _;
 use djdns_page::{
     Head, StateRefusal, codec,
     codec::CodecRefusal,
@@ -508,7 +507,7 @@ impl Governance {
             .keys()
             .filter(|register| self.sealed_version(register) != next.sealed_version(register))
             .map(|register| (register.clone(), next.sealed_version(register)))
-            .collect_tree();
+            .collect();
         // An operation on the version sealed here, which is past, cannot return.
         let superseded = |register: &Register| {
             left.get(register).map(|by| Outcome::Superseded { height, by: *by })

@@ -26,7 +26,7 @@ use djdns_base::{
     features::FeatureList,
     key::{PublicKey, SecretKey},
     time::MonotonicClock,
-    util::{extensions::Extensions, sort::CompactSort as _},
+    util::extensions::Extensions,
 };
 use djdns_beacon::limits::INTRODUCTION_PORT_MIN;
 use djdns_os::runtime;
@@ -377,7 +377,7 @@ impl Network {
             .iter()
             .map(|live| live.snapshot_stats(self.0.peer_address(live), ticks))
             .collect();
-        peers.order_by_key(|peer| peer.key);
+        peers.sort_by_key(|peer| peer.key);
         peers
     }
 

@@ -16,7 +16,7 @@ use djdns_api::names::Scope;
 use djdns_base::{
     id::Id,
     time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock, octets},
+    util::{mutex::lock, octets},
 };
 use djdns_beacon::scope::is_global;
 use djdns_governance::Governance;
@@ -177,10 +177,7 @@ impl AddressHistory {
             let mut current = self.0.iter().rev().filter(|row| row.lost_at.is_none());
             current.find(|row| row.scope == old.scope && row.ip.is_ipv4() == old.ip.is_ipv4())
         };
-        self.0
-            .iter()
-            .filter_map(|old| Some((old.ip, (old.lost_at?, successor(old)?.ip))))
-            .collect_tree()
+        self.0.iter().filter_map(|old| Some((old.ip, (old.lost_at?, successor(old)?.ip)))).collect()
     }
 
     fn to_text(&self) -> String {

@@ -6,10 +6,7 @@
 use std::{collections::BTreeMap, sync::Mutex};
 
 use djdns_api::{failure::Failure, limits::WISHES_MAX};
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_store::files;
 
 use super::{Node, sentence};
@@ -105,7 +102,7 @@ fn parse_settings(text: &[u8]) -> BTreeMap<Id, bool> {
         (page, "no") => Some((Id::from_hex(page)?, false)),
         _ => None,
     };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect_tree()
+    String::from_utf8_lossy(text).lines().filter_map(line).collect()
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_governance::{Governance, statement::Statement};
 use djdns_page::{codec, entry::Rdata};
 use djdns_store::page_files::PageFile;
@@ -34,7 +34,7 @@ impl Node {
                 continue;
             }
             // Other keys cost nothing to make, and an old operation may have been sealed.
-            let awaited = awaited.get_or_insert_with(|| page.missing_parents().collect_tree());
+            let awaited = awaited.get_or_insert_with(|| page.missing_parents().collect());
             let is_awaited = awaited.contains(&statement.id());
             if !is_awaited && page.page().roster().power(&statement.author()).is_none() {
                 continue;
@@ -95,7 +95,7 @@ impl Node {
             return missing.clone();
         }
         let missing: BTreeSet<Id> =
-            held.governance.iter().flat_map(Governance::missing_parents).collect_tree();
+            held.governance.iter().flat_map(Governance::missing_parents).collect();
         let missing: Vec<Id> = missing.into_iter().take(MISSING_PARENTS_MAX).collect();
         state.entry_or_default(id).missing_parents = Some(missing.clone());
         missing

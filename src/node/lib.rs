@@ -35,7 +35,7 @@ use djdns_base::{
     key::{KnownKeys, PublicKey, SecretKey},
     limits::PAGES_MEMORY_MAX,
     time::{Tick, Timestamp, to_millis},
-    util::{collect::CollectTree as _, extensions::Extensions, mutex::lock, opaque::OpaqueBox},
+    util::{extensions::Extensions, mutex::lock, opaque::OpaqueBox},
 };
 use djdns_beacon::BeaconCache;
 use djdns_dns::{Trouble, View};
@@ -319,7 +319,7 @@ impl Node {
             Notice::TornTail { page, .. } => Some((*page, notice.clone())),
             _ => None,
         });
-        let cut = cut.collect_tree();
+        let cut = cut.collect();
         // `Node::mark_damaged` reports a damaged page with its name.
         let is_other = |notice: &&Notice| !matches!(notice, Notice::Damaged { .. });
         let mut notices: Vec<NodeNotice> =

@@ -18,7 +18,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock},
+    util::mutex::lock,
 };
 use djdns_beacon::{Beacon, beacons_of, beacons_of_link};
 use djdns_dns::{PageMeta, PageView, Trouble, View};
@@ -90,7 +90,7 @@ impl Node {
         {
             self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).message });
         }
-        let mut strays: BTreeSet<String> = store.list_light_files().into_iter().collect_tree();
+        let mut strays: BTreeSet<String> = store.list_light_files().into_iter().collect();
         let mut saved = lock(&self.light.saved);
         let mut copies = BTreeMap::new();
         for id in strays.iter().filter_map(|name| Id::from_hex(name)).collect::<Vec<Id>>() {
@@ -117,7 +117,7 @@ impl Node {
             copies.insert(id, copy);
         }
         let too_large = copies.keys().filter(|id| strays.remove(&too_large_file(id)));
-        let too_large = too_large.copied().collect_tree();
+        let too_large = too_large.copied().collect();
         strays.remove(OWN_KEYS_FILE);
         let keys = store.read_light_file(OWN_KEYS_FILE).unwrap_or_default();
         let keys = keys.as_chunks().0.iter().filter_map(|key| PublicKey::admit(RawKey(*key)).ok());
@@ -165,7 +165,7 @@ impl Node {
     }
 
     pub fn light_copy_ids(&self) -> BTreeSet<Id> {
-        self.lock_state().light.copies.keys().copied().collect_tree()
+        self.lock_state().light.copies.keys().copied().collect()
     }
 
     /// The copy with this name, or whose id starts with these digits. Of several copies it is the linked copy.
@@ -642,7 +642,7 @@ fn too_large_file(page: &Id) -> String {
 }
 
 pub fn bucket_digests(copy: &LightCopy) -> BTreeMap<KeyPrefix, Id> {
-    copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect_tree()
+    copy.buckets.iter().map(|(prefix, bucket)| (*prefix, bucket.digest)).collect()
 }
 
 fn bucket_file(page: &Id, prefix: KeyPrefix) -> String {

@@ -12,10 +12,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_dns::PageView;
 use djdns_governance::{Governance, attestations::Attestations};
 use djdns_store::StoreError;
@@ -36,7 +33,7 @@ pub struct PendingLoads {
 impl PendingLoads {
     /// Starts with the pages whose logs are to be read.
     pub fn new(pages: impl Iterator<Item = Id>) -> PendingLoads {
-        PendingLoads { unread: Mutex::new(pages.collect_tree()), read: Condvar::new() }
+        PendingLoads { unread: Mutex::new(pages.collect()), read: Condvar::new() }
     }
 
     /// Whether the log of this page is not read yet.

@@ -18,7 +18,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
-    util::{collect::CollectTree as _, mutex::lock},
+    util::mutex::lock,
 };
 use djdns_governance::{
     Governance,
@@ -139,11 +139,7 @@ impl Node {
     ///
     /// # Errors
     /// [`Failure`], and neither the page nor the key is stored.
-    pub fn found_name_page(
-        &self,
-        name: &Name,
-        apex: RecordSets,
-    ) -> Result<Arc<NameKey>, Failure> {
+    pub fn found_name_page(&self, name: &Name, apex: RecordSets) -> Result<Arc<NameKey>, Failure> {
         if self.name_keys()?.len() >= NAME_KEYS_MAX {
             return Err(ClaimError::TooMany.into());
         }
@@ -200,10 +196,7 @@ impl Node {
     ///
     /// # Errors
     /// Why this machine must not change the page, and what to do.
-    pub fn require_hosted_name_page(
-        &self,
-        key: &NameKey,
-    ) -> Result<Governance, NameProblem> {
+    pub fn require_hosted_name_page(&self, key: &NameKey) -> Result<Governance, NameProblem> {
         let page = self.page_of_name_key(key)?;
         if sealing_node(&page, key) == Some(self.key()) {
             return Ok(page);
@@ -221,12 +214,7 @@ impl Node {
     ///
     /// # Errors
     /// If the page has [`FOLLOWED_NAMES_MAX`] followed names, or the disk fails.
-    pub fn follow_name(
-        &self,
-        page: &Id,
-        name: &Name,
-        scope: Option<Scope>,
-    ) -> Result<(), Failure> {
+    pub fn follow_name(&self, page: &Id, name: &Name, scope: Option<Scope>) -> Result<(), Failure> {
         self.change_name_keys(&|keys| {
             let key = keys.get_mut(page).map(Arc::make_mut);
             let key = key.ok_or_else(|| Failure::not_found(format!("{name} was released")))?;
@@ -309,10 +297,7 @@ impl Node {
             let scope = |is_lan| if is_lan == 0 { Scope::Public } else { Scope::Lan };
             let followed = followed.into_iter().map(|(name, is_lan)| (name, scope(is_lan)));
             let secret = SecretKey::from_seed(&seed);
-            Some((
-                page,
-                Arc::new(NameKey { page, name, secret, followed: followed.collect_tree() }),
-            ))
+            Some((page, Arc::new(NameKey { page, name, secret, followed: followed.collect() })))
         };
         rows.into_iter().map(key).collect::<Option<NameKeyMap>>().ok_or_else(damaged)
     }

@@ -2,10 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_governance::{Governance, attestations::Attestations, forks::Forks};
 use djdns_page::{FoundingEntries, bundle, genesis::Genesis, name::Name};
 use djdns_store::{Cursor, Mark, Record, StoreError};
@@ -115,7 +112,7 @@ impl Node {
         ids.retain(|id| !self.loading.is_pending(id));
         if self.memory_max.is_some() {
             // If not all pages fit, the largest are left out.
-            ids.order_by_key(|id| self.store.bytes(id));
+            ids.sort_by_cached_key(|id| self.store.bytes(id));
         }
         for (n, id) in ids.iter().enumerate() {
             progress("loading pages", n as u64, ids.len() as u64);
@@ -322,7 +319,7 @@ impl Node {
     /// The bytes of the log of each page that is held.
     pub fn log_sizes(&self) -> BTreeMap<Id, u64> {
         let ids: Vec<Id> = self.lock_state().stored_pages().map(|(id, _)| *id).collect();
-        ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect_tree()
+        ids.into_iter().filter_map(|id| Some((id, self.store.bytes(&id)?))).collect()
     }
 
     /// Renews the checkpoints of the logs that have grown enough since they had these sizes, and notes their new sizes. The
@@ -372,11 +369,7 @@ impl Node {
     ///
     /// # Errors
     /// [`ReopenError`] when the log cannot be read, or has an invalid record.
-    pub fn read_from(
-        &self,
-        id: &Id,
-        from: Cursor,
-    ) -> Result<(PageLog, Cursor), ReopenError> {
+    pub fn read_from(&self, id: &Id, from: Cursor) -> Result<(PageLog, Cursor), ReopenError> {
         let mut page_log = PageLog::default();
         let mut fault = None;
         let end = self.store.read(id, from, &mut |record| {

@@ -6,7 +6,7 @@ use djdns_api::{
     problem::{InternalProblem, Problem, ProblemKind, Remedy},
     tree::UnservedRootNames,
 };
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_config::Config;
 use djdns_dns::{
     Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains,
@@ -136,8 +136,8 @@ fn build_page_meta(page: &Governance) -> PageMeta {
 
 /// Whether a view equals the ratified state of a page, at every name.
 pub fn shows(shown: &PageView, page: &Governance) -> bool {
-    let soft: BTreeSet<&Owner> = page.soft_owners().collect_tree();
-    let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect_tree();
+    let soft: BTreeSet<&Owner> = page.soft_owners().collect();
+    let soft_wires: BTreeSet<&[u8]> = soft.iter().map(|owner| owner.wire()).collect();
     let sealed = page.page().encoded().filter(|entry| !soft_wires.contains(entry.owner));
     let ratified = soft.iter().map(|owner| {
         let (sets, cap) = served_record_sets(page, owner);

@@ -8,7 +8,7 @@ use djdns_api::links::ParentPage;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::{collect::CollectTree as _, mutex::lock},
+    util::mutex::lock,
 };
 use djdns_governance::Governance;
 use djdns_page::{Page, codec};
@@ -110,7 +110,7 @@ impl Node {
             let bytes = self.store.load(files::PARENTS);
             let rows: Vec<(Id, ReportedParent)> =
                 codec::decode(&bytes, bytes.len()).unwrap_or_default();
-            rows.into_iter().collect_tree()
+            rows.into_iter().collect()
         };
         action(lock(&self.reported_parents.0).get_or_insert_with(load))
     }

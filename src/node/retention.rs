@@ -11,10 +11,7 @@ use std::{
 };
 
 use djdns_api::{failure::Failure, report::StorageReason};
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_content::budget::RetentionPriority;
 use djdns_governance::Governance;
 use djdns_page::{genesis::Genesis, name::Name};
@@ -86,7 +83,7 @@ impl Node {
                 if parents.contains(id) { StorageReason::Way } else { StorageReason::Asked };
             (*id, self.light_copy_retention_reason(&state, id).unwrap_or(other))
         });
-        state.stored_pages().map(reason).chain(light).collect_tree()
+        state.stored_pages().map(reason).chain(light).collect()
     }
 
     /// Why a light copy or an unfinished download is kept, apart from the pages below it.
@@ -262,7 +259,7 @@ impl Node {
         }
         let now = self.milliseconds();
         let mut rows = self.retention_rows(&self.lock_state(), sought);
-        let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect_tree();
+        let here = rows.iter().filter(|row| !row.stays).map(|row| row.page).collect();
         {
             let mut known = self.lock_last_query_times();
             known.record_queries(queried, &here, now);
@@ -375,7 +372,7 @@ impl Node {
 
 /// Ranks the pages that only name this node and exceed [`SEAL_ONLY_PAGE_LIMITS`] like queried pages.
 fn demote_excess_seal_only_pages(mut rows: Vec<&mut PageRetentionInfo>) {
-    rows.order_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
+    rows.sort_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
     let mut bytes = 0u64;
     for (n, row) in rows.into_iter().enumerate() {
         bytes = bytes.saturating_add(row.bytes);

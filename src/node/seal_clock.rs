@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_governance::limits::SEAL_CLOCK_GAP_MAX;
 use djdns_page::{codec, codec::CodecRefusal};
 use djdns_sync::limits::CLOCK_STEP;
@@ -71,7 +71,7 @@ impl SealClock {
             wall: stored.wall,
             ticks,
             lag: stored.confirmed.first().copied().map(lag),
-            page_lags: stored.pages.iter().map(|(page, time)| (*page, lag(*time))).collect_tree(),
+            page_lags: stored.pages.iter().map(|(page, time)| (*page, lag(*time))).collect(),
             saved: stored.wall,
             ..SealClock::default()
         };

@@ -6,7 +6,7 @@ use djdns_api::{
     draft::PageSelector, error::page::PageError, failure::Failure, links::ParentPage,
     report::replacement::NameSource,
 };
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_dns::View;
 use djdns_governance::Governance;
 use djdns_page::{
@@ -177,16 +177,12 @@ fn find_matching_pages(state: &NodeState, selector: &PageSelector) -> Vec<Govern
     let named = name.iter().flat_map(|name| state.directory.pages_named(name));
     let range = Id::range_for_hex_prefix(selector).filter(|_| may_be_id_prefix(selector));
     let prefixed = range.into_iter().flat_map(|range| state.pages.range(range)).map(|(id, _)| id);
-    let ids: BTreeSet<&Id> = named.chain(prefixed).collect_tree();
+    let ids: BTreeSet<&Id> = named.chain(prefixed).collect();
     ids.into_iter().filter_map(|id| state.page(id)).cloned().collect()
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub fn find_answering_page(
-    node: &Node,
-    view: &View,
-    name: &Name,
-) -> Option<(Governance, Owner)> {
+pub fn find_answering_page(node: &Node, view: &View, name: &Name) -> Option<(Governance, Owner)> {
     let id = view.walk(name).last()?.meta().id;
     let page = node.page(&id)?;
     let owner = name.relative_to(page.page().name()).ok()?;

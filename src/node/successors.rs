@@ -13,11 +13,7 @@ use std::{
 };
 
 use djdns_api::failure::Failure;
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
 use djdns_governance::{
     Governance,
     operation::Register,
@@ -84,7 +80,7 @@ impl Node {
                 ranked.push(((rank, Reverse(is_hosted)), old, successor));
             }
         }
-        ranked.order_by_key(|(rank, ..)| *rank);
+        ranked.sort_by_key(|(rank, ..)| *rank);
 
         ranked.into_iter().take(FETCHED_MAX).map(|(_, old, successor)| (old, successor)).collect()
     }
@@ -136,7 +132,7 @@ impl Node {
     /// The pages that are stored only to be compared with the pages that they would replace.
     pub fn unchosen_successors(&self) -> BTreeSet<Id> {
         let endorsed = self.endorsed_successors().into_values().flatten();
-        endorsed.filter(|id| self.is_page_unused(id)).collect_tree()
+        endorsed.filter(|id| self.is_page_unused(id)).collect()
     }
 
     /// Any participant can make this node fetch a page by endorsing it, so such a page must not say who a person is.
@@ -241,12 +237,7 @@ impl Node {
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn decline_successor(
-        &self,
-        old: Id,
-        successor: Id,
-        power: u64,
-    ) -> Result<(), Failure> {
+    pub fn decline_successor(&self, old: Id, successor: Id, power: u64) -> Result<(), Failure> {
         self.update_successor_decision(old, |decision| decision.decline(successor, power))
     }
 

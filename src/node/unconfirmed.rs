@@ -10,7 +10,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use djdns_api::{failure::Failure, grants::StoredAccess};
-use djdns_base::util::{collect::CollectTree as _, mutex::lock};
+use djdns_base::util::mutex::lock;
 use djdns_store::{
     Store,
     files::{FileSpec, UNCONFIRMED},
@@ -43,7 +43,7 @@ impl UnconfirmedAccess {
             UnconfirmedList::default()
         } else {
             rmp_serde::from_slice(&stored).unwrap_or_else(|_| UnconfirmedList {
-                files: FileSpec::all_checked().map(|file| file.name.to_owned()).collect_tree(),
+                files: FileSpec::all_checked().map(|file| file.name.to_owned()).collect(),
                 entries: BTreeSet::new(),
             })
         };

@@ -2,10 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Mutex};
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 
 use super::NodeState;
 
@@ -26,7 +23,7 @@ impl Watchlist {
     /// The task adds each page again that it has to see even without a change.
     pub(crate) fn take_pending_pages(&self, state: &NodeState) -> BTreeSet<Id> {
         let added = lock(&self.0).replace(BTreeSet::new());
-        added.unwrap_or_else(|| state.stored_pages().map(|(id, _)| *id).collect_tree())
+        added.unwrap_or_else(|| state.stored_pages().map(|(id, _)| *id).collect())
     }
 }
 

@@ -2,7 +2,6 @@
 
 pub mod revision;
 
-use djdns_base::util::sort::CompactSort as _;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -111,7 +110,7 @@ impl EntryDelta {
             present.retain(|set| set.rtype != rtype);
             present.extend(changed);
         }
-        present.order_by_key(|set| set.rtype);
+        present.sort_by_key(|set| set.rtype);
     }
 
     /// Makes the change again. A replaced set is replaced again, and an addition or a deletion keeps the records of other changes.
@@ -123,7 +122,7 @@ impl EntryDelta {
             present.retain(|set| set.rtype != rtype);
             present.extend(merged);
         }
-        present.order_by_key(|set| set.rtype);
+        present.sort_by_key(|set| set.rtype);
     }
 
     fn record_set_after_merge(
@@ -150,7 +149,7 @@ impl EntryDelta {
                 rdata.push(record.clone());
             }
         }
-        rdata.order();
+        rdata.sort();
         rdata.dedup();
 
         let ttl = match (before, after) {
@@ -179,7 +178,7 @@ impl EntryDelta {
             if let Some(present) = find_record_set(present, rtype) {
                 after.rdata.extend_from_slice(&present.rdata);
             }
-            after.rdata.order();
+            after.rdata.sort();
             after.rdata.dedup();
         }
         Some(after).filter(|set| !set.rdata.is_empty())

@@ -6,7 +6,6 @@ pub mod open;
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::sort::CompactSort as _;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -87,7 +86,7 @@ pub fn rename_entries(
     }
 
     renamed.leftovers.extend(links.into_iter().map(|owner| (OldNameDependency::Link, owner)));
-    renamed.leftovers.order();
+    renamed.leftovers.sort();
     Ok(renamed)
 }
 
@@ -117,7 +116,7 @@ fn map_names_in_set(set: &mut RecordSet, map: &dyn Fn(&[u8]) -> Option<Vec<u8>>)
     for data in &mut set.rdata {
         *data = Rdata(rdata::map_names(set.rtype, &data.0, map).into());
     }
-    set.rdata.order();
+    set.rdata.sort();
     set.rdata.dedup();
 }
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use djdns_base::{key::PublicKey, time::Tick, util::collect::CollectTree as _};
+use djdns_base::{key::PublicKey, time::Tick};
 use djdns_page::{codec, name::Name};
 use djdns_sync::{
     How, Input, NetworkFacts, SourceReport, SyncEngine,
@@ -43,7 +43,7 @@ impl ConnectionObserver {
         let mut facts = NetworkFacts {
             is_reachable: !peers.is_empty() && shared.reachability().is_likely_reachable(),
             is_dht_silent: shared.dht.join_failure_reason().is_some(),
-            trusted: shared.node.anchors().into_values().collect_tree(),
+            trusted: shared.node.anchors().into_values().collect(),
             web_address: web::own_web_address(shared),
             ..NetworkFacts::default()
         };

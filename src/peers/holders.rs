@@ -9,11 +9,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{backoff::Backoff, collect::CollectTree as _},
-};
+use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 use djdns_node::petitions::hosts::hosts;
 use djdns_os::{clock, runtime::spawn_blocking};
@@ -86,7 +82,7 @@ impl PeersContext {
             let id = held.page().id();
             let beacons = Replica::beacons(&*self.node, &id).into_iter();
             let mut beacons: BTreeMap<_, _> =
-                beacons.map(|beacon| (beacon.key(), beacon)).collect_tree();
+                beacons.map(|beacon| (beacon.key(), beacon)).collect();
             holders.extend(hosts(held).into_iter().map(|key| (key, beacons.remove(&key))));
             let following = reports.iter().flatten().filter(|report| report.pages.contains(&id));
             sources.extend(following.take(HOLDER_SEARCH_SOURCES).map(|report| (report.key, id)));

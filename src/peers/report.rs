@@ -15,7 +15,7 @@ use djdns_api::{
         running::PeerStats,
     },
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{history::has_expired, limits::SEAL_CLOCK_GAP_MAX};
 use djdns_network::{Network, PeerLook};
 use djdns_page::name::Name;
@@ -28,11 +28,7 @@ use crate::limits::PEERS_LOOK_PATIENCE;
 
 impl PeersService {
     /// Up to `count` known peers whose key matches. Empty if the sync engine is busy for long.
-    pub fn known(
-        &self,
-        count: usize,
-        is_meant: impl Fn(&PublicKey) -> bool,
-    ) -> Vec<PublicKey> {
+    pub fn known(&self, count: usize, is_meant: impl Fn(&PublicKey) -> bool) -> Vec<PublicKey> {
         let keys: Option<Vec<PublicKey>> =
             self.shared.query_engine(PEERS_LOOK_PATIENCE, |engine| {
                 engine.book().nodes().map(|(key, _)| *key).collect()
@@ -67,7 +63,7 @@ impl PeersService {
             let met = engine.book().nodes().filter(|(_, known)| known.met > 0);
             met.map(|(key, known)| (*key, Timestamp(known.met))).collect::<Vec<_>>()
         });
-        let mut met: BTreeMap<PublicKey, Timestamp> = begun.into_iter().flatten().collect_tree();
+        let mut met: BTreeMap<PublicKey, Timestamp> = begun.into_iter().flatten().collect();
         for (key, ended) in lock(&self.shared.partings).iter() {
             let last = met.entry(key).or_default();
             *last = ended.max(*last);
@@ -212,7 +208,7 @@ impl PeersService {
         let unheard = self.silent_peers();
         looked
             .map(|(page, progress)| (page, compare_page_with_peers(&progress, &unheard)))
-            .collect_tree()
+            .collect()
     }
 
     /// The pages that do not catch up with a node that has a seat.
@@ -251,7 +247,7 @@ impl PeersService {
     fn silent_peers(&self) -> BTreeSet<PublicKey> {
         let silent =
             self.shared.connected_peers().into_iter().filter(|look| look.silent >= NETWORK_SILENT);
-        silent.map(|look| look.key).collect_tree()
+        silent.map(|look| look.key).collect()
     }
 
     fn build_peer_entry(&self, look: &PeerLook, report: Option<&PeerReport>) -> Peer {

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_node::retention::policy::RetentionLimits;
 use djdns_os::{clock, runtime::spawn_blocking};
 
@@ -52,7 +52,7 @@ impl PeersContext {
         if !queried.is_empty() && !self.has_no_peers() {
             let view = self.view.load();
             let is_stale = |id: &Id| view.page(id).is_some_and(|page| !page.meta().fresh);
-            let queried = queried.iter().map(|id| (*id, is_stale(id))).collect_tree();
+            let queried = queried.iter().map(|id| (*id, is_stale(id))).collect();
             self.queue.try_push_closure(move |engine| engine.on_pages_queried(queried));
         }
     }

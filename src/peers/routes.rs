@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::report::connections::PeerRoute;
-use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::key::PublicKey;
 use djdns_network::Network;
 use djdns_sync::introduction::ConnectionPath;
 
@@ -50,7 +50,7 @@ impl PeersService {
         nodes: &[PublicKey],
     ) -> BTreeMap<PublicKey, BTreeSet<PublicKey>> {
         let mut found: BTreeMap<PublicKey, BTreeSet<PublicKey>> =
-            nodes.iter().map(|node| (*node, BTreeSet::new())).collect_tree();
+            nodes.iter().map(|node| (*node, BTreeSet::new())).collect();
         for page in self.shared.node.pages_without_unchosen_successors() {
             // Everybody has the keys of a demonstration.
             if page.page().is_demonstration()

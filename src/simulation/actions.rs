@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, sync::Arc};
 
-use djdns_base::{id::Id, key::SecretKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::SecretKey};
 use djdns_beacon::Beacon;
 use djdns_governance::{
     Governance,
@@ -145,7 +145,7 @@ impl ScenarioWorld<'_> {
             }
             Deed::Withhold { node, from } => {
                 let these = from.iter().flat_map(|plan| self.nodes_of_plan(plan));
-                let these: BTreeSet<_> = these.map(|n| self.members[n].key).collect_tree();
+                let these: BTreeSet<_> = these.map(|n| self.members[n].key).collect();
                 let kept = if from.is_empty() {
                     WithholdingTargets::All
                 } else {

@@ -2,10 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{
-    id::{Id, Kind},
-    util::collect::CollectTree as _,
-};
+use djdns_base::id::{Id, Kind};
 use djdns_dns::{Transport, View, respond};
 use djdns_governance::{Governance, seal::SealRecord, statement::Statement};
 use djdns_node::{
@@ -122,7 +119,7 @@ fn invariant_answers_are_the_state(node: &Node, page: &Governance) -> Result<(),
     let is_fresh = served.page(&id).is_none_or(|page| page.meta().fresh);
     // Names below a link belong to other pages.
     let fresh = with_page(&served, built(page), page).with_fresh(&id, is_fresh);
-    let owners: BTreeSet<&Owner> = page.soft_owners().take(8).collect_tree();
+    let owners: BTreeSet<&Owner> = page.soft_owners().take(8).collect();
     for owner in owners {
         let query = build_address_query(&[owner.wire(), name.wire()].concat());
         let is = respond(&served, &query, Transport::Udp);
@@ -234,7 +231,7 @@ pub(crate) fn invariant_honest_nodes_converge(members: &[&SimulatedNode]) -> Res
                     .open_set()
                     .into_iter()
                     .filter(|statement| statement.as_operation().is_some());
-                open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect_tree()
+                open.map(Statement::id).filter(|id| page.proposal(id).is_some()).collect()
             };
             if let Some(operation) = open(held).symmetric_difference(&open(&page)).next() {
                 return Err(format!(

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeSet, thread};
 
-use djdns_base::{id::Id, key::RawKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::RawKey};
 use djdns_governance::{
     rounds::{Electorate, waiting::OnlineNodes},
     seal::quorum,
@@ -123,13 +123,13 @@ impl LaptopWorld {
         let electorate = Electorate {
             page: Id::hash(&[&seed.to_be_bytes()]),
             height: 1,
-            power: (0..count).map(|n| (machine_key(n), 1)).collect_tree(),
+            power: (0..count).map(|n| (machine_key(n), 1)).collect(),
             total,
             quorum: quorum(7000, total),
             turns: (1..).zip((0..count).map(|n| Some(machine_key(n)))).collect(),
         };
         let machines = (0..=count).map(|n| SimulatedLaptop::new(machine_key(n), n < 2)).collect();
-        let on = setting.mailbox.then_some(count).into_iter().collect_tree();
+        let on = setting.mailbox.then_some(count).into_iter().collect();
         LaptopWorld {
             setting,
             seed,
@@ -194,7 +194,7 @@ impl LaptopWorld {
             return;
         }
         let mut online = OnlineNodes {
-            nodes: self.on.iter().copied().map(machine_key).collect_tree(),
+            nodes: self.on.iter().copied().map(machine_key).collect(),
             ..OnlineNodes::default()
         };
         self.exchange_messages(&honest, &liars, &online, now);
@@ -217,7 +217,7 @@ impl LaptopWorld {
         let mut has_news = true;
         while std::mem::take(&mut has_news) {
             let all: BTreeSet<ConsensusMessage> =
-                honest.iter().flat_map(|n| self.machines[*n].messages()).collect_tree();
+                honest.iter().flat_map(|n| self.machines[*n].messages()).collect();
             for &n in honest {
                 let lies = self.build_liar_messages(liars, n);
                 let machine = &mut self.machines[n];

@@ -19,7 +19,7 @@ use std::{
 };
 
 use djdns_api::text::simulation::scenario_replay_command;
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::Governance;
 use djdns_node::log::replay::PageLog;
 use djdns_sync::{AskFailed, How, Input, Replica, RequestId};
@@ -181,7 +181,7 @@ impl<'s> ScenarioWorld<'s> {
     fn new(scenario: &'s Scenario, seed: u64, crowd: Crowd) -> ScenarioWorld<'s> {
         let ticks = Arc::new(AtomicU64::new(0));
         let members = create_nodes(scenario, &ticks, seed);
-        let keys = members.iter().enumerate().map(|(n, member)| (member.key, n)).collect_tree();
+        let keys = members.iter().enumerate().map(|(n, member)| (member.key, n)).collect();
         ScenarioWorld {
             scenario,
             chance: SeededRng::new(seed),
@@ -217,7 +217,7 @@ impl<'s> ScenarioWorld<'s> {
     }
 
     fn build_outcome(&self, name: &str, seed: u64, result: Result<(), String>) -> Outcome {
-        let liars: BTreeSet<usize> = self.liars_found.iter().map(|(_, liar)| *liar).collect_tree();
+        let liars: BTreeSet<usize> = self.liars_found.iter().map(|(_, liar)| *liar).collect();
         Outcome {
             scenario: name.to_owned(),
             seed,
@@ -508,7 +508,7 @@ impl<'s> ScenarioWorld<'s> {
             invariant_a_restart_changes_nothing(member)?;
         }
         self.changes = self.count_sealed_changes();
-        let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect_tree();
+        let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect();
         for group in groups {
             let here = self.members.iter().enumerate();
             let here =

@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
-    util::sort::CompactSort as _,
 };
 use djdns_governance::{
     Governance,
@@ -117,7 +116,7 @@ pub(crate) fn build_operation(
 
 /// Creates a ballot.
 pub(crate) fn build_ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
-    rows.order_by_key(|(id, _)| *id);
+    rows.sort_by_key(|(id, _)| *id);
     Body::Ballot(Ballot { voter: key.public().raw(), sequence, rows, reason: String::new() })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::{time::to_millis, util::collect::CollectTree as _};
+use djdns_base::time::to_millis;
 use djdns_sync::{
     Input, Moment, NetworkFacts, SourceReport,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
@@ -54,7 +54,7 @@ impl ScenarioWorld<'_> {
             let mut facts = NetworkFacts {
                 is_reachable: member.is_reachable && !member.connected.is_empty(),
                 is_dht_silent: true,
-                trusted: self.anchors().map(|(_, page)| page).collect_tree(),
+                trusted: self.anchors().map(|(_, page)| page).collect(),
                 ..NetworkFacts::default()
             };
             for key in &member.connected {

@@ -18,7 +18,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_base::id::Id;
 use djdns_os::{file_system, permissions};
 
 use super::{
@@ -192,7 +192,7 @@ fn list_sorted_names(dir: &Path) -> Result<Vec<String>, (PathBuf, io::Error)> {
         }),
     };
     let mut names = listed.map_err(|error| (dir.to_owned(), error))?;
-    names.order();
+    names.sort();
     Ok(names)
 }
 

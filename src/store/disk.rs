@@ -11,7 +11,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_os::{file_system, permissions};
 
 use self::pending::DISK_CALLS;
@@ -113,7 +112,7 @@ impl Disk for RealDisk {
         let mut names: Vec<String> =
             names.filter_map(Result::transpose).collect::<io::Result<_>>()?;
         names.retain(|name| !file_system::is_file_manager_file(name));
-        names.order();
+        names.sort();
         Ok(names)
     }
 

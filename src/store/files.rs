@@ -17,10 +17,7 @@ mod tests;
 use std::{fmt, sync::LazyLock};
 
 use data_encoding::HEXLOWER;
-use djdns_base::{
-    id::Id,
-    util::{sort::CompactSort as _, text_file},
-};
+use djdns_base::{id::Id, util::text_file};
 use serde::{Deserialize, Serialize};
 
 pub use self::table::*;
@@ -87,7 +84,7 @@ impl FileSpec {
         static ALL: LazyLock<Vec<&FileSpec>> = LazyLock::new(|| {
             let mut all: Vec<&FileSpec> = FILES.iter().collect();
             // Lists of secrets end with the key that matters least.
-            all.order_by_key(|file| (file.class as u8, *file == DNS_KEY));
+            all.sort_by_key(|file| (file.class as u8, *file == DNS_KEY));
             all
         });
         ALL.iter().copied()

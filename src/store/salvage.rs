@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_base::id::Id;
 
 use super::{
     Record, Store, atomic_file,
@@ -70,7 +70,7 @@ impl Store {
         let names = self.disk.list(&dir).map_err(io_error_context("list", &dir))?;
         let number = |name: &String| name.strip_prefix(DAMAGED_PREFIX)?.parse().ok();
         let mut earlier: Vec<u64> = names.iter().filter_map(number).collect();
-        earlier.order();
+        earlier.sort();
         let path = |number: u64| dir.join(format!("{DAMAGED_PREFIX}{number}"));
         let copy = path(earlier.last().map_or(1, |last| last.saturating_add(1)));
         let copied = self.copy_file(&self.log_path(page), &copy);

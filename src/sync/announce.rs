@@ -8,11 +8,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::trie::Trie;
 
 use super::{
@@ -40,7 +36,7 @@ pub(crate) fn announce_new_standing(
     let turn = manager.random_index(followers.len());
     followers.rotate_left(turn);
     let is_inbound = |peer: &PublicKey| manager.peers.get(peer).is_none_or(|peer| !peer.outbound);
-    followers.order_by_key(is_inbound);
+    followers.sort_by_cached_key(is_inbound);
 
     let waits_until = manager.jittered_deadline(NEWS_PAUSE);
     let has_sealed = seal != standing.seal && local.governance.is_named(&manager.me);
@@ -118,7 +114,7 @@ fn newly_open_ids(seal: Id, before: &Trie, local: &LocalPage) -> Vec<Id> {
 
     // A peer that requests a batch gets its operations as well.
     let batches = new.iter().filter_map(|id| local.governance.batch(id)?.as_batch());
-    let listed: BTreeSet<Id> = batches.flat_map(|batch| batch.operations.clone()).collect_tree();
+    let listed: BTreeSet<Id> = batches.flat_map(|batch| batch.operations.clone()).collect();
     new.retain(|id| !listed.contains(id));
 
     if new.len() > NEWS_IDS_MAX {

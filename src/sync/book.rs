@@ -24,7 +24,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::{Tick, to_millis},
-    util::{backoff::Backoff, collect::CollectTree as _},
+    util::backoff::Backoff,
 };
 use djdns_beacon::Beacon;
 pub use group::NetworkGroup;
@@ -464,7 +464,7 @@ impl Book {
         now: Moment,
         is_wanted: impl Fn(Option<&PublicKey>, &SocketAddr) -> bool,
     ) -> Vec<DialCandidate> {
-        let linked: BTreeSet<PublicKey> = links.iter().filter_map(|link| link.key).collect_tree();
+        let linked: BTreeSet<PublicKey> = links.iter().filter_map(|link| link.key).collect();
         let mut rows = Vec::new();
         for (key, known) in self.nodes() {
             if !linked.contains(key)

@@ -12,7 +12,6 @@ use djdns_base::{
     id::Id,
     key::{KnownKeys, PublicKey},
     time::Tick,
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     Refusal, covered::BatchCoverage, limits::*, seal::SealRecord, statement::Statement,
@@ -166,7 +165,7 @@ impl SealBatch {
         self.lacking = listed_statement_ids(&record.contents)
             .filter(|id| replica.stored(page, id).is_none())
             .map(|id| (*id, None))
-            .collect_tree();
+            .collect();
         self.received.clear();
         self.peers_without.clear();
 
@@ -317,7 +316,7 @@ impl CatchUp {
                 batch.is_asked = false;
                 batch.records = records;
                 let with_id = |item: Rdata| Some((statement_id(&item.0)?, item.0.into_vec()));
-                batch.attached = attached.into_iter().filter_map(with_id).collect_tree();
+                batch.attached = attached.into_iter().filter_map(with_id).collect();
             }
             Err(what) => {
                 self.batch = None;

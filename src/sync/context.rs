@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort as _};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_governance::known_seal::KnownSeal;
 use djdns_page::limits::*;
 
@@ -112,7 +112,7 @@ impl PageContext {
     pub(crate) fn request_standings(&mut self, manager: &mut PeerManager) {
         let mut known: Vec<PublicKey> = manager.peers.keys().copied().collect();
         known.retain(|key| manager.may_request_standing(key, &self.id));
-        known.order_by_key(|key| !self.peers.contains_key(key));
+        known.sort_by_cached_key(|key| !self.peers.contains_key(key));
         for peer in known.into_iter().take(STANDINGS_ASKED_MAX) {
             self.send_request(&peer, Request::Standings(vec![self.id]), manager);
         }

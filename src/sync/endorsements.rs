@@ -9,13 +9,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    limits::REQUEST_BYTES_MAX,
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, limits::REQUEST_BYTES_MAX, time::Timestamp};
 use djdns_governance::{
     Governance,
     attest::Attestation,
@@ -209,7 +203,7 @@ impl EndorsementReport {
                 },
             )
         });
-        let mut members: BTreeMap<PublicKey, ReportedMember> = members.collect_tree();
+        let mut members: BTreeMap<PublicKey, ReportedMember> = members.collect();
 
         for bytes in response.presences.iter().take(SEATS_MAX) {
             let statement = Statement::admit(&bytes.0)
@@ -230,7 +224,7 @@ impl EndorsementReport {
             response.successors.iter().filter(|genesis| genesis.0.len() <= GENESIS_BYTES_MAX);
         let successors = successors.filter_map(|bytes| Genesis::decode(&bytes.0).ok());
         let successors = successors.filter(|genesis| !genesis.raw().demonstration);
-        let successors = successors.map(|genesis| (genesis.id(), genesis)).collect_tree();
+        let successors = successors.map(|genesis| (genesis.id(), genesis)).collect();
 
         Some(EndorsementReport {
             roll,
@@ -267,7 +261,7 @@ impl EndorsementReport {
         }
 
         let presences = self.members.values().flat_map(ReportedMember::presences);
-        let nodes: BTreeSet<PublicKey> = presences.filter_map(Presence::node).collect_tree();
+        let nodes: BTreeSet<PublicKey> = presences.filter_map(Presence::node).collect();
         self.attested.retain(|node, _| nodes.contains(node));
 
         let mut endorsed = self.endorsed_successors(page);
@@ -294,14 +288,14 @@ impl EndorsementReport {
         }
 
         let mut all: Vec<EndorsedPage> = by_page.into_values().collect();
-        all.order_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
+        all.sort_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
         all
     }
 
     /// The last signatures on the page, whose newest seal is `seal`.
     pub fn last_signatures(&self, seal: &LightSealState) -> LastPageSignatures {
         let sealed = Timestamp(seal.newest.time);
-        let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect_tree();
+        let signers: BTreeSet<PublicKey> = seal.signing_nodes().collect();
         let last_signed = |node: &PublicKey| {
             let commit = signers.contains(node).then_some(sealed);
             self.attested.get(node).copied().max(commit).unwrap_or_default()
@@ -338,7 +332,7 @@ impl EndorsementReport {
         let shown: u64 = self.members.values().map(|member| u64::from(member.power)).sum();
         let members = self.members.iter().map(|(key, member)| (*key, member.power));
 
-        (shown == self.roll.total).then(|| members.collect_tree())
+        (shown == self.roll.total).then(|| members.collect())
     }
 
     /// The genesis of an endorsed page, if a peer has sent it.

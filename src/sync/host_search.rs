@@ -7,12 +7,7 @@ mod searches;
 
 use std::collections::BTreeSet;
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 
 use self::searches::HostSearchState;
@@ -289,10 +284,9 @@ impl SyncEngine {
                 hosts.push((*key, peer.since.tick()));
             }
         }
-        hosts.order_by_key(|(_, since)| *since);
+        hosts.sort_by_key(|(_, since)| *since);
 
-        let parents: BTreeSet<Id> =
-            self.pages.values().filter_map(|page| page.parent).collect_tree();
+        let parents: BTreeSet<Id> = self.pages.values().filter_map(|page| page.parent).collect();
         let is_needed = |key: &PublicKey| {
             self.pages_of_peer(key).any(|id| {
                 let is_named = self.manager.named.is_named_by_page(&id, key);

@@ -10,7 +10,6 @@ use djdns_base::{
     key::{PublicKey, RawKey},
     limits::*,
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{Governance, attest::Attestation};
 use djdns_page::{codec, codec::tagged, entry::Rdata};
@@ -68,7 +67,7 @@ impl LastSeenTable {
         let nodes = stored.iter().filter_map(|bytes| Attestation::admit(&bytes.0).ok());
         Some(LastSeenTable {
             since,
-            nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect_tree(),
+            nodes: nodes.map(|attestation| (attestation.node().raw(), attestation)).collect(),
         })
     }
 
@@ -122,7 +121,7 @@ impl LastSeenTable {
         let known = nodes.iter().map(|node| (node.raw(), self.last_seen(node).unwrap_or_default()));
         let mut nodes: Vec<_> =
             known.filter(|(_, time)| *time + 2 * LAST_SEEN_RENEW_AFTER <= now).collect();
-        nodes.order_by_key(|(node, time)| (*time, *node));
+        nodes.sort_by_key(|(node, time)| (*time, *node));
         nodes.dedup();
         nodes.truncate(LAST_SEEN_REQUEST_ITEMS_MAX);
         (!nodes.is_empty()).then_some(LastSeenRequest { page, nodes })

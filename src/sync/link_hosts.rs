@@ -14,9 +14,7 @@ use djdns_base::{
     time::{Tick, Timestamp},
     util::{
         backoff::Backoff,
-        collect::CollectTree as _,
         rate_limiter::{Rate, RateLimiter},
-        sort::CompactSort as _,
     },
 };
 use djdns_beacon::Beacon;
@@ -99,7 +97,7 @@ pub struct HostlessPage {
 impl SealSigners {
     /// Keeps `peer` if it is among `nodes`, and a few of the other nodes.
     pub fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
-        nodes.order_by_key(|node| (*node != peer.raw(), *node));
+        nodes.sort_by_cached_key(|node| (*node != peer.raw(), *node));
         nodes.dedup();
         nodes.truncate(PEERS_ANSWER_MAX);
         SealSigners { height, nodes }
@@ -195,7 +193,7 @@ impl LinkedPageHosts {
         let links = rows
             .into_iter()
             .map(|(page, known)| (page, LinkedPage { known, ..LinkedPage::default() }));
-        LinkedPageHosts { links: links.collect_tree(), ..LinkedPageHosts::default() }
+        LinkedPageHosts { links: links.collect(), ..LinkedPageHosts::default() }
     }
 
     /// The bytes to store, if the remembered nodes have changed since the last call.
@@ -337,12 +335,12 @@ impl LinkedPageHosts {
 
         let connected =
             self.claiming_peer_beacons(page).map(|beacon| (beacon.key().raw(), beacon.bytes()));
-        let connected: BTreeMap<RawKey, &[u8]> = connected.collect_tree();
+        let connected: BTreeMap<RawKey, &[u8]> = connected.collect();
         let absent = known.hosts.iter().filter(|host| !connected.contains_key(&host.key));
         let absent = absent.map(|host| (host.key, &host.beacon.0[..]));
 
         let mut nodes: Vec<(RawKey, &[u8])> = absent.chain(connected.clone()).collect();
-        nodes.order_by_key(|(key, _)| {
+        nodes.sort_by_cached_key(|(key, _)| {
             let is_signer = known.is_signer(*key);
             Reverse((
                 is_signer,

@@ -9,7 +9,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, Signature},
     limits::*,
-    util::{collect::CollectTree as _, rate_limiter::Rate, sort::CompactSort as _},
+    util::rate_limiter::Rate,
 };
 use djdns_page::{Page, codec, codec::tagged, entry::Rdata, name::Name};
 use serde::{Deserialize, Serialize};
@@ -116,7 +116,7 @@ impl MembershipQuery {
         mut budget: usize,
         mut pages: Vec<&Page>,
     ) -> Vec<Membership> {
-        pages.order_by_key(|page| (page.roster().len(), page.id()));
+        pages.sort_by_cached_key(|page| (page.roster().len(), page.id()));
 
         // A mandate is verified once, however many pages have its key.
         let mut verdicts: BTreeMap<usize, bool> = BTreeMap::new();
@@ -134,7 +134,7 @@ impl MembershipQuery {
             budget = rest;
 
             let places: BTreeSet<usize> =
-                page.roster().iter().filter_map(|(key, _)| find_place(key)).collect_tree();
+                page.roster().iter().filter_map(|(key, _)| find_place(key)).collect();
             for place in places {
                 let name = page.name().clone();
                 found.push(Membership { key: place as u8, page: page.id(), name });

@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard},
 };
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_beacon::Beacon;
 use djdns_governance::node_power::Seating;
 
@@ -130,8 +130,8 @@ impl NamedNodes {
     pub(crate) fn set_beacons(&self, page: Id, beacons: &[Beacon]) {
         let mut names = self.write();
         let page = names.pages.entry(page).or_default();
-        page.keys = beacons.iter().map(Beacon::key).collect_tree();
-        page.ips = beacons.iter().flat_map(Beacon::addresses).map(SocketAddr::ip).collect_tree();
+        page.keys = beacons.iter().map(Beacon::key).collect();
+        page.ips = beacons.iter().flat_map(Beacon::addresses).map(SocketAddr::ip).collect();
     }
 
     /// Forgets the nodes of a page.

@@ -1,10 +1,6 @@
 //! Greetings, clock comparison and peer exchange (D5, D6).
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{backoff::Backoff, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 
 use super::{
@@ -84,7 +80,7 @@ impl SyncEngine {
         };
         let known = Some(clocks(true)).filter(|known| !known.is_empty());
         let mut clocks = known.unwrap_or_else(|| clocks(false));
-        clocks.order();
+        clocks.sort();
         if let Some(median) = clocks.get(clocks.len() / 2) {
             let time = median.saturating_add((self.manager.now.ticks / 1000) as i64);
             replica.note_peer_time(time.try_into().unwrap_or(0));
@@ -116,7 +112,7 @@ impl SyncEngine {
             peers.filter(|peer| !only_known || peer.outbound || peer.is_named == Some(true));
         let clocks = asked.filter_map(|peer| peer.clock);
         let mut off: Vec<i64> = clocks.map(|clock| clock.saturating_sub(own)).collect();
-        off.order();
+        off.sort();
         let limit = CLOCK_OFF_MAX.as_secs() as i64;
         let most = off.len() / 2 + 1;
         let ahead = off.iter().filter(|seconds| **seconds > limit).count();

@@ -15,7 +15,6 @@ use djdns_base::{
     time::{Tick, to_millis},
     util::{
         backoff::Backoff,
-        collect::CollectTree as _,
         rate_limiter::{Rate, RateLimiter},
     },
 };
@@ -493,7 +492,7 @@ impl PeerManager {
             .filter(|(_, since)| self.now.tick().since(*since) >= NETWORK_SILENT);
         let failed =
             self.peers.iter().filter(|(_, peer)| peer.recent_timeout_count(self.now.tick()) > 0);
-        owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect_tree()
+        owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect()
     }
 
     /// Requests whose timeout the driver has not reported.

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_governance::{
     Governance, attestations::Attestations, forks::Forks, statement::Statement,
 };
@@ -306,7 +306,7 @@ pub fn open_set(
     let statements = page.open_set().into_iter().map(Statement::id);
     let attested = field.statements().keys().copied();
     let forks = forks.open().map(|record| record.seal.id());
-    let ids: BTreeSet<Id> = statements.chain(attested).chain(forks).chain(held).collect_tree();
+    let ids: BTreeSet<Id> = statements.chain(attested).chain(forks).chain(held).collect();
     Trie::from_pairs(ids.into_iter().map(|id| (id, Box::default())))
 }
 

@@ -6,11 +6,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance,
     covered::{BatchCoverage, without_signature},
@@ -36,12 +32,12 @@ pub(crate) fn build_request(open: &Governance) -> SealsRequest {
         let operations = batch.as_batch()?.operations.len();
         (operations > 1).then(|| (operations, batch.id()))
     });
-    let sizes: BTreeSet<(usize, Id)> = sizes.collect_tree();
+    let sizes: BTreeSet<(usize, Id)> = sizes.collect();
     let mut batches = vec![page.seal()];
     batches.extend((page.roster().len() > SEATS_LISTED_MAX).then_some(Id::ZERO));
     batches.extend(sizes.iter().rev().map(|(_, id)| id));
     batches.truncate(SEALS_BATCHES_MAX);
-    batches.order();
+    batches.sort();
     SealsRequest {
         page: page.id(),
         height: page.height(),

@@ -12,7 +12,7 @@ use std::{
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    util::{collect::CollectTree as _, mutex::lock},
+    util::mutex::lock,
 };
 use djdns_beacon::Beacon;
 use djdns_governance::{covered::is_covered, limits::*, seal::SealRecord, snapshot::Window};
@@ -64,7 +64,7 @@ impl SharedPeerData {
 
     /// Replaces the pages that hosted pages link to. The most important pages come first.
     pub fn set_links(&self, me: &PublicKey, pages: impl Iterator<Item = Id>, now: Moment) {
-        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect_tree();
+        let pages: BTreeSet<Id> = pages.take(LINKS_REMEMBERED_MAX).collect();
         let claims = self.audience.set_links(me, &pages);
 
         let mut hosts = self.link_hosts();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, time::Tick, util::collect::CollectTree as _};
+use djdns_base::{id::Id, time::Tick};
 
 /// At most one time for each page.
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl PageTimers {
 
     /// The pages whose time has come, in the order of their ids.
     pub(crate) fn due_pages(&self, now: Tick) -> BTreeSet<Id> {
-        self.by_time.iter().take_while(|(at, _)| *at <= now).map(|(_, page)| *page).collect_tree()
+        self.by_time.iter().take_while(|(at, _)| *at <= now).map(|(_, page)| *page).collect()
     }
 }
 

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_governance::{limits::*, statement::Statement};
 use djdns_page::entry::Rdata;
 
@@ -71,7 +71,7 @@ impl WantList {
     /// The peers that have announced open statements that are still missing.
     pub(crate) fn announcers(&self) -> BTreeSet<PublicKey> {
         let open = self.rows.values().filter(|row| !row.may_be_gone);
-        open.flat_map(|row| &row.announcers).copied().collect_tree()
+        open.flat_map(|row| &row.announcers).copied().collect()
     }
 
     /// Moves a row from one peer's share to another's. `None` means that the row is new, or removed.
@@ -96,7 +96,7 @@ impl WantList {
     /// Peers whose share of the list is used up.
     pub(crate) fn peers_at_quota(&self) -> BTreeSet<PublicKey> {
         let shares = self.shares.iter().filter(|(_, count)| **count >= DUE_PER_PEER_MAX);
-        shares.map(|(peer, _)| *peer).collect_tree()
+        shares.map(|(peer, _)| *peer).collect()
     }
 
     /// Frees a slot for one more statement of a peer, if its share allows one. In a full list the peer with the
@@ -328,7 +328,7 @@ impl WantList {
     ) -> Vec<(Id, Vec<u8>)> {
         let is_answer = items.is_some();
         let received = read_statements(peer, asked, items.unwrap_or_default(), manager);
-        let ids: BTreeSet<Id> = received.iter().map(|(id, _)| *id).collect_tree();
+        let ids: BTreeSet<Id> = received.iter().map(|(id, _)| *id).collect();
 
         // The rest of a truncated response is requested again. An empty response denies all statements.
         let is_denied = is_answer && ids.is_empty();
@@ -423,7 +423,7 @@ fn read_statements(
         .filter(|(id, _)| was_named(id))
         .filter_map(|(_, bytes)| batch_operations(bytes))
         .flatten()
-        .collect_tree();
+        .collect();
 
     let was_requested = |id: &Id| was_named(id) || in_batches.contains(id);
     if let Some((id, _)) = received.iter().find(|(id, _)| !was_requested(id)) {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::util::collect::CollectTree as _;
 use serde::{Deserialize, Serialize};
 
 /// The counts of one hour. Hours in which the daemon did not run have no report.
@@ -49,7 +48,7 @@ impl HourReport {
         };
         HourReport {
             start: self.start,
-            sources: later.sources.iter().map(since).collect_tree(),
+            sources: later.sources.iter().map(since).collect(),
             latencies: std::array::from_fn(latency),
             received_bytes: later.received_bytes.saturating_sub(self.received_bytes),
             sent_bytes: later.sent_bytes.saturating_sub(self.sent_bytes),

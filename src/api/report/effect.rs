@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::id::Id;
 use djdns_governance::operation::Change;
 use djdns_page::{
     codec,
@@ -49,7 +46,7 @@ pub fn undo_entry_change(changed: &ChangedEntry, now: &[RecordSet]) -> RevertedE
         undone.sets.retain(|set| set.rtype != rtype);
         undone.sets.extend(set);
     }
-    undone.sets.order_by_key(|set| set.rtype);
+    undone.sets.sort_by_key(|set| set.rtype);
     undone
 }
 
@@ -58,7 +55,7 @@ pub fn changed_types(changed: &ChangedEntry) -> Vec<RecordType> {
     let ChangedEntry { before, after, .. } = changed;
     let gone = before.iter().filter(|set| !after.contains(set));
     let new = after.iter().filter(|set| !before.contains(set));
-    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect_tree();
+    let types: BTreeSet<RecordType> = gone.chain(new).map(|set| set.rtype).collect();
     types.into_iter().collect()
 }
 
@@ -88,7 +85,7 @@ fn undo_record_set_change(
         return None;
     }
     let stays = |rdata: &&Rdata| before.contains(rdata) || !after.rdata.contains(rdata);
-    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect_tree();
+    let mut rdata: BTreeSet<Rdata> = now.rdata.iter().filter(stays).cloned().collect();
     rdata.extend(before.iter().filter(removed).cloned());
     now.rdata = rdata.into_iter().collect();
     // The change left other records of this type, which were removed later.

@@ -9,7 +9,6 @@ use djdns_base::{
     time::Timestamp,
     util::{
         advice::{Advice, advice},
-        collect::CollectTree as _,
         people::DisplayNames,
         plural::{format_count, singular_or_plural},
     },
@@ -59,11 +58,7 @@ pub struct CardWriter<'a> {
 }
 
 impl CardWriter<'_> {
-    pub fn build_card(
-        self,
-        succession: &Succession,
-        successor: &Successor,
-    ) -> SuccessorCard {
+    pub fn build_card(self, succession: &Succession, successor: &Successor) -> SuccessorCard {
         let title = format!(
             "New page {} in place of {}",
             successor.page.short(),
@@ -321,7 +316,7 @@ impl CardWriter<'_> {
 /// The records that only the old page has, with `-`, and then the records that only the successor has, with `+`.
 pub fn diff_records(difference: &RecordDifference) -> Vec<String> {
     let [old, new] = [&difference.old, &difference.new].map(|sets| -> BTreeSet<String> {
-        format_records(&difference.owner, sets).into_iter().map(|(_, text)| text).collect_tree()
+        format_records(&difference.owner, sets).into_iter().map(|(_, text)| text).collect()
     });
 
     let removed = old.difference(&new).map(|text| format!("- {text}"));

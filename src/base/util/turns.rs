@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::sort::CompactSort as _;
-
 /// The positions of at most `most` items, sorted. Each owner's first item comes before any owner's second item.
 pub fn select_round_robin<K: Ord>(owners: impl Iterator<Item = K>, most: usize) -> Vec<usize> {
     let mut counts: BTreeMap<K, usize> = BTreeMap::new();
@@ -14,9 +12,9 @@ pub fn select_round_robin<K: Ord>(owners: impl Iterator<Item = K>, most: usize) 
         *count += 1;
     }
 
-    turns.order();
+    turns.sort();
     let mut chosen: Vec<usize> = turns.iter().take(most).map(|(_, position)| *position).collect();
-    chosen.order();
+    chosen.sort();
     chosen
 }
 

@@ -16,10 +16,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    util::{
-        collect::CollectTree as _,
-        plural::{format_count, join_displayed, singular_or_plural},
-    },
+    util::plural::{format_count, join_displayed, singular_or_plural},
 };
 use djdns_client::{
     HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
@@ -110,8 +107,7 @@ impl HistoryCommand {
 
 /// The keys that these events and their cards name.
 fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet<PublicKey> {
-    let mut keys: BTreeSet<&PublicKey> =
-        events.iter().flat_map(|event| &event.author).collect_tree();
+    let mut keys: BTreeSet<&PublicKey> = events.iter().flat_map(|event| &event.author).collect();
     for seal in events.iter().flat_map(|event| &event.seal) {
         keys.extend(&seal.voted_twice);
         if let Some((_, held)) = &seal.contradicts {
@@ -120,7 +116,7 @@ fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet
     }
 
     let on_cards = cards.cards.iter().flat_map(|(_, review)| review.mentioned_keys());
-    keys.into_iter().copied().chain(on_cards).collect_tree()
+    keys.into_iter().copied().chain(on_cards).collect()
 }
 
 /// Renders the parts of a history as cards, or with `--details` as rows of one table.

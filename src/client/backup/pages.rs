@@ -9,7 +9,6 @@ use std::{
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    util::collect::CollectTree as _,
 };
 use djdns_node::{
     anchors,
@@ -65,7 +64,7 @@ pub(super) fn describe_missing_pages(store: &Store, node: Option<PublicKey>) -> 
         |page: &Id| node.is_some_and(|node| matches!(store.vote(page, &node.raw()), Ok(Some(_))));
     let trusted = anchors::parse_anchors(&store.load(ANCHORS)).unwrap_or_default().into_values();
     let claimed = name_keys::parse_page_ids(&store.load_secret(NAME_KEYS).unwrap_or_default());
-    let own: BTreeSet<Id> = trusted.filter(has_sealed).chain(claimed).collect_tree();
+    let own: BTreeSet<Id> = trusted.filter(has_sealed).chain(claimed).collect();
     let gone = own
         .iter()
         .filter(|page| store.log_path(page).parent().is_some_and(|folder| !folder.exists()));

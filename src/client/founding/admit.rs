@@ -9,7 +9,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::{advice::Advice, collect::CollectTree as _, folding::fold_lookalikes},
+    util::{advice::Advice, folding::fold_lookalikes},
 };
 use djdns_governance::{
     ballot::Choice,
@@ -124,9 +124,9 @@ impl Client {
         }
         let roster = self.page_info(page)?.roster;
         let own = participant::own_participant_keys(self, page)?;
-        let members: BTreeSet<PublicKey> = roster.iter().map(|seat| seat.key).collect_tree();
+        let members: BTreeSet<PublicKey> = roster.iter().map(|seat| seat.key).collect();
         let names = roster.iter().filter_map(|seat| seat.name.as_deref());
-        let taken_names: BTreeSet<String> = names.map(fold_lookalikes).collect_tree();
+        let taken_names: BTreeSet<String> = names.map(fold_lookalikes).collect();
 
         let mut applicants: Vec<Applicant> = Vec::new();
         // Only a petition, which the applicant has signed, gives a name to a key.
@@ -355,7 +355,7 @@ impl Client {
     fn remember_names(&self, applicants: &[Applicant], page: &PageReport) {
         let own = Keyring::open(self).and_then(|ring| ring.names()).unwrap_or_default();
         let taken = own.iter().chain(page.roster.iter().filter_map(|seat| seat.name.as_ref()));
-        let taken: BTreeSet<String> = taken.map(|name| name.to_lowercase()).collect_tree();
+        let taken: BTreeSet<String> = taken.map(|name| name.to_lowercase()).collect();
 
         let mut rows = Vec::new();
         for Applicant { name, key, .. } in

@@ -24,7 +24,6 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::collect::CollectTree as _,
 };
 use djdns_os::clock;
 use djdns_page::name::Name;
@@ -92,7 +91,7 @@ impl Client {
             .iter()
             .filter(|admission| admission.is_from_here)
             .map(|admission| admission.page)
-            .collect_tree();
+            .collect();
         synced.retain(|page| self.wait_for_sync(*page));
 
         // The sync may have brought the presence of another machine.

@@ -17,7 +17,6 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{seal::quorum, sealing::is_far_ahead};
 use djdns_os::clock;
@@ -132,11 +131,7 @@ impl Client {
     ///
     /// # Errors
     /// If this machine cannot tell yet whose machines are on, or the page needs no renewal.
-    pub fn leave_out_inactive(
-        &mut self,
-        page: &str,
-        options: &mut RenewOptions,
-    ) -> Result<()> {
+    pub fn leave_out_inactive(&mut self, page: &str, options: &mut RenewOptions) -> Result<()> {
         let old = self.page_info(page)?;
         let id = old.summary.page_id;
         let Some(mut inactive) = self.call(calls::successors::ListInactiveMembers { page: id })?
@@ -168,11 +163,7 @@ impl Client {
     }
 
     /// The members with these names or keys. Fails if a name means no member, or several.
-    pub fn resolve_members(
-        &mut self,
-        page: &str,
-        names: &[String],
-    ) -> Result<Vec<PublicKey>> {
+    pub fn resolve_members(&mut self, page: &str, names: &[String]) -> Result<Vec<PublicKey>> {
         let member = |name: &String| match PublicKey::parse(name) {
             Ok(key) => Ok(key),
             // Of several namesakes, the member whose name the user has confirmed is meant.
@@ -229,7 +220,7 @@ impl Client {
 
         // The members who were seen last come first, so that thousands of lenders cannot hide an active member.
         let mut members: Vec<_> = options.without.iter().zip(heard).collect();
-        members.order_by_key(|(_, seen)| Reverse(*seen));
+        members.sort_by_key(|(_, seen)| Reverse(*seen));
         let left_out =
             TruncatedList::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
         let heard: Vec<_> = members.iter().map(|(_, seen)| *seen).collect();
@@ -340,7 +331,7 @@ fn remaining_participants(
     }
     let mut left: Vec<(PublicKey, u32)> =
         old.roster.iter().map(|seat| (seat.key, seat.power)).collect();
-    let members: BTreeSet<PublicKey> = left.iter().map(|(key, _)| *key).collect_tree();
+    let members: BTreeSet<PublicKey> = left.iter().map(|(key, _)| *key).collect();
     if let Some(stranger) = lost.iter().find(|lost| !members.contains(*lost)) {
         return Err(ActionError::LostKeyNotParticipant {
             page: page.name.to_string(),
@@ -348,7 +339,7 @@ fn remaining_participants(
         }
         .into());
     }
-    let left_out: BTreeSet<&PublicKey> = lost.iter().collect_tree();
+    let left_out: BTreeSet<&PublicKey> = lost.iter().collect();
     left.retain(|(key, _)| !left_out.contains(key));
     let power: u64 = left.iter().map(|(_, power)| u64::from(*power)).sum();
     let track2_bp = old.parameters.track2_bp;

@@ -11,7 +11,7 @@ use djdns_api::{
     error::{link::LinkError, owner::OwnerError},
     petition::RequestDraft,
 };
-use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::key::PublicKey;
 use djdns_governance::{
     owners::{OwnerRecord, owned_name_for_record, owner_record_name},
     petition::{edit::Edit, request::RequestedEntry},
@@ -72,7 +72,7 @@ pub(super) fn group_steps_by_name(
             }
         }
     }
-    names.order_by_key(|(owner, _)| owner.label_count());
+    names.sort_by_cached_key(|(owner, _)| owner.label_count());
     Ok(names)
 }
 

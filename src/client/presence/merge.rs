@@ -12,7 +12,6 @@ use djdns_api::{control::calls, draft::Draft, user_files::UserFile};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{machines::MachineList, presence::Presence};
 use djdns_page::{codec, name::Name};
@@ -94,7 +93,7 @@ impl Client {
     /// The pages in which the user had lent a seat when this machine last looked.
     pub(super) fn pages_with_lent_seat(&self) -> BTreeSet<Id> {
         let rows = self.known_presences().into_iter();
-        rows.filter(|row| row.presence.is_seat_lent()).map(|row| row.page).collect_tree()
+        rows.filter(|row| row.presence.is_seat_lent()).map(|row| row.page).collect()
     }
 
     /// The newest presence with all changes of this machine that can be signed now.

@@ -16,7 +16,6 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{
     ballot::Choice,
@@ -71,7 +70,7 @@ impl Client {
 
         // The page has to keep its quorum at each step. A proposer's operations end with her removal (G10).
         let seats: BTreeMap<PublicKey, _> =
-            info.roster.iter().map(|seat| (seat.key, seat)).collect_tree();
+            info.roster.iter().map(|seat| (seat.key, seat)).collect();
         let mut ranked = Vec::new();
         for member in members {
             let seat = seats.get(member).ok_or_else(|| {
@@ -81,7 +80,7 @@ impl Client {
                 (*member == key.public(), seat.node.is_some(), seat.is_node_present != Some(false));
             ranked.push((rank, *member));
         }
-        ranked.order_by_key(|(rank, _)| *rank);
+        ranked.sort_by_key(|(rank, _)| *rank);
 
         if members.len() >= info.roster.len() {
             return Err(ClientError::refused(format!(
@@ -120,7 +119,7 @@ impl Client {
         let id = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?.page;
         let info = self.page_info(page)?;
 
-        let members: BTreeSet<PublicKey> = info.roster.iter().map(|seat| seat.key).collect_tree();
+        let members: BTreeSet<PublicKey> = info.roster.iter().map(|seat| seat.key).collect();
 
         // An impossible operation would hold up all operations after it.
         let mut seen = BTreeSet::new();

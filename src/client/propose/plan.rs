@@ -22,7 +22,7 @@ use djdns_api::{
 };
 use djdns_base::{
     key::{PublicKey, SecretKey},
-    util::{plural::format_count, sort::CompactSort as _},
+    util::plural::format_count,
 };
 use djdns_governance::petition::request::{PARTS_MAX, RequestedEntry};
 use djdns_page::{
@@ -355,7 +355,7 @@ impl EditPlan {
                 owners: part.to_vec(),
             })?);
         }
-        hidden.order();
+        hidden.sort();
         Ok(hidden)
     }
 

@@ -12,7 +12,7 @@ use std::{
     collections::{BTreeMap, VecDeque},
 };
 
-use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::{id::Id, key::PublicKey};
 
 use crate::claims::FileClaim;
 
@@ -159,7 +159,7 @@ pub fn plan_replication(
     // The most common files give way first.
     let mut spares: Vec<SpareCopy> =
         files.iter().filter_map(|file| find_spare_copy(me, file, peers)).collect();
-    spares.order_by_key(|spare| Reverse(spare.others));
+    spares.sort_by_key(|spare| Reverse(spare.others));
 
     let mut exchangeable = VecDeque::new();
     for spare in spares {
@@ -236,7 +236,7 @@ pub fn select_excess_copies(
     {
         copies.push((count_member_copies(&file.root, peers), file));
     }
-    copies.order_by_key(|(others, file)| (Reverse(*others), file.is_cover));
+    copies.sort_by_key(|(others, file)| (Reverse(*others), file.is_cover));
 
     let mut excess = ExcessCopies::default();
     let mut kept = me.replica_bytes(files);

@@ -25,7 +25,6 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -148,7 +147,7 @@ impl Absences {
         };
 
         let rows = page.seat_table().rows().iter();
-        Absences(rows.filter_map(|row| Some((row.member, absence(row)?))).collect_tree())
+        Absences(rows.filter_map(|row| Some((row.member, absence(row)?))).collect())
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -206,7 +205,7 @@ impl Absences {
         let seatless = self.0.iter().filter(|(_, absence)| {
             absence.is_seat_out && (absence.is_away || !absence.is_seat_lent)
         });
-        let mut missed: BTreeSet<PublicKey> = seatless.map(|(key, _)| *key).collect_tree();
+        let mut missed: BTreeSet<PublicKey> = seatless.map(|(key, _)| *key).collect();
 
         // While the page has its votes, half of a lender's vote may abstain.
         let least_cast = if has_votes { BASIS_POINTS / 2 } else { BASIS_POINTS };
@@ -216,7 +215,7 @@ impl Absences {
 
     /// How many lenders who are away have to return, so that a successor without `left_out` can seal. Loans do not carry over.
     fn count_lenders_needed(&self, page: &Governance, left_out: &[PublicKey]) -> usize {
-        let left_out: BTreeSet<&PublicKey> = left_out.iter().collect_tree();
+        let left_out: BTreeSet<&PublicKey> = left_out.iter().collect();
         let mut total = 0;
         let mut lenders: Vec<u64> = Vec::new();
         for (key, power) in page.page().roster().iter().filter(|(key, _)| !left_out.contains(key)) {
@@ -228,7 +227,7 @@ impl Absences {
         if lenders.is_empty() {
             return 0;
         }
-        lenders.order();
+        lenders.sort();
 
         let needed = quorum(page.page().parameters().track2_bp, total);
         let mut signing = total - lenders.iter().sum::<u64>();
@@ -268,11 +267,11 @@ impl Absences {
         // A lender whose vote is cast is needed only if the proposal lacks ballots.
         let needed: BTreeSet<PublicKey> =
             if (best.approvers as usize) < voters_needed(parameters, members) {
-                self.0.keys().copied().filter(|key| choice(key).is_none()).collect_tree()
+                self.0.keys().copied().filter(|key| choice(key).is_none()).collect()
             } else {
                 self.find_uncast_absentees(page, &|key| choice(key).is_some(), BASIS_POINTS)
                     .into_iter()
-                    .collect_tree()
+                    .collect()
             };
 
         let (with_absent, _) = page.tally_choices(&|key| {
@@ -317,7 +316,7 @@ impl Absences {
 
         let is_lender =
             |key: &PublicKey| self.0.get(key).is_some_and(|absence| absence.is_seat_lent);
-        times.order_by_key(|(key, time)| (is_lender(key), Reverse(*time)));
+        times.sort_by_key(|(key, time)| (is_lender(key), Reverse(*time)));
         times
     }
 
@@ -440,7 +439,7 @@ fn has_lent_seat(page: &Governance, key: &PublicKey) -> bool {
 
 /// The step that removes these members, without the removals that are proposed.
 fn suggest_removal(page: &Governance, mut members: Vec<PublicKey>) -> LockRemedy {
-    let proposed: BTreeSet<RawKey> = page.pending_removals().map(|(key, _)| key).collect_tree();
+    let proposed: BTreeSet<RawKey> = page.pending_removals().map(|(key, _)| key).collect();
 
     members.retain(|key| !proposed.contains(&key.raw()));
     members.truncate(ABSENT_REMOVED_MAX);

@@ -12,7 +12,7 @@ use djdns_api::{
     grants::GrantPage,
     problem::{InternalProblem, InternalRemedy, Problem},
 };
-use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{Governance, machines::MachineList, presence::Presence};
 use djdns_node::{
     Node, Progress, demo, light::state::CopyChoice, petitions::inbox, select::stored_name,
@@ -148,7 +148,7 @@ fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem> {
         }
     }
 
-    found.order();
+    found.sort();
     found.dedup();
     found
 }

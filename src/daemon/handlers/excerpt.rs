@@ -6,7 +6,7 @@ use djdns_api::{
     people::ChosenNames,
     text::change::diff::format_rdata,
 };
-use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::key::PublicKey;
 use djdns_governance::{Governance, RatifiedSets};
 use djdns_node::Node;
 use djdns_page::{
@@ -61,7 +61,7 @@ fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
         found.select_nth_unstable_by(of.names - 1, by_name);
     }
     found.truncate(of.names);
-    found.order_by(by_name);
+    found.sort_by(by_name);
     (found.into_iter().map(|(owner, entry)| build_name_row(owner, &entry)).collect(), more)
 }
 

@@ -24,11 +24,7 @@ use djdns_api::grants::{
     AccessGrant, GRANTS_MAX, GrantFilter, GrantHolder, GrantList, GrantPage, GrantedRight,
     SEARCHED_PAGE_SIZE_MAX,
 };
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance,
     machines::MachineList,
@@ -261,12 +257,12 @@ impl<'a> GrantSearch<'a> {
     fn selected_members(&self, page: &Governance) -> BTreeSet<PublicKey> {
         let GrantFilter { keys, nodes, .. } = self.of;
         if keys.is_empty() && nodes.is_empty() {
-            return page.page().roster().iter().map(|(key, _)| *key).collect_tree();
+            return page.page().roster().iter().map(|(key, _)| *key).collect();
         }
 
         let named = || keys.iter().chain(nodes);
         let listing = named().flat_map(|node| page.members_with_machine(node));
-        named().copied().chain(listing).collect_tree()
+        named().copied().chain(listing).collect()
     }
 
     fn add_borrowed_seats(&mut self, page: &Governance) {
@@ -389,7 +385,7 @@ impl<'a> GrantSearch<'a> {
     }
 
     fn finish(mut self) -> GrantList {
-        self.found.listed.order();
+        self.found.listed.sort();
         self.found.listed.dedup();
         self.found
     }
@@ -400,7 +396,7 @@ pub fn entries_with_type(
     page: &Governance,
     rtype: RecordType,
 ) -> impl Iterator<Item = (Owner, RecordSets)> {
-    let soft: BTreeSet<Owner> = page.soft_owners().cloned().collect_tree();
+    let soft: BTreeSet<Owner> = page.soft_owners().cloned().collect();
     let has_type = move |sets: &RecordSets| sets.as_slice().iter().any(|set| set.rtype == rtype);
     let ratified: Vec<(Owner, RecordSets)> = (soft.iter())
         .map(|owner| (owner.clone(), page.ratified(owner).0))

@@ -20,7 +20,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    util::{collect::CollectTree as _, people::DisplayNames, plural::to_strings},
+    util::{people::DisplayNames, plural::to_strings},
 };
 use djdns_governance::{Governance, forks::Decision};
 use djdns_node::{
@@ -70,7 +70,7 @@ pub(crate) fn read_history_part(
     let rows =
         read_rows_before(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
     let versions = of.diff.then(|| {
-        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect_tree();
+        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect();
         EntryVersionLog::read_for_operations(node, page.page(), &Vec::from_iter(ids))
     });
     let versions = versions.transpose()?;

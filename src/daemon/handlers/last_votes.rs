@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     ballot::{Ballot, Choice},
@@ -65,7 +64,7 @@ pub(super) fn read_last_votes<T: Clone>(
     let listed = oldest_first.iter().flat_map(|(on, (_, vote))| {
         batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, vote.clone()))
     });
-    listed.filter(|(id, _)| operations.contains(id)).collect_tree()
+    listed.filter(|(id, _)| operations.contains(id)).collect()
 }
 
 /// Whether the bytes of a statement contain this key.

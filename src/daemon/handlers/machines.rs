@@ -11,7 +11,6 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{Governance, State, rounds::progress::AwaitedEvent};
 
@@ -68,8 +67,8 @@ fn report_next_seal(
     let sealed = Timestamp(page.page().head().time);
     let is_possible = seats.can_reach_quorum();
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
-        Some(AwaitedEvent::Votes(nodes)) => nodes.iter().copied().collect_tree(),
-        Some(AwaitedEvent::Proposal { node, .. }) => node.iter().copied().collect_tree(),
+        Some(AwaitedEvent::Votes(nodes)) => nodes.iter().copied().collect(),
+        Some(AwaitedEvent::Proposal { node, .. }) => node.iter().copied().collect(),
         None => BTreeSet::new(),
     };
     nodes.remove(&api.node.key().raw());

@@ -6,11 +6,7 @@ use djdns_api::{
     failure::Failure,
     petition::{Petition, PetitionState, mark::RelatedRequest},
 };
-use djdns_base::{
-    id::Id,
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance,
     owners::{OwnerRegistry, owned_name_for_record},
@@ -80,7 +76,7 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
             let other = all.iter().find(|at| requests[**at].author != requests[all[0]].author);
             (name, all.iter().take(RELATED_REQUESTS_MAX + 1).chain(other).copied().collect())
         })
-        .collect_tree();
+        .collect();
     for (name, all) in &by_name {
         let above = std::iter::successors(name.parent(), Owner::parent)
             .filter(|ancestor| !ancestor.is_apex());
@@ -110,12 +106,12 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
         let mut others: Vec<RelatedRequest> = others
             .map(|request| RelatedRequest { id: request.id, author: request.author })
             .collect();
-        others.order_by_key(|other| other.author == requests[at].author);
+        others.sort_by_key(|other| other.author == requests[at].author);
         others.truncate(RELATED_REQUESTS_MAX);
         requests[at].related = others;
     }
     let mut ordered: Vec<(usize, Petition)> = first.into_iter().zip(requests).collect();
-    ordered.order_by_key(|(first, _)| *first);
+    ordered.sort_by_key(|(first, _)| *first);
     ordered.into_iter().map(|(_, request)| request).collect()
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     Governance,
@@ -27,8 +26,7 @@ pub(super) fn list_newcomer_names(
     node: &Node,
     page: &Governance,
 ) -> impl Iterator<Item = (PublicKey, String)> + use<> {
-    let mut names: BTreeMap<RawKey, String> =
-        list_admitted_names(node, page).into_iter().collect_tree();
+    let mut names: BTreeMap<RawKey, String> = list_admitted_names(node, page).into_iter().collect();
     for proposal in page.proposals_on(&Register::Roster) {
         if let Some(RosterChange::Add(new)) = proposal.roster_change() {
             let author = proposal.statement().author();

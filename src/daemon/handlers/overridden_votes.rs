@@ -12,7 +12,7 @@ use std::{
 };
 
 use djdns_api::news::{ClubNews, NewsItem, NewsKind};
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance,
     ballot::Choice,
@@ -62,7 +62,7 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
 fn disputed_operations(node: &Node, page: &Governance) -> BTreeMap<Id, BTreeSet<Id>> {
     let now = node.timestamp();
     let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + NEWS_LIFETIME);
-    let seals: BTreeMap<u64, Id> = recent.map(|head| (head.height, head.seal)).collect_tree();
+    let seals: BTreeMap<u64, Id> = recent.map(|head| (head.height, head.seal)).collect();
     let rules = page.page().parameters();
     let members = page.page().roster().len();
 

@@ -11,7 +11,6 @@ use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     Governance, limits::NODE_LOST_AFTER, operation::RosterChange, presence::Presence,
@@ -207,7 +206,7 @@ impl NodeAttendance<'_> {
     /// The nodes of a page's seats that are [lost](NodeAttendance::lost_for).
     pub(super) fn lost_nodes(&self, page: &Governance) -> BTreeMap<PublicKey, Duration> {
         let nodes = page.seat_table().speaking.keys();
-        nodes.filter_map(|node| Some((*node, self.lost_for(page, node)?))).collect_tree()
+        nodes.filter_map(|node| Some((*node, self.lost_for(page, node)?))).collect()
     }
 
     /// Since when this node has kept track of the nodes of a page. `None` until it has listened for them.

@@ -7,7 +7,6 @@ use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     Governance,
@@ -36,7 +35,7 @@ pub(crate) fn find_recent_removal(
     }
     let begin = now.saturating_sub(SUPERSEDED_TOLD.as_secs());
     let seals = page.known_seals().filter(|head| head.time >= begin);
-    let times: BTreeMap<u64, u64> = seals.map(|head| (head.height, head.time)).collect_tree();
+    let times: BTreeMap<u64, u64> = seals.map(|head| (head.height, head.time)).collect();
     let sealed = page.closed().filter_map(|(id, ended)| match ended.outcome {
         Outcome::Sealed(height) => Some((*times.get(&height)?, *id)),
         _ => None,

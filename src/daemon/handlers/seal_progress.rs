@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use djdns_api::quorum::{AlternativeSigners, NextSigner, SealProgress};
-use djdns_base::{key::RawKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{key::RawKey, time::Timestamp};
 use djdns_governance::{
     Governance,
     rounds::{
@@ -72,7 +72,7 @@ impl SealStatus<'_> {
 
 /// One participant for each of these nodes. None if no seat votes through any of them.
 fn find_node_owners(page: &Governance, nodes: &[RawKey]) -> Option<AlternativeSigners> {
-    let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect_tree();
+    let mut nodes: BTreeSet<RawKey> = nodes.iter().copied().collect();
     let speakers = page.speakers_owners_first().filter(|speaker| nodes.remove(&speaker.node.raw()));
     let mut first: Vec<_> = speakers.map(|speaker| speaker.participant).collect();
     let more = if first.len() > NAMED_PARTICIPANTS_MAX + 1 {

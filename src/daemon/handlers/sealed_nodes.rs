@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, HashMap};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::sort::CompactSort as _,
 };
 use djdns_governance::{
     operation::{Change, RosterChange},
@@ -85,7 +84,7 @@ impl SealedNodeTracker {
         };
         let short = nodes.iter().filter(|(_, node)| is_short(node));
         signers.extend(short.filter_map(|(participant, _)| PublicKey::admit(*participant).ok()));
-        signers.order();
+        signers.sort();
         signers
     }
 }

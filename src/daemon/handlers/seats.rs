@@ -15,7 +15,6 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{
     Governance,
@@ -47,7 +46,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::PreviewDeparture { page, members, lends_to, loss }| {
         let page = cx.api.select_or_fetch_page(&page)?;
-        let members = members.into_iter().collect_tree();
+        let members = members.into_iter().collect();
         Ok(departure::preview_departure(cx.api, &page, members, lends_to.as_deref(), loss))
     });
     handlers.add(|cx, calls::AcceptForkRisk { page }| {
@@ -94,7 +93,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 /// The strongest node comes first.
 fn nodes_by_power(page: &Governance) -> Vec<(PublicKey, NodeSeats)> {
     let mut nodes: Vec<(PublicKey, NodeSeats)> = page.seats_by_node().into_iter().collect();
-    nodes.order_by_key(|(_, seats)| Reverse(seats.power));
+    nodes.sort_by_key(|(_, seats)| Reverse(seats.power));
     nodes
 }
 

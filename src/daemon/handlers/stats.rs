@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use djdns_api::report::running::{
     Bucket, ContentStats, ForwardingCounts, HourStats, PageStats, Queries, Stats, Times,
 };
-use djdns_base::util::collect::CollectTree as _;
 use djdns_dns::{
     counters,
     counters::{BOUNDS, CounterSnapshot},
@@ -28,7 +27,7 @@ pub(crate) fn collect_stats(node: &Node, running: &DaemonHandle) -> Stats {
         .collect();
     let of_day = |word: &str| day.iter().map(|hour| hour.count_responses(&[word])).sum::<u64>();
     let day_sources =
-        counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect_tree();
+        counted.sources.iter().map(|(word, _)| ((*word).to_owned(), of_day(word))).collect();
     let now = node.now();
     let started = node.started_at();
     Stats {
@@ -70,11 +69,11 @@ fn content_stats(node: &Node, peers: Option<&PeersService>) -> ContentStats {
 
 fn query_stats(counted: &CounterSnapshot) -> Queries {
     let named = |list: &[(&'static str, u64)]| {
-        list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect_tree()
+        list.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect()
     };
     Queries {
         transports: named(&counted.transports),
-        rcodes: counted.rcodes.iter().cloned().collect_tree(),
+        rcodes: counted.rcodes.iter().cloned().collect(),
         sources: named(&counted.sources),
         truncated: counted.truncated,
         silent: counted.silent,

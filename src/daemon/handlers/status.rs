@@ -11,7 +11,7 @@ use djdns_api::{
     },
     status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
 };
-use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort as _};
+use djdns_base::{key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance, limits::LARGE_PAGE_MEMBERS, presence::Presence, statement::Statement,
 };
@@ -243,7 +243,7 @@ fn waiting_operations(survey: &NodeSurvey<'_>, page: &Governance) -> (Vec<Waitin
         let batch = item.is_batch().then(|| item.id());
         all.extend(item.votable_operations().map(|operation| (operation, batch)));
     }
-    all.order_by_key(|(operation, _)| operation.statement().id());
+    all.sort_by_cached_key(|(operation, _)| operation.statement().id());
     all.dedup_by_key(|(operation, _)| operation.statement().id());
     if all.is_empty() {
         return (Vec::new(), 0);

@@ -19,12 +19,7 @@ use djdns_api::{
         TruncatedList,
     },
 };
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance, limits::NODE_LOST_AFTER, machines::MachineList, seal::quorum, statement::Statement,
     successors::EndorsedPage,
@@ -256,15 +251,15 @@ fn members_among(page: &Governance, keys: &[PublicKey]) -> Vec<PublicKey> {
 /// The participants who endorse a page, or whose seats name a node that was not silent for a week.
 fn recently_active_members(api: Api<'_>, old: &Governance) -> BTreeSet<PublicKey> {
     let attendance = NodeAttendance::collect(api);
-    let speakers: BTreeSet<PublicKey> = old.speakers().map(|speaker| speaker.node).collect_tree();
+    let speakers: BTreeSet<PublicKey> = old.speakers().map(|speaker| speaker.node).collect();
     let heard_nodes: BTreeSet<&PublicKey> =
-        speakers.iter().filter(|node| attendance.lost_for(old, node).is_none()).collect_tree();
+        speakers.iter().filter(|node| attendance.lost_for(old, node).is_none()).collect();
 
     let is_heard = |key: &&PublicKey| {
         old.successor_endorsed_by(key).is_some()
             || old.speaker(key).is_some_and(|speaker| heard_nodes.contains(&speaker.node))
     };
-    old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect_tree()
+    old.page().roster().iter().map(|(key, _)| key).filter(is_heard).copied().collect()
 }
 
 /// The members who would not sign for a successor, or would not vote there. `None` while this node may have missed them.
@@ -385,7 +380,7 @@ impl SuccessorDescriber<'_> {
             .filter(|(key, _)| new.page().roster().power(key).is_none())
             .map(|(key, power)| (self.attendance.member_last_seen(self.old, key), (*key, power)))
             .collect();
-        left_out.order_by_key(|(seen, _)| Reverse(*seen));
+        left_out.sort_by_key(|(seen, _)| Reverse(*seen));
 
         let mut comparison = SuccessorComparison::new(self.old, new, self.list_limit());
         comparison.left_out =

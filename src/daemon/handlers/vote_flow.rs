@@ -17,7 +17,6 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -106,7 +105,7 @@ impl<'p> PageFlows<'p> {
             for item in proposals_awaiting_votes(page) {
                 overdue.extend(item.votable_operations().filter_map(waited));
             }
-            overdue.order_by_key(|(_, time)| Reverse(*time));
+            overdue.sort_by_key(|(_, time)| Reverse(*time));
         }
         PageFlows { page, absences: Absences::find(page, attendance, now), overdue }
     }
@@ -143,7 +142,7 @@ impl<'p> PageFlows<'p> {
         // A presence is admitted only if its delegates are members, or are no keys at all.
         let loans = lenders.iter().filter_map(|lender| self.page.lending_presence(lender));
         let delegates: BTreeSet<RawKey> =
-            loans.flat_map(|loan| &loan.away).map(|(delegate, _)| *delegate).collect_tree();
+            loans.flat_map(|loan| &loan.away).map(|(delegate, _)| *delegate).collect();
         let roster = self.page.page().roster();
         let departed = delegates
             .into_iter()
@@ -194,7 +193,7 @@ impl<'p> PageFlows<'p> {
         if loans.is_empty() {
             return None;
         }
-        loans.order_by_key(|(sequence, _)| Reverse(*sequence));
+        loans.sort_by_key(|(sequence, _)| Reverse(*sequence));
 
         let power = self.page.power_as_sole_voter(delegate)?;
         Some(DelegatedVotes {
@@ -225,7 +224,7 @@ impl<'p> PageFlows<'p> {
             let carried = lenders_of.get(&key.raw()).and_then(|_| page.power_as_sole_voter(key));
             voters.push((*key, own, own + carried.map_or(0, |power| power.lent)));
         }
-        voters.order_by_key(|(_, _, all)| Reverse(*all));
+        voters.sort_by_key(|(_, _, all)| Reverse(*all));
 
         let delegates = voters.iter().filter(|(_, own, all)| all > own);
         let delegates: Vec<PublicKey> = delegates.map(|(key, ..)| *key).collect();

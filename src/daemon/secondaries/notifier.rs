@@ -11,7 +11,7 @@ use std::{
 };
 
 use djdns_api::{problem::DaemonProblem, report::running::MirrorStats};
-use djdns_base::util::{collect::CollectTree as _, mutex::lock};
+use djdns_base::util::mutex::lock;
 use djdns_dns::transfer::{
     Moment, Rules, Secondaries, Transfers,
     metrics::TransferEvent,
@@ -146,7 +146,7 @@ impl Notifier {
         let mirrors = self.secondary_states()?;
         let counted = self.transfers.seen().counted();
         let named = |list: Vec<(&'static str, u64)>| {
-            list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect_tree()
+            list.into_iter().map(|(word, count)| (word.to_owned(), count)).collect()
         };
         Some(MirrorStats {
             mirrors,

@@ -5,12 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
 use djdns_beacon::{Short, limits::*};
 use djdns_sync::Moment;
 
@@ -222,7 +217,7 @@ impl Agenda {
     fn take_due_searches(&mut self, now: Moment, facts: &Facts, capacity: usize) -> Vec<Task> {
         let lacking = facts.pages.iter().filter(|page| page.lacks_peers);
         let mut wanted: BTreeMap<SearchTopic, &[PublicKey]> =
-            lacking.map(|page| (SearchTopic::Page(page.page), &page.nodes[..])).collect_tree();
+            lacking.map(|page| (SearchTopic::Page(page.page), &page.nodes[..])).collect();
         if facts.lacks_peers {
             wanted.insert(SearchTopic::Peers, &[]);
         }

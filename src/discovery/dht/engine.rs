@@ -13,10 +13,7 @@ use std::{
 use djdns_base::{
     id::Id,
     time::Tick,
-    util::{
-        rate_limiter::{Rate, RateLimiter},
-        sort::CompactSort as _,
-    },
+    util::rate_limiter::{Rate, RateLimiter},
 };
 use lru::LruCache;
 
@@ -245,7 +242,7 @@ impl DhtEngine {
             self.on_query_failed(job, to);
         }
         let mut jobs: Vec<_> = std::mem::take(&mut self.jobs).into_iter().collect();
-        jobs.order_by_key(|(_, (_, priority))| *priority == JobPriority::Routine);
+        jobs.sort_by_key(|(_, (_, priority))| *priority == JobPriority::Routine);
         for (id, (mut job, priority)) in jobs {
             match self.advance_job(id, &mut job, priority, now) {
                 Some(closest) => self.outputs.push(DhtOutput::Done(id, closest)),

@@ -11,7 +11,7 @@
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
-use djdns_base::{time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::time::Timestamp;
 use djdns_page::{name::Name, record::RecordType};
 
 use crate::{Special, answer::ExtendedError, icann, query_name::QueryName, special::HOME_DOMAINS};
@@ -67,7 +67,7 @@ impl ValidationSettings {
         let domains: BTreeMap<Box<[u8]>, DomainTrust> = all
             .into_iter()
             .map(|(zone, digests)| (zone.wire().into(), DomainTrust::Anchor(digests)))
-            .collect_tree();
+            .collect();
         Ok(ValidationSettings { domains: Arc::new(domains), clock })
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_base::id::Id;
 use djdns_page::{
     Page, apex, codec,
     entry::{Entry, Rdata, RecordSet},
@@ -131,7 +131,7 @@ impl PublicZone {
         let mut free = PUBLIC_SUBPAGES_BYTES_MAX;
         let mut level = vec![(SubpageLabels::default(), top.clone())];
         while !level.is_empty() {
-            level.order_by_key(|(_, page)| page.state().bytes());
+            level.sort_by_cached_key(|(_, page)| page.state().bytes());
             for (labels, page) in std::mem::take(&mut level) {
                 let bytes = if labels.is_empty() { 0 } else { page.state().bytes() };
                 let Some(rest) = free.checked_sub(bytes) else {

@@ -14,10 +14,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::{
-    time::{Tick, Timestamp},
-    util::collect::CollectTree as _,
-};
+use djdns_base::time::{Tick, Timestamp};
 use djdns_page::name::Name;
 
 use super::{
@@ -140,7 +137,7 @@ impl Secondaries {
     pub fn new(secondaries: impl IntoIterator<Item = SocketAddr>) -> Secondaries {
         let secondaries =
             secondaries.into_iter().map(|secondary| (secondary, SecondaryTracker::default()));
-        Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect_tree() }
+        Secondaries { notifier: Notifier::default(), secondaries: secondaries.collect() }
     }
 
     /// Notifies the secondaries of a page's new seal.

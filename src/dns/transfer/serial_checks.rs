@@ -10,10 +10,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _},
-};
+use djdns_base::{time::Tick, util::backoff::Backoff};
 use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 use djdns_page::{name::Name, record::RecordType};
 use hickory_proto::{
@@ -74,7 +71,7 @@ pub enum SerialCheckResult {
 impl SerialChecks {
     /// Sets the secondaries. Each may raise a serial again.
     pub fn set_secondaries(&mut self, secondaries: &[SocketAddr]) {
-        self.secondaries = secondaries.iter().copied().collect_tree();
+        self.secondaries = secondaries.iter().copied().collect();
         self.checks.retain(|(_, address), _| secondaries.contains(address));
         self.checks.values_mut().for_each(|check| check.has_raised = false);
     }

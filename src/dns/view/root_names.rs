@@ -4,7 +4,7 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_base::id::Id;
 use djdns_page::{icann, name::Name, reverse_name, reverse_name::AddressPrefix};
 
 use super::View;
@@ -87,7 +87,7 @@ impl View {
                 highest.push(name.clone());
             }
         }
-        highest.order();
+        highest.sort();
         highest
     }
 

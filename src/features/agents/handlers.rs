@@ -7,7 +7,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_governance::Governance;
@@ -180,7 +179,7 @@ fn find_owned_agent<'a>(
 fn add_descriptions(api: Api<'_>, offers: &mut [AgentOffer]) {
     let Some(peers) = api.peers() else { return };
     let found: std::collections::BTreeSet<PublicKey> =
-        offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.key).collect_tree();
+        offers.iter().filter(|offer| !offer.is_own).map(|offer| offer.key).collect();
     let listed = agents_in_pages(api.node);
     let wanted = listed.iter().filter(|agent| found.contains(&agent.entry.agent));
 

@@ -17,7 +17,7 @@ use djdns_base::{
     key::{PublicKey, RawKey},
     limits::*,
     time::Timestamp,
-    util::{backoff::Backoff, collect::CollectTree as _, quota::Source},
+    util::{backoff::Backoff, quota::Source},
 };
 use djdns_page::{codec, entry::Rdata};
 use serde::{Serialize, de::DeserializeOwned};
@@ -244,7 +244,7 @@ impl Agents {
         self.add_handover_requests(&mut round);
         self.add_relay_requests(&mut round);
         let asked: BTreeSet<PublicKey> =
-            round.errands.iter().map(|errand| errand.host.key).collect_tree();
+            round.errands.iter().map(|errand| errand.host.key).collect();
         asked.iter().for_each(|host| self.retries.asked(host, RETRY_DELAYS, now));
         round.errands
     }

@@ -2,10 +2,7 @@
 
 use std::path::PathBuf;
 
-use djdns_base::{
-    key::{PublicKey, RawKey},
-    util::sort::CompactSort as _,
-};
+use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::Governance;
 use serde::{Deserialize, Serialize};
 
@@ -92,7 +89,7 @@ pub(crate) fn find_node_owners(node: &PublicKey, pages: &[Governance]) -> Vec<Pu
             .extend(page.seating().participants_listing(node).filter(|key| page.is_seat_lent(key)));
     }
 
-    people.order();
+    people.sort();
     people.dedup();
     people
 }

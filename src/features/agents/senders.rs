@@ -8,7 +8,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 
 use super::{
@@ -63,7 +62,7 @@ impl Agents {
         }
         let of_jobs = self.jobs.values().map(|job| job.from);
         let senders: BTreeSet<RawKey> =
-            self.inbox.values().map(|row| row.from).chain(of_jobs).collect_tree();
+            self.inbox.values().map(|row| row.from).chain(of_jobs).collect();
         let unused = self.homes.keys().filter(|id| !senders.contains(&RawKey(*id.as_bytes())));
         for id in unused.copied().collect::<Vec<Id>>() {
             self.homes.remove(&id);

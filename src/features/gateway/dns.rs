@@ -4,7 +4,6 @@ pub(crate) mod public;
 
 use std::net::IpAddr;
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_dns::{
     Answer, Query, Source, View,
     answer::Part,
@@ -27,7 +26,7 @@ pub(crate) fn list_web_names(view: &View) -> Vec<WebName> {
 
 fn list_web_names_in_pages(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
     // Small pages come first, so that a large page cannot use up the limits for them.
-    pages.order_by_key(|page| (page.name_count(), page.meta().id));
+    pages.sort_by_cached_key(|page| (page.name_count(), page.meta().id));
     let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
     let mut names = Vec::new();
     let candidates = nodes.take(WEB_NAMES_SEARCHED_MAX).filter_map(|(page, node)| {
@@ -39,7 +38,7 @@ fn list_web_names_in_pages(view: &View, mut pages: Vec<&PageView>) -> Vec<WebNam
             _ => {}
         }
     }
-    names.order_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
+    names.sort_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
     names.dedup_by(|a, b| a.name == b.name);
     names
 }

@@ -10,7 +10,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey, Signature},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_config::gateway::public::start_page_url;
 use djdns_page::name::Name;
@@ -163,7 +162,7 @@ pub(crate) type MemberPagesLookup<'a> = &'a dyn Fn(&PublicKey) -> Vec<Id>;
 
 impl UsedPassRegister {
     pub(crate) fn decode(bytes: &[u8]) -> UsedPassRegister {
-        UsedPassRegister(bytes.chunks(ROW_BYTES).filter_map(decode_key_and_date).collect_tree())
+        UsedPassRegister(bytes.chunks(ROW_BYTES).filter_map(decode_key_and_date).collect())
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {

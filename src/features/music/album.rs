@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::id::Id;
 use djdns_page::{
     entry::{RecordSet, rdata_for_type},
     name::Owner,
@@ -76,7 +73,7 @@ pub(super) fn read_albums<'e, 's>(
     let mut long: BTreeMap<[String; 3], Vec<(u32, ListedAlbum)>> = BTreeMap::new();
     for (owner, sets, tracks) in entries {
         let tracks: BTreeMap<Id, &Track> =
-            tracks.iter().map(|track| (track.content, track)).collect_tree();
+            tracks.iter().map(|track| (track.content, track)).collect();
         let find = |content: &Id| tracks.get(content).copied().or_else(|| elsewhere(content));
         let mut reader = AlbumEntryReader::new(sets);
         let first = reader.first_entry();
@@ -185,7 +182,7 @@ impl<'e> AlbumEntryReader<'e> {
 }
 
 fn join_album_parts(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {
-    parts.order_by_key(|(number, _)| *number);
+    parts.sort_by_key(|(number, _)| *number);
     parts.into_iter().map(|(_, part)| part).reduce(|mut album, next| {
         album.items.extend(next.items);
         album.owners.extend(next.owners);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::{collect::CollectTree as _, folding::fold};
+use djdns_base::util::folding::fold;
 
 use super::{
     album::{AlbumTrack, ListedAlbum},
@@ -42,7 +42,7 @@ impl AlbumCorrection {
         served: &[AlbumTrack],
     ) -> Result<ListedAlbum, CorrectionError> {
         let find_all = |names: &[String]| find_track_indices(names, &old.items, served);
-        let mut skipped: BTreeSet<usize> = find_all(&self.remove)?.into_iter().collect_tree();
+        let mut skipped: BTreeSet<usize> = find_all(&self.remove)?.into_iter().collect();
         let mut positions = find_all(&self.order)?;
         positions.extend(0..old.items.len());
         positions.retain(|at| skipped.insert(*at));

@@ -3,10 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, folding::fold},
-};
+use djdns_base::{id::Id, util::folding::fold};
 use djdns_page::rdata::TagsRecord;
 
 use super::limits::MUSIC_TAG_VALUES_MAX;
@@ -140,7 +137,7 @@ impl TrackDetails {
             }
             (!values.is_empty()).then(|| (key.to_owned(), values))
         };
-        tags.into_iter().filter_map(cut).collect_tree()
+        tags.into_iter().filter_map(cut).collect()
     }
 
     /// The details as they are read from their record.

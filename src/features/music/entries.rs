@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_page::{
     entry::{RecordSet, rdata_for_type},
     name::{Name, Owner},
@@ -40,8 +40,8 @@ pub(crate) fn read_rewritable_albums(entries: &RecordsByName) -> Vec<ListedAlbum
         let [record] = records[..] else { continue };
         let Some(album) = Album::from_rdata(record) else { continue };
         let mut tracks = album::decode_tracks(sets);
-        let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect_tree();
-        let listed: BTreeSet<Id> = album.tracks.into_iter().collect_tree();
+        let recorded: BTreeSet<Id> = tracks.iter().map(|track| track.content).collect();
+        let listed: BTreeSet<Id> = album.tracks.into_iter().collect();
         if listed.is_subset(&recorded) {
             tracks.retain(|track| is_audio(&track.media_type) && !listed.contains(&track.content));
             unlisted.insert(owner, tracks);
@@ -88,7 +88,7 @@ pub(crate) fn build_album_records(
 
 /// The files of an entry that are not audio, and that neither its ALBUM record nor the `new` album's cover names.
 fn extra_pictures(sets: &[RecordSet], new: &ListedAlbum) -> Vec<Track> {
-    let mut named: BTreeSet<Id> = new.cover.iter().map(|cover| cover.content).collect_tree();
+    let mut named: BTreeSet<Id> = new.cover.iter().map(|cover| cover.content).collect();
     for old in rdata_for_type(sets, RecordType::ALBUM).filter_map(Album::from_rdata) {
         named.extend(old.cover);
         named.extend(old.tracks);

@@ -13,7 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use djdns_base::util::{collect::CollectTree as _, folding::fold};
+use djdns_base::util::folding::fold;
 use djdns_page::rdata::Track;
 
 use super::{
@@ -100,7 +100,7 @@ fn split_by_key(files: Vec<AlbumFile>, key: &dyn Fn(&AlbumFile) -> String) -> Ve
 /// or else the only album.
 fn split_by_album_artist(files: Vec<AlbumFile>) -> Vec<Vec<AlbumFile>> {
     let named = files.iter().map(|file| fold(&file.details.album_artist));
-    let named: BTreeSet<String> = named.filter(|name| !name.is_empty()).collect_tree();
+    let named: BTreeSet<String> = named.filter(|name| !name.is_empty()).collect();
     if named.len() < 2 {
         return vec![files];
     }
@@ -180,13 +180,12 @@ fn most_frequent<'t>(texts: impl Iterator<Item = &'t str>) -> &'t str {
 /// The artist of an album without an album artist: the artist who leads every track, alone or with guests.
 fn find_common_artist<'t>(tracks: &[(&'t Track, &'t TrackDetails)]) -> &'t str {
     let named = || tracks.iter().filter(|(track, _)| !track.artist.is_empty());
-    let whole: BTreeSet<String> = named().map(|(track, _)| fold(&track.artist)).collect_tree();
+    let whole: BTreeSet<String> = named().map(|(track, _)| fold(&track.artist)).collect();
     if whole.len() < 2 {
         return most_frequent(named().map(|(track, _)| track.artist.as_str()));
     }
-    let leads: BTreeSet<&str> =
-        named().map(|(track, tags)| lead_artist(track, tags)).collect_tree();
-    let is_one = leads.iter().map(|name| fold(name)).collect_tree::<BTreeSet<_>>().len() == 1;
+    let leads: BTreeSet<&str> = named().map(|(track, tags)| lead_artist(track, tags)).collect();
+    let is_one = leads.iter().map(|name| fold(name)).collect::<BTreeSet<_>>().len() == 1;
     match leads.into_iter().max_by_key(|name| Reverse(*name)) {
         Some(lead) if is_one && !tracks.iter().any(|(_, tags)| tags.is_compilation) => lead,
         _ => VARIOUS_ARTISTS,

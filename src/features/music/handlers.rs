@@ -8,7 +8,7 @@ use djdns_api::{
     problem::{BindFailure, BindReason, Problem},
     report::peers::PEERS_OFF_MESSAGE,
 };
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_content::limits::CONTENT_PIECE_BYTES;
 use djdns_daemon::{
     handle::DaemonHandle,
@@ -190,7 +190,7 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
 fn lost_files_problem(node: &Node, mut lost: BTreeSet<Id>) -> Option<MusicProblem> {
     lost.first()?;
     let listed: BTreeSet<Id> =
-        load_shelf(node).all().iter().map(|listed| listed.track.content).collect_tree();
+        load_shelf(node).all().iter().map(|listed| listed.track.content).collect();
     lost.retain(|content| listed.contains(content));
     Some(MusicProblem::FilesLost { count: lost.len(), first: *lost.first()? })
 }

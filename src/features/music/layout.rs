@@ -5,10 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::{
-    id::Id,
-    util::{folding::fold, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, util::folding::fold};
 use djdns_page::{
     entry::{Rdata, RecordSet},
     limits::ENTRY_BYTES_MAX,
@@ -134,12 +131,12 @@ pub(crate) fn replace_music_records(
         by_type.entry(rtype).or_default().push(Rdata(data.into()));
     }
     for (rtype, mut rdata) in by_type {
-        rdata.order();
+        rdata.sort();
         rdata.dedup();
         let ttl = before.iter().find(|set| set.rtype == rtype).map_or(TTL_DEFAULT, |set| set.ttl);
         sets.push(RecordSet { rtype, ttl, rdata });
     }
-    sets.order_by_key(|set| set.rtype);
+    sets.sort_by_key(|set| set.rtype);
     sets
 }
 

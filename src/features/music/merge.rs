@@ -9,7 +9,7 @@ mod tests;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 
 use self::pairing::TrackMatcher;
 use super::{
@@ -140,9 +140,7 @@ impl AlbumMerger {
         let others = self.strays.iter().filter(|other| **other != at);
         let others = others.map(|other| &self.albums[*other].album);
         match album.title.is_empty() && !album.items.is_empty() {
-            true => {
-                others.flat_map(|other| &other.items).map(|item| item.track.content).collect_tree()
-            }
+            true => others.flat_map(|other| &other.items).map(|item| item.track.content).collect(),
             false => BTreeSet::new(),
         }
     }
@@ -155,7 +153,7 @@ impl AlbumMerger {
         others: &[usize],
         files: &[AlbumFile],
     ) -> BTreeSet<Id> {
-        let contents: BTreeSet<Id> = files.iter().map(|file| file.track.content).collect_tree();
+        let contents: BTreeSet<Id> = files.iter().map(|file| file.track.content).collect();
         let mut absorbed = BTreeSet::new();
         for other in others.iter().filter(|other| **other != into) {
             let MergedAlbum { album, groups, .. } = &mut self.albums[*other];
@@ -201,7 +199,7 @@ impl MergedAlbum {
         }
         // Version 0.2 listed some files twice.
         let placed = items.iter().filter(|item| item.details.is_some());
-        let placed: BTreeSet<Id> = placed.map(|item| item.track.content).collect_tree();
+        let placed: BTreeSet<Id> = placed.map(|item| item.track.content).collect();
         items.retain(|item| item.details.is_some() || !placed.contains(&item.track.content));
         *items = sort_by_position(std::mem::take(items));
         self.update_summary();

@@ -10,10 +10,7 @@ use std::{
 
 use data_encoding::BASE32_NOPAD;
 use djdns_api::{failure::Failure, grants::StoredAccess};
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_governance::{Governance, operation::Register};
 use djdns_node::{Node, hooks::AccessFile};
 use djdns_os::{file_system, permissions};
@@ -110,7 +107,7 @@ impl PageEntryIndex {
                 || sets.iter().any(|set| self.types.contains(&set.rtype))
         };
         let soft = page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0));
-        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect_tree();
+        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect();
         let earlier = std::mem::replace(&mut self.soft, soft);
         // The seal of a ratified entry changes nothing either.
         let differs = |owner: &Owner| {
@@ -149,7 +146,7 @@ pub(crate) fn pages_listing_file(node: &Node, content: &Id) -> BTreeSet<Name> {
     let shelf = load_shelf(node);
     let proposed = find_proposed_file(node, content);
     let listed = shelf.all().iter().filter(|listed| listed.track.content == *content);
-    listed.chain(&proposed).map(|listed| listed.page.clone()).collect_tree()
+    listed.chain(&proposed).map(|listed| listed.page.clone()).collect()
 }
 
 /// A file that an open proposal would list.

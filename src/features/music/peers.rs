@@ -16,7 +16,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
+    util::{backoff::Backoff, mutex::lock},
 };
 use djdns_content::{
     claims,
@@ -73,7 +73,7 @@ pub(crate) async fn available(
     let pages = spawn_blocking(move || all_pages_with_music(&node)).await.unwrap_or_default();
     let peers = service.shared.connected_peers();
     let able = service.shared.peers_supporting(RequestFamily::Content);
-    let wanted: BTreeSet<Id> = tracks.iter().map(|track| track.root).collect_tree();
+    let wanted: BTreeSet<Id> = tracks.iter().map(|track| track.root).collect();
     let mut asking = JoinSet::new();
     for PeerLook { key, address, .. } in peers {
         let shared = service.shared.clone();
@@ -92,7 +92,7 @@ pub(crate) async fn available(
         );
     }
     let mut all = asking.join_all().await;
-    all.order();
+    all.sort();
     all
 }
 
@@ -214,7 +214,7 @@ async fn fetch_copies(
     failed: &mut BTreeSet<Id>,
     revision: usize,
 ) -> bool {
-    let wanted: BTreeSet<Id> = files.iter().map(|file| file.content).collect_tree();
+    let wanted: BTreeSet<Id> = files.iter().map(|file| file.content).collect();
     failed.retain(|content| wanted.contains(content));
     files.sort_by_key(|file| failed.contains(&file.content));
     files.truncate(COPIES_PER_CHECK);

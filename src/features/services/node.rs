@@ -22,7 +22,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Tick,
-    util::collect::CollectTree as _,
 };
 use djdns_dns::{Answer, OutsideQuery, View};
 use djdns_governance::{Governance, machines::MachineList, statement::Statement};
@@ -321,7 +320,7 @@ fn gateway_owners(node: &Node, share: &Share) -> GatewayOwners {
     let owner = |gateway: PublicKey| {
         Some(((share.name.clone(), gateway), sole_owner_presence(&page, &gateway.raw())?.author()))
     };
-    others.filter(|gateway| is_participant_node(&page, gateway)).filter_map(owner).collect_tree()
+    others.filter(|gateway| is_participant_node(&page, gateway)).filter_map(owner).collect()
 }
 
 impl SharedServices {
@@ -512,7 +511,7 @@ impl SharedServices {
 
     fn publish_admission_table(&self, node: &Node, state: &NodeState, stored: ShareTable) {
         let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
-        let pages = stored.shares.values().filter_map(page).collect_tree();
+        let pages = stored.shares.values().filter_map(page).collect();
         let earlier = self.table.borrow().earlier.clone();
         let unconfirmed = select_unconfirmed_shares(node, &stored.shares);
         let mut table =

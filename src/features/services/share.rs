@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
 use djdns_api::features::services::share::Share;
-use djdns_base::{key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::key::PublicKey;
 use djdns_page::{codec::reader::from_named_slice, name::Name};
 
 /// The sharing node's facts about the visitor of a stream.
@@ -46,7 +46,7 @@ pub(crate) fn parse_shares(text: &[u8]) -> BTreeMap<Name, Share> {
         from_named_slice(&BASE64.decode(encoded.as_bytes()).ok()?).ok()
     };
     let text = String::from_utf8_lossy(text);
-    text.lines().filter_map(line).map(|share| (share.name.clone(), share)).collect_tree()
+    text.lines().filter_map(line).map(|share| (share.name.clone(), share)).collect()
 }
 
 /// For the name of a share and the node of a gateway, the member whose machine it was when it was admitted.
@@ -69,7 +69,7 @@ pub(crate) fn parse_gateway_owners(text: &[u8]) -> GatewayOwners {
         let member = PublicKey::parse(words.next()?).ok()?;
         Some(((Name::parse(words.next()?).ok()?, node), member))
     };
-    String::from_utf8_lossy(text).lines().filter_map(line).collect_tree()
+    String::from_utf8_lossy(text).lines().filter_map(line).collect()
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! The files that differ between two versions of a site (W1).
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_page::change::ChangeKind;
 
 use super::SiteIndex;
@@ -33,6 +32,6 @@ pub(crate) fn diff_versions<'a>(
             changes.push(FileChange { path, kind: ChangeKind::Removed, size: file.size });
         }
     }
-    changes.order_by_key(|change| change.path);
+    changes.sort_by_key(|change| change.path);
     changes
 }

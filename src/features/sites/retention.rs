@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::features::sites::{SITE_INDEX_BYTES_MAX, SITE_PATH_BYTES_MAX};
-use djdns_base::{id::Id, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{id::Id, time::Timestamp};
 use djdns_content::budget::RetentionPriority;
 use djdns_page::{name::Owner, rdata::SiteRecord};
 use serde::{Deserialize, Serialize};
@@ -79,7 +79,7 @@ pub(crate) fn update_retained_versions(
     let mut rest: BTreeMap<_, _> = known
         .iter()
         .map(|version| ((version.page, &version.owner, version.record), version))
-        .collect_tree();
+        .collect();
     let mut listed: Vec<&ListedVersion> = listed.iter().collect();
     let is_own = |version: &ListedVersion| {
         rest.get(&(version.page, &version.owner, version.record)).map(|v| v.is_own)

@@ -7,10 +7,7 @@ use std::{
 
 use clap::Args;
 use djdns_api::grants::StoredAccess;
-use djdns_base::{
-    time::date,
-    util::{collect::CollectTree as _, plural::join_displayed},
-};
+use djdns_base::{time::date, util::plural::join_displayed};
 use djdns_cli::{
     args, context::CommandContext, output, output::TerminalStyle, table, table::TextTable,
 };
@@ -115,7 +112,7 @@ impl CreateSecretCommand {
                 clients: recipes
                     .iter()
                     .map(|recipe| (recipe.client, recipe.lines.as_str()))
-                    .collect_tree(),
+                    .collect(),
             });
         }
         let sections =

@@ -28,7 +28,6 @@ use djdns_base::{
         mutex::lock,
         plural::join_displayed,
         rate_limiter::{Rate, RateLimiter},
-        sort::CompactSort as _,
     },
 };
 use djdns_beacon::scope::is_global;
@@ -213,7 +212,7 @@ fn addresses_from_request(
     let mut addresses = parsed.collect::<Result<Vec<IpAddr>, _>>()?;
     // Routers send zeros for a family in which they have no address.
     addresses.retain(|address| !address.is_unspecified());
-    addresses.order();
+    addresses.sort();
     addresses.dedup();
     let is_valid = (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len());
     is_valid.then_some(addresses).ok_or(DyndnsRefusal::Address)

@@ -12,7 +12,6 @@ use std::{sync::Arc, time::Duration};
 use djdns_base::{
     id::{Id, Kind},
     time::Timestamp,
-    util::sort::CompactSort as _,
 };
 use djdns_governance::{
     Governance,
@@ -357,7 +356,7 @@ fn sign_update(
         }))?);
     }
     let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
-    targets.order();
+    targets.sort();
     // When all batch slots are taken, the ballot names the operations itself.
     if targets.len() > 1
         && let Some(slot) = free(Kind::Batch).next()

@@ -4,7 +4,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::util::collect::CollectTree as _;
 use imbl::ordmap::DiffItem;
 
 use super::{
@@ -50,7 +49,7 @@ impl Count {
             *self = Count { work: self.work, ..Count::default() };
         }
         let over = self.turns.iter().take_while(|(at, _)| *at <= now);
-        let mut nodes: BTreeSet<PublicKey> = over.map(|(_, node)| *node).collect_tree();
+        let mut nodes: BTreeSet<PublicKey> = over.map(|(_, node)| *node).collect();
         self.field.collect_changed_nodes(field, &mut nodes);
         (self.field, self.now) = (field.clone(), now);
         for ((one, other), before, after) in self.seating.changes(page.seating()) {

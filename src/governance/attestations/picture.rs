@@ -5,8 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::util::collect::CollectTree as _;
-
 use super::*;
 use crate::node_power::Bench;
 
@@ -157,7 +155,7 @@ impl AttestationTotals {
 
     fn power_by_seal(&self) -> BTreeMap<(u64, Id), u64> {
         let power = |voices: &Vec<Voice>| voices.iter().map(|voice| voice.power).sum();
-        self.voices.iter().map(|(seal, voices)| (*seal, power(voices))).collect_tree()
+        self.voices.iter().map(|(seal, voices)| (*seal, power(voices))).collect()
     }
 
     fn build_candidate(&mut self, of: SealSupport) -> Candidate {

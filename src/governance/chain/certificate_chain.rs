@@ -15,7 +15,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{Page, Roll, Seat, participant_key, trie::Excerpt};
 use imbl::Vector;
 
@@ -437,7 +437,7 @@ fn newest_seal(page: &Page) -> TrustedSeal {
 /// Whether the seats that a certificate lists would be enough here, if they all signed.
 fn would_reach_quorum(page: &Page, certificate: &Certificate) -> bool {
     let roster = page.roster();
-    let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect_tree();
+    let signed: BTreeSet<PublicKey> = certificate.seats().into_iter().collect();
     let signed = signed.iter().filter_map(|key| roster.power(key)).map(u64::from);
     signed.sum::<u64>() >= quorum(page.parameters().track2_bp, roster.total())
 }
@@ -447,7 +447,7 @@ fn signer_roster(page: &Page, certificate: &Certificate) -> Result<SealRoster, C
     let roster = page.roster();
     let seats = certificate.seats().into_iter();
     let seats: BTreeMap<PublicKey, Seat> =
-        seats.filter_map(|key| Some((key, page.seat(&key)?))).collect_tree();
+        seats.filter_map(|key| Some((key, page.seat(&key)?))).collect();
 
     let parameters = page.parameters().clone();
     let total = roster.total();

@@ -11,7 +11,6 @@ use std::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use djdns_page::{
     Page, Seat, codec,
@@ -240,9 +239,7 @@ pub struct ExcerptsByDigest(BTreeMap<Id, Excerpt>);
 
 impl ExcerptsByDigest {
     pub fn new(excerpts: Vec<Excerpt>) -> ExcerptsByDigest {
-        ExcerptsByDigest(
-            excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect_tree(),
-        )
+        ExcerptsByDigest(excerpts.into_iter().map(|excerpt| (excerpt.digest(), excerpt)).collect())
     }
 
     pub fn get(&self, digest: &Id) -> Option<&Excerpt> {

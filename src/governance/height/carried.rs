@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_page::{codec, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
@@ -131,7 +131,7 @@ impl OpenHeight {
         }
 
         // The reader of the file has checked all signatures, so none is refused here.
-        let known: BTreeSet<u64> = self.marks().collect_tree();
+        let known: BTreeSet<u64> = self.marks().collect();
         let mut is_new = self.record_messages(messages).unwrap_or(true);
 
         // Only a few seals are kept before a message names them.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::codec;
 
 use super::{News, OpenHeight};
@@ -117,8 +117,7 @@ impl OpenHeight {
     fn missing_seals(&self) -> Vec<Id> {
         // A node that no longer needs a proposed seal still passes it on.
         let proposed = self.proposals.values().map(|proposal| proposal.seal);
-        let named: BTreeSet<Id> =
-            proposed.chain(self.rounds.wanted(&self.electorate)).collect_tree();
+        let named: BTreeSet<Id> = proposed.chain(self.rounds.wanted(&self.electorate)).collect();
         named.into_iter().filter(|id| !self.candidates.contains_key(id)).collect()
     }
 
@@ -154,7 +153,7 @@ impl OpenHeight {
 
     /// Notes that a peer has all messages that this node has.
     pub fn told(&mut self, peer: &PublicKey) {
-        let marks = self.marks().collect_tree();
+        let marks = self.marks().collect();
         self.known_by.insert(*peer, marks);
     }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{key::RawKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{key::RawKey, time::Timestamp};
 use djdns_page::{Head, codec};
 use serde::{Deserialize, Serialize};
 
@@ -184,9 +184,9 @@ impl OpenHeight {
         }
 
         // A response leaves out what this node had at the request. Some of that may have been dropped since.
-        let peer_marks: BTreeSet<u64> = response.marks().collect_tree();
+        let peer_marks: BTreeSet<u64> = response.marks().collect();
         let known_marks: BTreeSet<u64> =
-            self.marks().chain(response.enclosed_fingerprints()).collect_tree();
+            self.marks().chain(response.enclosed_fingerprints()).collect();
         if !peer_marks.is_subset(&known_marks) {
             return false;
         }
@@ -232,8 +232,7 @@ impl OpenHeight {
     fn lost_nodes(&self) -> Vec<RawKey> {
         let own_seats =
             self.rounds.moved_seats().iter().filter(|seat| seat.node == self.rounds.me());
-        let replaced: BTreeSet<RawKey> =
-            own_seats.filter_map(|seat| seat.sealed_node).collect_tree();
+        let replaced: BTreeSet<RawKey> = own_seats.filter_map(|seat| seat.sealed_node).collect();
 
         let former_power = |node: &RawKey| {
             self.power_taken_over_from(node) + self.electorate.power.get(node).unwrap_or(&0)

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{entry::RecordSet, name::Owner};
 
 use super::{OwnerRecord, is_at_or_below, owned_name_for_record};
@@ -63,7 +63,7 @@ pub fn find_owner_record_changes(page: &Governance, operations: &[Id]) -> Vec<Ow
     if voted.is_empty() {
         return Vec::new();
     }
-    let named: BTreeSet<&Id> = operations.iter().collect_tree();
+    let named: BTreeSet<&Id> = operations.iter().collect();
     let companion = |record: &Proposal| {
         let id = record.statement().id();
         let at = name_of(record)?;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{
     codec,
     entry::RecordSet,
@@ -150,7 +150,7 @@ impl OwnerRegistry {
             let sets = page.ratified(&owner).0.into_vec();
             (reversed_labels(&owner), SetEntry { owner, parent, sets })
         };
-        let entries = wanted.into_iter().map(entry).collect_tree();
+        let entries = wanted.into_iter().map(entry).collect();
         OwnerRegistry { page: id, name: page_name.clone(), entries, open }
     }
 

@@ -5,7 +5,6 @@
 
 use std::{collections::BTreeSet, fmt};
 
-use djdns_base::util::collect::CollectTree as _;
 use djdns_page::{
     delta::find_record_set, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT,
 };
@@ -43,8 +42,7 @@ impl Edit {
 
     /// The edit that makes `after` from `before`. With `adds`, a new set is added to a set that appears meanwhile.
     pub fn from_diff(before: &[RecordSet], after: &[RecordSet], adds: bool) -> Edit {
-        let types: BTreeSet<RecordType> =
-            before.iter().chain(after).map(|set| set.rtype).collect_tree();
+        let types: BTreeSet<RecordType> = before.iter().chain(after).map(|set| set.rtype).collect();
         let step = |rtype| {
             let old = find_record_set(before, rtype);
             let new = find_record_set(after, rtype);
@@ -91,7 +89,7 @@ impl Edit {
                 Some(added) => {
                     let added = added.iter().filter_map(|n| new.rdata.get(*n));
                     let all = old.into_iter().flat_map(|old| &old.rdata).chain(added);
-                    Vec::from_iter(all.cloned().collect_tree::<BTreeSet<_>>())
+                    Vec::from_iter(all.cloned().collect::<BTreeSet<_>>())
                 }
             };
             let ttl = old.filter(|_| !sets_ttl).map_or(new.ttl, |old| old.ttl);

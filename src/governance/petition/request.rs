@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, key::SecretKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::SecretKey};
 use djdns_page::{codec, entry::RecordSet, name::Owner};
 
 use super::{Petition, PetitionBody, PetitionRefusal, edit::Edit};
@@ -175,7 +175,7 @@ pub fn group_petitions<T>(
 
 /// Whether these are exactly the parts that `first` announces, each for another name.
 fn are_complete_parts(parts: &[&Petition], first: PartMarker) -> bool {
-    let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect_tree();
+    let owners: BTreeSet<&Owner> = parts.iter().map(|part| &part.asking().owner).collect();
     let words: Vec<PetitionText<'_>> =
         parts.iter().map(|part| PetitionText::parse(part.asking())).collect();
     let contents = parts.iter().zip(&words).filter_map(|(part, words)| {

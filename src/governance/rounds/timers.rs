@@ -15,7 +15,6 @@ use std::{
 use djdns_base::{
     key::RawKey,
     time::{Tick, Timestamp},
-    util::collect::CollectTree as _,
 };
 
 use super::{
@@ -80,7 +79,7 @@ impl Rounds {
         let ahead = self.nodes_ahead();
 
         let nodes: BTreeSet<&RawKey> =
-            voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect_tree();
+            voted_nil.chain(ahead).chain(&online.nodes).chain([&self.me]).collect();
         electorate.sum_power(nodes) >= electorate.quorum
     }
 
@@ -153,8 +152,7 @@ impl Rounds {
     pub(super) fn is_quorum_impossible(&self, step: Step, electorate: &Electorate) -> bool {
         let Some(slot) = self.votes.get(&(self.round, step)) else { return false };
 
-        let seals: BTreeSet<_> =
-            slot.values().flatten().filter(|seal| seal.is_some()).collect_tree();
+        let seals: BTreeSet<_> = slot.values().flatten().filter(|seal| seal.is_some()).collect();
         let best = seals
             .into_iter()
             .map(|seal| sum_power_for_value(slot, seal, electorate))
@@ -203,7 +201,7 @@ impl Rounds {
 
         // A node in a later round casts no more votes in this round. The nodes that took it there may be lost since.
         let voters = self.votes.get(&(self.round, step)).into_iter().flat_map(BTreeMap::keys);
-        let nodes: BTreeSet<&RawKey> = voters.chain(self.nodes_ahead()).collect_tree();
+        let nodes: BTreeSet<&RawKey> = voters.chain(self.nodes_ahead()).collect();
         electorate.sum_power(nodes) >= electorate.quorum
     }
 

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::{MonotonicClock, Tick},
-    util::{mutex::lock, sort::CompactSort as _},
+    util::mutex::lock,
 };
 use djdns_os::runtime;
 use djdns_sync::introduction::ConnectionPath;
@@ -180,7 +180,9 @@ impl RelaySwitch {
         let state = self.lock_state();
         let mut all: Vec<&DirectLink> =
             state.carriers.values().filter(|carrier| carrier.key != *to).collect();
-        all.order_by_key(|carrier| (carrier.failed_at, !carrier.is_own, carrier.connection.rtt()));
+        all.sort_by_cached_key(|carrier| {
+            (carrier.failed_at, !carrier.is_own, carrier.connection.rtt())
+        });
         all.into_iter()
             .map(|&DirectLink { key, is_own, failed_at, .. }| RelayCandidate {
                 key,

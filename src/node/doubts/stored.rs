@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_os::{file_system, platform::Platform};
 use djdns_page::codec;
 use djdns_store::{Store, StoreError, backup::ALL_PAGES_BEHIND_CONTENT, files};
@@ -126,7 +126,7 @@ impl DataLossDoubts {
             let Some(page) = words.next().and_then(Id::from_hex) else { continue };
 
             let newcomers: BTreeSet<PublicKey> =
-                words.filter_map(|key| PublicKey::parse(key).ok()).collect_tree();
+                words.filter_map(|key| PublicKey::parse(key).ok()).collect();
             self.set_log_doubt(page, Some(newcomers));
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_store::{Store, files};
 
 /// The user's settings for the history of pages, and which logs have grown.
@@ -23,10 +23,8 @@ impl HistorySettings {
             let (page, word) = line.split_once(' ')?;
             Some((Id::from_hex(page)?, word != "recent"))
         };
-        let is_whole = String::from_utf8_lossy(&store.load(files::HISTORY))
-            .lines()
-            .filter_map(line)
-            .collect_tree();
+        let is_whole =
+            String::from_utf8_lossy(&store.load(files::HISTORY)).lines().filter_map(line).collect();
         HistorySettings { is_whole, ..HistorySettings::default() }
     }
 

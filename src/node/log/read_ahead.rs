@@ -7,7 +7,7 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_store::{Mark, Store, disk::Disk};
 
 use super::checkpoint::ReplayCheckpoint;
@@ -40,8 +40,7 @@ impl CheckpointPrefetcher {
             let mut free = u64::MAX;
             Some((page, (mark, ReplayCheckpoint::decode(&bytes, &mut free)?)))
         };
-        let thread =
-            thread::Builder::new().spawn(|| pages.into_iter().filter_map(read).collect_tree());
+        let thread = thread::Builder::new().spawn(|| pages.into_iter().filter_map(read).collect());
         thread.ok().map(CheckpointPrefetcher)
     }
 

@@ -5,11 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::Governance;
 use djdns_page::participant_key;
 use djdns_sync::{light_copy::LightCopy, limits::PETITION_HOSTS_MAX};
@@ -43,11 +39,8 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
         *power.entry(node).or_default() += u64::from(of_seat);
     }
     // Lent seats do not make a former member's machine a host.
-    let borrowers: BTreeSet<PublicKey> = page
-        .hosted()
-        .filter(|(key, _)| page.is_seat_lent(key))
-        .map(|(_, node)| node)
-        .collect_tree();
+    let borrowers: BTreeSet<PublicKey> =
+        page.hosted().filter(|(key, _)| page.is_seat_lent(key)).map(|(_, node)| node).collect();
     power.retain(|node, _| !borrowers.contains(node) || page.is_members_machine(node));
 
     for machine in page.seating().further_machines().take(FURTHER_HOSTS_MAX) {
@@ -56,7 +49,7 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
         }
     }
     let mut hosts: Vec<(PublicKey, u64)> = power.into_iter().collect();
-    hosts.order_by_key(|(host, power)| (Reverse(*power), *host));
+    hosts.sort_by_key(|(host, power)| (Reverse(*power), *host));
     hosts.into_iter().map(|(host, _)| host).collect()
 }
 

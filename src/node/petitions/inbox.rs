@@ -12,12 +12,7 @@ use std::{
 };
 
 use djdns_api::{error::proposal::ProposalError, failure::Failure};
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_governance::{
     Governance, Proposal, State,
     history::Outcome,
@@ -194,7 +189,7 @@ fn mark_proposed_for_authors(
     now: Timestamp,
 ) {
     let rows = petitions.iter().filter_map(|id| inbox.row(id));
-    let authors: BTreeSet<PublicKey> = rows.map(|row| row.petition.author()).collect_tree();
+    let authors: BTreeSet<PublicKey> = rows.map(|row| row.petition.author()).collect();
     mark_proposed_petitions(node, page, inbox, Some(&authors), now);
 }
 
@@ -294,10 +289,7 @@ pub fn list_requests(
 }
 
 /// Checks a petition against its page, which has to be here.
-pub fn validate_petition(
-    node: &Node,
-    bytes: &[u8],
-) -> Result<(Governance, Petition), Failure> {
+pub fn validate_petition(node: &Node, bytes: &[u8]) -> Result<(Governance, Petition), Failure> {
     let petition = Petition::admit(bytes).map_err(refusal_error)?;
     let page = require_stored_page(node, &petition.page())?;
     petition.judge(page.page()).map_err(refusal_error)?;
@@ -400,12 +392,7 @@ pub fn find_by_prefix(node: &Node, page: &Id, prefix: &str) -> Result<Vec<Row>, 
 /// Petitions to a page in the order of their arrival: those that wait, or `all`.
 ///
 /// A waiting request to join is left out once its author has sent a newer request to join.
-pub fn list_rows(
-    node: &Node,
-    page: &Id,
-    all: bool,
-    now: Timestamp,
-) -> Result<Vec<Row>, Failure> {
+pub fn list_rows(node: &Node, page: &Id, all: bool, now: Timestamp) -> Result<Vec<Row>, Failure> {
     with_inbox(node, page, |inbox| {
         let rows = inbox.rows();
         let mut newest = BTreeMap::new();

@@ -15,7 +15,7 @@ use djdns_api::{
     page::PageDamage,
     problem::{LogDamage, Problem, ProblemKind},
 };
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_dns::{MissingPage, Trouble};
 use djdns_page::{genesis::Genesis, name::Name};
 use djdns_store::{FaultKind, FileHeadFault, StoreError};
@@ -109,7 +109,7 @@ impl Node {
     pub fn too_large_pages(&self) -> BTreeMap<Id, String> {
         let too_large =
             self.damaged().into_iter().filter(|damage| damage.what == PageDamage::TooLarge);
-        too_large.map(|damage| (damage.page, damage.sentence)).collect_tree()
+        too_large.map(|damage| (damage.page, damage.sentence)).collect()
     }
 
     /// The node's notices as problems. Each damaged page has a notice.

@@ -13,7 +13,7 @@ use std::{
 use djdns_api::{draft::PageSelector, error::page::PageError, failure::Failure};
 use djdns_base::{
     id::{Id, Kind},
-    util::{collect::CollectTree as _, plural::join_displayed},
+    util::plural::join_displayed,
 };
 use djdns_governance::{
     Governance,
@@ -119,7 +119,7 @@ fn read_all_records(node: &Node, id: &Id) -> Result<Vec<Record>, Failure> {
 fn stored_seals_by_height(log: &[Record], window: &Window) -> BTreeMap<u64, Id> {
     let logged = log.iter().filter_map(decode_seal_record).map(|record| record.seal);
     let shown = window.seals.iter().map(|(seal, _)| seal.clone());
-    logged.chain(shown).map(|seal| (seal.height, seal.id())).collect_tree()
+    logged.chain(shown).map(|seal| (seal.height, seal.id())).collect()
 }
 
 /// Finds the seal that `digits` name among the known ones of forked heights, and whether it is
@@ -137,8 +137,8 @@ fn find_seal(
         .flat_map(|earlier| [earlier.seal, earlier.against].map(|seal| (earlier.height, seal)));
     let others = evidence.chain(left.filter(|(_, seal)| *seal != Id::ZERO));
     let others: BTreeSet<(u64, Id)> =
-        others.filter(|(height, seal)| held.get(height) != Some(seal)).collect_tree();
-    let heights: BTreeSet<u64> = others.iter().map(|(height, _)| *height).collect_tree();
+        others.filter(|(height, seal)| held.get(height) != Some(seal)).collect();
+    let heights: BTreeSet<u64> = others.iter().map(|(height, _)| *height).collect();
     let stood = forks.decisions().map(|earlier| earlier.stood).max().unwrap_or(0);
     let decision = |height: u64, seal: Id, against: Id| {
         let stands = if against == Id::ZERO { 0 } else { page.page().height() };

@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 
 /// How many pages and bytes may be kept only for queries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(crate) fn parents_of_retained_pages(
     stays: impl Fn(&PageRetentionInfo) -> bool,
 ) -> BTreeSet<Id> {
     let stays = rows.iter().filter(|row| stays(row));
-    stays.flat_map(|row| &row.parents).copied().collect_tree()
+    stays.flat_map(|row| &row.parents).copied().collect()
 }
 
 /// The pages to remove, in this order.
@@ -57,7 +57,7 @@ pub(crate) fn choose_pages_to_evict(
     let may_go = |row: &&PageRetentionInfo| !row.stays && !kept_parents.contains(&row.page);
     let pinned = rows.iter().filter(|row| row.is_fetched);
     let pinned: BTreeSet<Id> =
-        pinned.flat_map(|row| row.parents.iter().chain([&row.page])).copied().collect_tree();
+        pinned.flat_map(|row| row.parents.iter().chain([&row.page])).copied().collect();
     let ranks = compute_eviction_ranks(rows, bounds);
     let mut pages = 0;
     let mut bytes = 0u64;
@@ -99,7 +99,7 @@ fn compute_eviction_ranks(
         EvictionRank { is_hosted: row.is_hosted, rank_time, queried_at: row.queried_at }
     };
     let mut ranks: BTreeMap<Id, EvictionRank> =
-        rows.iter().map(|row| (row.page, own(row))).collect_tree();
+        rows.iter().map(|row| (row.page, own(row))).collect();
     for row in rows {
         let below = own(row);
         for parent in &row.parents {

@@ -5,10 +5,7 @@ use std::{
     sync::Mutex,
 };
 
-use djdns_base::{
-    id::Id,
-    util::{mutex::lock, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_dns::MissingPage;
 use djdns_governance::{Governance, State as Standing, operation::Change};
 use djdns_page::name::Name;
@@ -220,7 +217,7 @@ impl Node {
                 ranked.push(((*choice, is_proposed, turn), link));
             }
         }
-        ranked.order_by_key(|(rank, _)| *rank);
+        ranked.sort_by_key(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, link)| link).collect()
     }
 }

@@ -17,10 +17,7 @@ use djdns_api::{
     report::StorageReason,
     tree::{PageStorageState, TreeSummary},
 };
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_dns::MissingPage;
 use djdns_page::{codec, name::Name};
 use djdns_store::files;
@@ -74,16 +71,12 @@ impl Node {
     fn read_tree_limits(&self) -> BTreeMap<Name, u64> {
         let bytes = self.store.load(files::TREES);
         let rows: Vec<(Name, u64)> = codec::decode(&bytes, bytes.len()).unwrap_or_default();
-        rows.into_iter().collect_tree()
+        rows.into_iter().collect()
     }
 
     /// Follows the tree at a name. `None` stops following it, and its pages then count as fetched for queries.
     /// On a nearly full disk they are deleted, because the user then stops following a tree to free space.
-    pub fn set_tree_limit(
-        &self,
-        name: &Name,
-        bytes_max: Option<u64>,
-    ) -> Result<(), Failure> {
+    pub fn set_tree_limit(&self, name: &Name, bytes_max: Option<u64>) -> Result<(), Failure> {
         self.ensure_initial_tree_selection();
         let before = lock(&self.trees.kept).clone().unwrap_or_default();
 
@@ -137,12 +130,11 @@ impl Node {
         cache.sizes.retain(|id, _| plan.kept.contains(id) || plan.excess.contains_key(id));
         let dropped =
             plan.excess.iter().filter(|(id, _)| before.contains(id) && self.store.has(id));
-        let dropped: BTreeMap<Id, PageFootprint> =
-            dropped.map(|(id, size)| (*id, *size)).collect_tree();
+        let dropped: BTreeMap<Id, PageFootprint> = dropped.map(|(id, size)| (*id, *size)).collect();
         cache.sizes.extend(&dropped);
         drop(cache);
 
-        self.remove_unneeded_pages(&dropped.into_keys().collect_tree());
+        self.remove_unneeded_pages(&dropped.into_keys().collect());
         plan
     }
 
@@ -239,7 +231,7 @@ impl Node {
         cache.links.retain(|id, _| self.store.has(id));
 
         let mut anchors: BTreeMap<Name, Id> =
-            self.anchors().into_iter().filter(|(at, _)| at.is_at_or_below(name)).collect_tree();
+            self.anchors().into_iter().filter(|(at, _)| at.is_at_or_below(name)).collect();
         let linked = self.link_towards(name).filter(|_| !anchors.contains_key(name));
         let mut trusted: Vec<MissingPage> = anchors
             .iter()

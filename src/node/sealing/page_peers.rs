@@ -8,7 +8,6 @@ use std::{collections::BTreeSet, time::Duration};
 use djdns_base::{
     key::PublicKey,
     time::{Tick, Timestamp},
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{attestations::Attestations, height::Clocks, rounds::waiting::OnlineNodes};
 
@@ -51,7 +50,7 @@ impl PagePeers {
         if is_first {
             self.connected_since = Timestamp(now.unix);
         }
-        self.nodes = nodes.iter().copied().collect_tree();
+        self.nodes = nodes.iter().copied().collect();
     }
 
     /// Whether a node is connected.
@@ -78,11 +77,7 @@ impl PagePeers {
         let since = self.connected_since.max(Timestamp(now.unix) - ONLINE_SIGNAL_LIFETIME);
         let nodes = self.nodes.iter().chain(attestations.nodes_online_since(since.0));
         let is_settled = self.settles_at().is_some_and(|at| at <= Tick(now.ticks));
-        OnlineNodes {
-            nodes: nodes.map(PublicKey::raw).collect_tree(),
-            is_settled,
-            is_by_file: false,
-        }
+        OnlineNodes { nodes: nodes.map(PublicKey::raw).collect(), is_settled, is_by_file: false }
     }
 
     /// Returns whether a node that stalls is to show now that it is online. The pauses grow.

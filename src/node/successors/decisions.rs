@@ -6,10 +6,7 @@ use std::{
 };
 
 use djdns_api::failure::Failure;
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_store::files;
 use serde::{Deserialize, Serialize};
 
@@ -73,7 +70,7 @@ impl Node {
             all.iter()
                 .filter(|(_, decision)| decision.switched_to.is_some())
                 .map(|(id, _)| *id)
-                .collect_tree()
+                .collect()
         })
     }
 
@@ -112,7 +109,7 @@ impl Node {
             let bytes = self.store.load(files::SUCCESSORS);
             let rows: Vec<(Id, SuccessorDecision)> =
                 rmp_serde::from_slice(&bytes).unwrap_or_default();
-            rows.into_iter().collect_tree()
+            rows.into_iter().collect()
         };
         action(lock(&self.successors.decisions.0).get_or_insert_with(load))
     }

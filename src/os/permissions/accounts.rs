@@ -3,8 +3,6 @@
 //! A private file has one user. SYSTEM and Administrators can use it too, like root on Unix, and so can the djdns service
 //! if the file is in a directory that is shared with the service.
 
-use djdns_base::util::sort::CompactSort as _;
-
 const SYSTEM: &str = "S-1-5-18";
 const ADMINISTRATORS: &str = "S-1-5-32-544";
 /// CREATOR OWNER and OWNER RIGHTS, which stand for the owner.
@@ -76,7 +74,7 @@ impl ProcessIdentity {
 }
 
 fn distinct(mut accounts: Vec<&str>) -> Vec<&str> {
-    accounts.order();
+    accounts.sort();
     accounts.dedup();
     accounts
 }

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::collect::CollectTree as _;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -38,7 +37,7 @@ impl Revision {
     /// The present records with the author's decisions.
     pub fn merge(&self, present: &[RecordSet]) -> Result<Vec<RecordSet>, RevisionConflict> {
         let all = self.basis.served.iter().chain(&self.basis.shown).chain(&self.wanted);
-        let types: BTreeSet<RecordType> = all.chain(present).map(|set| set.rtype).collect_tree();
+        let types: BTreeSet<RecordType> = all.chain(present).map(|set| set.rtype).collect();
 
         let mut merged = Vec::new();
         for rtype in types {
@@ -86,7 +85,7 @@ impl SetVersions<'_> {
     fn merge_records(&self) -> Vec<Rdata> {
         let hers = records_of(self.wanted).iter().filter(|record| self.has_decided_on(record));
         let others = records_of(self.present).iter().filter(|record| !self.has_decided_on(record));
-        let merged: BTreeSet<&Rdata> = hers.chain(others).collect_tree();
+        let merged: BTreeSet<&Rdata> = hers.chain(others).collect();
         merged.into_iter().cloned().collect()
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::collect::CollectTree as _;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -98,7 +97,7 @@ impl<'a> ChangeGroup<'a> {
     /// The selected changes whose names are below no other selected name.
     fn select_topmost(&self, is_selected: fn(&EntryChange<'a>) -> bool) -> Vec<&EntryChange<'a>> {
         let mut parts: Vec<_> = self.changes.iter().filter(|part| is_selected(part)).collect();
-        let names: BTreeSet<&Owner> = parts.iter().copied().map(|part| &part.owner).collect_tree();
+        let names: BTreeSet<&Owner> = parts.iter().copied().map(|part| &part.owner).collect();
 
         parts.retain(|part| {
             let mut above = std::iter::successors(part.owner.parent(), Owner::parent);

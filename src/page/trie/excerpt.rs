@@ -11,7 +11,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser::SerializeSeq};
 
 pub(crate) use self::node::{ExcerptNode, branch_digest, nibbles_in_mask};
@@ -96,13 +96,13 @@ impl Excerpt {
         if self.root.trie_hash() != *root {
             return Err(ProofRefusal::OtherRoot);
         }
-        Ok(self.leaves().into_iter().map(|(key, value)| (*key, value)).collect_tree())
+        Ok(self.leaves().into_iter().map(|(key, value)| (*key, value)).collect())
     }
 
     /// The same excerpt reduced to these `keys`. Checks nothing.
     #[must_use]
     pub fn narrowed(&self, keys: impl IntoIterator<Item = Id>) -> Excerpt {
-        let keys: BTreeSet<Id> = keys.into_iter().collect_tree();
+        let keys: BTreeSet<Id> = keys.into_iter().collect();
         let root = self
             .root
             .map_leaves(&|leaf| (!keys.contains(&leaf.key)).then(|| leaf.to_hidden_node()));

@@ -10,7 +10,7 @@ use std::{
 };
 
 use djdns_api::report::StorageReason;
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_beacon::{Beacon, Short, limits::*};
 use djdns_discovery::dht::{
     Dht, JobPriority,
@@ -35,7 +35,7 @@ impl PeersContext {
                 .map(|(page, terms, count)| (page, terms, count, engine.seeks_hosts(&page)));
             (engine.peers(), sources.collect::<Vec<_>>(), engine.wants_relay_peers())
         })?;
-        let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect_tree();
+        let connected: BTreeSet<PublicKey> = peers.iter().map(|peer| peer.key).collect();
         let kept = self.node.all_kept();
         let inviters = self.dht.state().inviters;
         let mut pages = Vec::new();
@@ -81,7 +81,7 @@ impl PeersContext {
                 peers.iter().filter(|peer| peer.pages.iter().any(|page| counts.contains_key(page)));
             let first = members
                 .filter_map(|peer| Some((*peer.beacon.as_ref()?.addresses().first()?, peer.key)));
-            state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect_tree();
+            state.peer_addresses = first.filter(|(address, _)| is_global(address)).collect();
             state.is_findable = pages.iter().all(|page| {
                 page.is_announced
                     || !page.lacks_peers

@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort as _};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_dns::MissingPage;
 use djdns_governance::{
     chain::TrustedSeal,
@@ -310,7 +310,9 @@ impl PagePeers<'_> {
         let stored = self.shared.node.page(&page);
         let has_seat = |peer: &PublicKey| stored.as_ref().is_some_and(|page| page.is_named(peer));
         let salt = self.shared.node.random();
-        peers.order_by_key(|peer| (Reverse(has_seat(peer)), Id::hash(&[&salt, peer.as_bytes()])));
+        peers.sort_by_cached_key(|peer| {
+            (Reverse(has_seat(peer)), Id::hash(&[&salt, peer.as_bytes()]))
+        });
 
         // Some places are left for readers, who may have what the seats withhold.
         let seats = peers.iter().filter(|peer| has_seat(peer)).count();

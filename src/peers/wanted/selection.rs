@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use djdns_base::{id::Id, time::Tick, util::collect::CollectTree as _};
+use djdns_base::{id::Id, time::Tick};
 use djdns_content::budget::RetentionPriority;
 use djdns_dns::MissingPage;
 use djdns_node::{limits::*, successors::successor_size_limit};
@@ -73,11 +73,8 @@ fn select_subpages(shared: &PeersContext) -> bool {
     let linked = links.iter().map(|link| link.page);
     shared.handed.load().set_links(&shared.node.key(), linked, current_moment());
 
-    let refused = shared
-        .lock_wanted_pages()
-        .pages_in_backoff(FetchReason::Subpage)
-        .into_iter()
-        .collect_tree();
+    let refused =
+        shared.lock_wanted_pages().pages_in_backoff(FetchReason::Subpage).into_iter().collect();
     let missing = shared.node.choose_subpages(links, &refused);
     let has_queue = missing.len() > SUBPAGE_SEARCHES_MAX;
 
@@ -118,7 +115,7 @@ fn select_trees(shared: &PeersContext) -> bool {
 fn select_successors(shared: &PeersContext, earlier: &[Id]) -> Vec<Id> {
     let node = &shared.node;
     node.release_interim_anchors();
-    let compared = shared.lock_wanted_pages().pages_under_comparison().into_iter().collect_tree();
+    let compared = shared.lock_wanted_pages().pages_under_comparison().into_iter().collect();
     node.remove_oversized_successors(&compared);
 
     // A declined successor stays for its card, until other pages need the space.

@@ -2,7 +2,6 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
-use djdns_base::util::sort::CompactSort as _;
 use serde::Serialize;
 
 use super::network::{ChangeArrival, NodeTraffic, ScaleNetwork, ScaleNode, size_on_wire};
@@ -61,8 +60,8 @@ pub(crate) fn compute_spread_figures(network: &ScaleNetwork, from: usize, begin:
     let arrivals: Vec<ChangeArrival> = honest.clone().filter_map(|node| node.arrival).collect();
     let mut hops: Vec<u32> = arrivals.iter().map(|arrival| arrival.hops).collect();
     let mut times: Vec<u64> = arrivals.iter().map(|arrival| arrival.at - begin).collect();
-    hops.order();
-    times.order();
+    hops.sort();
+    times.sort();
     let seconds = |share| percentile(&times, share) as f64 / 1000.0;
     let sent = honest.clone().map(|node| node.changes.sent);
     let sum = |of: fn(&ScaleNode) -> u64| honest.clone().map(of).sum::<u64>();

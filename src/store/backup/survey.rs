@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_base::id::Id;
 use djdns_content::tree::single_piece_root;
 use djdns_os::file_system;
 use zeroize::Zeroizing;
@@ -157,7 +157,7 @@ impl BackupSurvey {
                 }
             }
         }
-        unknown.order();
+        unknown.sort();
         unknown
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, net::IpAddr, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort as _};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_beacon::web_address::WebAddress;
 use djdns_page::codec;
 use serde::{Deserialize, Serialize};
@@ -139,7 +139,7 @@ impl WebAddressBook {
             self.all.insert(0, entry);
         }
 
-        self.all.order_by_key(|entry| Reverse(entry.source));
+        self.all.sort_by_key(|entry| Reverse(entry.source));
         self.all.truncate(WEB_ADDRESSES_MAX);
     }
 

@@ -5,12 +5,7 @@ use std::{
     mem::replace,
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Tick,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_beacon::scope::is_global;
 
 use super::{
@@ -78,7 +73,7 @@ impl SyncEngine {
             is_spare_stranger || !watched.contains(key)
         };
         let relaxed = self.manager.peers.iter().filter(|(key, peer)| is_relaxed(key, peer));
-        relaxed.map(|(key, _)| *key).collect_tree()
+        relaxed.map(|(key, _)| *key).collect()
     }
 
     /// The peers that a page needs to miss soon. The other pages of this node make no difference.
@@ -121,7 +116,7 @@ impl SyncEngine {
     /// The connected machines of the members of this node's own pages.
     fn fellow_members(&self) -> BTreeSet<PublicKey> {
         let is_fellow_member = self.fellow_member_predicate();
-        self.manager.peers.keys().copied().filter(is_fellow_member).collect_tree()
+        self.manager.peers.keys().copied().filter(is_fellow_member).collect()
     }
 
     /// Keeps a connection that a service, an agent or a request uses, as after a transfer.
@@ -142,7 +137,7 @@ impl SyncEngine {
 
         let mut pages: Vec<(Id, LocalPageRole)> =
             self.pages.iter().map(|(id, page)| (*id, self.local_role(page))).collect();
-        pages.order_by_key(|(_, role)| *role == LocalPageRole::Guest);
+        pages.sort_by_key(|(_, role)| *role == LocalPageRole::Guest);
 
         let unusable = self.unusable_peers();
         let mut kept = BTreeSet::new();

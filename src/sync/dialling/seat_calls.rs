@@ -9,12 +9,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Tick,
-    util::{backoff::Backoff, collect::CollectTree as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
 use djdns_beacon::{Beacon, find_host_names, find_web_addresses};
 
 use super::{policy::LocalPageRole, turnover::pick_lowest_ranked};
@@ -300,7 +295,7 @@ impl SyncEngine {
         let known = self.manager.book.nodes().map(|(key, _)| *key);
         let named = calls.host_names.iter().map(|(key, ..)| *key);
         let mut hosts: BTreeSet<PublicKey> =
-            known.chain(named).filter(|key| seating.names(key)).collect_tree();
+            known.chain(named).filter(|key| seating.names(key)).collect();
 
         // A light copy knows no seats, but referrals name hosts, and its seal names the signers.
         let copy = replica.light_store().and_then(|store| store.light_copy(id));
@@ -430,7 +425,7 @@ impl SyncEngine {
 
         let nodes =
             self.manager.book.nodes().filter(|(_, known)| !is_pinned(known)).map(|(key, _)| *key);
-        nodes.filter(|key| seatings.iter().any(|seating| seating.names(key))).collect_tree()
+        nodes.filter(|key| seatings.iter().any(|seating| seating.names(key))).collect()
     }
 
     /// Takes the peers of a node with a seat as its referral, if the page needs no other search (D5).

@@ -2,11 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_beacon::{scope::is_global, web_address::WebAddress};
 
 use super::policy::LocalPageRole;
@@ -46,7 +42,7 @@ impl SyncEngine {
         self.update_connected_web_entries();
 
         let mut order: Vec<usize> = (0..self.manager.book.web.all.len()).collect();
-        order.order_by_key(|at| self.manager.book.web.all[*at].failures());
+        order.sort_by_cached_key(|at| self.manager.book.web.all[*at].failures());
         for at in order {
             let entry = &self.manager.book.web.all[at];
             let is_wanted = !entry.is_dialled
@@ -89,7 +85,7 @@ impl SyncEngine {
                 continue;
             }
 
-            let pages: BTreeSet<Id> = self.pages_of_peer(&key).collect_tree();
+            let pages: BTreeSet<Id> = self.pages_of_peer(&key).collect();
             let is_spare =
                 is_stream && pages.is_empty() && source != WebAddressSource::User && self.has_udp();
             let has_lasted = self.dialler.check_due_or_schedule(since + STREAM_IDLE_TIMEOUT, now);

@@ -9,12 +9,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Tick,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_beacon::scope::is_global;
 
 use super::state::PeerReplacement;
@@ -92,7 +87,7 @@ impl PeerManager {
         let silent = self.unresponsive_peers();
         let mut strangers: Vec<(&PublicKey, &ConnectedPeer)> = self.outbound_strangers().collect();
         strangers.retain(|(key, peer)| is_global(peer.address.ip()) && !silent.contains(key));
-        strangers.order_by_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
+        strangers.sort_by_cached_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
         let mut helpers = BTreeMap::new();
         for (key, peer) in strangers {
             if helpers.len() < RETAINED_STRANGER_PEERS {
@@ -161,7 +156,7 @@ impl SyncEngine {
             .filter(|at| is_global(at.ip()))
             .map(NetworkGroup::from_address);
         let networks: BTreeSet<NetworkGroup> =
-            self.manager.relay_helpers().into_keys().chain(called).collect_tree();
+            self.manager.relay_helpers().into_keys().chain(called).collect();
         is_global(address.ip())
             && networks.len() < RETAINED_STRANGER_PEERS
             && !networks.contains(&NetworkGroup::from_address(address))
@@ -245,7 +240,7 @@ impl SyncEngine {
 
     /// The strangers that stay without news: the few sources of a page, recommended peers, relays, gateways and helpers.
     fn protected_peers(&self) -> BTreeSet<PublicKey> {
-        let mut needed: BTreeSet<PublicKey> = self.recommended_nodes().copied().collect_tree();
+        let mut needed: BTreeSet<PublicKey> = self.recommended_nodes().copied().collect();
         needed.extend(self.dialler.facts.relays.values());
         needed.extend(self.needed_gateways());
         if self.wants_relay_peers() {

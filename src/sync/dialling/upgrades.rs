@@ -2,10 +2,7 @@
 
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
-use djdns_base::{
-    key::PublicKey,
-    util::{backoff::Backoff, collect::CollectTree as _},
-};
+use djdns_base::{key::PublicKey, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 
 use super::state::UpgradeRetry;
@@ -68,6 +65,6 @@ impl SyncEngine {
         let relay =
             self.dialler.facts.relays.get(key).and_then(|relay| self.manager.peers.get(relay));
         let signed = self.beacon.iter().flat_map(Beacon::addresses).copied();
-        signed.chain(relay.and_then(|relay| relay.seen_as)).collect_tree()
+        signed.chain(relay.and_then(|relay| relay.seen_as)).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::statement::Statement;
 use djdns_page::{Page, participant_key, trie};
 
@@ -47,7 +47,7 @@ impl LightSync {
             return Err(wants);
         }
         let leaves = seats.iter().filter_map(|(key, value)| Some((*key, value.as_deref()?)));
-        let seal = copy.seal.with_seats(leaves.collect_tree());
+        let seal = copy.seal.with_seats(leaves.collect());
         self.seats = None;
         let Some(seal) = seal else { return Ok(false) };
         copy.seal = Arc::new(seal);

@@ -5,10 +5,7 @@ use std::collections::BTreeSet;
 use djdns_base::{
     key::PublicKey,
     time::lasted,
-    util::{
-        collect::CollectTree as _,
-        plural::{format_percent, singular_or_plural, size},
-    },
+    util::plural::{format_percent, singular_or_plural, size},
 };
 use djdns_page::{
     entry::RecordSets,
@@ -86,7 +83,7 @@ pub(super) fn describe_removed_records(page: &PageContext, effect: &EntryEffect)
 /// The changed types, without music. Addresses of both families read as one list, so A stands for AAAA as well.
 fn changed_type_families(change: &EntryChange) -> BTreeSet<RecordType> {
     let family = |rtype| if rtype == RecordType::AAAA { RecordType::A } else { rtype };
-    change.changed_types().into_iter().filter(|rtype| !rtype.is_music()).map(family).collect_tree()
+    change.changed_types().into_iter().filter(|rtype| !rtype.is_music()).map(family).collect()
 }
 
 type TypedRdata<'a> = (RecordType, &'a [u8]);
@@ -100,7 +97,7 @@ fn records_of_type(sets: &RecordSets, rtype: RecordType) -> Vec<TypedRdata<'_>> 
 
 /// The records in `all` that `other` does not have.
 fn subtract_records<'a>(all: &[TypedRdata<'a>], other: &[TypedRdata<'a>]) -> Vec<TypedRdata<'a>> {
-    let other: BTreeSet<&TypedRdata<'a>> = other.iter().collect_tree();
+    let other: BTreeSet<&TypedRdata<'a>> = other.iter().collect();
     all.iter().filter(|record| !other.contains(record)).copied().collect()
 }
 

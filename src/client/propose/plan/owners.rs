@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::collect::CollectTree as _;
 use djdns_governance::owners::{direct, owned_name_for_record, owner_record_name};
 use djdns_page::{name::Owner, origin_version};
 
@@ -25,7 +24,7 @@ pub(super) fn sync_owner_removals(
     plan: &EditPlan,
     steps: Vec<EntryPlanStep>,
 ) -> Result<Vec<EntryPlanStep>> {
-    let written: BTreeSet<&Owner> = steps.iter().map(|step| &step.change.owner).collect_tree();
+    let written: BTreeSet<&Owner> = steps.iter().map(|step| &step.change.owner).collect();
 
     let mut places = Vec::new();
     let mut records = Vec::new();

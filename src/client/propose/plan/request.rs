@@ -15,12 +15,7 @@ use djdns_api::{
     petition::RequestDraft,
     plan::EntryDraft,
 };
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::Timestamp,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     corrections::REPLACED_REASON,
     limits::REASON_BYTES_MAX,
@@ -94,7 +89,7 @@ impl<'a> PendingRequests<'a> {
             }
             reports.push(report);
         }
-        reports.order_by_key(|report| report.created);
+        reports.sort_by_key(|report| report.created);
 
         let draft = draft_for_all_names(client, plan, key, &names)?;
         let mut requesting = PendingRequests { plan, draft, names, earlier: Vec::new() };
@@ -151,7 +146,7 @@ impl<'a> PendingRequests<'a> {
         if wanted.len() + carried <= PARTS_MAX {
             wanted.extend(requests.drain(..).flat_map(|(_, parts)| parts));
         }
-        wanted.order_by_key(|part| part.owner.label_count());
+        wanted.sort_by_cached_key(|part| part.owner.label_count());
 
         if self.earlier.is_empty() && wanted.is_empty() {
             let name = edits.first().map_or_default(|edit| edit.owner.to_string());
@@ -201,7 +196,7 @@ impl<'a> PendingRequests<'a> {
     pub(crate) fn list_requested_records(&self) -> BTreeMap<Owner, EntryRecordSets> {
         let requested =
             |owner: &Owner| Some((owner.clone(), self.earlier_changes(owner).pop()?.sets));
-        self.names.iter().filter_map(requested).collect_tree()
+        self.names.iter().filter_map(requested).collect()
     }
 
     /// The undecided request that renames a name, from or to `owner`.

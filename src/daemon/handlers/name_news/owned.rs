@@ -11,7 +11,7 @@ use djdns_api::{
     petition::{Petition, PetitionPurpose},
     proposal::ProposalState,
 };
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance,
     history::Outcome,
@@ -95,7 +95,7 @@ pub(super) fn find_lost_names_in_light_copy(
         Some(NameDecision { name, event: NameEvent::Removed, version: entry.version, time: None })
     };
 
-    let names: BTreeSet<&Owner> = requests.iter().map(|request| &request.owner).collect_tree();
+    let names: BTreeSet<&Owner> = requests.iter().map(|request| &request.owner).collect();
     names.into_iter().filter_map(decision).collect()
 }
 
@@ -119,7 +119,7 @@ fn list_candidate_names(node: &Node, page: &Governance, requests: &[Petition]) -
         .chain(sealed)
         .chain(ratified)
         .map(|name| owned_name_for_record(&name).unwrap_or(name))
-        .collect_tree()
+        .collect()
 }
 
 /// The newest request for a name or its owner's record that has taken effect.

@@ -8,7 +8,6 @@ use std::{
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
-    util::{collect::CollectTree as _, sort::CompactSort as _},
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -45,7 +44,7 @@ pub(super) fn find_causing_roster_change(
     let mut then = proposal.tally();
     let mut participants = sealed.roster().len();
     let changed: BTreeSet<RawKey> =
-        since.iter().flat_map(|sealed| affected_keys(&sealed.change)).flatten().collect_tree();
+        since.iter().flat_map(|sealed| affected_keys(&sealed.change)).flatten().collect();
     let logged = LazyCell::new(|| logged_choices(node, &sealed.id(), &id, &changed));
     for raw in changed.iter().copied() {
         let key = PublicKey::admit(raw).ok()?;
@@ -101,7 +100,7 @@ fn logged_choices(
             );
         }
     });
-    ballots.order_by_key(|ballot| ballot.sequence);
+    ballots.sort_by_key(|ballot| ballot.sequence);
 
     let mut choices = BTreeMap::new();
     for ballot in ballots {

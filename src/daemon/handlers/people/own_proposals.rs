@@ -16,11 +16,7 @@ use djdns_api::{
     failure::Failure,
     people::{ProposalSetback, ProposalWithSetback},
 };
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     BlockingOperation, Fault, Governance, Proposal, State, agenda,
     agenda::AgendaItem,
@@ -92,7 +88,7 @@ pub(in crate::handlers) fn list_setbacks(
             continue;
         }
         let ids: BTreeSet<Id> =
-            rows.iter().flat_map(|(row, ..)| row.cause.into_iter().chain([row.id])).collect_tree();
+            rows.iter().flat_map(|(row, ..)| row.cause.into_iter().chain([row.id])).collect();
         let changes = review::describe_changes(api, &page, ids.into_iter().collect(), &[])?;
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
         all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
@@ -153,7 +149,7 @@ impl<'a> ProposalHistory<'a> {
         let mut joined = self.group_by_batch(author, &self.list_rows(author));
 
         // A failure is easier to understand before its consequences.
-        joined.order_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
+        joined.sort_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
         joined.truncate(SUPERSEDED_TOLD_MAX);
         joined
     }
@@ -165,7 +161,7 @@ impl<'a> ProposalHistory<'a> {
 
         // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
         if failed.len() > INBOX_OPERATIONS_MAX {
-            failed.order_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
+            failed.sort_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
             failed.truncate(INBOX_OPERATIONS_MAX);
         }
         rows.extend(

@@ -11,7 +11,6 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::sort::CompactSort as _,
 };
 use djdns_governance::{
     Governance,
@@ -122,7 +121,7 @@ pub(super) fn rank_operations(
 
     // A new key or rule must not hide among many removals or admissions.
     let is_cut = ranked.len() > REVIEW_PARTS_MAX;
-    ranked.order_by_key(|(kind, found)| match found {
+    ranked.sort_by_cached_key(|(kind, found)| match found {
         KnownOperation::Entry(entry) => {
             (*kind, false, Some(entry.owner.wire().get(1..).unwrap_or_default()))
         }

@@ -13,7 +13,6 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{
     limits::ROSTER_CHAIN_MAX,
@@ -100,7 +99,7 @@ fn not_vanished(
 
     let page = reviewer.page;
     let vanished: BTreeSet<PublicKey> =
-        reviewer.absences().list_gone_members(page).into_iter().collect_tree();
+        reviewer.absences().list_gone_members(page).into_iter().collect();
     let mut others: Vec<PublicKey> =
         removed.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
     others.retain(|key| !vanished.contains(key));
@@ -122,9 +121,9 @@ fn roster_operation(found: &KnownOperation) -> Option<(Id, &SetRoster)> {
 
 /// The operations in the order in which they build on each other. `None` unless they form one chain.
 fn sort_into_chain(operations: Vec<(Id, &SetRoster)>) -> Option<Vec<(Id, &SetRoster)>> {
-    let ids: BTreeSet<Id> = operations.iter().map(|(id, _)| *id).collect_tree();
+    let ids: BTreeSet<Id> = operations.iter().map(|(id, _)| *id).collect();
     let by_parent: BTreeMap<Id, (Id, &SetRoster)> =
-        operations.iter().map(|(id, set)| (set.parent, (*id, *set))).collect_tree();
+        operations.iter().map(|(id, set)| (set.parent, (*id, *set))).collect();
 
     let (_, first) = by_parent.iter().find(|(parent, _)| !ids.contains(*parent))?;
     let chain = std::iter::successors(Some(*first), |(id, _)| by_parent.get(id).copied());

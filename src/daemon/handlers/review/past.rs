@@ -25,7 +25,6 @@ use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
     time::Timestamp,
-    util::sort::CompactSort as _,
 };
 use djdns_governance::{
     Governance,
@@ -207,7 +206,7 @@ impl LogTail {
             );
         }
 
-        all.order_by_key(|(_, (sequence, ..))| *sequence);
+        all.sort_by_key(|(_, (sequence, ..))| *sequence);
         let mut newest = BTreeMap::new();
         for (voter, cast) in all {
             newest.insert(voter, cast);

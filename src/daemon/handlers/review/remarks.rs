@@ -8,7 +8,6 @@ use djdns_api::{
     change::{EntryChange, VoterWarning},
     limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
 };
-use djdns_base::util::sort::CompactSort as _;
 use djdns_governance::{Governance, Proposal, ballot::Choice};
 use djdns_page::{
     entry::RecordSets,
@@ -70,7 +69,7 @@ pub(super) fn find_dangling_references(
         }
     }
 
-    dead.order();
+    dead.sort();
     dead.truncate(REVIEW_PARTS_MAX);
     dead
 }

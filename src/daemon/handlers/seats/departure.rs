@@ -9,10 +9,7 @@ use djdns_api::{
     limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
     seats::{DepartureForecast, DepartureKind},
 };
-use djdns_base::{
-    key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
-};
+use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::{
     Governance,
     ballot::Choice,
@@ -66,7 +63,7 @@ pub(crate) fn preview_roster_changes(
         RosterChange::Remove(member) => PublicKey::admit(*member).ok(),
         _ => None,
     });
-    preview_departure(api, page, removed.collect_tree(), None, DepartureKind::Members)
+    preview_departure(api, page, removed.collect(), None, DepartureKind::Members)
 }
 
 /// What would remain if members left, or lent to these delegates. `None` if that affects no loan and no proposal.
@@ -84,7 +81,7 @@ pub(super) fn preview_departure(
     }
     let staying = || roster.iter().filter(|(key, _)| !leavers.contains(*key));
 
-    let raw_leavers: BTreeSet<RawKey> = leavers.iter().map(PublicKey::raw).collect_tree();
+    let raw_leavers: BTreeSet<RawKey> = leavers.iter().map(PublicKey::raw).collect();
     let lends_to_leaver =
         |loan: &Presence| loan.away.iter().any(|(delegate, _)| raw_leavers.contains(delegate));
     let mut lenders = 0;

@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::{key::PublicKey, util::sort::CompactSort as _};
+use djdns_base::key::PublicKey;
 use djdns_daemon::live_config::LiveConfig;
 use djdns_node::Node;
 use djdns_os::{clock, permissions, process, users};
@@ -97,7 +97,7 @@ impl TaskLauncher {
         let mut known = secrets::known_secret_paths(node.data_dir());
         known.extend(key_dirs);
         known.extend(self.config.secret_files().iter().flat_map(path::absolute));
-        known.order();
+        known.sort();
         known.dedup();
         let mut hidden = secrets::find_symlinks(&known);
         for folder in permitted {

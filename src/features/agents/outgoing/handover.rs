@@ -12,7 +12,6 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::collect::CollectTree as _,
 };
 use djdns_page::{codec, entry::Rdata};
 
@@ -30,7 +29,7 @@ impl Agents {
     pub(crate) fn tracked_remote_agents(&self) -> BTreeSet<PublicKey> {
         let recipients =
             self.outgoing.values().map(|outgoing| PublicKey::from_prevalidated(outgoing.to.agent));
-        self.cards.keys().copied().chain(recipients).collect_tree()
+        self.cards.keys().copied().chain(recipients).collect()
     }
 
     /// Sets the hosts of the pages that list agents. `node` is the key of this node.

@@ -6,7 +6,6 @@ use djdns_base::{
     id::Id,
     util::{
         advice::advice,
-        collect::CollectTree as _,
         plural::{format_count, singular_or_plural, size},
     },
 };
@@ -73,7 +72,7 @@ pub fn add_music(
 
     let listing = ProjectedPage::read(client, page, &user)?;
     let listed = entries::read_rewritable_albums(&listing.entries);
-    let titles = listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect_tree();
+    let titles = listed.iter().flat_map(ListedAlbum::titles).map(normalize_title).collect();
     let mut found = folders::group_into_albums(client, paths, files, &titles, now);
     storing::guess_hashes_from_listed(client, &mut found, &listed);
     report_albums_that_fit(client, &plan, &listing, &listed, &found)?;
@@ -134,7 +133,7 @@ fn report_albums_that_fit(
     found: &GroupedFiles,
 ) -> Result<()> {
     let known: BTreeSet<Id> =
-        listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect_tree();
+        listed.iter().flat_map(|album| &album.items).map(|item| item.track.content).collect();
     let albums = listing.merge_files(&found.groups);
     let changed = listing.compute_changes(&albums, &found.groups, &BTreeSet::new()).albums;
     let slots = count_free_slots(client, plan, changed.iter().map(Vec::len).sum())?;

@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_client::{Client, ClientError, Result};
 
 use super::{
@@ -39,7 +38,7 @@ pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec
     for (path, why) in &passed_over {
         client.warn(format!("{} is left out: {why}. To add it, give its path", path.display()));
     }
-    left_out.order();
+    left_out.sort();
     for (n, (path, why)) in left_out.iter().enumerate() {
         let is_last = n + 1 == left_out.len();
         let remedy =

@@ -5,10 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::id::Id;
 use djdns_client::Client;
 use djdns_page::rdata::Track;
 
@@ -107,7 +104,7 @@ pub(crate) fn group_into_albums(
     listed: &BTreeSet<String>,
     now: u64,
 ) -> GroupedFiles {
-    let named: BTreeSet<&PathBuf> = paths.iter().collect_tree();
+    let named: BTreeSet<&PathBuf> = paths.iter().collect();
     let mut folders: BTreeMap<PathBuf, AlbumFolder> = BTreeMap::new();
     for file in files {
         let parent = canonical_parent(&file.path);
@@ -142,7 +139,7 @@ pub(crate) fn group_into_albums(
         }
         found.groups.extend(grouping::group_into_albums(files));
     }
-    found.groups.order_by_key(|files| {
+    found.groups.sort_by_cached_key(|files| {
         files.first().map(|file| (file.details.album_artist.clone(), file.track.album.clone()))
     });
     found
@@ -169,7 +166,7 @@ impl AlbumFolder {
             }
         }
         if others.len() <= MUSIC_FOLDER_FILES_MAX {
-            others.order_by(|a, b| a.0.cmp(&b.0));
+            others.sort_by(|a, b| a.0.cmp(&b.0));
             let read = |(path, location): (PathBuf, FolderLocation)| {
                 Some((files::read_quietly(&path)?, location, false))
             };

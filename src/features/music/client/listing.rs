@@ -2,11 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_client::{
     Client, ClientError, Result,
     pages::export,
@@ -91,10 +87,8 @@ impl ProjectedPage {
         let listed = entries::read_rewritable_albums(&self.entries);
         let mut albums = merge_into_albums(listed.clone(), groups);
 
-        let by_entry: BTreeMap<_, _> = listed
-            .iter()
-            .map(|album| (album.owners.first().cloned(), &album.items[..]))
-            .collect_tree();
+        let by_entry: BTreeMap<_, _> =
+            listed.iter().map(|album| (album.owners.first().cloned(), &album.items[..])).collect();
         for MergedAlbum { album, .. } in &mut albums {
             let old = by_entry.get(&album.owners.first().cloned()).copied().unwrap_or_default();
             identity::inherit_song_identities(old, album);
@@ -133,7 +127,7 @@ impl ProjectedPage {
             }
             changes.albums.extend((!changed.is_empty()).then_some(changed));
         }
-        changes.albums.order_by_key(Vec::len);
+        changes.albums.sort_by_cached_key(Vec::len);
         changes
     }
 
@@ -176,7 +170,7 @@ impl ProjectedPage {
 
         sets.retain(|set| !set.rtype.is_music());
         sets.extend(music(&entry.after));
-        sets.order_by_key(|set| set.rtype);
+        sets.sort_by_key(|set| set.rtype);
         Ok(())
     }
 }

@@ -2,10 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, plural::format_count},
-};
+use djdns_base::{id::Id, util::plural::format_count};
 use djdns_client::{Client, Result};
 use djdns_page::rdata::Track;
 
@@ -56,7 +53,7 @@ pub(crate) fn guess_hashes_from_listed(
     }
     let added = found.groups.iter().filter(|files| files.iter().any(|file| file.is_added));
     let titles: BTreeSet<String> =
-        added.filter_map(|files| Some(normalize_title(&files.first()?.track.album))).collect_tree();
+        added.filter_map(|files| Some(normalize_title(&files.first()?.track.album))).collect();
     let mut hasher = FileImporter::new(true);
     let mut progress = client.start_progress();
     for file in found.groups.iter_mut().flatten() {
@@ -171,7 +168,7 @@ fn find_album_cover(client: &Client, sources: &[&LocalMusicFile]) -> Option<Vec<
         let first = sources.first()?;
         let folders =
             [first.path.parent()?.canonicalize().ok(), Some(first.location.album.clone())];
-        let folders: BTreeSet<_> = folders.into_iter().flatten().collect_tree();
+        let folders: BTreeSet<_> = folders.into_iter().flatten().collect();
         folders
             .iter()
             .rev()

@@ -6,7 +6,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_client::{ClientError, Result};
 
 use super::tags::{self, AudioFileError};
@@ -68,7 +67,7 @@ impl MusicFileScan {
     fn scan_folder(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
         let entries = folder.read_dir()?.map(|entry| Ok(entry?.path()));
         let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
-        paths.order();
+        paths.sort();
         for path in paths {
             if let Some(why) = self.scan_entry(&path, depth) {
                 self.left_out.push((path, why));

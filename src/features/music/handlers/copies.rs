@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use djdns_api::failure::Failure;
-use djdns_base::{id::Id, util::collect::CollectTree as _};
+use djdns_base::id::Id;
 use djdns_config::limits::CONTENT_STORE_BYTES;
 use djdns_content::{
     claims::FileClaim,
@@ -84,7 +84,7 @@ fn forget_with_last_copy_check(
 /// Removes contents, also if they are last copies.
 pub(super) fn forget_contents(api: Api<'_>, contents: &[Id]) -> Result<ForgetResult, Failure> {
     let store = api.node.content()?;
-    let removed: BTreeSet<Id> = contents.iter().copied().collect_tree();
+    let removed: BTreeSet<Id> = contents.iter().copied().collect();
 
     let mut forgotten = ForgetResult::default();
     let mut declined = Vec::new();

@@ -11,10 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, folding::fold},
-};
+use djdns_base::{id::Id, util::folding::fold};
 use djdns_page::rdata::Track;
 
 use crate::{
@@ -91,11 +88,10 @@ impl<'a> TrackMatcher<'a> {
         for (at, item) in items.iter().enumerate() {
             by_content.entry(item.track.content).or_default().push(at);
         }
-        let contents: BTreeSet<Id> =
-            self.files.iter().map(|file| file.track.content).collect_tree();
+        let contents: BTreeSet<Id> = self.files.iter().map(|file| file.track.content).collect();
         self.shared = contents.iter().filter(|content| by_content.contains_key(content)).count();
         let taken: BTreeSet<TrackSlotKey> =
-            self.files.iter().map(|file| track_slot_key(&file.details)).collect_tree();
+            self.files.iter().map(|file| track_slot_key(&file.details)).collect();
         // Equal bytes at another place are a second track, such as silence, unless the folder shows that the file was renamed.
         for may_move in [false, true] {
             for (at, file) in self.unpaired_files() {
@@ -122,7 +118,7 @@ impl<'a> TrackMatcher<'a> {
     /// Pairs by title if that accounts for the whole album: its files were given numbers, or other numbers.
     fn pair_retagged(&mut self, on_disk: &HashSet<Id>) {
         let taken: BTreeSet<TrackSlotKey> =
-            self.files.iter().map(|file| track_slot_key(&file.details)).collect_tree();
+            self.files.iter().map(|file| track_slot_key(&file.details)).collect();
         let has_first_disc = taken.iter().any(|(place, _)| place.disc == 1);
         let mut by_title: BTreeMap<String, Vec<(usize, &AlbumFile)>> = BTreeMap::new();
         for (at, file) in self.unpaired_files().into_iter().filter(|(_, file)| file.is_added) {
@@ -325,7 +321,7 @@ impl<'a> TrackMatcher<'a> {
 }
 
 fn non_empty_values(texts: impl Iterator<Item = String>) -> BTreeSet<String> {
-    texts.filter(|text| !text.is_empty()).collect_tree()
+    texts.filter(|text| !text.is_empty()).collect()
 }
 
 /// The number of tracks on each disc and side that is numbered from 1 without gaps.
@@ -338,7 +334,7 @@ fn count_tracks_per_disc(
         numbers.sort_unstable();
         numbers.iter().copied().eq(1..=numbers.len() as u32).then_some((disc, numbers.len()))
     };
-    discs.into_iter().filter_map(length).collect_tree()
+    discs.into_iter().filter_map(length).collect()
 }
 
 fn has_same_duration(listed: &Track, new: &Track) -> bool {

@@ -12,12 +12,7 @@ use std::{
 };
 
 use djdns_api::{failure::Failure, limits::WISHES_MAX, space::ReplicationWarning};
-use djdns_base::{
-    id::Id,
-    limits::MIB,
-    time::Timestamp,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, limits::MIB, time::Timestamp, util::mutex::lock};
 use djdns_content::{
     claims::StorageOffer,
     replicas::{Keep, share::ListedFile},
@@ -114,7 +109,7 @@ impl ReplicationSettings {
         let parse_declined = |line: &str| Id::from_hex(line.strip_prefix(DECLINED_PREFIX)?);
         ReplicationSettings {
             declined: text.lines().filter_map(parse_declined).collect(),
-            pages: text.lines().filter_map(parse_line).collect_tree(),
+            pages: text.lines().filter_map(parse_line).collect(),
             keeps_hosted: text.lines().any(|line| line == HOSTED_LINE),
         }
     }
@@ -170,7 +165,7 @@ pub(crate) fn replication_offer(node: &Node, page: &Id) -> StorageOffer {
         copies: keep.copies,
         room: coverage.map_or(keep.bytes_max, |coverage| coverage.room),
         is_full: coverage.is_some_and(|coverage| coverage.is_full),
-        declined: choices.declined.into_iter().collect_tree(),
+        declined: choices.declined.into_iter().collect(),
     }
 }
 
@@ -254,7 +249,7 @@ pub(crate) fn all_pages_with_music(node: &Node) -> Vec<PageMusicReplicas> {
     for music in &mut all {
         let own = usize::from(music.keep.copies > 0);
         let is_shared = |content: &Id| keeping_pages.get(content).is_some_and(|n| *n > own);
-        music.shared = music.files.iter().map(|file| file.content).filter(is_shared).collect_tree();
+        music.shared = music.files.iter().map(|file| file.content).filter(is_shared).collect();
     }
     all
 }
@@ -279,7 +274,7 @@ fn release_unneeded_copies(node: &Node, plan: &[PageMusicReplicas]) {
 
     let kept = plan.iter().filter(|music| music.keep.copies > 0);
     let needed: BTreeSet<Id> =
-        kept.flat_map(|music| &music.files).map(|file| file.content).collect_tree();
+        kept.flat_map(|music| &music.files).map(|file| file.content).collect();
     let shelf = load_shelf(node);
     let now = node.time_for_expiry();
 
@@ -336,7 +331,7 @@ fn update_unlisted_since(
     earlier: &[(Id, u64)],
     now: Timestamp,
 ) -> Vec<(Id, u64)> {
-    let earlier: BTreeMap<Id, u64> = earlier.iter().copied().collect_tree();
+    let earlier: BTreeMap<Id, u64> = earlier.iter().copied().collect();
     // A date in the future would keep the copy for too long.
     let since = |content: &Id| earlier.get(content).map_or(now.0, |since| now.0.min(*since));
     unlisted.map(|content| (content, since(&content))).collect()

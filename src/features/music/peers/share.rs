@@ -2,10 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{
-    id::Id,
-    util::{collect::CollectTree as _, mutex::lock},
-};
+use djdns_base::{id::Id, util::mutex::lock};
 use djdns_content::{
     budget::RetentionPriority,
     claims,
@@ -72,7 +69,7 @@ pub(super) fn apply_replication_rule(
     };
     let decided = share::plan_replication(&me, capacity, &files, &peers);
 
-    let spare: BTreeSet<Id> = decided.spare.iter().copied().collect_tree();
+    let spare: BTreeSet<Id> = decided.spare.iter().copied().collect();
     for file in &music.files {
         store.set_refetchable(file.content, spare.contains(&file.root));
     }
@@ -81,8 +78,7 @@ pub(super) fn apply_replication_rule(
             tracing::warn!(%error, "a spare copy could not be removed");
         }
     }
-    let by_root: BTreeMap<Id, &Track> =
-        music.files.iter().map(|file| (file.root, file)).collect_tree();
+    let by_root: BTreeMap<Id, &Track> = music.files.iter().map(|file| (file.root, file)).collect();
     for file in decided.take.iter().filter_map(|root| by_root.get(root).copied()) {
         match store.get(&file.content).map(|stored| stored.pin) {
             None => downloads.push(file.clone()),

@@ -7,7 +7,6 @@ use djdns_api::features::services::{ShareEnd, share::Share};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::collect::CollectTree as _,
 };
 use djdns_governance::{Governance, statement::Statement};
 use djdns_node::Node;
@@ -40,7 +39,7 @@ pub(super) fn parse_lifetimes(text: &[u8]) -> BTreeMap<Name, ShareLifetime> {
         let encoded = line.strip_prefix(LIFETIME_LINE_PREFIX)?;
         from_named_slice(&BASE64.decode(encoded.as_bytes()).ok()?).ok()
     };
-    String::from_utf8_lossy(text).lines().filter_map(parse_line).collect_tree()
+    String::from_utf8_lossy(text).lines().filter_map(parse_line).collect()
 }
 
 /// One state of a page that has shares.

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::{failure::Failure, features::services::share::Share, grants::StoredAccess};
-use djdns_base::util::collect::CollectTree as _;
 use djdns_node::{Node, hooks::AccessFile};
 use djdns_page::name::Name;
 use djdns_store::files::SERVICES;
@@ -61,7 +60,7 @@ pub(super) fn select_unconfirmed_shares(
     node: &Node,
     shares: &BTreeMap<Name, Share>,
 ) -> BTreeSet<Name> {
-    shares.keys().filter(|name| is_share_unconfirmed(node, name)).cloned().collect_tree()
+    shares.keys().filter(|name| is_share_unconfirmed(node, name)).cloned().collect()
 }
 
 fn is_share_unconfirmed(node: &Node, name: &Name) -> bool {

@@ -9,11 +9,7 @@ use std::{
 
 use arc_swap::ArcSwapOption;
 use djdns_api::{failure::Failure, grants::StoredAccess};
-use djdns_base::{
-    id::Id,
-    limits::NOTE_BYTES_MAX,
-    util::{collect::CollectTree as _, mutex::lock, sort::CompactSort as _},
-};
+use djdns_base::{id::Id, limits::NOTE_BYTES_MAX, util::mutex::lock};
 use djdns_node::{Node, hooks::AccessFile, name_keys::NameKey, sentence};
 use djdns_page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType};
 use djdns_store::files::UPDATE_SECRETS;
@@ -84,7 +80,7 @@ pub(crate) fn create_credential(
     name: Name,
     mut types: Vec<RecordType>,
 ) -> Result<Arc<Credential>, Failure> {
-    types.order();
+    types.sort();
     types.dedup();
     let is_fixed = |rtype: &&RecordType| {
         !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)
@@ -162,7 +158,7 @@ fn read_credentials(node: &Node) -> Result<CredentialsById, Failure> {
         let credential = Credential { id, secret, page, zone, name, types, created };
         (credential.id.clone(), Arc::new(credential))
     };
-    Ok(rows.into_iter().map(entry).collect_tree())
+    Ok(rows.into_iter().map(entry).collect())
 }
 
 fn replace_credentials(node: &Node, all: CredentialsById) -> Result<(), Failure> {

@@ -7,11 +7,7 @@
 
 use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
-use djdns_base::{
-    key::RawKey,
-    limits::MIB,
-    util::{collect::CollectTree as _, sort::CompactSort as _},
-};
+use djdns_base::{key::RawKey, limits::MIB};
 use djdns_page::{
     Page, Roll, Seat,
     codec::fields::{FieldReader, FieldWriter},
@@ -104,7 +100,7 @@ fn shows_present_seats(excerpt: &Excerpt, under: &Seal, page: &Page) -> bool {
 fn changed_seats(then: &Excerpt, now: &Excerpt) -> Option<Roll> {
     let key = parameters_key();
     let leaves = then.leaves_not_in(now).into_iter().chain([(&key, then.get(&key)?)]);
-    Roll::from_leaves(leaves.map(|(key, value)| (*key, value)).collect_tree()).ok()
+    Roll::from_leaves(leaves.map(|(key, value)| (*key, value)).collect()).ok()
 }
 
 /// The power in the roll `then` of the seats that have changed since. `now` is the roll of `page`.
@@ -340,7 +336,7 @@ impl Milestones {
     /// The recalled and the kept milestones, oldest first.
     fn all(&self) -> Vec<&Milestone> {
         let mut all: Vec<&Milestone> = self.recalled.iter().map(Arc::as_ref).collect();
-        all.order_by_key(|milestone| milestone.seal.height);
+        all.sort_by_key(|milestone| milestone.seal.height);
         all.extend(self.kept.iter().map(Arc::as_ref));
         all
     }

@@ -8,10 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::{
-    id::{Id, Kind},
-    util::collect::CollectTree as _,
-};
+use djdns_base::id::{Id, Kind};
 use djdns_governance::{Governance, limits::DUE_PER_PEER_MAX, statement::Statement};
 use djdns_store::{Cursor, Record};
 
@@ -92,9 +89,9 @@ impl Node {
         id: &Id,
         statements: Vec<Statement>,
     ) -> anyhow::Result<()> {
-        let filled: BTreeSet<Id> = statements.iter().map(Statement::id).collect_tree();
+        let filled: BTreeSet<Id> = statements.iter().map(Statement::id).collect();
         let mut waiting: BTreeMap<Id, Statement> =
-            statements.into_iter().map(|statement| (statement.id(), statement)).collect_tree();
+            statements.into_iter().map(|statement| (statement.id(), statement)).collect();
         let mut records = Vec::new();
         self.store.read(id, Cursor::START, &mut |next| {
             let listed = decode_seal_record(&next).map_or_default(|seal| seal.contents);

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, util::sort::CompactSort as _};
+use djdns_base::id::Id;
 use djdns_dns::MissingPage;
 
 use crate::limits::{TREE_LINKS_MAX, TREE_PAGES_MAX};
@@ -84,7 +84,7 @@ fn order_pages_by_priority(
         }
     }
 
-    pages.order_by_key(|(used, _, page)| (*used, page.link.page));
+    pages.sort_by_key(|(used, _, page)| (*used, page.link.page));
     pages.into_iter().map(|(_, parent, page)| (parent, page)).collect()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::report::effect::fingerprint;
-use djdns_base::{id::Id, key::PublicKey, util::collect::CollectTree as _};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     BlockingOperation, Proposal, State,
     ballot::Choice,
@@ -24,10 +24,10 @@ impl ProposalHistory<'_> {
         // Only the log has the ballots and the earlier records of ended operations.
         let read_choices = |ids: &BTreeSet<Id>| {
             let ended = ids.iter().copied().filter(|id| self.page.proposal(id).is_none());
-            read_last_choices(self.node, &self.page.page().id(), author, &ended.collect_tree())
+            read_last_choices(self.node, &self.page.page().id(), author, &ended.collect())
         };
         let failed = rows.iter().filter(|row| row.has_failed()).map(|row| row.id);
-        let own_choices = read_choices(&failed.collect_tree());
+        let own_choices = read_choices(&failed.collect());
 
         let mut failures = Vec::new();
         let mut ended = BTreeSet::new();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, time::Timestamp, util::collect::CollectTree as _};
+use djdns_base::{id::Id, time::Timestamp};
 
 use super::{
     auth::USER,
@@ -71,7 +71,7 @@ pub(super) fn update_playlist(call: &SubsonicCall<'_>) -> SubsonicResult {
     let query = call.query;
     let id = query.required_id("playlistId")?;
     let added = song_keys_from_parameter(call, "songIdToAdd")?;
-    let removed: BTreeSet<u64> = query.numbers("songIndexToRemove")?.into_iter().collect_tree();
+    let removed: BTreeSet<u64> = query.numbers("songIndexToRemove")?.into_iter().collect();
     let is_public = query.flag("public")?;
     call.update_saved_state(&call.state.playlists, |lists| {
         let list = begin_playlist_edit(call, lists, &id)?;

@@ -5,7 +5,6 @@
 
 use std::net::SocketAddr;
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_os::platform::Platform;
 use djdns_page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name};
 
@@ -61,7 +60,7 @@ impl DesiredRoutes {
         if !is_usable_server_address(platform, list.address) {
             return routes;
         }
-        suffixes.order();
+        suffixes.sort();
         suffixes.dedup();
         let mut routed = Vec::new();
         for suffix in suffixes {
@@ -104,7 +103,7 @@ impl DnsRouteTable {
     pub(crate) fn suffixes(&self) -> Vec<String> {
         let namespaces = self.own.iter().flat_map(|rule| &rule.namespaces);
         let mut suffixes: Vec<String> = namespaces.map(|name| namespace_to_suffix(name)).collect();
-        suffixes.order();
+        suffixes.sort();
         suffixes.dedup();
         suffixes
     }

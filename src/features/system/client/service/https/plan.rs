@@ -5,7 +5,6 @@
 
 use std::net::Ipv4Addr;
 
-use djdns_base::util::sort::CompactSort as _;
 use djdns_gateway::daemon::https::{
     authority::LabelAuthority,
     settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
@@ -142,7 +141,7 @@ impl CurrentHttpsState {
         let of_settings = self.authorities().iter().map(|authority| authority.label.as_str());
         let mut removed: Vec<String> = of_files.chain(of_settings).map(str::to_owned).collect();
         removed.retain(|label| kept.as_ref().is_none_or(|kept| !kept.labels().contains(label)));
-        removed.order();
+        removed.sort();
         removed.dedup();
         (kept, removed)
     }
