@@ -15,7 +15,7 @@ use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
 };
-use djdns_sync::{Pace, Wish};
+use djdns_sync::{FollowPolicy, Pace};
 
 use crate::{
     change::{DiffLine, OperationSubject},
@@ -126,7 +126,7 @@ impl PageReport {
     /// A page of five equal members without nodes.
     pub fn example() -> PageReport {
         let summary = PageSummary::example("ct.");
-        let policy = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
+        let policy = FollowPolicy { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
         PageReport {
             following: FollowReport::new(None, summary.page_id, policy, false),
             summary,

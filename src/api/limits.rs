@@ -29,7 +29,7 @@ pub const TREES_MAX: usize = 64;
 pub const NAME_KEYS_MAX: usize = 256;
 
 /// Pages with their own sync settings (choice).
-pub const WISHES_MAX: usize = 10_000;
+pub const FOLLOW_POLICIES_MAX: usize = 10_000;
 
 /// How long portal mode lasts by default (choice: enough to type a room number and accept the terms).
 pub const PORTAL_DURATION_DEFAULT: Duration = Duration::from_secs(5 * 60);

@@ -20,15 +20,14 @@ use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
 use djdns_governance::founding;
 use djdns_page::{genesis::Parameters, name::Name};
 use djdns_store::Notice;
-use djdns_sync::{Pace, Wish};
+use djdns_sync::{FollowPolicy, Pace};
 use serde::{Deserialize, Serialize, Serializer};
 
 use self::peers::Alongside;
-pub use self::votes::Power;
 pub use self::{
     attested::{CandidateReport, Contradiction, FieldReport, VoiceReport},
     people::RemovalReport,
-    votes::Away,
+    votes::{Away, Power},
 };
 use super::prevalidated;
 use crate::{
@@ -255,10 +254,10 @@ impl FollowReport {
     pub fn new(
         name: Option<Name>,
         page_id: Id,
-        policy: Wish,
+        policy: FollowPolicy,
         announced: bool,
     ) -> FollowReport {
-        let Wish { pace, bytes_max, bytes_per_second_max } = policy;
+        let FollowPolicy { pace, bytes_max, bytes_per_second_max } = policy;
         FollowReport { name, page_id, pace, bytes_max, bytes_per_second_max, announced }
     }
 }

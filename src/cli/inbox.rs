@@ -69,14 +69,14 @@ mod unseen;
 #[command(after_help = "EXAMPLE\n  djdns inbox --as alice\n  djdns inbox 1f2e3d4c")]
 pub(crate) struct InboxCommand {
     /// Show only this proposal: its id, or its first six or more digits
-    #[arg(value_name = "ID", value_parser = proposal_id)]
+    #[arg(value_name = "ID", value_parser = parse_proposal_id)]
     id: Option<String>,
     #[command(flatten)]
     author: SignerArgs,
 }
 
 /// Reads an id. A name in its place is probably a club.
-fn proposal_id(text: &str) -> Result<String, String> {
+fn parse_proposal_id(text: &str) -> Result<String, String> {
     args::parse_id_prefix(text).map_err(|error| {
         format!("{error}\nThe inbox covers all your clubs. For one club: `djdns proposals CLUB`")
     })

@@ -185,7 +185,7 @@ mod tests {
     };
     use djdns_base::{id::Id, key::SecretKey, time::Timestamp};
     use djdns_page::name::Name;
-    use djdns_sync::How;
+    use djdns_sync::PeerSource;
 
     use super::*;
 
@@ -236,7 +236,7 @@ mod tests {
             key: node,
             address: "192.0.2.7:31415".parse().unwrap(),
             outbound: true,
-            found: Some(How::Lan),
+            found: Some(PeerSource::Lan),
             program: "djdns 0.1.0".to_owned(),
             round_trip_seconds: 0.0012,
             silent_seconds: None,

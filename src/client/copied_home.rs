@@ -18,10 +18,7 @@ impl Client {
 
     /// Gives this node a key of its own, and lists it as a further machine in the user's clubs, which it returns. A running
     /// daemon is restarted as `program`. After a failure, a second call continues.
-    pub fn become_additional_machine(
-        &mut self,
-        program: &Path,
-    ) -> Result<Vec<MemberMachines>> {
+    pub fn become_additional_machine(&mut self, program: &Path) -> Result<Vec<MemberMachines>> {
         let stage = self.call(AnswerCopiedHome { answer: CopiedHomeAnswer::OldMachineStays })?;
         if stage == Some(CopiedHomeStage::AwaitsRestart) {
             if self.daemon_runs()? {

@@ -14,11 +14,7 @@ use super::{Client, Result, signing};
 ///
 /// # Errors
 /// If the text names no key, or a public key that the user may not have meant.
-pub fn resolve_grantee(
-    client: &mut Client,
-    text: &str,
-    page: Option<&str>,
-) -> Result<PublicKey> {
+pub fn resolve_grantee(client: &mut Client, text: &str, page: Option<&str>) -> Result<PublicKey> {
     let key = signing::resolve_public_key(client, text)?;
     if demo::key(text).is_some_and(|demo| demo.public() == key) {
         check_page_has_demo_member(client, text, page)?;

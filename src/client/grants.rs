@@ -74,10 +74,7 @@ impl Client {
     }
 
     /// What the members who were removed from a page lately still hold.
-    pub fn list_removed_member_grants(
-        &mut self,
-        page: &str,
-    ) -> Result<Vec<RemovedMemberGrants>> {
+    pub fn list_removed_member_grants(&mut self, page: &str) -> Result<Vec<RemovedMemberGrants>> {
         self.call(calls::grants::ListRemovedMemberGrants { page: page.to_owned() })
     }
 

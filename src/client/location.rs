@@ -59,10 +59,7 @@ pub fn service_dir() -> Option<&'static Path> {
 
 impl NodeLocation {
     /// Applies the rule for a user with these options and this environment. That may be another user, such as the one who ran `sudo`.
-    pub fn find(
-        options: &Options,
-        env: Environment<'_>,
-    ) -> Result<NodeLocation, ConfigError> {
+    pub fn find(options: &Options, env: Environment<'_>) -> Result<NodeLocation, ConfigError> {
         NodeLocation::find_with_service(options, env, || {
             service_dir().filter(|dir| has_service(dir))
         })

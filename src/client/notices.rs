@@ -84,10 +84,7 @@ impl Client {
     }
 
     /// The open proposals of these keys that a member has rejected.
-    pub fn objected_proposals(
-        &mut self,
-        keys: &[PublicKey],
-    ) -> Result<Vec<ObjectedProposal>> {
+    pub fn objected_proposals(&mut self, keys: &[PublicKey]) -> Result<Vec<ObjectedProposal>> {
         let mut proposals = Vec::new();
         for club in self.fetch_news(keys, &[NewsSection::Objections])? {
             let mut ids = Vec::from_iter(club.items.iter().map(|item| item.id));

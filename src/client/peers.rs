@@ -155,10 +155,7 @@ impl Client {
     }
 
     /// The daemon's connections, with the names that this user knows. `None` without a daemon, or if peers are off.
-    pub fn connections(
-        &mut self,
-        known: &DisplayNames,
-    ) -> Result<Option<ConnectionsReport>> {
+    pub fn connections(&mut self, known: &DisplayNames) -> Result<Option<ConnectionsReport>> {
         let connections = self.call(calls::ListConnections)?;
         Ok(connections.map(|all| all.named(|key| known.known(key).map(str::to_owned))))
     }

@@ -286,10 +286,7 @@ impl Client {
     }
 
     /// Looks up the keys of delegates, and keeps their order.
-    pub fn resolve_delegates(
-        &mut self,
-        to: &[(KeyRef, u16)],
-    ) -> Result<Vec<(PublicKey, u16)>> {
+    pub fn resolve_delegates(&mut self, to: &[(KeyRef, u16)]) -> Result<Vec<(PublicKey, u16)>> {
         let mut delegates: Vec<(PublicKey, u16)> = Vec::new();
         for (key, share) in to {
             let delegate = key.resolve(self)?;

@@ -78,11 +78,7 @@ impl Client {
     }
 
     /// The proposal or batch whose id begins with these digits, in any state. Without a page, in the user's pages.
-    pub fn locate_proposal(
-        &mut self,
-        page: Option<&str>,
-        id: &str,
-    ) -> Result<ProposalPlace> {
+    pub fn locate_proposal(&mut self, page: Option<&str>, id: &str) -> Result<ProposalPlace> {
         let digits = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         let found =
             self.call(calls::timeline::LocateProposal { page: page.map(str::to_owned), digits });

@@ -30,11 +30,7 @@ impl Client {
     ///
     /// # Errors
     /// If a selector names nothing that is closed, or the user cannot be asked. Nothing is opened then.
-    pub fn reopen(
-        &mut self,
-        selectors: &[String],
-        has_consent: bool,
-    ) -> Result<Vec<StoredAccess>> {
+    pub fn reopen(&mut self, selectors: &[String], has_consent: bool) -> Result<Vec<StoredAccess>> {
         let mut closed = self.call(calls::ListUnconfirmed)?;
         let known: Vec<String> = closed.iter().map(StoredAccess::selector).collect();
         let listed = if known.is_empty() { "nothing".to_owned() } else { known.join(", ") };

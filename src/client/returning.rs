@@ -106,11 +106,7 @@ impl Client {
         self.member_machines(&page, member)
     }
 
-    pub fn member_machines(
-        &mut self,
-        page: &str,
-        member: PublicKey,
-    ) -> Result<MemberMachines> {
+    pub fn member_machines(&mut self, page: &str, member: PublicKey) -> Result<MemberMachines> {
         let list = self.machines(Some(page), Some(&member.to_string()))?.pop();
         list.ok_or_else(|| ClientError::refused("your key is not a member of this club"))
     }

@@ -100,10 +100,7 @@ impl Client {
     }
 
     /// The proposals that these keys have voted on lately.
-    pub fn list_voted_proposals(
-        &mut self,
-        keys: Vec<RawKey>,
-    ) -> Result<Vec<VotedProposals>> {
+    pub fn list_voted_proposals(&mut self, keys: Vec<RawKey>) -> Result<Vec<VotedProposals>> {
         self.call(calls::ListVotedProposals { viewers: keys })
     }
 

@@ -64,11 +64,7 @@ impl SettingsFile {
     ///
     /// # Errors
     /// If the daemon would not start with the new settings, or would start without its data.
-    pub fn apply_changes(
-        self,
-        client: &Client,
-        changes: &[SettingChange<'_>],
-    ) -> Result<bool> {
+    pub fn apply_changes(self, client: &Client, changes: &[SettingChange<'_>]) -> Result<bool> {
         let before = self.text.as_deref().unwrap_or_default();
 
         let mut text = before.to_owned();

@@ -25,8 +25,7 @@ pub struct Content {
 }
 
 /// The address for players, unless another one is set.
-pub const USUAL: SocketAddr =
-    SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8054);
+pub const USUAL: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 8054);
 
 impl Content {
     /// The address for players, if one is set.

@@ -28,11 +28,7 @@ pub fn resolve(base: &Path, path: &Path, env: Environment<'_>) -> PathBuf {
 }
 
 /// Why [`resolve`] leaves `~` or a variable in a path. `None` if it does not.
-pub fn explain_unexpanded(
-    base: &Path,
-    path: &Path,
-    env: Environment<'_>,
-) -> Option<LiteralPath> {
+pub fn explain_unexpanded(base: &Path, path: &Path, env: Environment<'_>) -> Option<LiteralPath> {
     let literal = base.join(path);
     let text = |path: &Path| path.display().to_string();
     match expand(Platform::CURRENT, path, env) {

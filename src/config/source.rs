@@ -70,10 +70,7 @@ impl fmt::Debug for ConfigSource {
 
 impl ConfigSource {
     /// Reads the file, if there is one, and the variables.
-    pub fn read(
-        file: Option<&Path>,
-        env: Environment<'_>,
-    ) -> Result<ConfigSource, ConfigError> {
+    pub fn read(file: Option<&Path>, env: Environment<'_>) -> Result<ConfigSource, ConfigError> {
         let read = |path: &Path| {
             file::read_text(path).map_err(|error| ConfigError::Unreadable(path.to_owned(), error))
         };

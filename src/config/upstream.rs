@@ -130,7 +130,7 @@ pub struct Address(pub IpAddr);
 impl Address {
     /// The word `only`: the name has these addresses, and no records of other types. Its address belongs to no
     /// machine (RFC 6666).
-    pub const ONLY: Address = Address(IpAddr::V6(Ipv6Addr::new(0x100, 0, 0, 0, 0, 0, 0, 0)));
+    pub(crate) const ONLY: Address = Address(IpAddr::V6(Ipv6Addr::new(0x100, 0, 0, 0, 0, 0, 0, 0)));
 }
 
 impl TryFrom<String> for Address {

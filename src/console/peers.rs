@@ -13,7 +13,7 @@ use djdns_base::{
     util::{advice::Advice, plural::join_displayed},
 };
 use djdns_client::Result;
-use djdns_sync::How;
+use djdns_sync::PeerSource;
 use maud::{Html, html};
 
 use super::{
@@ -206,14 +206,14 @@ fn render_connect_form(console: &Console<'_>) -> Html {
 }
 
 /// How a peer was found.
-fn describe_discovery_source(how: How) -> &'static str {
+fn describe_discovery_source(how: PeerSource) -> &'static str {
     match how {
-        How::Inbound => "it connected to this machine",
-        How::Told => "you connected to it",
-        How::Lan | How::Broadcast => "found on the local network",
-        How::Dht => "found in the DHT",
-        How::Page => "found through a page",
-        How::Exchange => "found through another machine",
-        How::Remembered => "known from before",
+        PeerSource::Inbound => "it connected to this machine",
+        PeerSource::Told => "you connected to it",
+        PeerSource::Lan | PeerSource::Broadcast => "found on the local network",
+        PeerSource::Dht => "found in the DHT",
+        PeerSource::Page => "found through a page",
+        PeerSource::Exchange => "found through another machine",
+        PeerSource::Remembered => "known from before",
     }
 }

@@ -14,7 +14,7 @@ use std::{
 use djdns_base::time::{MonotonicClock, Tick, Timestamp, to_millis};
 use djdns_beacon::{Beacon, limits::*};
 use djdns_os::{refused_sends::SendRefusal, runtime, sockets, udp};
-use djdns_sync::How;
+use djdns_sync::PeerSource;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{net::UdpSocket, sync::watch, task::AbortHandle, time};
 
@@ -180,7 +180,7 @@ impl BroadcastDriver {
         if let Some(beacon) = self.talk.on_datagram(bytes, from.ip(), now, ticks) {
             let mut hint = from;
             hint.set_port(interfaces::lan_port(&beacon));
-            (self.found)(Sighting { beacon, how: How::Broadcast, hints: vec![hint] });
+            (self.found)(Sighting { beacon, how: PeerSource::Broadcast, hints: vec![hint] });
         }
     }
 }

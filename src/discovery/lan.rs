@@ -16,7 +16,7 @@ use djdns_base::{
 };
 use djdns_beacon::{Beacon, limits::*};
 use djdns_os::{limits::*, process, runtime};
-use djdns_sync::How;
+use djdns_sync::PeerSource;
 use mdns_sd::{
     Receiver, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent, ServiceInfo, TxtProperty,
 };
@@ -212,7 +212,7 @@ impl MdnsBrowser {
         let addresses = service.get_addresses().iter();
         let hints = addresses.filter_map(|ip| announced_address(ip, lan_port(&beacon)));
         let hints = hints.take(BEACON_ADDRESSES_MAX).collect();
-        (self.found)(Sighting { beacon, how: How::Lan, hints });
+        (self.found)(Sighting { beacon, how: PeerSource::Lan, hints });
     }
 }
 

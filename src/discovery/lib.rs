@@ -23,10 +23,9 @@ pub use broadcast::packet::Packet;
 use djdns_beacon::Beacon;
 pub use djdns_os::interfaces::{DefaultRoute, NetworkChanges, default_routes};
 use djdns_os::refused_sends::SendRefusal;
-use djdns_sync::How;
-pub use interfaces::own_addresses;
+use djdns_sync::PeerSource;
 pub use interfaces::{
-    beacon_addresses, is_on_container_bridge, public_ipv6, publishable_addresses,
+    beacon_addresses, is_on_container_bridge, own_addresses, public_ipv6, publishable_addresses,
 };
 
 /// The settings of [`Discovery`].
@@ -52,7 +51,7 @@ pub struct Options {
 pub struct Sighting {
     /// Its beacon, with a valid signature and not expired.
     pub beacon: Beacon,
-    pub how: How,
+    pub how: PeerSource,
     /// Addresses from which the beacon came, with the port in the beacon. They are not signed.
     pub hints: Vec<SocketAddr>,
 }

@@ -16,7 +16,7 @@ impl Governance {
     pub(super) fn with_past(page: Page, past: Past) -> Governance {
         let sealed_presences = sealed_presences(&page);
 
-        let mut seating = Seating::default();
+        let mut seating = SeatsByNode::default();
         for presence in sealed_presences.values().filter_map(Statement::as_presence) {
             seating.set_further_machines(presence.participant, presence.further_machines());
         }
@@ -51,7 +51,7 @@ impl Governance {
         page: Page,
         past: Past,
         sealed_presences: OrdMap<PublicKey, Statement>,
-        seating: Seating,
+        seating: SeatsByNode,
     ) -> Governance {
         let mut governance = Governance::without_open_statements(page, past, sealed_presences);
 
@@ -87,7 +87,7 @@ impl Governance {
             newest_ballot: OrdMap::new(),
             sealed_presences,
             presences: OrdMap::new(),
-            seating: Seating::default(),
+            seating: SeatsByNode::default(),
             seat_cache: Arc::default(),
             lineage_cache: Arc::default(),
             ends: OrdSet::new(),

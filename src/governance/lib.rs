@@ -87,7 +87,7 @@ use evidence::UncountedStatements;
 use history::{Outcome, Past};
 use lending::{Flow, Lending};
 pub use lineage::BlockingOperation;
-use node_power::Seating;
+use node_power::SeatsByNode;
 use operation::Register;
 pub use queries::RatifiedSets;
 pub use ratification::{Fault, State};
@@ -183,7 +183,7 @@ pub struct Governance {
     /// Presences newer than the sealed ones.
     presences: OrdMap<PublicKey, Statement>,
     /// The power that each node may sign for, by sealed and newer presences.
-    seating: Seating,
+    seating: SeatsByNode,
     seat_cache: std::sync::Arc<seat_table::SeatCache>,
     lineage_cache: std::sync::Arc<lineage::LineageCache>,
     /// When absences end, in seal time, with their participants.

@@ -19,7 +19,7 @@ pub struct Bench {
 
 /// The power of all seats that name a node, by node. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Seating {
+pub struct SeatsByNode {
     /// A seat that two nodes may sign for is listed under both, each time with the other one
     /// second.
     benches: OrdMap<Speakers, Bench>,
@@ -30,10 +30,10 @@ pub struct Seating {
     by_machine: OrdSet<(RawKey, RawKey)>,
 }
 
-impl Seating {
+impl SeatsByNode {
     /// Adds up all seats of a page: for each its power, and the nodes that its presences name.
-    pub fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> Seating {
-        let mut seating = Seating::default();
+    pub fn of(seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>) -> SeatsByNode {
+        let mut seating = SeatsByNode::default();
         seats.into_iter().for_each(|(power, nodes)| seating.add_seat(nodes, power));
         seating
     }
@@ -42,8 +42,8 @@ impl Seating {
     pub(super) fn with_seats(
         self,
         seats: impl IntoIterator<Item = (u64, [Option<PublicKey>; 2])>,
-    ) -> Seating {
-        Seating { further: self.further, by_machine: self.by_machine, ..Seating::of(seats) }
+    ) -> SeatsByNode {
+        SeatsByNode { further: self.further, by_machine: self.by_machine, ..SeatsByNode::of(seats) }
     }
 
     /// The power of all seats that name a node.
@@ -104,7 +104,7 @@ impl Seating {
     }
 
     /// The differences to a later state: each pair of nodes once, with its seats before and after.
-    pub fn changes(&self, after: &Seating) -> Vec<(Speakers, Bench, Bench)> {
+    pub fn changes(&self, after: &SeatsByNode) -> Vec<(Speakers, Bench, Bench)> {
         let all = self.benches.diff(&after.benches).map(|item| match item {
             DiffItem::Add(speakers, bench) => (*speakers, Bench::default(), *bench),
             DiffItem::Update { old, new } => (*old.0, *old.1, *new.1),
@@ -169,8 +169,8 @@ mod tests {
     fn seats_are_added_up_by_their_nodes() {
         let [a, b] = [1, 2].map(node);
         let rows = [(5, [a, None]), (7, [a, a]), (11, [a, b]), (13, [b, a]), (17, [None, None])];
-        let mut seating = Seating::of(rows);
-        let of = |seating: &Seating, node: Option<PublicKey>| -> Vec<(bool, usize, u64)> {
+        let mut seating = SeatsByNode::of(rows);
+        let of = |seating: &SeatsByNode, node: Option<PublicKey>| -> Vec<(bool, usize, u64)> {
             let benches = seating.of_node(&node.unwrap());
             benches.map(|(other, bench)| (other.is_some(), bench.seats, bench.power)).collect()
         };
@@ -186,8 +186,8 @@ mod tests {
         for (power, nodes) in [(5, [a, None]), (7, [a, a]), (13, [b, a]), (11, [b, b])] {
             seating.remove_seat(nodes, power);
         }
-        assert_eq!(seating, Seating::default());
+        assert_eq!(seating, SeatsByNode::default());
         seating.remove_seat([a, b], 1);
-        assert_eq!(seating, Seating::default());
+        assert_eq!(seating, SeatsByNode::default());
     }
 }

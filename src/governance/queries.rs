@@ -303,7 +303,7 @@ impl Governance {
     }
 
     /// The power for which each node may sign.
-    pub fn seating(&self) -> &Seating {
+    pub fn seating(&self) -> &SeatsByNode {
         &self.seating
     }
 

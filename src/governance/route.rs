@@ -116,7 +116,7 @@ impl BundleVisitLog {
         }
 
         let mut seen = BTreeSet::new();
-        self.rows.sort_by(|a, b| (b.time, b.height).cmp(&(a.time, a.height)));
+        self.rows.sort_by_key(|a| std::cmp::Reverse((a.time, a.height)));
         self.rows.retain(|row| seen.insert(row.node));
 
         // The order of the visits has to be right even if this machine's clock is slow.

@@ -101,7 +101,7 @@ pub struct Node {
 
 /// Settings of a test node.
 #[derive(Default)]
-pub struct How {
+pub struct NodeSettings {
     pub bounds: Bounds,
     pub unwanted: Option<PublicKey>,
     pub preferred: Option<PublicKey>,
@@ -114,10 +114,10 @@ pub fn secret(n: u8) -> SecretKey {
 }
 
 pub fn node(n: u8) -> Node {
-    node_with(n, How::default())
+    node_with(n, NodeSettings::default())
 }
 
-pub fn node_with(n: u8, how: How) -> Node {
+pub fn node_with(n: u8, how: NodeSettings) -> Node {
     let (sender, events) = unbounded_channel();
     let gate = Arc::new((Mutex::new(false), Condvar::new()));
     let witness = Witness {

@@ -16,7 +16,7 @@ use super::{testing::*, *};
 #[ignore = "needs IPv6 on loopback: tests/run namespaces"]
 async fn nodes_exchange_requests_and_notices() {
     for listen in ["127.0.0.1:0", "[::1]:0"] {
-        let how = || How { listen: Some(listen), ..How::default() };
+        let how = || NodeSettings { listen: Some(listen), ..NodeSettings::default() };
         let mut alice = node_with(1, how());
         let mut bob = node_with(2, how());
         let peer = alice.connect(&bob).await;
@@ -46,11 +46,11 @@ async fn nodes_exchange_requests_and_notices() {
 #[tokio::test]
 #[ignore = "needs IPv6 on loopback: tests/run namespaces"]
 async fn one_socket_accepts_ipv4_and_ipv6() {
-    let bob = node_with(2, How { listen: Some("[::]:0"), ..How::default() });
+    let bob = node_with(2, NodeSettings { listen: Some("[::]:0"), ..NodeSettings::default() });
     let port = bob.address().port();
     for (n, ip) in [(1, "127.0.0.1"), (3, "::1")] {
         let listen = Some(if ip == "::1" { "[::1]:0" } else { "127.0.0.1:0" });
-        let alice = node_with(n, How { listen, ..How::default() });
+        let alice = node_with(n, NodeSettings { listen, ..NodeSettings::default() });
         let address = SocketAddr::new(ip.parse().unwrap(), port);
         alice.network.connect(&[address], Some(bob.key)).await.unwrap();
         assert_eq!(bob.ask(&alice.key, b"e", 0).await, Ok(vec![]));
@@ -91,10 +91,13 @@ async fn answers_are_limited_to_the_requested_length() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_connections_report_their_cause() {
     let hasty = || Bounds { handshake_time: Duration::from_millis(700), ..Bounds::default() };
-    let alice = node_with(1, How { bounds: hasty(), ..How::default() });
+    let alice = node_with(1, NodeSettings { bounds: hasty(), ..NodeSettings::default() });
     let bob = node(2);
-    let full = node_with(3, How { bounds: Bounds { inbound: 0, ..hasty() }, ..How::default() });
-    let shy = node_with(4, How { unwanted: Some(alice.key), ..How::default() });
+    let full = node_with(
+        3,
+        NodeSettings { bounds: Bounds { inbound: 0, ..hasty() }, ..NodeSettings::default() },
+    );
+    let shy = node_with(4, NodeSettings { unwanted: Some(alice.key), ..NodeSettings::default() });
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
     let web = hostile::server(b"h3");
     let other = secret(9).public();
@@ -119,7 +122,7 @@ async fn failed_connections_report_their_cause() {
     let peer = alice.network.connect(&[dead, full.address(), bob.address()], None).await.unwrap();
     assert_eq!(peer.key, bob.key, "one address that answers is enough");
     let bounds = Bounds { outbound: 0, ..Bounds::default() };
-    let shut = node_with(5, How { bounds, ..How::default() });
+    let shut = node_with(5, NodeSettings { bounds, ..NodeSettings::default() });
     let error = shut.network.connect(&[bob.address()], None).await.unwrap_err();
     assert_eq!(error, ConnectError::Full(0));
 }
@@ -199,7 +202,7 @@ async fn connections_survive_a_change_of_address() {
 async fn clients_can_validate_their_address() {
     let bounds = Bounds { half_open_easy: 0, ..Bounds::default() };
     let alice = node(1);
-    let bob = node_with(2, How { bounds, ..How::default() });
+    let bob = node_with(2, NodeSettings { bounds, ..NodeSettings::default() });
     alice.connect(&bob).await;
     assert_eq!(alice.ask(&bob.key, b"ehere", 4).await, Ok(b"here".to_vec()));
 }
@@ -207,7 +210,7 @@ async fn clients_can_validate_their_address() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cancelled_and_slow_requests_do_not_block_others() {
     let bounds = Bounds { turn_time: Duration::from_millis(200), ..Bounds::default() };
-    let bob = node_with(2, How { bounds, ..How::default() });
+    let bob = node_with(2, NodeSettings { bounds, ..NodeSettings::default() });
     let alice = node(1);
     let carol = node(3);
     alice.connect(&bob).await;

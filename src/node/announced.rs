@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
-use djdns_api::{failure::Failure, limits::WISHES_MAX};
+use djdns_api::{failure::Failure, limits::FOLLOW_POLICIES_MAX};
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_store::files;
 
@@ -34,13 +34,13 @@ impl Node {
     /// Announces a page from here on, or does not.
     ///
     /// # Errors
-    /// When the file with these settings cannot be written, or has [`WISHES_MAX`] rows.
+    /// When the file with these settings cannot be written, or has [`FOLLOW_POLICIES_MAX`] rows.
     pub fn announce(&self, page: &Id, yes: bool) -> Result<(), Failure> {
         let mut changed = self.with_announce_settings(Clone::clone);
         changed.insert(*page, yes);
-        if changed.len() > WISHES_MAX {
+        if changed.len() > FOLLOW_POLICIES_MAX {
             return Err(Failure::refused(format!(
-                "{WISHES_MAX} pages already have a DHT announcement setting, which is the limit"
+                "{FOLLOW_POLICIES_MAX} pages already have a DHT announcement setting, which is the limit"
             )));
         }
         self.save_announce_settings(changed)?;

@@ -14,31 +14,31 @@ use std::{
 };
 
 use djdns_api::{
-    error::page::PageError, failure::Failure, limits::WISHES_MAX, page::WishChange,
+    error::page::PageError, failure::Failure, limits::FOLLOW_POLICIES_MAX, page::WishChange,
     problem::StorageProblem, report::FollowReport,
 };
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_page::name::Name;
 use djdns_store::{Store, StoreError, files};
-use djdns_sync::{Pace, Wish};
+use djdns_sync::{FollowPolicy, Pace};
 
 use super::{Node, sentence};
 use crate::limits::{FOLLOW_EVERY_MAX, FOLLOW_EVERY_MIN};
 
 /// How a page is followed without settings of its own.
-pub(crate) const USUAL: Wish =
-    Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
+pub(crate) const USUAL: FollowPolicy =
+    FollowPolicy { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None };
 
 /// The settings of all pages, kept on disk.
 #[derive(Default)]
 pub struct FollowPolicies {
     /// By page; [`USUAL`] where there is none.
-    rows: Mutex<BTreeMap<Id, Wish>>,
+    rows: Mutex<BTreeMap<Id, FollowPolicy>>,
     listener: OnceLock<FollowPolicyListener>,
 }
 
 /// Receives every change of a page's settings. It must not block.
-type FollowPolicyListener = Box<dyn Fn(&Id, Wish) + Send + Sync>;
+type FollowPolicyListener = Box<dyn Fn(&Id, FollowPolicy) + Send + Sync>;
 
 impl FollowPolicies {
     /// Reads the stored settings. If they are damaged, returns [`USUAL`] for every page and the
@@ -46,9 +46,7 @@ impl FollowPolicies {
     ///
     /// # Errors
     /// Disk errors.
-    pub fn load(
-        store: &Store,
-    ) -> Result<(FollowPolicies, Option<StorageProblem>), StoreError> {
+    pub fn load(store: &Store) -> Result<(FollowPolicies, Option<StorageProblem>), StoreError> {
         let (rows, warning) = match parse_policies(&store.load(files::FOLLOW_POLICIES)) {
             Ok(rows) => (rows, None),
             Err(line) => {
@@ -60,33 +58,33 @@ impl FollowPolicies {
     }
 
     /// How a page is followed.
-    pub fn for_page(&self, page: &Id) -> Wish {
+    pub fn for_page(&self, page: &Id) -> FollowPolicy {
         self.lock_rows().get(page).copied().unwrap_or(USUAL)
     }
 
     /// Every page with settings of its own.
-    pub fn all(&self) -> Vec<(Id, Wish)> {
+    pub fn all(&self) -> Vec<(Id, FollowPolicy)> {
         self.lock_rows().iter().map(|(page, policy)| (*page, *policy)).collect()
     }
 
     /// Calls `listener` at every change from here on. Only the first call of this function counts.
-    pub fn listen(&self, listener: impl Fn(&Id, Wish) + Send + Sync + 'static) {
+    pub fn listen(&self, listener: impl Fn(&Id, FollowPolicy) + Send + Sync + 'static) {
         let _ = self.listener.set(Box::new(listener));
     }
 
-    fn lock_rows(&self) -> MutexGuard<'_, BTreeMap<Id, Wish>> {
+    fn lock_rows(&self) -> MutexGuard<'_, BTreeMap<Id, FollowPolicy>> {
         lock(&self.rows)
     }
 
     /// Stores the settings of a page, and notifies the listener.
-    pub fn set(&self, store: &Store, page: &Id, policy: Wish) -> Result<(), Failure> {
+    pub fn set(&self, store: &Store, page: &Id, policy: FollowPolicy) -> Result<(), Failure> {
         let mut rows = self.lock_rows();
         let mut changed = rows.clone();
         match policy {
             USUAL => _ = changed.remove(page),
             policy => _ = changed.insert(*page, policy),
         }
-        if changed.len() > WISHES_MAX {
+        if changed.len() > FOLLOW_POLICIES_MAX {
             return Err(PageError::TooManyPolicies.into());
         }
         store.save(files::FOLLOW_POLICIES, &encode_policies(&changed)).map_err(sentence)?;
@@ -95,7 +93,7 @@ impl FollowPolicies {
         Ok(())
     }
 
-    fn notify(&self, page: &Id, policy: Wish) {
+    fn notify(&self, page: &Id, policy: FollowPolicy) {
         if let Some(listener) = self.listener.get() {
             listener(page, policy);
         }
@@ -119,11 +117,7 @@ impl Node {
 ///
 /// # Errors
 /// [`Failure`].
-pub fn follow(
-    node: &Node,
-    selector: &str,
-    change: &WishChange,
-) -> Result<FollowReport, Failure> {
+pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<FollowReport, Failure> {
     let (id, name) = resolve_page_selector(node, selector)?;
     if let Some(Pace::Every(every)) = change.pace
         && !(FOLLOW_EVERY_MIN..=FOLLOW_EVERY_MAX).contains(&every)
@@ -167,10 +161,7 @@ pub fn follow(
 ///
 /// # Errors
 /// [`Failure`] if the selector is neither a stored page nor a whole page id.
-pub fn resolve_page_selector(
-    node: &Node,
-    selector: &str,
-) -> Result<(Id, Option<Name>), Failure> {
+pub fn resolve_page_selector(node: &Node, selector: &str) -> Result<(Id, Option<Name>), Failure> {
     let failure = match node.select(&selector.to_owned()) {
         Ok(page) => return Ok((page.page().id(), Some(page.page().name().clone()))),
         Err(failure) => failure,
@@ -181,14 +172,14 @@ pub fn resolve_page_selector(
     }
 }
 
-fn apply_policy_change(before: Wish, change: &WishChange) -> Wish {
+fn apply_policy_change(before: FollowPolicy, change: &WishChange) -> FollowPolicy {
     // Zero removes a limit.
     let limit = |before: Option<u64>, change: Option<u64>| match change {
         None => before,
         Some(0) => None,
         Some(limit) => Some(limit),
     };
-    Wish {
+    FollowPolicy {
         pace: change.pace.unwrap_or(before.pace),
         bytes_max: limit(before.bytes_max, change.bytes_max),
         bytes_per_second_max: limit(before.bytes_per_second_max, change.bytes_per_second_max),
@@ -203,9 +194,9 @@ fn pace_to_text(pace: Pace) -> (&'static str, Option<u64>) {
     }
 }
 
-fn encode_policies(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
+fn encode_policies(rows: &BTreeMap<Id, FollowPolicy>) -> Vec<u8> {
     let number = |number: Option<u64>| number.map_or("-".to_owned(), |number| number.to_string());
-    let line = |(page, policy): (&Id, &Wish)| {
+    let line = |(page, policy): (&Id, &FollowPolicy)| {
         let (pace, every) = pace_to_text(policy.pace);
         let size = number(policy.bytes_max);
         let rate = number(policy.bytes_per_second_max);
@@ -218,12 +209,12 @@ fn encode_policies(rows: &BTreeMap<Id, Wish>) -> Vec<u8> {
 ///
 /// # Errors
 /// The number of the first invalid line.
-fn parse_policies(bytes: &[u8]) -> Result<BTreeMap<Id, Wish>, usize> {
+fn parse_policies(bytes: &[u8]) -> Result<BTreeMap<Id, FollowPolicy>, usize> {
     let text = str::from_utf8(bytes).map_err(|_| 1usize)?;
     text.lines().enumerate().map(|(n, line)| parse_row(line).ok_or(n + 1)).collect()
 }
 
-fn parse_row(line: &str) -> Option<(Id, Wish)> {
+fn parse_row(line: &str) -> Option<(Id, FollowPolicy)> {
     let words: Vec<&str> = line.split(' ').collect();
     let [page, pace, every, "bytes", size, "rate", rate] = words[..] else { return None };
     let number = |text: &str| match text {
@@ -238,7 +229,7 @@ fn parse_row(line: &str) -> Option<(Id, Wish)> {
     };
     let bytes_max = number(size)?;
     let bytes_per_second_max = number(rate)?;
-    Some((Id::from_hex(page)?, Wish { pace, bytes_max, bytes_per_second_max }))
+    Some((Id::from_hex(page)?, FollowPolicy { pace, bytes_max, bytes_per_second_max }))
 }
 
 #[cfg(test)]
@@ -250,10 +241,10 @@ mod tests {
     #[test]
     fn settings_are_read_back_and_a_bad_line_is_named() {
         let every = Pace::Every(Duration::from_secs(3600));
-        let rows: BTreeMap<Id, Wish> = [
-            ("a", Wish { pace: every, bytes_max: Some(500), bytes_per_second_max: None }),
-            ("b", Wish { pace: Pace::Paused, ..USUAL }),
-            ("c", Wish { bytes_per_second_max: Some(u64::MAX), ..USUAL }),
+        let rows: BTreeMap<Id, FollowPolicy> = [
+            ("a", FollowPolicy { pace: every, bytes_max: Some(500), bytes_per_second_max: None }),
+            ("b", FollowPolicy { pace: Pace::Paused, ..USUAL }),
+            ("c", FollowPolicy { bytes_per_second_max: Some(u64::MAX), ..USUAL }),
         ]
         .map(|(name, policy)| (Id::hash(&[name.as_bytes()]), policy))
         .into();
@@ -277,14 +268,24 @@ mod tests {
 
     #[test]
     fn a_change_leaves_what_it_does_not_name() {
-        let before = Wish { pace: Pace::Paused, bytes_max: Some(5), bytes_per_second_max: Some(6) };
-        let check = |change: WishChange, expect: Wish| {
+        let before =
+            FollowPolicy { pace: Pace::Paused, bytes_max: Some(5), bytes_per_second_max: Some(6) };
+        let check = |change: WishChange, expect: FollowPolicy| {
             assert_eq!(apply_policy_change(before, &change), expect);
         };
         let none = WishChange::default;
         check(none(), before);
-        check(WishChange { pace: Some(Pace::Live), ..none() }, Wish { pace: Pace::Live, ..before });
-        check(WishChange { bytes_max: Some(0), ..none() }, Wish { bytes_max: None, ..before });
-        check(WishChange { bytes_max: Some(9), ..none() }, Wish { bytes_max: Some(9), ..before });
+        check(
+            WishChange { pace: Some(Pace::Live), ..none() },
+            FollowPolicy { pace: Pace::Live, ..before },
+        );
+        check(
+            WishChange { bytes_max: Some(0), ..none() },
+            FollowPolicy { bytes_max: None, ..before },
+        );
+        check(
+            WishChange { bytes_max: Some(9), ..none() },
+            FollowPolicy { bytes_max: Some(9), ..before },
+        );
     }
 }

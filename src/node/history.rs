@@ -8,7 +8,7 @@ mod shorten;
 
 use std::{sync::Arc, time::Duration};
 
-use djdns_api::{error::page::PageError, failure::Failure, limits::WISHES_MAX};
+use djdns_api::{error::page::PageError, failure::Failure, limits::FOLLOW_POLICIES_MAX};
 use djdns_base::id::Id;
 use djdns_governance::snapshot::Window;
 use djdns_os::clock;
@@ -35,7 +35,7 @@ impl Node {
         let mut rows = state.history.is_whole.clone();
         rows.remove(&id);
         rows.extend(is_whole.map(|is_whole| (id, is_whole)));
-        if rows.len() > WISHES_MAX {
+        if rows.len() > FOLLOW_POLICIES_MAX {
             return Err(PageError::TooManyHistorySettings.into());
         }
         let line = |(page, is_whole): (&Id, &bool)| {

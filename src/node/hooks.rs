@@ -109,11 +109,7 @@ impl Node {
     ///
     /// # Errors
     /// Why nothing was changed.
-    pub fn apply_own_changes(
-        &self,
-        page: &Id,
-        changes: &[RecordUpdate],
-    ) -> Result<(), String> {
+    pub fn apply_own_changes(&self, page: &Id, changes: &[RecordUpdate]) -> Result<(), String> {
         let result =
             self.features().find_map(|feature| feature.apply_own_changes(self, page, changes));
         result.unwrap_or_else(|| Err("this program has no dynamic updates".to_owned()))

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::{
     failure::Failure,
-    limits::WISHES_MAX,
+    limits::FOLLOW_POLICIES_MAX,
     trust::{TrustFault, TrustProblem},
 };
 use djdns_base::{id::Id, time::Timestamp};
@@ -223,11 +223,7 @@ pub fn cache_agreement(
 }
 
 /// Sets or removes the user's known seal of a page, durably.
-pub fn set_required_seal(
-    node: &Node,
-    page: &Id,
-    known: Option<KnownSeal>,
-) -> Result<(), Failure> {
+pub fn set_required_seal(node: &Node, page: &Id, known: Option<KnownSeal>) -> Result<(), Failure> {
     save_row(
         node,
         &mut node.lock_state(),
@@ -237,11 +233,7 @@ pub fn set_required_seal(
 }
 
 /// Stores a seal from which the stored copy is proved, unless a later seal is stored.
-pub fn store_confirmed_seal(
-    node: &Node,
-    page: &Id,
-    known: KnownSeal,
-) -> Result<(), Failure> {
+pub fn store_confirmed_seal(node: &Node, page: &Id, known: KnownSeal) -> Result<(), Failure> {
     // The user has decided for the stored history, against the seals that contradict it.
     let row = node.lock_state().known_seals.row(page);
     let fits = |seal: &KnownSeal| !is_contradicted(node, page, *seal);
@@ -321,7 +313,7 @@ fn save_row(
     }
 
     let mut rows: BTreeMap<Id, PageKnownSeals> = state.known_seals.rows.clone();
-    if rows.len() >= WISHES_MAX {
+    if rows.len() >= FOLLOW_POLICIES_MAX {
         // Invitations that the user has not accepted in the end leave rows behind.
         let mut in_use: BTreeSet<Id> = BTreeSet::new();
         in_use.extend(state.anchors.values().chain(state.pages.keys()));

@@ -24,11 +24,7 @@ impl Node {
     }
 
     /// The request for a peer that holds a page. None if all nodes of the page were heard of lately.
-    pub fn build_last_seen_request(
-        &self,
-        id: &Id,
-        peer: &PublicKey,
-    ) -> Option<LastSeenRequest> {
+    pub fn build_last_seen_request(&self, id: &Id, peer: &PublicKey) -> Option<LastSeenRequest> {
         let page = self.page(id)?;
         let own = self.key();
         let nodes = page.speakers().map(|speaker| speaker.node);

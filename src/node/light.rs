@@ -11,7 +11,7 @@ use std::{
 use djdns_api::{
     error::page::{FullCopyReason, PageError},
     failure::Failure,
-    limits::WISHES_MAX,
+    limits::FOLLOW_POLICIES_MAX,
     problem::StorageProblem,
 };
 use djdns_base::{
@@ -237,7 +237,7 @@ impl Node {
         let mut choices = light.choices.clone();
         choices.remove(id);
         choices.extend(choice.map(|choice| (*id, choice)));
-        if choices.len() > WISHES_MAX {
+        if choices.len() > FOLLOW_POLICIES_MAX {
             return Err(PageError::TooManyCopyChoices.into());
         }
         self.store.save(files::COPIES, &state::write_choices(&choices)).map_err(sentence)?;

@@ -265,10 +265,7 @@ pub(super) fn check_new_page_fits(
 }
 
 /// Checks a page that a client is sending. Other pages do not count yet, since it may be a copy of one of them.
-pub fn check_staged_page_fits(
-    node: &Node,
-    page_log: &PageLog,
-) -> Result<(), PageTooLargeError> {
+pub fn check_staged_page_fits(node: &Node, page_log: &PageLog) -> Result<(), PageTooLargeError> {
     node.memory_max.map_or(Ok(()), |max| {
         MemoryBudget::for_single_page(max).check(estimate_for_page_log(page_log))
     })

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
-use djdns_governance::{Governance, node_power::Seating};
+use djdns_governance::{Governance, node_power::SeatsByNode};
 
 use super::{Node, NodeState};
 
@@ -16,7 +16,7 @@ type IsOwnNodeFn = Arc<dyn Fn(&PublicKey) -> bool + Send + Sync>;
 #[derive(Default)]
 pub(super) struct OwnNodesCache {
     /// Only seatings, because a node without peers keeps a removed page here for minutes.
-    seatings: BTreeMap<Id, Seating>,
+    seatings: BTreeMap<Id, SeatsByNode>,
     /// `None` after a change of the seatings.
     is_own: Option<IsOwnNodeFn>,
 }
@@ -42,7 +42,7 @@ impl Node {
             }
         }
         let new = || -> IsOwnNodeFn {
-            let all: Vec<Seating> = seatings.values().cloned().collect();
+            let all: Vec<SeatsByNode> = seatings.values().cloned().collect();
             Arc::new(move |key| all.iter().any(|seating| seating.includes_node(key)))
         };
         is_own.get_or_insert_with(new).clone()

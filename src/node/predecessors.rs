@@ -141,12 +141,7 @@ impl Node {
     }
 
     /// Notes, durably, that a page takes the place of another page. `is_carried`: this machine's settings have moved.
-    pub fn record_predecessor(
-        &self,
-        old: Id,
-        new: Id,
-        is_carried: bool,
-    ) -> Result<(), Failure> {
+    pub fn record_predecessor(&self, old: Id, new: Id, is_carried: bool) -> Result<(), Failure> {
         let name = self.lock_state().page_name(&new).cloned();
         let namesake = self.page(&old).filter(|page| Some(page.page().name()) == name.as_ref());
         let old_height = namesake.map(|page| page.page().height());

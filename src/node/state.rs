@@ -142,10 +142,7 @@ impl NodeState {
     }
 
     /// The held pages with this name, in the order of their ids.
-    pub fn pages_named<'a>(
-        &'a self,
-        name: &'a Name,
-    ) -> impl Iterator<Item = &'a Governance> {
+    pub fn pages_named<'a>(&'a self, name: &'a Name) -> impl Iterator<Item = &'a Governance> {
         self.directory.pages_named(name).filter_map(|id| self.page(id))
     }
 

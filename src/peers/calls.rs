@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use djdns_base::{key::PublicKey, time::Tick};
 use djdns_page::{codec, name::Name};
 use djdns_sync::{
-    How, Input, NetworkFacts, SourceReport, SyncEngine,
+    Input, NetworkFacts, PeerSource, SourceReport, SyncEngine,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
 };
 use tokio::time::sleep;
@@ -78,7 +78,7 @@ pub(super) async fn resolve_peer_name(shared: Arc<PeersContext>, name: Name, por
     let first_of_each_family =
         [true, false].map(|is_ipv4| found.iter().find(|address| address.is_ipv4() == is_ipv4));
     for address in first_of_each_family.into_iter().flatten() {
-        shared.queue.push_input(Input::FoundAt { address: *address, how: How::Page });
+        shared.queue.push_input(Input::FoundAt { address: *address, how: PeerSource::Page });
     }
 }
 

@@ -13,7 +13,9 @@ use djdns_config::peers::Contact;
 use djdns_network::{ConnectError, Peer};
 use djdns_os::clock;
 use djdns_page::name::Name;
-use djdns_sync::{How, Input, introduction::IntroductionTarget, limits::NETWORK_HANDSHAKE_TIME};
+use djdns_sync::{
+    Input, PeerSource, introduction::IntroductionTarget, limits::NETWORK_HANDSHAKE_TIME,
+};
 use tokio::{net::lookup_host, time::sleep};
 
 use super::{
@@ -127,7 +129,7 @@ impl PeersContext {
     /// Passes the addresses of a configured peer to the sync engine. A short beacon has none: its
     /// node is connected once discovery finds it.
     fn pass_contact_to_engine(&self, contact: &Contact) {
-        let how = How::Told;
+        let how = PeerSource::Told;
         match contact {
             Contact::Address(address) => {
                 self.queue.push_input(Input::FoundAt { address: *address, how });
@@ -152,14 +154,15 @@ impl PeersContext {
     fn resolve_contact_by_name(&self, name: Name, port: u16) {
         let beacons = page_beacons::beacons_at_name(&self.node, &name);
         if !beacons.is_empty() {
-            let found = beacons.into_iter().map(|beacon| Input::Found { beacon, how: How::Told });
+            let found =
+                beacons.into_iter().map(|beacon| Input::Found { beacon, how: PeerSource::Told });
             return found.for_each(|found| self.queue.push_input(found));
         }
         let Some(shared) = self.me.upgrade() else { return };
         self.runtime.spawn(async move {
             match shared.resolve_host_addresses(&name, port).await {
                 Ok(addresses) => addresses.into_iter().for_each(|address| {
-                    shared.queue.push_input(Input::FoundAt { address, how: How::Told });
+                    shared.queue.push_input(Input::FoundAt { address, how: PeerSource::Told });
                     shared.ring_contact_doorbell(DialTarget::from_address(address));
                 }),
                 Err(why) => tracing::warn!("{why}"),
@@ -186,7 +189,7 @@ impl PeersContext {
             return Err(Failure::refused("this is this node's own beacon"));
         }
         beacon.check_time(clock::now()).map_err(Failure::refused)?;
-        self.queue.push_input(Input::Found { beacon: beacon.clone(), how: How::Told });
+        self.queue.push_input(Input::Found { beacon: beacon.clone(), how: PeerSource::Told });
         Ok(DialTarget { addresses: beacon.addresses().to_vec(), key: Some(beacon.key()) })
     }
 

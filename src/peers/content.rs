@@ -150,11 +150,7 @@ impl ContentTransfer {
     ///
     /// # Errors
     /// Why they will not come.
-    pub async fn read(
-        self: &Arc<ContentTransfer>,
-        at: u64,
-        most: usize,
-    ) -> Result<Bytes, String> {
+    pub async fn read(self: &Arc<ContentTransfer>, at: u64, most: usize) -> Result<Bytes, String> {
         let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
         let within = (at % CONTENT_PIECE_BYTES as u64) as usize;
         let length = length(self.track.size, piece).saturating_sub(within).min(most);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use djdns_api::{peers::DhtState, problem::PeerProblem};
 use djdns_base::id::Id;
-use djdns_sync::{How, limits::*, message::Request};
+use djdns_sync::{PeerSource, limits::*, message::Request};
 use futures_util::future::select_ok;
 
 use super::{PeersContext, PeersService, reachability::is_global};
@@ -37,7 +37,7 @@ fn machine_isolation_problem(shared: &PeersContext) -> Option<PeerProblem> {
         let mut needed = engine
             .book()
             .nodes()
-            .filter(|(key, known)| is_own(key) || known.hows.contains(&How::Told));
+            .filter(|(key, known)| is_own(key) || known.hows.contains(&PeerSource::Told));
         needed.any(|(_, known)| known.addresses().iter().any(is_global))
     });
     let has_web_failure = matches!(verdict, PeerProblem::CutOff { web_failure: Some(_), .. });

@@ -16,7 +16,8 @@ use djdns_base::{id::Id, time::Tick};
 use djdns_dns::MissingPage;
 use djdns_os::{clock, runtime::panic_message};
 use djdns_sync::{
-    Book, Event, Input, LookupTerms, Output, Pace, SyncEngine, Wish, limits::INTRODUCTIONS_KEPT,
+    Book, Event, FollowPolicy, Input, LookupTerms, Output, Pace, SyncEngine,
+    limits::INTRODUCTIONS_KEPT,
 };
 
 use super::{
@@ -315,7 +316,10 @@ impl SyncDriver {
     }
 
     fn apply_policy(&mut self, page: Id) {
-        self.handle_input(Input::Wish { page, wish: self.shared.effective_sync_policy(&page) });
+        self.handle_input(Input::FollowPolicy {
+            page,
+            wish: self.shared.effective_sync_policy(&page),
+        });
     }
 
     fn restart_engine(&mut self) {
@@ -339,12 +343,12 @@ impl SyncDriver {
 
 impl PeersContext {
     /// The sync settings of a page. A page that names this node is followed live, because its seals may wait for this node (N8).
-    pub(super) fn effective_sync_policy(&self, page: &Id) -> Wish {
+    pub(super) fn effective_sync_policy(&self, page: &Id) -> FollowPolicy {
         let chosen = self.node.follow_policies.for_page(page);
         let is_named = || self.node.page(page).is_some_and(|page| page.is_named(&self.node.key()));
 
         if chosen.pace != Pace::Live && is_named() {
-            return Wish { pace: Pace::Live, ..chosen };
+            return FollowPolicy { pace: Pace::Live, ..chosen };
         }
         chosen
     }

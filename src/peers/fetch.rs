@@ -93,11 +93,7 @@ impl PeersService {
     ///
     /// # Errors
     /// Why the page cannot be fetched.
-    pub fn join(
-        &self,
-        lacking: &MissingPage,
-        progress: Progress,
-    ) -> Result<JoinProgress, String> {
+    pub fn join(&self, lacking: &MissingPage, progress: Progress) -> Result<JoinProgress, String> {
         self.fetch_page_for_reason(FetchReason::Chosen, lacking, progress)
     }
 

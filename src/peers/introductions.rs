@@ -13,7 +13,7 @@ use djdns_beacon::Beacon;
 use djdns_network::{ConnectError, Peer, PeerLook};
 use djdns_os::clock;
 use djdns_sync::{
-    How,
+    PeerSource,
     introduction::{
         ANSWER_BYTES_MAX, ConnectionPath, DialStep, IntroducedNode, IntroductionLimiter,
         IntroductionRequest, IntroductionTarget,
@@ -238,7 +238,7 @@ impl PeersContext {
         if let Some(beacon) = beacon {
             let introducer = Some(*neighbour);
             self.queue.try_push_closure(move |engine| {
-                engine.add_beacon_to_book(&beacon, How::Exchange, introducer);
+                engine.add_beacon_to_book(&beacon, PeerSource::Exchange, introducer);
             });
         }
         // Both sides open their routers before an ordinary packet of the other side arrives (D8).

@@ -5,7 +5,7 @@ use djdns_beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::Invitatio
 use djdns_discovery::limits::MEETINGS_MAX;
 use djdns_node::dht_memory::AcceptedInvitation;
 use djdns_os::clock;
-use djdns_sync::{How, Input};
+use djdns_sync::{Input, PeerSource};
 
 use super::{PeersService, doorbell::DialTarget};
 use crate::limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY};
@@ -42,11 +42,7 @@ impl PeersService {
     }
 
     /// Begins to meet the node that invited, in the background. False: the DHT cannot help with that.
-    pub fn accept_invitation(
-        &self,
-        invitation: &Invitation,
-        hints: ConnectionHints,
-    ) -> bool {
+    pub fn accept_invitation(&self, invitation: &Invitation, hints: ConnectionHints) -> bool {
         let shared = self.shared.clone();
         let beacon = invitation.beacon.clone().filter(|beacon| beacon.key() != shared.node.key());
         let inviter = beacon.as_ref().map(Beacon::key);
@@ -65,7 +61,7 @@ impl PeersService {
         // An expired beacon still names the key by which the DHT finds the present addresses.
         let Some(beacon) = beacon else { return is_usable };
         let callee = DialTarget::from_beacon(&beacon);
-        shared.queue.push_input(Input::Found { beacon, how: How::Told });
+        shared.queue.push_input(Input::Found { beacon, how: PeerSource::Told });
         if is_usable {
             shared.start_rendezvous(callee.clone(), true);
         }

@@ -22,7 +22,7 @@ use djdns_api::text::simulation::scenario_replay_command;
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::Governance;
 use djdns_node::log::replay::PageLog;
-use djdns_sync::{AskFailed, How, Input, Replica, RequestId};
+use djdns_sync::{AskFailed, Input, PeerSource, Replica, RequestId};
 use serde::Serialize;
 
 use self::member::invariant_nothing_acknowledged_is_lost;
@@ -320,7 +320,7 @@ impl<'s> ScenarioWorld<'s> {
         let known = others.map(|(_, other)| other).filter(is_known);
         let beacons: Vec<_> = known.filter_map(SimulatedNode::beacon).collect();
         for beacon in beacons {
-            self.deliver_input(n, Input::Found { beacon, how: How::Told });
+            self.deliver_input(n, Input::Found { beacon, how: PeerSource::Told });
         }
         self.schedule_wakeup(n);
     }

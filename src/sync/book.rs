@@ -31,7 +31,7 @@ pub use group::NetworkGroup;
 pub(crate) use web::WebAddressEntry;
 pub use web::{WebAddressBook, WebAddressSource};
 
-use super::{How, Moment};
+use super::{Moment, PeerSource};
 use crate::{introduction::ConnectionPath, limits::*};
 
 /// The known nodes.
@@ -64,7 +64,7 @@ pub struct KnownNode {
     /// Other addresses, which are not signed. The one that worked last comes first. At most [`BOOK_HINTS_MAX`].
     pub hints: Vec<SocketAddr>,
     /// All methods by which it was found. The first one is in `source`.
-    pub hows: BTreeSet<How>,
+    pub hows: BTreeSet<PeerSource>,
     pub source: Source,
     /// When it was found first, and when it was reached last, in seconds since 1970; 0: never.
     pub found: u64,
@@ -75,7 +75,7 @@ pub struct KnownNode {
 /// How a node was found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Source {
-    pub how: How,
+    pub how: PeerSource,
     /// The peer that passed on its beacon, if any.
     pub teller: Option<PublicKey>,
 }
@@ -100,7 +100,7 @@ struct DialAttempts {
 /// An address of a node with an unknown key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct UnkeyedAddress {
-    how: How,
+    how: PeerSource,
     /// The node that answered there.
     key: Option<PublicKey>,
     tries: DialAttempts,
@@ -229,13 +229,13 @@ impl Book {
     }
 
     /// Adds an address of a node with an unknown key. If there are too many, one that no person named gives way.
-    pub fn hear_place(&mut self, address: SocketAddr, how: How) {
+    pub fn hear_place(&mut self, address: SocketAddr, how: PeerSource) {
         if let Some(place) = self.places.get_mut(&address) {
-            place.how = if how == How::Told { how } else { place.how };
+            place.how = if how == PeerSource::Told { how } else { place.how };
             return;
         }
         if self.places.len() >= BOOK_PLACES_MAX {
-            let others = self.places.iter().filter(|(_, place)| place.how != How::Told);
+            let others = self.places.iter().filter(|(_, place)| place.how != PeerSource::Told);
             let worst = others.max_by_key(|(_, place)| place.tries.failures).map(|(at, _)| *at);
             worst.and_then(|worst| self.places.remove(&worst));
         }
@@ -256,7 +256,7 @@ impl Book {
             }
             return;
         }
-        let source = Source { how: How::Told, teller: None };
+        let source = Source { how: PeerSource::Told, teller: None };
         let place = self.places.get_mut(&address);
         let how = place.map_or(source.how, |place| {
             (place.key, place.tries.next) = (Some(key), Tick::START);
@@ -353,7 +353,8 @@ impl Book {
                 known.tries.align_retry_with_peer(&self.me, key, now);
             } else if let Some(known) = self.heard.get_mut(key) {
                 known.tries.record_failure(seed, salt, now);
-                if known.tries.failures >= BOOK_FAILURES_MAX && known.source.how != How::Told {
+                if known.tries.failures >= BOOK_FAILURES_MAX && known.source.how != PeerSource::Told
+                {
                     self.forget_unverified_node(key);
                 }
             }
@@ -363,7 +364,7 @@ impl Book {
             if let Some(place) = self.places.get_mut(address) {
                 place.tries.record_failure(seed, address.to_string().as_bytes(), now);
                 // The DHT names an address again as long as it is announced.
-                if place.how == How::Dht && place.tries.failures >= BOOK_FAILURES_MAX {
+                if place.how == PeerSource::Dht && place.tries.failures >= BOOK_FAILURES_MAX {
                     self.places.remove(address);
                 }
             }
@@ -383,7 +384,12 @@ impl Book {
     }
 
     /// Whether a node, or an address, is not tried at present because it could not be reached.
-    pub(crate) fn rests(&self, key: Option<&PublicKey>, address: &SocketAddr, now: Moment) -> bool {
+    pub(crate) fn is_paused(
+        &self,
+        key: Option<&PublicKey>,
+        address: &SocketAddr,
+        now: Moment,
+    ) -> bool {
         let known = key.and_then(|key| self.get(key)).map(|known| known.tries);
         let tries = known.or_else(|| self.places.get(address).map(|place| place.tries));
         tries.is_some_and(|tries| tries.next > now.tick())
@@ -453,7 +459,7 @@ impl Book {
     fn count_connection(&self, link: &Link, spread: &mut ConnectionDiversity) {
         let group = Some(NetworkGroup::from_address(&link.address));
         let known = link.key.and_then(|key| self.get(&key));
-        let how = known.map_or(How::Told, KnownNode::how);
+        let how = known.map_or(PeerSource::Told, KnownNode::how);
         spread.add_connection(how, group, known.and_then(|known| known.source.teller));
     }
 
@@ -519,7 +525,7 @@ impl Book {
     /// Evicts an unverified node of this discovery method if there are too many. Candidates are those found by the
     /// fewest methods, then those in the largest network, then those with the most failures. A random choice among
     /// these keeps attackers from predicting it.
-    fn evict_excess_unverified(&mut self, how: How) {
+    fn evict_excess_unverified(&mut self, how: PeerSource) {
         let of_this: Vec<(&PublicKey, &KnownNode)> =
             self.heard.iter().filter(|(_, known)| known.source.how == how).collect();
         if of_this.len() <= BOOK_HEARD_MAX {
@@ -587,9 +593,9 @@ impl KnownNode {
     }
 
     /// The method by which it counts: a page that names it is worth more than a stranger who did so first.
-    pub fn how(&self) -> How {
-        let is_named = self.hows.contains(&How::Page) && self.source.how != How::Told;
-        if is_named { How::Page } else { self.source.how }
+    pub fn how(&self) -> PeerSource {
+        let is_named = self.hows.contains(&PeerSource::Page) && self.source.how != PeerSource::Told;
+        if is_named { PeerSource::Page } else { self.source.how }
     }
 
     /// Consecutive failed attempts.
@@ -682,7 +688,7 @@ impl DialAttempts {
 /// A node that can be tried.
 struct DialCandidate {
     key: Option<PublicKey>,
-    how: How,
+    how: PeerSource,
     group: Option<NetworkGroup>,
     introducer: Option<PublicKey>,
     expired: bool,
@@ -695,7 +701,7 @@ struct DialCandidate {
 /// Counts connections by discovery method, network and source.
 #[derive(Default)]
 struct ConnectionDiversity {
-    hows: BTreeMap<How, usize>,
+    hows: BTreeMap<PeerSource, usize>,
     groups: BTreeMap<Option<NetworkGroup>, usize>,
     introducers: BTreeMap<Option<PublicKey>, usize>,
 }
@@ -703,7 +709,7 @@ struct ConnectionDiversity {
 impl ConnectionDiversity {
     fn add_connection(
         &mut self,
-        how: How,
+        how: PeerSource,
         group: Option<NetworkGroup>,
         introducer: Option<PublicKey>,
     ) {

@@ -10,7 +10,7 @@ use djdns_governance::known_seal::KnownSeal;
 use djdns_page::limits::*;
 
 use super::{
-    Event, HeldSeal, HistoryRefusal, Moment, Pace, Replica, Wish,
+    Event, FollowPolicy, HeldSeal, HistoryRefusal, Moment, Pace, Replica,
     error::SyncError,
     ladder::{HeadsRequest, LadderRequest},
     message::{CertificatesRequest, Request, Standing},
@@ -24,7 +24,7 @@ use crate::limits::*;
 /// The shared state of one page.
 pub(crate) struct PageContext {
     pub id: Id,
-    pub policy: Wish,
+    pub policy: FollowPolicy,
     /// Whether the page names this node, so that the person's size limit does not stop it (N8).
     pub is_sealed_here: bool,
     /// None while the page is not held.
@@ -65,7 +65,7 @@ impl PageContext {
     pub(crate) fn new(id: Id) -> PageContext {
         PageContext {
             id,
-            policy: Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None },
+            policy: FollowPolicy { pace: Pace::Live, bytes_max: None, bytes_per_second_max: None },
             is_sealed_here: false,
             local: None,
             lookup: None,

@@ -15,7 +15,8 @@ use djdns_beacon::Beacon;
 use djdns_page::entry::Rdata;
 
 use super::{
-    AskFailed, Event, How, Input, Moment, Output, Pace, PeerReport, Progress, Replica, Stall, Wish,
+    AskFailed, Event, FollowPolicy, Input, Moment, Output, Pace, PeerReport, PeerSource, Progress,
+    Replica, Stall,
     book::Book,
     context::PageContext,
     dialling::DiallerState,
@@ -69,7 +70,8 @@ impl SyncEngine {
     /// An engine with an existing address book.
     pub fn with_book(me: PublicKey, seed: u64, beacon: Option<Beacon>, book: Book) -> SyncEngine {
         let handed = SharedPeerData::default();
-        for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&How::Told)) {
+        for (key, known) in book.nodes().filter(|(_, known)| known.hows.contains(&PeerSource::Told))
+        {
             handed.named_nodes().add_user_node(Some(*key), &known.addresses());
         }
 
@@ -204,7 +206,7 @@ impl SyncEngine {
                 self.start_page_lookup(page, terms, beacons, replica);
             }
             Input::Unwant { page } => self.cancel_page_lookup(page),
-            Input::Wish { page, wish } => self.set_follow_policy(page, wish, replica),
+            Input::FollowPolicy { page, wish } => self.set_follow_policy(page, wish, replica),
             Input::Found { beacon, how } => self.on_beacon_discovered(&beacon, how),
             Input::HeardAt { key, addresses } => {
                 for address in addresses {
@@ -335,7 +337,7 @@ impl SyncEngine {
         replica: &dyn Replica,
     ) {
         for beacon in &beacons {
-            self.add_beacon_to_book(beacon, How::Page, None);
+            self.add_beacon_to_book(beacon, PeerSource::Page, None);
         }
 
         let is_light = |store: &dyn LightStore| store.copy_policy(&id) == CopyPolicy::Light;
@@ -380,7 +382,7 @@ impl SyncEngine {
         }
     }
 
-    fn set_follow_policy(&mut self, id: Id, policy: Wish, replica: &dyn Replica) {
+    fn set_follow_policy(&mut self, id: Id, policy: FollowPolicy, replica: &dyn Replica) {
         self.on_page_changed(id, replica);
         let page = &mut self.pages.entry(id).or_insert_with(|| PageSync::new(id)).context;
         let was_live = page.policy.pace == Pace::Live;
@@ -569,7 +571,7 @@ impl SyncEngine {
             key: *key,
             address: peer.address,
             outbound: peer.outbound,
-            how: self.manager.book.get(key).map_or(How::Inbound, |known| known.source.how),
+            how: self.manager.book.get(key).map_or(PeerSource::Inbound, |known| known.source.how),
             since: peer.since.unix,
             program: peer.program.clone(),
             beacon: peer.beacon.clone(),

@@ -13,7 +13,8 @@ use djdns_beacon::Beacon;
 use self::searches::HostSearchState;
 pub(super) use self::searches::HostSearches;
 use super::{
-    How, Pace, Replica, book::KnownNode, engine::SyncEngine, message::Request, named_nodes::NamedBy,
+    Pace, PeerSource, Replica, book::KnownNode, engine::SyncEngine, message::Request,
+    named_nodes::NamedBy,
 };
 use crate::limits::*;
 
@@ -264,7 +265,7 @@ impl SyncEngine {
                 continue;
             }
 
-            self.add_beacon_to_book(beacon, How::Exchange, None);
+            self.add_beacon_to_book(beacon, PeerSource::Exchange, None);
             let newest = self.manager.book.get(&key).and_then(|known| known.beacon.as_ref());
             self.try_new_address(key, newest.unwrap_or(beacon).addresses().to_vec());
         }

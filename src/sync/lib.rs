@@ -168,14 +168,14 @@ pub enum Input {
     /// A page is not wanted any more. A held page stays.
     Unwant { page: Id },
     /// The operator chose how to follow a page (N8).
-    Wish { page: Id, wish: Wish },
+    FollowPolicy { page: Id, wish: FollowPolicy },
     /// Discovery found a node.
-    Found { beacon: Beacon, how: How },
+    Found { beacon: Beacon, how: PeerSource },
     /// Discovery received the beacon of a node from these addresses, which are not signed. On a link that has only
     /// link-local addresses, the node is reachable only at these (D2).
     HeardAt { key: PublicKey, addresses: Vec<SocketAddr> },
     /// An address of a node whose key is unknown.
-    FoundAt { address: SocketAddr, how: How },
+    FoundAt { address: SocketAddr, how: PeerSource },
     /// An [`Output::Connect`] got no answer, or one from another node.
     ConnectFailed { key: Option<PublicKey>, addresses: Vec<SocketAddr>, why: String },
     /// The time of [`SyncEngine::wake_at`] is reached.
@@ -197,7 +197,7 @@ pub enum AskFailed {
 
 /// How a page is followed (N8).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Wish {
+pub struct FollowPolicy {
     pub pace: Pace,
     /// The maximum size of the state. A larger page is neither fetched nor updated. None: only the protocol's limits
     /// apply.
@@ -220,7 +220,7 @@ pub enum Pace {
 /// How a node was found (N7).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum How {
+pub enum PeerSource {
     /// It connected to this node.
     Inbound,
     /// The operator named it.
@@ -348,7 +348,7 @@ pub struct PeerReport {
     pub key: PublicKey,
     pub address: SocketAddr,
     pub outbound: bool,
-    pub how: How,
+    pub how: PeerSource,
     /// Seconds since 1970 (UTC).
     pub since: u64,
     /// The name and version of its program, empty before its greeting.
@@ -604,7 +604,7 @@ pub trait Replica {
 }
 
 /// One word, as in JSON.
-impl fmt::Display for How {
+impl fmt::Display for PeerSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)
     }

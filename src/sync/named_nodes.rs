@@ -10,7 +10,7 @@ use std::{
 
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_beacon::Beacon;
-use djdns_governance::node_power::Seating;
+use djdns_governance::node_power::SeatsByNode;
 
 use crate::limits::USER_NAMED_NODES_MAX;
 
@@ -38,7 +38,7 @@ struct NamedNodeTable {
 /// The nodes of a page: by its seats, and by the beacons in it or in a link to it.
 #[derive(Default)]
 struct PageNodes {
-    seating: Seating,
+    seating: SeatsByNode,
     keys: BTreeSet<PublicKey>,
     ips: BTreeSet<IpAddr>,
 }
@@ -92,7 +92,7 @@ impl NamedNodes {
         self.read().pages.get(page).is_some_and(|page| page.seating.includes_node(key))
     }
 
-    pub fn seating(&self, page: &Id) -> Seating {
+    pub fn seating(&self, page: &Id) -> SeatsByNode {
         self.read().pages.get(page).map_or_default(|page| page.seating.clone())
     }
 
@@ -122,7 +122,7 @@ impl NamedNodes {
     }
 
     /// Replaces the seats of a page.
-    pub(crate) fn set_seats(&self, page: Id, seating: Seating) {
+    pub(crate) fn set_seats(&self, page: Id, seating: SeatsByNode) {
         self.write().pages.entry(page).or_default().seating = seating;
     }
 

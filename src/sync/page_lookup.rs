@@ -122,7 +122,7 @@ impl PageLookup {
         if self.ask_at > manager.now.tick() {
             return false;
         }
-        let span = Backoff::new(WANT_ASK_FIRST, PAUSE_MAX).nth_delay(self.rounds);
+        let span = Backoff::new(LOOKUP_FIRST_PAUSE, PAUSE_MAX).nth_delay(self.rounds);
         self.rounds += 1;
         self.ask_at = manager.jittered_deadline(span);
         true
@@ -174,14 +174,15 @@ pub(crate) fn read_genesis(page: &Id, bytes: &[u8]) -> Result<Genesis, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Pace, Wish, context::PageContext};
+    use crate::{FollowPolicy, Pace, context::PageContext};
 
     #[test]
     fn pages_wanted_by_queries_have_a_size_limit() {
         let check = |terms: fn(Name) -> LookupTerms, chosen, expect: Option<u64>| {
             let mut page = PageContext::new(Id::ZERO);
             page.lookup = Some(PageLookup::new(terms(Name::root()), Vec::new(), Tick::START));
-            page.policy = Wish { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
+            page.policy =
+                FollowPolicy { pace: Pace::Live, bytes_max: chosen, bytes_per_second_max: None };
             assert_eq!(page.bytes_max(), expect);
         };
         check(LookupTerms::for_query, None, Some(ASKED_PAGE_BYTES_MAX));

@@ -4,7 +4,7 @@ use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 
 use super::{
-    Event, How, Replica,
+    Event, PeerSource, Replica,
     engine::SyncEngine,
     message::{Hello, Request},
 };
@@ -43,7 +43,7 @@ impl SyncEngine {
         if let Some(beacon) = beacon {
             peer.beacon = Some(beacon.clone());
             self.handed.link_hosts().on_beacon(&beacon, now);
-            self.add_beacon_to_book(&beacon, How::Inbound, None);
+            self.add_beacon_to_book(&beacon, PeerSource::Inbound, None);
         }
         let followed: Vec<Id> = self.pages_of_peer(key).collect();
         self.dirty.extend(followed);
@@ -177,7 +177,7 @@ impl SyncEngine {
         let mut tried = 0;
         for beacon in beacons {
             let key = beacon.key();
-            self.add_beacon_to_book(&beacon, How::Page, None);
+            self.add_beacon_to_book(&beacon, PeerSource::Page, None);
             let is_there = self.manager.peers.contains_key(&key);
             let is_refused = self.manager.connection_refusal_reason(&key).is_some();
             if !is_there && !is_refused && tried < KNOWN_TRIED_MAX {
@@ -201,7 +201,7 @@ impl SyncEngine {
             match Beacon::admit(&item.0) {
                 Ok(beacon) if beacon.is_expired(self.manager.now.unix) => {}
                 Ok(beacon) => {
-                    self.add_beacon_to_book(&beacon, How::Exchange, Some(*peer));
+                    self.add_beacon_to_book(&beacon, PeerSource::Exchange, Some(*peer));
                     beacons.push(beacon);
                 }
                 Err(why) => {

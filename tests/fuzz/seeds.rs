@@ -7,7 +7,7 @@ use djdns_beacon::Beacon;
 use djdns_discovery::Packet;
 use djdns_dns::transfer::{Algorithm, Key, tsig::Signer};
 use djdns_page::{bundle, name::Name, record::RecordType};
-use djdns_sync::{Book, How, Moment, Source};
+use djdns_sync::{Book, Moment, PeerSource, Source};
 
 use super::bodies::golden_page;
 
@@ -157,10 +157,10 @@ fn books() -> Vec<Vec<u8>> {
     let mut book = Book::new(beacon(0).key(), 1);
     let empty = book.write();
     let teller = Some(beacon(1).key());
-    book.hear(&beacon(1), Source { how: How::Lan, teller: None }, now);
-    book.hear(&beacon(2), Source { how: How::Exchange, teller }, now);
+    book.hear(&beacon(1), Source { how: PeerSource::Lan, teller: None }, now);
+    book.hear(&beacon(2), Source { how: PeerSource::Exchange, teller }, now);
     book.joined(beacon(1).key(), beacon(1).addresses()[0], true, now);
-    book.hear_place(beacon(3).addresses()[0], How::Told);
+    book.hear_place(beacon(3).addresses()[0], PeerSource::Told);
     book.lied(beacon(4).key(), "it forged a seal", now);
     vec![empty, book.write()]
 }

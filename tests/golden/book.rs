@@ -2,7 +2,7 @@
 
 use djdns_base::key::SecretKey;
 use djdns_beacon::Beacon;
-use djdns_sync::{Book, How, Moment, Source};
+use djdns_sync::{Book, Moment, PeerSource, Source};
 
 use super::make::{Sample, key};
 
@@ -14,11 +14,11 @@ pub fn books() -> Vec<Sample> {
     let mut full = empty.clone();
     let now = Moment { unix: 1_700_000_000, ticks: 1000 };
     let (one, two) = (beacon(&key(1), "192.0.2.1:31415"), beacon(&key(2), "[2001:db8::2]:31415"));
-    full.hear(&one, Source { how: How::Lan, teller: None }, now);
-    full.hear(&one, Source { how: How::Page, teller: None }, now);
+    full.hear(&one, Source { how: PeerSource::Lan, teller: None }, now);
+    full.hear(&one, Source { how: PeerSource::Page, teller: None }, now);
     full.joined(one.key(), "192.0.2.11:4242".parse().unwrap(), true, now);
-    full.hear(&two, Source { how: How::Exchange, teller: Some(one.key()) }, now);
-    full.hear_place("192.0.2.3:31415".parse().unwrap(), How::Told);
+    full.hear(&two, Source { how: PeerSource::Exchange, teller: Some(one.key()) }, now);
+    full.hear_place("192.0.2.3:31415".parse().unwrap(), PeerSource::Told);
     full.lied(key(4).public(), "it forged a seal", now);
     vec![
         Sample { name: "empty", what: "an empty address book", bytes: empty.write() },

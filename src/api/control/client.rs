@@ -53,11 +53,7 @@ impl Client {
     }
 
     /// Signals the daemon to which this client has connected for a data directory.
-    pub fn send_signal(
-        &self,
-        data_dir: &Path,
-        request: signals::SignalRequest,
-    ) -> io::Result<()> {
+    pub fn send_signal(&self, data_dir: &Path, request: signals::SignalRequest) -> io::Result<()> {
         control_socket::signal(&socket_path(data_dir), &self.stream, request)
     }
 

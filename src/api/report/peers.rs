@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
 use djdns_beacon::web_address::WebAddress;
 use djdns_page::name::Name;
-use djdns_sync::How;
+use djdns_sync::PeerSource;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
@@ -24,7 +24,7 @@ pub struct Peer {
     pub outbound: bool,
     /// How it was first found. `None` until the sync engine knows the peer.
     #[serde(serialize_with = "serialize_discovery")]
-    pub found: Option<How>,
+    pub found: Option<PeerSource>,
     /// Program and version that the peer reports.
     pub program: String,
     pub round_trip_seconds: f64,
@@ -45,7 +45,7 @@ pub struct Peer {
 
 /// JSON has an empty string for `None`.
 fn serialize_discovery<S: Serializer>(
-    found: &Option<How>,
+    found: &Option<PeerSource>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
     match found {

@@ -51,11 +51,7 @@ pub fn removal_command(page: &Name, members: &[PublicKey], people: &DisplayNames
 }
 
 /// The command that proposes to remove these vanished members. It names them if they fit on a line.
-pub fn absent_removal_command(
-    page: &Name,
-    members: &[PublicKey],
-    people: &DisplayNames,
-) -> String {
+pub fn absent_removal_command(page: &Name, members: &[PublicKey], people: &DisplayNames) -> String {
     let command = removal_command(page, members, people);
     if members.len() == 1 || fits_line(&command) {
         return command;
@@ -239,11 +235,7 @@ pub const UNLENT_SEATS_NOTE: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
 
 /// Warns a lender if `min_voters` needs every participant. A lent vote adds power but no voter (G1).
-pub fn warn_if_all_must_vote(
-    page: &Name,
-    members: usize,
-    min_voters: u32,
-) -> Option<String> {
+pub fn warn_if_all_must_vote(page: &Name, members: usize, min_voters: u32) -> Option<String> {
     if (min_voters as usize) < members {
         return None;
     }

@@ -92,10 +92,7 @@ pub fn explain_not_signing(report: &IncrementReport) -> Option<String> {
 }
 
 /// Whose machine the file should visit next, and its substitutes.
-pub fn describe_next_recipients(
-    report: &IncrementReport,
-    people: &DisplayNames,
-) -> Vec<String> {
+pub fn describe_next_recipients(report: &IncrementReport, people: &DisplayNames) -> Vec<String> {
     let Some((RouteStop { member, errand }, substitutes)) = report.route.stops.split_first() else {
         return vec!["No other machine needs a file now".to_owned()];
     };

@@ -79,11 +79,7 @@ pub fn removal_question(
 pub const NONE_VANISHED: &str = "no member has vanished";
 
 /// The result of the proposal to remove vanished members. `open` of these removals were proposed before.
-pub fn removals_proposed(
-    members: &[PublicKey],
-    open: usize,
-    people: &DisplayNames,
-) -> String {
+pub fn removals_proposed(members: &[PublicKey], open: usize, people: &DisplayNames) -> String {
     let whom = match members.len() {
         0 => {
             return "the proposed removals of vanished members have your vote".to_owned();

@@ -23,12 +23,7 @@ pub fn advice(missing: &MissingKey) -> Advice {
 }
 
 /// Why an earlier backup stays. `key` is the name of a key that only that backup has.
-pub fn explain_retained_backup(
-    kept: &Path,
-    written: &Path,
-    key: &str,
-    is_here: bool,
-) -> String {
+pub fn explain_retained_backup(kept: &Path, written: &Path, key: &str, is_here: bool) -> String {
     let remedy = match is_here {
         true => "Add --keys, or choose another file".to_owned(),
         false => format!(

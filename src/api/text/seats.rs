@@ -99,11 +99,7 @@ pub fn explain_machine_list_full() -> Advice {
 }
 
 /// Says when the lender's machine may go off. `has_end`: the loan of the vote has an end.
-pub fn describe_seat_lent(
-    target: &NodePower,
-    has_end: bool,
-    people: &DisplayNames,
-) -> Advice {
+pub fn describe_seat_lent(target: &NodePower, has_end: bool, people: &DisplayNames) -> Advice {
     let advice = advice!(
         "your seat moves to {} with the next final change", describe_node(target, people);
         "Keep your machine on until then. `djdns status` says when it may go off"
@@ -153,11 +149,7 @@ pub fn seat_loan_prompt(loan: &SeatLoanPreview, people: &DisplayNames) -> String
 }
 
 /// What a powerful node can do.
-pub fn describe_powerful_node(
-    node: &NodePower,
-    page: &Name,
-    people: &DisplayNames,
-) -> String {
+pub fn describe_powerful_node(node: &NodePower, page: &Name, people: &DisplayNames) -> String {
     let ability =
         node.risk.map(|risk| format!(", enough to {} {}", risk_verb(risk), display_domain(page)));
     let ability = ability.unwrap_or_default();

@@ -18,8 +18,7 @@ pub const LEAVE_FIRST_ADVICE: &str = "Leave each club first, and keep djdns runn
                                Otherwise the other members miss your vote and your machine.";
 pub const KEYS_WARNING: &str =
     "Without your keys or their recovery code, you can never vote as this member again.";
-pub const DATA_WARNING: &str =
-    "Sites and music that no other machine has are lost with the data.";
+pub const DATA_WARNING: &str = "Sites and music that no other machine has are lost with the data.";
 pub const NEEDS_ADMIN_MESSAGE: &str =
     "This machine uses djdns for its names, and only an administrator can undo that.";
 

@@ -183,7 +183,7 @@ pub struct WaitingJson<'a> {
 }
 
 /// The first operations of each page that wait for votes. Each operation of a batch has its own row.
-pub fn list_waiting(waiting: &[WaitingProposal]) -> Vec<WaitingJson<'_>> {
+pub(crate) fn list_waiting(waiting: &[WaitingProposal]) -> Vec<WaitingJson<'_>> {
     let pages = waiting.chunk_by(|one, next| one.selector == next.selector);
     let first = pages.flat_map(|page| page.iter().take(WAITING_PROPOSALS_MAX));
     let rows = first.map(|proposal| WaitingJson {

@@ -91,11 +91,7 @@ fn report_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: b
 }
 
 /// Prints the ids to vote on, and notes about what was proposed.
-pub fn show(
-    context: &mut CommandContext,
-    applied: &ProposedBatch,
-    dry_run: bool,
-) -> Result<()> {
+pub fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_run: bool) -> Result<()> {
     if dry_run {
         context.warn_of_omissions();
     } else {

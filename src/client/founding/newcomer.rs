@@ -41,12 +41,7 @@ impl Client {
     }
 
     /// One check of [`Client::wait_for_admission`]. `poll` counts the checks, which are [`POLL_INTERVAL`] apart.
-    pub fn is_admitted(
-        &mut self,
-        page: Id,
-        request: &JoinRequest,
-        poll: u32,
-    ) -> Result<bool> {
+    pub fn is_admitted(&mut self, page: Id, request: &JoinRequest, poll: u32) -> Result<bool> {
         self.require_daemon()?;
         match signing::fetch_draft_unchecked(self, &page.to_string(), &request.key, Vec::new(), 0) {
             Ok(draft) if draft.takes_part => return Ok(true),

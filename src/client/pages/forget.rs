@@ -35,11 +35,7 @@ pub struct ForgottenPage {
 
 impl Client {
     /// Removes a page without checking whether it is the only copy.
-    pub fn forget_page_unchecked(
-        &mut self,
-        page: &str,
-        untrust: bool,
-    ) -> Result<ForgetReport> {
+    pub fn forget_page_unchecked(&mut self, page: &str, untrust: bool) -> Result<ForgetReport> {
         self.call(calls::ForgetPage { page: page.to_owned(), untrust })
     }
 

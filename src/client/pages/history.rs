@@ -117,10 +117,7 @@ pub struct HistoryPager {
 }
 
 impl HistoryPager {
-    pub fn new(
-        page: &str,
-        &HistoryOptions { diff, limit }: &HistoryOptions,
-    ) -> HistoryPager {
+    pub fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> HistoryPager {
         let next = HistoryQuery { from: None, count: FIRST_CHUNK_EVENTS, diff };
         HistoryPager { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
     }
@@ -150,11 +147,7 @@ impl HistoryPager {
 
 impl Client {
     /// Some events of a page, newest first.
-    pub fn fetch_history_chunk(
-        &mut self,
-        page: &str,
-        of: HistoryQuery,
-    ) -> Result<HistoryRows> {
+    pub fn fetch_history_chunk(&mut self, page: &str, of: HistoryQuery) -> Result<HistoryRows> {
         self.call(calls::ReadHistory { page: page.to_owned(), query: of })
     }
 }

@@ -91,10 +91,7 @@ impl Client {
     }
 
     /// The seals that snapshots have skipped.
-    pub fn skipped_heights(
-        &mut self,
-        verified: &VerifyReport,
-    ) -> Result<Vec<RangeInclusive<u64>>> {
+    pub fn skipped_heights(&mut self, verified: &VerifyReport) -> Result<Vec<RangeInclusive<u64>>> {
         if verified.held_from == 0 {
             return Ok(Vec::new());
         }
@@ -140,11 +137,7 @@ impl Client {
         })
     }
 
-    pub fn choose_fork_with_report(
-        &mut self,
-        page: &str,
-        seal: &str,
-    ) -> Result<ForkChoiceReport> {
+    pub fn choose_fork_with_report(&mut self, page: &str, seal: &str) -> Result<ForkChoiceReport> {
         self.call(calls::ChooseSeal { page: page.to_owned(), seal: seal.to_owned() })
     }
 }

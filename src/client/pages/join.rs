@@ -101,11 +101,7 @@ impl Client {
     /// [`Client::trust_invitation`], which waits only some seconds for the page. The daemon continues the search.
     ///
     /// [`Client::confirm_name_takeover`] has to come first.
-    pub fn trust_and_start_fetch(
-        &mut self,
-        line: &str,
-        replace: bool,
-    ) -> Result<JoinedPage> {
+    pub fn trust_and_start_fetch(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
         let invitation = parse_invitation(&[line.to_owned()])?;
         if !self.daemon_runs()? {
             return Err(ActionError::NoDaemonForJoin.into());

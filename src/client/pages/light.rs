@@ -47,10 +47,7 @@ impl Client {
     }
 
     /// All light copies, or the copy of one page.
-    pub fn light_copy_reports(
-        &mut self,
-        page: Option<&str>,
-    ) -> Result<Vec<LightCopyReport>> {
+    pub fn light_copy_reports(&mut self, page: Option<&str>) -> Result<Vec<LightCopyReport>> {
         let reports = self.call(calls::ListLightCopies { page: page.map(str::to_owned) })?;
         if !reports.is_empty() {
             self.send_own_keys_to_node();

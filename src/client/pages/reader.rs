@@ -58,11 +58,7 @@ impl Client {
 }
 
 /// Refuses a successor that is shown as a split, unless the user has agreed (T2).
-pub fn check_successor_support(
-    succession: &Succession,
-    new: Id,
-    is_accepted: bool,
-) -> Result<()> {
+pub fn check_successor_support(succession: &Succession, new: Id, is_accepted: bool) -> Result<()> {
     match succession.successor(new) {
         Some(successor) if !is_accepted && succession.needs_replace_option(successor) => {
             Err(SuccessorError::NotOffered {

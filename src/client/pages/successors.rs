@@ -54,10 +54,7 @@ impl Client {
     }
 
     /// The user's pages that have successors.
-    pub fn list_successions(
-        &mut self,
-        detail: SuccessorDetailLevel,
-    ) -> Result<Vec<Succession>> {
+    pub fn list_successions(&mut self, detail: SuccessorDetailLevel) -> Result<Vec<Succession>> {
         let keys = self.readable_keys();
         self.call(calls::successors::ListSuccessions { keys, detail })
     }
@@ -145,12 +142,7 @@ impl Client {
     }
 
     /// Follows a successor that has left the user out, and asks its members to admit her under her earlier name.
-    pub fn rejoin_successor(
-        &mut self,
-        old: Id,
-        new: Id,
-        options: &SwitchOptions,
-    ) -> Result<Name> {
+    pub fn rejoin_successor(&mut self, old: Id, new: Id, options: &SwitchOptions) -> Result<Name> {
         let key =
             participant::unlock_participant_key(self, &old.to_string(), options.key.as_deref())?
                 .public();

@@ -30,12 +30,7 @@ impl Client {
     }
 
     /// [`Client::confirm_typed_name`] before a page is trusted by its id, unless the user herself decides where its names lead.
-    pub fn confirm_joined_name(
-        &mut self,
-        name: &Name,
-        page: Id,
-        replace: bool,
-    ) -> Result<()> {
+    pub fn confirm_joined_name(&mut self, name: &Name, page: Id, replace: bool) -> Result<()> {
         if replace || OutsideUse::for_name(name).is_none() {
             return Ok(());
         }

@@ -34,11 +34,7 @@ impl Client {
     }
 
     /// Keeps every page below a page. `None` keeps the tree's size limit, or sets the default. 0 removes the limit.
-    pub fn follow_tree(
-        &mut self,
-        page: &str,
-        max_size: Option<u64>,
-    ) -> Result<PageHierarchy> {
+    pub fn follow_tree(&mut self, page: &str, max_size: Option<u64>) -> Result<PageHierarchy> {
         let bytes_max = max_size.map(|bytes| if bytes == 0 { u64::MAX } else { bytes });
         self.call(tree::FollowTree { page: page.to_owned(), bytes_max })
     }

@@ -88,11 +88,7 @@ impl Client {
     }
 
     /// A page that the user has named, and a name within it, which may be relative.
-    pub fn find_name_in_page(
-        &mut self,
-        page: &str,
-        name: &str,
-    ) -> Result<(PageToChange, Owner)> {
+    pub fn find_name_in_page(&mut self, page: &str, name: &str) -> Result<(PageToChange, Owner)> {
         let page = EditPlan::for_reading(self, page, None)?.page;
         let owner = entry::parse_owner_with_hint(self, &page.name, name)?;
         Ok((page, owner))

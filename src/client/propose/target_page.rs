@@ -70,11 +70,7 @@ impl Client {
     }
 
     /// The page for a file: the page that the user has named, the page whose zone the file is, or else her only page.
-    pub fn choose_page_for_file(
-        &mut self,
-        named: Option<String>,
-        text: &[u8],
-    ) -> Result<String> {
+    pub fn choose_page_for_file(&mut self, named: Option<String>, text: &[u8]) -> Result<String> {
         if let Some(named) = named {
             return Ok(named);
         }

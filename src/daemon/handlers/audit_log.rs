@@ -46,7 +46,7 @@ use super::sealed_nodes::SealedNodeTracker;
 ///
 /// # Errors
 /// [`Failure`] when the log cannot be read.
-pub fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<HistoryRow>, Failure> {
+pub(crate) fn read_all_rows(node: &Node, page: &Id) -> Result<Vec<HistoryRow>, Failure> {
     let mut reader = RowBuilder::default();
     let read = node.store.read(page, Cursor::START, &mut |record| {
         reader.add_record(record.kind, &record.bytes);

@@ -51,7 +51,7 @@ pub(super) fn register(handlers: &mut Handlers) {
 }
 
 /// Decides a fork, and reports the resulting page (T4).
-pub fn resolve_fork_and_report(
+pub(crate) fn resolve_fork_and_report(
     api: Api<'_>,
     page: &PageSelector,
     digits: &str,

@@ -25,7 +25,7 @@ impl Api<'_> {
     ///
     /// # Errors
     /// [`Failure`] when the key is invalid, or an inbox cannot be read.
-    pub fn list_inbox(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
+    pub(crate) fn list_inbox(self, key: RawKey, now: Timestamp) -> Result<Inbox, Failure> {
         let node = self.node;
         let key = PublicKey::admit(key).map_err(Failure::refused)?;
         let (mut pages, mut unsealed, mut unhosted, mut gone) =

@@ -103,10 +103,7 @@ fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub fn find_page_and_owner(
-    node: &Node,
-    name: &Name,
-) -> Result<(Governance, Owner), Failure> {
+pub fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
     let Some((page, owner)) = find_answering_page(node, &node.view().load(), name) else {
         return Err(PlanError::NoPage { name: name.clone() }.into());
     };

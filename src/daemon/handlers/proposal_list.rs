@@ -33,12 +33,7 @@ const REPORTED_OF_BATCH_MAX: usize = 20;
 ///
 /// Batches appear as one entry each. A response has at most [`REPORTED_MAX`] operations, starting
 /// after the first `after`. Batches come with the first answer.
-pub fn list_proposals(
-    api: Api<'_>,
-    page: &Governance,
-    all: bool,
-    after: usize,
-) -> ProposalList {
+pub fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) -> ProposalList {
     let attendance = NodeAttendance::collect(api);
     let seats = SeatAvailability::new(page, &attendance);
 
@@ -109,7 +104,7 @@ fn names_awaiting_votes(item: &AgendaItem<'_>) -> Vec<Owner> {
 ///
 /// # Errors
 /// [`Failure`] when none or several match.
-pub fn find_proposal_by_prefix(
+pub(crate) fn find_proposal_by_prefix(
     api: Api<'_>,
     page: &Governance,
     prefix: &str,

@@ -27,12 +27,7 @@ use djdns_page::{
 use super::{Api, attestations, light};
 
 /// Resolves a name as the DNS server does. With `offline`, only with the pages stored here.
-pub fn resolve_name(
-    api: Api<'_>,
-    name: &Name,
-    rtype: RecordType,
-    offline: bool,
-) -> LookupResult {
+pub fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool) -> LookupResult {
     let Some(path) = QueryName::read(name.wire()) else { unreachable!("a name is a path") };
     if !offline {
         fetch_missing_pages(api, &path, rtype);

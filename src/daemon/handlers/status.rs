@@ -106,7 +106,7 @@ impl Api<'_> {
     }
 
     /// The details of a page with its most powerful participants.
-    pub fn page_details(self, governance: &Governance, participants: usize) -> PageReport {
+    pub(crate) fn page_details(self, governance: &Governance, participants: usize) -> PageReport {
         let node = self.node;
         let page = governance.page();
         let total = page.roster().total();

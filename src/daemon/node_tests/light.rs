@@ -28,7 +28,7 @@ use djdns_page::{
 };
 use djdns_peers::{PeersOptions, PeersService, load_address_book};
 use djdns_sync::{
-    Event, Input, LookupTerms, Pace, Wish,
+    Event, FollowPolicy, Input, LookupTerms, Pace,
     light_copy::{APEX_WILDCARD, LightStore as _},
     limits::LIGHT_COPY_THRESHOLD_BYTES,
     message::Request,
@@ -444,8 +444,8 @@ fn a_page_changes_between_light_and_whole() {
 #[test]
 fn a_paused_copy_requests_nothing() {
     let mut lab = Lab::with_light_copy(1, hosts(2000));
-    let policy = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
-    lab.run(Input::Wish { page: lab.page, wish: policy });
+    let policy = FollowPolicy { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
+    lab.run(Input::FollowPolicy { page: lab.page, wish: policy });
     lab.change(0, "n1", Some(101));
     lab.exchanges.clear();
     lab.wait(300);
@@ -604,7 +604,8 @@ fn a_wildcard_makes_an_unchosen_copy_whole() {
 #[test]
 fn a_page_over_its_size_limit_keeps_its_wildcards() {
     let mut lab = Lab::with_unchosen_light_copy(hosts_with_wildcard());
-    let limit = Wish { pace: Pace::Live, bytes_max: Some(1000), bytes_per_second_max: None };
+    let limit =
+        FollowPolicy { pace: Pace::Live, bytes_max: Some(1000), bytes_per_second_max: None };
     lab.node.follow_policies.set(&lab.node.store, &lab.page, limit).unwrap();
     over_the_network(&lab, |peers| assert_eq!(resolve(&lab, peers, "x.ct"), Rcode::NOERROR));
 

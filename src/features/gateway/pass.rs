@@ -117,7 +117,7 @@ impl Pass {
     }
 
     /// The header line with which an app sends the pass.
-    pub(crate) fn format_header_line(&self) -> String {
+    pub(crate) fn format_cookie_header(&self) -> String {
         format!("Cookie: {PASS_COOKIE}={self}")
     }
 

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use djdns_api::{
-    limits::WISHES_MAX,
+    limits::FOLLOW_POLICIES_MAX,
     text::{plain_text::sanitize, shell_word::shell_quote},
 };
 use djdns_base::util::plural::{format_count, singular_or_plural};
@@ -14,7 +14,7 @@ impl Display for MusicError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(&match self {
             MusicError::TooManyKeptPages => format!(
-                "content of {WISHES_MAX} pages is kept already, which is the limit\n\
+                "content of {FOLLOW_POLICIES_MAX} pages is kept already, which is the limit\n\
                  Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
             ),
             MusicError::NoDaemon => {

@@ -22,8 +22,7 @@ const START_PAGES: [&str; 10] = [
 ];
 
 /// The extensions of precompressed files with their content codings, in the order of preference.
-pub const CONTENT_CODINGS: [(&str, &str); 3] =
-    [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
+pub const CONTENT_CODINGS: [(&str, &str); 3] = [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
 
 /// Looks up the file that has exactly this path.
 pub(crate) type FindFileFn<'a, T> = &'a dyn Fn(&str) -> Option<T>;

@@ -10,13 +10,13 @@ use super::{
     picture::{Freshness, judge_freshness, rank_seals_by_support},
     *,
 };
-use crate::node_power::{Bench, Seating};
+use crate::node_power::{Bench, SeatsByNode};
 
 /// The power behind each seal, for the attestations of one page at one time.
 #[derive(Clone, Debug, Default)]
 pub struct Count {
     field: Attestations,
-    seating: Seating,
+    seating: SeatsByNode,
     now: u64,
     /// The counted attestation of each node, and the time at which it changes by itself.
     counted: BTreeMap<PublicKey, CountedAttestation>,

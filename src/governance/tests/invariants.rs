@@ -116,7 +116,7 @@ fn invariant_presences_are_newer_than_sealed(page: &Governance) {
 
 /// S2: the power of each node equals a count from all presences.
 pub(super) fn invariant_seats_are_added_up(page: &Governance) {
-    assert_eq!(page.seating, Seating::of(page.seat_nodes()));
+    assert_eq!(page.seating, SeatsByNode::of(page.seat_nodes()));
     let named: OrdSet<PublicKey> = page.seats().map(|(_, node)| node).collect();
     assert!(named.iter().all(|node| page.is_named(node)));
 }

@@ -109,7 +109,7 @@ fn small_bounds() -> Bounds {
 
 /// The misbehaviour that bob reports for a peer that does `evil`, while alice sends him requests all the time.
 async fn named(evil: impl AsyncFnOnce(SocketAddr, &Network)) -> Misbehaviour {
-    let bob_how = How { bounds: small_bounds(), ..How::default() };
+    let bob_how = NodeSettings { bounds: small_bounds(), ..NodeSettings::default() };
     let alice = node(1);
     let mut bob = node_with(2, bob_how);
     alice.connect(&bob).await;
@@ -283,7 +283,7 @@ async fn the_slowest_reader_is_disconnected() {
     let answers_bytes = 2 * NETWORK_ANSWERS_BYTES_PER_PEER;
     let bounds = Bounds { answers_bytes, ..Bounds::default() };
     let alice = node(1);
-    let mut bob = node_with(2, How { bounds, ..How::default() });
+    let mut bob = node_with(2, NodeSettings { bounds, ..NodeSettings::default() });
     alice.connect(&bob).await;
     bob.joined().await;
     let long = NETWORK_ANSWER_BYTES_USUAL as u32;
@@ -360,7 +360,7 @@ async fn write_slowly(send: &mut SendStream, head: &[u8], bytes: usize, part_byt
 async fn what_keeps_arriving_arrives() {
     let time_limit = Duration::from_secs(1);
     let bounds = Bounds { request_time: time_limit, ..Bounds::default() };
-    let mut bob = node_with(2, How { bounds, ..How::default() });
+    let mut bob = node_with(2, NodeSettings { bounds, ..NodeSettings::default() });
     let raw = raw(bob.address(), 1 << 20).await;
     let key = bob.joined().await.key;
 

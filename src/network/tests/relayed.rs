@@ -147,7 +147,7 @@ async fn new_strangers_do_not_displace_an_own_relay() {
 async fn only_own_relays_get_reserved_handshakes() {
     let bounds = Bounds { half_open: 0, ..Bounds::default() };
     let alice = node(1);
-    let bob = node_with(2, How { bounds, ..How::default() });
+    let bob = node_with(2, NodeSettings { bounds, ..NodeSettings::default() });
     let _relay = relay(3, &[&alice, &bob]).await;
     bob.network.set_own_node_predicate(Arc::new(move |key| *key == alice.key));
     assert_eq!(alice.connect_relayed(&bob).await, None);

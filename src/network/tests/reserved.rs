@@ -5,7 +5,10 @@ use super::*;
 /// A node with two places in each direction, which prefers the node 9.
 fn small_node() -> Node {
     let bounds = Bounds { inbound: 2, outbound: 2, ..Bounds::default() };
-    node_with(1, How { bounds, preferred: Some(secret(9).public()), ..How::default() })
+    node_with(
+        1,
+        NodeSettings { bounds, preferred: Some(secret(9).public()), ..NodeSettings::default() },
+    )
 }
 
 /// N7 accepts: a preferred node, while strangers hold all inbound places.

@@ -42,11 +42,7 @@ impl PendingAppend {
     ///
     /// # Errors
     /// [`Refusal`] when it does not count. A listed statement is written all the same.
-    pub fn add_statement(
-        &mut self,
-        statement: &Statement,
-        is_listed: bool,
-    ) -> Result<(), Refusal> {
+    pub fn add_statement(&mut self, statement: &Statement, is_listed: bool) -> Result<(), Refusal> {
         let admitted = self.page.admit(statement);
         // An earlier statement that is evidence together with this one (G11). It was refused then,
         // and is not in the log.

@@ -19,10 +19,7 @@ pub struct SealedRosterChange {
 
 impl Node {
     /// The sealed changes of the roster, newest first, as far as the log has them.
-    pub fn roster_changes(
-        &self,
-        page: &Governance,
-    ) -> impl Iterator<Item = SealedRosterChange> {
+    pub fn roster_changes(&self, page: &Governance) -> impl Iterator<Item = SealedRosterChange> {
         let mut version = page.page().roster_version();
         let read = move || {
             let statement = self.stored_statement(&page.page().id(), &version)?;

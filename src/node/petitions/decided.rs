@@ -11,11 +11,7 @@ use djdns_governance::{
 use crate::{Node, limits::REMOVALS_SOUGHT_MAX};
 
 /// The ended proposal by which the participants have rejected a request to join.
-pub fn find_rejected_admission(
-    node: &Node,
-    page: &Governance,
-    petition: &Petition,
-) -> Option<Id> {
+pub fn find_rejected_admission(node: &Node, page: &Governance, petition: &Petition) -> Option<Id> {
     if !petition.has_joining_form() {
         return None;
     }

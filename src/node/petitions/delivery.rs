@@ -65,12 +65,7 @@ pub fn next(node: &Node, now: u64) -> Option<u64> {
 ///
 /// # Errors
 /// The defect of the answer.
-pub fn told(
-    node: &Node,
-    errand: &Errand,
-    answer: Option<&[u8]>,
-    now: u64,
-) -> Result<(), String> {
+pub fn told(node: &Node, errand: &Errand, answer: Option<&[u8]>, now: u64) -> Result<(), String> {
     let answer = answer.map(|bytes| errand.request.read_petition(bytes)).transpose();
     let answer = answer.map_err(|refusal| refusal.to_string())?;
     let Some(page) = TargetPage::find(node, &errand.page) else { return Ok(()) };

@@ -169,11 +169,7 @@ pub fn list_rows(
 }
 
 /// A petition that was sent to a page.
-pub fn find_row(
-    node: &Node,
-    page: &Id,
-    petition: &Id,
-) -> Result<Option<SentPetition>, Failure> {
+pub fn find_row(node: &Node, page: &Id, petition: &Id) -> Result<Option<SentPetition>, Failure> {
     with_outbox(node, page, |outbox| Ok(outbox.row(petition).cloned()))
 }
 

@@ -111,11 +111,7 @@ pub fn find_undecided_rival(node: &Node, id: &Id) -> Option<TrustFault> {
 }
 
 /// Ends the notices about the ignored rivals that a seal of the held history rules out.
-pub fn dismiss_other_histories(
-    node: &Node,
-    id: &Id,
-    known: KnownSeal,
-) -> Result<(), Failure> {
+pub fn dismiss_other_histories(node: &Node, id: &Id, known: KnownSeal) -> Result<(), Failure> {
     let mut state = node.lock_state();
     let mut forks = state.forks_of(id);
     if forks.ignored_rivals().is_empty() {
@@ -192,10 +188,7 @@ impl Node {
 }
 
 /// The problem of a page that waits for the seal that the operator chose.
-pub fn missing_chosen_seal_problem(
-    page: &Governance,
-    decisions: &[Decision],
-) -> Option<Problem> {
+pub fn missing_chosen_seal_problem(page: &Governance, decisions: &[Decision]) -> Option<Problem> {
     let height = page.page().height();
     let page = page.page().name().clone();
     let missing = decisions.iter().find(|decision| decision.height > height)?;

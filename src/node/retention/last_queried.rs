@@ -64,12 +64,7 @@ impl LastQueryTimes {
     ///
     /// # Errors
     /// [`StoreError`]; the next call tries again.
-    pub fn save(
-        &mut self,
-        store: &Store,
-        now: Tick,
-        at_once: bool,
-    ) -> Result<(), StoreError> {
+    pub fn save(&mut self, store: &Store, now: Tick, at_once: bool) -> Result<(), StoreError> {
         let is_due = now.since(self.saved) >= EVICTION_SAVED_EVERY;
         if !self.is_changed || !is_due && !at_once {
             return Ok(());

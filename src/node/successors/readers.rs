@@ -127,11 +127,7 @@ impl Node {
     }
 
     /// How a stored successor differs from the old page. Both pages are read only after one of them has changed.
-    pub fn successor_differences(
-        &self,
-        old: &Governance,
-        new: &Governance,
-    ) -> DifferenceCounts {
+    pub fn successor_differences(&self, old: &Governance, new: &Governance) -> DifferenceCounts {
         let known = &self.successors.readers.differences;
         let contents = [
             contents_fingerprint(old, &new.page().id()),
@@ -264,13 +260,7 @@ impl Node {
     }
 
     /// [`Node::is_successor_declined`] for a light copy.
-    pub fn is_declined_for_light_copy(
-        &self,
-        old: &Id,
-        new: &Id,
-        power: u64,
-        total: u64,
-    ) -> bool {
+    pub fn is_declined_for_light_copy(&self, old: &Id, new: &Id, power: u64, total: u64) -> bool {
         self.successor_decision(old).is_declined(new, power, total)
     }
 

@@ -15,20 +15,20 @@ pub fn monotonic() -> Duration {
 
 /// The time since the boot, including sleep.
 #[cfg(target_os = "linux")]
-pub fn since_boot() -> Duration {
+pub(crate) fn since_boot() -> Duration {
     read(ClockId::Boottime)
 }
 
 /// The time since the boot, including sleep. Unlike `Instant`, CLOCK_MONOTONIC of macOS counts it (clock_gettime(3)).
 #[cfg(target_os = "macos")]
-pub fn since_boot() -> Duration {
+pub(crate) fn since_boot() -> Duration {
     read(ClockId::Monotonic)
 }
 
 /// The time since the boot, including sleep and hibernation.
 #[cfg(windows)]
 #[expect(unsafe_code, reason = "std hides the time since the boot")]
-pub fn since_boot() -> Duration {
+pub(crate) fn since_boot() -> Duration {
     // SAFETY: the function has no preconditions.
     Duration::from_millis(unsafe {
         windows_sys::Win32::System::SystemInformation::GetTickCount64()

@@ -72,12 +72,7 @@ pub struct DownloadHandle {
 
 impl DownloadHandle {
     /// [`ContentTransfer::read`], which waits at most `time_limit` for a source.
-    pub async fn read(
-        &self,
-        at: u64,
-        most: usize,
-        time_limit: Duration,
-    ) -> Result<Bytes, String> {
+    pub async fn read(&self, at: u64, most: usize, time_limit: Duration) -> Result<Bytes, String> {
         tokio::select! {
             read = self.transfer.read(at, most) => read,
             Err(error) = self.wait_until_stored(time_limit) => Err(error.to_string()),
@@ -85,10 +80,7 @@ impl DownloadHandle {
     }
 
     /// Waits until the content is stored.
-    pub async fn wait_until_stored(
-        &self,
-        time_limit: Duration,
-    ) -> Result<(), DownloadError> {
+    pub async fn wait_until_stored(&self, time_limit: Duration) -> Result<(), DownloadError> {
         let since = clock::monotonic_now();
         loop {
             match self.check_outcome(since, time_limit) {

@@ -19,7 +19,7 @@ use djdns_discovery::dht::{
 };
 use djdns_network::{Network, Peer};
 use djdns_os::{clock, random};
-use djdns_sync::{How, Input, LookupTerms, Replica, limits::*};
+use djdns_sync::{Input, LookupTerms, PeerSource, Replica, limits::*};
 use futures_util::future::join_all;
 use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
 
@@ -115,7 +115,7 @@ impl PeersContext {
                 Task::Find(topic) => self.find_reachable_nodes(&dht, topic).await,
                 Task::FindBeacon(key) => {
                     if let Some(beacon) = dht.beacon_of(&key, clock::now()).await {
-                        self.queue.push_input(Input::Found { beacon, how: How::Dht });
+                        self.queue.push_input(Input::Found { beacon, how: PeerSource::Dht });
                     }
                 }
             }
@@ -184,7 +184,7 @@ impl PeersContext {
     pub(crate) fn offer_address_to_engine(&self, address: SocketAddr) -> bool {
         let is_new = self.is_new_address(&address);
         if is_new {
-            self.queue.push_input(Input::FoundAt { address, how: How::Dht });
+            self.queue.push_input(Input::FoundAt { address, how: PeerSource::Dht });
         }
         is_new
     }

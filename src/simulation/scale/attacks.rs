@@ -1,7 +1,7 @@
 //! Attackers with many keys: some surround one node, or most nodes withhold all news (N7).
 
 use djdns_base::key::PublicKey;
-use djdns_sync::{How, limits::PEERS_MAX};
+use djdns_sync::{PeerSource, limits::PEERS_MAX};
 use serde::Serialize;
 
 use super::{
@@ -113,7 +113,7 @@ pub fn eclipse(nodes: usize, keys: usize, seed: u64) -> Result<Eclipse, String> 
 /// Every attacker connects to the node and makes itself known by each method that it can influence.
 fn surround_node(network: &mut ScaleNetwork, victim: usize, first: usize) {
     for attacker in first..network.nodes.len() {
-        network.deliver_beacon(attacker, victim, How::Dht);
+        network.deliver_beacon(attacker, victim, PeerSource::Dht);
         network.connect_nodes(attacker, victim);
     }
 }

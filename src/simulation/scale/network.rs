@@ -15,7 +15,7 @@ use djdns_base::{
 use djdns_beacon::{Beacon, limits::BEACON_LIFE};
 use djdns_discovery::limits::DOORBELL_POLL_INTERVAL;
 use djdns_sync::{
-    Book, Event, How, Input, Moment, NetworkFacts, Output, SharedPeerData, SourceReport,
+    Book, Event, Input, Moment, NetworkFacts, Output, PeerSource, SharedPeerData, SourceReport,
     SyncEngine, answer,
     limits::{PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
     message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
@@ -256,12 +256,15 @@ impl ScaleNetwork {
         for _ in 0..INITIAL_KNOWN_NODES {
             let other = self.chance.next_below(self.nodes.len() as u64) as usize;
             let beacon = self.nodes[other].beacon.clone();
-            self.schedule_event(wait, ScaleEvent::Input(n, Input::Found { beacon, how: How::Dht }));
+            self.schedule_event(
+                wait,
+                ScaleEvent::Input(n, Input::Found { beacon, how: PeerSource::Dht }),
+            );
         }
     }
 
     /// Lets a node find the beacon of another one.
-    pub(crate) fn deliver_beacon(&mut self, n: usize, to: usize, how: How) {
+    pub(crate) fn deliver_beacon(&mut self, n: usize, to: usize, how: PeerSource) {
         let beacon = self.nodes[n].beacon.clone();
         self.deliver_input(to, Input::Found { beacon, how });
     }

@@ -13,20 +13,20 @@ use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{Book, DialAttempts, KnownNode, Lie, Source, UnkeyedAddress};
-use crate::{How, limits::*};
+use crate::{PeerSource, limits::*};
 
 const VERSION: u8 = 1;
 
 /// The numbers of the discovery methods.
-const DISCOVERY_METHODS: [(How, u8); 8] = [
-    (How::Inbound, 1),
-    (How::Told, 2),
-    (How::Lan, 3),
-    (How::Broadcast, 4),
-    (How::Dht, 5),
-    (How::Page, 6),
-    (How::Exchange, 7),
-    (How::Remembered, 8),
+const DISCOVERY_METHODS: [(PeerSource, u8); 8] = [
+    (PeerSource::Inbound, 1),
+    (PeerSource::Told, 2),
+    (PeerSource::Lan, 3),
+    (PeerSource::Broadcast, 4),
+    (PeerSource::Dht, 5),
+    (PeerSource::Page, 6),
+    (PeerSource::Exchange, 7),
+    (PeerSource::Remembered, 8),
 ];
 
 #[derive(Serialize, Deserialize)]
@@ -65,7 +65,7 @@ pub enum BookRefusal {
     #[error("an address has an invalid length of {0} octets")]
     Address(usize),
     #[error("the file of known peers names the unknown discovery method {0}")]
-    How(u8),
+    PeerSource(u8),
     #[error("the file of known peers has too many entries ({0})")]
     TooMany(usize),
 }
@@ -167,11 +167,11 @@ fn decode_address(raw: &Rdata) -> Result<SocketAddr, BookRefusal> {
     octets::to_socket(&raw.0).ok_or(BookRefusal::Address(raw.0.len()))
 }
 
-fn encode_discovery_method(how: How) -> u8 {
+fn encode_discovery_method(how: PeerSource) -> u8 {
     DISCOVERY_METHODS.iter().find(|(other, _)| *other == how).map_or(0, |(_, number)| *number)
 }
 
-fn decode_discovery_method(number: u8) -> Result<How, BookRefusal> {
+fn decode_discovery_method(number: u8) -> Result<PeerSource, BookRefusal> {
     let found = DISCOVERY_METHODS.iter().find(|(_, other)| *other == number);
-    found.map(|(how, _)| *how).ok_or(BookRefusal::How(number))
+    found.map(|(how, _)| *how).ok_or(BookRefusal::PeerSource(number))
 }

@@ -2,12 +2,11 @@
 
 use std::sync::OnceLock;
 
-use djdns_base::key::SecretKey;
+use djdns_base::{key::SecretKey, limits::NOTE_BYTES_MAX};
+use djdns_beacon::limits::*;
 use proptest::prelude::*;
 
 use super::{file::BookRefusal, *};
-use djdns_base::limits::NOTE_BYTES_MAX;
-use djdns_beacon::limits::*;
 
 const NOW: Moment = Moment { unix: 1_000_000, ticks: 1000 };
 
@@ -37,12 +36,12 @@ fn beacon(n: u32, address: &str) -> Beacon {
     beacon_until(n, address, NOW.unix + 1000)
 }
 
-fn by(how: How) -> Source {
+fn by(how: PeerSource) -> Source {
     Source { how, teller: None }
 }
 
 fn introduced_by(introducer: u32) -> Source {
-    Source { how: How::Exchange, teller: Some(key(introducer)) }
+    Source { how: PeerSource::Exchange, teller: Some(key(introducer)) }
 }
 
 fn book() -> Book {
@@ -62,7 +61,7 @@ fn bogus() -> &'static [Beacon] {
     })
 }
 
-fn met(book: &mut Book, n: u32, address: &str, how: How) {
+fn met(book: &mut Book, n: u32, address: &str, how: PeerSource) {
     book.hear(&beacon(n, address), by(how), NOW);
     book.joined(key(n), at(address), true, NOW);
 }
@@ -76,27 +75,30 @@ fn beacons_update_known_nodes() {
     let mut book = book();
     let mut check =
         |beacon: &Beacon, how, expect| assert_eq!(book.hear(beacon, by(how), NOW), expect);
-    check(&beacon(1, "192.0.2.1:1"), How::Lan, BeaconOutcome::New);
-    check(&beacon(1, "192.0.2.1:1"), How::Broadcast, BeaconOutcome::Known);
-    check(&beacon_until(1, "192.0.2.1:1", NOW.unix + 2000), How::Lan, BeaconOutcome::Known);
-    check(&beacon_until(1, "192.0.2.9:1", NOW.unix + 3000), How::Page, BeaconOutcome::Newer);
-    check(&beacon(1, "192.0.2.1:1"), How::Lan, BeaconOutcome::Known);
-    check(&beacon(0, "192.0.2.1:1"), How::Lan, BeaconOutcome::Ignored);
+    check(&beacon(1, "192.0.2.1:1"), PeerSource::Lan, BeaconOutcome::New);
+    check(&beacon(1, "192.0.2.1:1"), PeerSource::Broadcast, BeaconOutcome::Known);
+    check(&beacon_until(1, "192.0.2.1:1", NOW.unix + 2000), PeerSource::Lan, BeaconOutcome::Known);
+    check(&beacon_until(1, "192.0.2.9:1", NOW.unix + 3000), PeerSource::Page, BeaconOutcome::Newer);
+    check(&beacon(1, "192.0.2.1:1"), PeerSource::Lan, BeaconOutcome::Known);
+    check(&beacon(0, "192.0.2.1:1"), PeerSource::Lan, BeaconOutcome::Ignored);
     // Dated by a wrong clock: it hides none that is right.
     let far = NOW.unix + 2 * BEACON_LIFE_MAX.as_secs();
-    check(&beacon_until(2, "192.0.2.2:1", far), How::Lan, BeaconOutcome::New);
-    check(&beacon(2, "192.0.2.3:1"), How::Lan, BeaconOutcome::Newer);
-    check(&beacon_until(2, "192.0.2.2:1", far), How::Lan, BeaconOutcome::Known);
+    check(&beacon_until(2, "192.0.2.2:1", far), PeerSource::Lan, BeaconOutcome::New);
+    check(&beacon(2, "192.0.2.3:1"), PeerSource::Lan, BeaconOutcome::Newer);
+    check(&beacon_until(2, "192.0.2.2:1", far), PeerSource::Lan, BeaconOutcome::Known);
     let known = book.get(&key(1)).unwrap();
     assert_eq!(known.addresses(), [at("192.0.2.9:1")]);
-    assert_eq!(known.hows, BTreeSet::from([How::Lan, How::Broadcast, How::Page]));
-    assert_eq!(known.source.how, How::Lan);
+    assert_eq!(
+        known.hows,
+        BTreeSet::from([PeerSource::Lan, PeerSource::Broadcast, PeerSource::Page])
+    );
+    assert_eq!(known.source.how, PeerSource::Lan);
 }
 
 #[test]
 fn the_last_working_address_comes_first() {
     let mut book = book();
-    book.hear(&beacon(1, "192.0.2.1:1"), by(How::Lan), NOW);
+    book.hear(&beacon(1, "192.0.2.1:1"), by(PeerSource::Lan), NOW);
     book.hint(&key(1), at("192.0.2.2:1"));
     let addresses = |book: &Book| book.get(&key(1)).unwrap().addresses();
     assert_eq!(addresses(&book), [at("192.0.2.1:1"), at("192.0.2.2:1")]);
@@ -115,7 +117,7 @@ fn inbound_connections_prove_no_address() {
         book.joined(key(n), at("192.0.2.1:1"), false, NOW);
     }
     assert!(book.is_empty());
-    met(&mut book, 1, "192.0.2.1:1", How::Lan);
+    met(&mut book, 1, "192.0.2.1:1", PeerSource::Lan);
     book.joined(key(1), at("192.0.2.1:50000"), false, later(5000));
     let known = book.get(&key(1)).unwrap();
     assert_eq!(known.addresses(), [at("192.0.2.1:1")]);
@@ -127,10 +129,13 @@ fn inbound_connections_prove_no_address() {
 fn connections_are_spread_over_methods_and_networks() {
     let mut book = book();
     for bogus in bogus() {
-        book.hear(bogus, by(How::Dht), NOW);
+        book.hear(bogus, by(PeerSource::Dht), NOW);
     }
-    let honest =
-        [(1, "10.0.0.1:1", How::Lan), (2, "20.0.0.1:1", How::Page), (3, "30.0.0.1:1", How::Told)];
+    let honest = [
+        (1, "10.0.0.1:1", PeerSource::Lan),
+        (2, "20.0.0.1:1", PeerSource::Page),
+        (3, "30.0.0.1:1", PeerSource::Told),
+    ];
     for (n, address, how) in honest {
         book.hear(&beacon(n, address), by(how), NOW);
     }
@@ -143,10 +148,10 @@ fn connections_are_spread_over_methods_and_networks() {
     // Of one way, those in networks of their own come first.
     let mut book = Book::new(key(0), 7);
     for n in 1..=50 {
-        book.hear(&beacon(n, &format!("10.0.0.{n}:1")), by(How::Lan), NOW);
+        book.hear(&beacon(n, &format!("10.0.0.{n}:1")), by(PeerSource::Lan), NOW);
     }
-    book.hear(&beacon(51, "10.1.0.1:1"), by(How::Lan), NOW);
-    book.hear(&beacon(52, "[2001:db8::1]:1"), by(How::Lan), NOW);
+    book.hear(&beacon(51, "10.1.0.1:1"), by(PeerSource::Lan), NOW);
+    book.hear(&beacon(52, "[2001:db8::1]:1"), by(PeerSource::Lan), NOW);
     let chosen = keys(&book.candidates(&[], 3, NOW, |_, _| true));
     assert!(chosen.contains(&Some(key(51))) && chosen.contains(&Some(key(52))), "{chosen:?}");
 }
@@ -164,7 +169,10 @@ fn sources_are_limited_and_liars_avoided() {
     assert!(chosen.contains(&Some(key(1))), "{chosen:?}");
     book.lied(key(1), "a seal that is forged", NOW);
     assert_eq!(book.lie(&key(1)).map(|lie| lie.what.as_str()), Some("a seal that is forged"));
-    assert_eq!(book.hear(&beacon(1, "10.0.0.2:1"), by(How::Told), NOW), BeaconOutcome::Ignored);
+    assert_eq!(
+        book.hear(&beacon(1, "10.0.0.2:1"), by(PeerSource::Told), NOW),
+        BeaconOutcome::Ignored
+    );
     book.joined(key(1), at("10.0.0.1:1"), true, NOW);
     let all = keys(&book.candidates(&[], 1000, NOW, |_, _| true));
     assert!(!all.is_empty() && !all.contains(&Some(key(1))));
@@ -186,7 +194,7 @@ fn remembered_liars_are_limited() {
 #[test]
 fn pauses_grow_after_failed_attempts() {
     let mut book = book();
-    met(&mut book, 1, "10.0.0.1:1", How::Lan);
+    met(&mut book, 1, "10.0.0.1:1", PeerSource::Lan);
     let mut now = NOW;
     let mut pauses = Vec::new();
     for _ in 0..12 {
@@ -219,8 +227,8 @@ fn pauses_grow_after_failed_attempts() {
 #[test]
 fn pauses_for_a_needed_node_grow_slowly() {
     let mut book = book();
-    met(&mut book, 1, "10.0.0.1:1", How::Lan);
-    book.hear(&beacon(2, "10.0.0.2:1"), by(How::Page), NOW);
+    met(&mut book, 1, "10.0.0.1:1", PeerSource::Lan);
+    book.hear(&beacon(2, "10.0.0.2:1"), by(PeerSource::Page), NOW);
     assert_eq!([1, 2].map(|n| book.can_mark_needed(&key(n))), [true, false]);
     book.mark_needed(&key(1));
     let mut now = NOW;
@@ -242,7 +250,7 @@ fn pauses_for_a_needed_node_grow_slowly() {
 fn long_pauses_end_at_shared_moments() {
     let calls = |me: u32, peer: u32, begin: u64| {
         let mut book = Book::new(key(me), me.into());
-        met(&mut book, peer, "192.0.2.1:1", How::Page);
+        met(&mut book, peer, "192.0.2.1:1", PeerSource::Page);
         let mut now = later(begin);
         let mut times = BTreeSet::new();
         while now.unix < NOW.unix + 6 * 3600 {
@@ -263,7 +271,7 @@ fn pauses_grow_after_short_connections() {
     let address = at("10.0.0.1:1");
     let mut now = NOW;
     let mut pauses = Vec::new();
-    book.hear_place(address, How::Told);
+    book.hear_place(address, PeerSource::Told);
     for _ in 0..4 {
         book.joined(key(1), address, true, now);
         book.parted(&key(1), 5, now);
@@ -286,8 +294,8 @@ fn pauses_grow_after_short_connections() {
 #[test]
 fn unreachable_nodes_are_forgotten_unless_configured() {
     let mut book = book();
-    book.hear(&beacon(1, "10.0.0.1:1"), by(How::Lan), NOW);
-    book.hear(&beacon(2, "10.0.0.2:1"), by(How::Told), NOW);
+    book.hear(&beacon(1, "10.0.0.1:1"), by(PeerSource::Lan), NOW);
+    book.hear(&beacon(2, "10.0.0.2:1"), by(PeerSource::Told), NOW);
     for n in 1..=BOOK_FAILURES_MAX {
         assert!(book.get(&key(1)).is_some(), "{n}");
         [1, 2].iter().for_each(|n| book.failed(Some(&key(*n)), &[], NOW));
@@ -300,13 +308,13 @@ fn unreachable_nodes_are_forgotten_unless_configured() {
 #[test]
 fn named_again_a_node_keeps_its_failures() {
     let mut book = book();
-    let source = Source { how: How::Exchange, teller: Some(key(9)) };
+    let source = Source { how: PeerSource::Exchange, teller: Some(key(9)) };
     let mut now = NOW;
     let mut tried = 0;
     let day = NOW.ticks + 24 * 3_600_000;
     while now.ticks < day {
         book.hear(&beacon(1, "10.0.0.1:1"), source, now);
-        if !book.rests(Some(&key(1)), &at("10.0.0.1:1"), now) {
+        if !book.is_paused(Some(&key(1)), &at("10.0.0.1:1"), now) {
             book.failed(Some(&key(1)), &[], now);
             tried += 1;
         }
@@ -315,14 +323,14 @@ fn named_again_a_node_keeps_its_failures() {
     let most = 20 + 24 * 3_600_000 / (BOOK_RETRY_MAX.as_millis() as u64 / 2);
     assert!((20..most).contains(&tried), "{tried}");
     book.hear(&beacon_until(1, "10.0.0.7:1", NOW.unix + 2000), source, now);
-    assert!(!book.rests(Some(&key(1)), &at("10.0.0.7:1"), now), "it is somewhere else now");
+    assert!(!book.is_paused(Some(&key(1)), &at("10.0.0.7:1"), now), "it is somewhere else now");
 }
 
 #[test]
 fn configured_addresses_are_tried_until_one_answers() {
     let mut book = book();
     let address = at("10.0.0.1:1");
-    book.hear_place(address, How::Told);
+    book.hear_place(address, PeerSource::Told);
     assert_eq!(
         book.candidates(&[], 9, NOW, |_, _| true),
         [Candidate { key: None, addresses: vec![address] }]
@@ -334,7 +342,7 @@ fn configured_addresses_are_tried_until_one_answers() {
     book.joined(key(1), address, true, now);
     assert_eq!(book.candidates(&[link(1, "10.0.0.1:1")], 9, now, |_, _| true), []);
     for port in 1..=BOOK_PLACES_MAX as u16 * 2 {
-        book.hear_place(SocketAddr::new(address.ip(), port), How::Told);
+        book.hear_place(SocketAddr::new(address.ip(), port), PeerSource::Told);
     }
     assert_eq!(book.places.len(), BOOK_PLACES_MAX);
 }
@@ -342,9 +350,9 @@ fn configured_addresses_are_tried_until_one_answers() {
 #[test]
 fn files_round_trip_and_malformed_ones_are_refused() {
     let mut book = book();
-    met(&mut book, 1, "10.0.0.1:1", How::Lan);
+    met(&mut book, 1, "10.0.0.1:1", PeerSource::Lan);
     book.hear(&beacon(2, "[2001:db8::1]:1"), introduced_by(1), NOW);
-    book.hear_place(at("10.0.0.9:9"), How::Told);
+    book.hear_place(at("10.0.0.9:9"), PeerSource::Told);
     book.lied(key(3), "it forged a seal", NOW);
     let bytes = book.write();
     let read = Book::read(&bytes, key(0), 42).unwrap();
@@ -378,11 +386,11 @@ fn a_full_book_fits_its_file() {
 }
 
 /// Adds invented nodes by one discovery method.
-fn invent(book: &mut Book, way: How, introducers: u32, order: u64, times: u64) {
+fn invent(book: &mut Book, way: PeerSource, introducers: u32, order: u64, times: u64) {
     // A few hundred beacons are enough, because evicted ones count as new again.
     for n in 0..times {
         let bogus = &bogus()[(n.wrapping_mul(order | 1) % bogus().len() as u64) as usize];
-        let teller = (way == How::Exchange).then(|| introducer(n as u32 % introducers));
+        let teller = (way == PeerSource::Exchange).then(|| introducer(n as u32 % introducers));
         book.hear(bogus, Source { how: way, teller }, later(n));
         if n % 100 == 0 {
             book.failed(Some(&bogus.key()), &[], later(n));
@@ -397,14 +405,21 @@ fn introducer(n: u32) -> PublicKey {
 }
 
 /// Adds honest nodes, then invented ones by one discovery method, and checks that the honest ones remain.
-fn check_inventions(seed: u64, way: How, introducers: u32, order: u64, times: u64) {
+fn check_inventions(seed: u64, way: PeerSource, introducers: u32, order: u64, times: u64) {
     let mut book = Book::new(key(0), seed);
-    let ways = [How::Lan, How::Broadcast, How::Exchange, How::Page, How::Dht, How::Told];
+    let ways = [
+        PeerSource::Lan,
+        PeerSource::Broadcast,
+        PeerSource::Exchange,
+        PeerSource::Page,
+        PeerSource::Dht,
+        PeerSource::Told,
+    ];
     let address = |n: u32| format!("192.{n}.2.1:1");
     for n in 1..=12 {
         met(&mut book, n, &address(n), ways[n as usize % ways.len()]);
     }
-    let others: Vec<How> = ways.into_iter().filter(|other| *other != way).collect();
+    let others: Vec<PeerSource> = ways.into_iter().filter(|other| *other != way).collect();
     for n in 13..=22 {
         book.hear(&beacon(n, &address(n)), by(others[n as usize % others.len()]), NOW);
     }
@@ -424,7 +439,7 @@ fn check_inventions(seed: u64, way: How, introducers: u32, order: u64, times: u6
 /// N7 refuses: 100 000 invented nodes in place of nodes that were reached, or found by other methods.
 #[test]
 fn many_invented_nodes_evict_no_honest_ones() {
-    check_inventions(1, How::Exchange, 7, 12_345, 100_000);
+    check_inventions(1, PeerSource::Exchange, 7, 12_345, 100_000);
 }
 
 proptest! {
@@ -433,7 +448,7 @@ proptest! {
     #[test]
     fn invented_nodes_evict_no_honest_ones(
         seed in any::<u64>(),
-        way in prop::sample::select(vec![How::Lan, How::Broadcast, How::Exchange, How::Page, How::Dht]),
+        way in prop::sample::select(vec![PeerSource::Lan, PeerSource::Broadcast, PeerSource::Exchange, PeerSource::Page, PeerSource::Dht]),
         introducers in 1u32..50,
         order in any::<u64>(),
     ) {
@@ -444,7 +459,7 @@ proptest! {
     fn nodes_of_one_network_evict_no_others(seed in any::<u64>()) {
         let mut book = Book::new(key(0), seed);
         for n in 1..=20 {
-            met(&mut book, n, &format!("192.{n}.2.1:1"), How::Told);
+            met(&mut book, n, &format!("192.{n}.2.1:1"), PeerSource::Told);
         }
         for n in 0..BOOK_MET_MAX as u32 * 2 {
             let address = at(&format!("6.6.{}.{}:1", n / 250, n % 250));

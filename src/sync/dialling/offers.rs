@@ -7,16 +7,16 @@ use djdns_beacon::{Beacon, scope::is_global};
 
 use super::policy::PeerDemand;
 use crate::{
-    How, Output,
+    Output, PeerSource,
     book::{BeaconOutcome, Candidate, Source},
     engine::SyncEngine,
 };
 
 impl SyncEngine {
-    pub fn on_beacon_discovered(&mut self, beacon: &Beacon, how: How) {
+    pub fn on_beacon_discovered(&mut self, beacon: &Beacon, how: PeerSource) {
         self.add_beacon_to_book(beacon, how, None);
         let key = beacon.key();
-        if how == How::Told {
+        if how == PeerSource::Told {
             self.manager.add_user_named_node(Some(key), beacon.addresses());
         }
         if self.manager.peers.contains_key(&key)
@@ -29,7 +29,7 @@ impl SyncEngine {
             self.try_connect(Some(key), beacon.addresses().to_vec());
         }
         // The DHT is asked only for the beacons of missing nodes. The page may have found other sources meanwhile.
-        if how == How::Dht && !self.has_only_unneeded_seats(&key) {
+        if how == PeerSource::Dht && !self.has_only_unneeded_seats(&key) {
             self.manager.push_output(Output::Ring(Candidate {
                 key: Some(key),
                 addresses: beacon.addresses().to_vec(),
@@ -37,15 +37,15 @@ impl SyncEngine {
         }
     }
 
-    pub(crate) fn on_address_discovered(&mut self, address: SocketAddr, how: How) {
+    pub(crate) fn on_address_discovered(&mut self, address: SocketAddr, how: PeerSource) {
         self.manager.book.hear_place(address, how);
-        if how == How::Told {
+        if how == PeerSource::Told {
             self.manager.add_user_named_node(None, &[address]);
         }
         self.dialler.connect_at = self.dialler.connect_at.min(self.manager.now.tick().next());
 
-        let is_new_host =
-            how == How::Page && !self.manager.book.rests(None, &address, self.manager.now);
+        let is_new_host = how == PeerSource::Page
+            && !self.manager.book.is_paused(None, &address, self.manager.now);
         let is_connected = self.manager.peers.values().any(|peer| peer.address == address);
         if !is_connected && (is_new_host || self.should_dial_at_once(how, None, &[address])) {
             self.try_connect(None, vec![address]);
@@ -54,7 +54,7 @@ impl SyncEngine {
 
     /// Takes an address that has announced a page in the DHT. A parent's host also searches for pages that it lacks (D11).
     pub fn on_dht_announcement(&mut self, page: &Id, address: SocketAddr) {
-        self.on_address_discovered(address, How::Dht);
+        self.on_address_discovered(address, PeerSource::Dht);
         if self.pages.get(page).is_none_or(|page| page.supply.wants_hole_punching()) {
             self.manager
                 .push_output(Output::Ring(Candidate { key: None, addresses: vec![address] }));
@@ -71,7 +71,7 @@ impl SyncEngine {
             } else if !self.manager.peers.contains_key(&key)
                 && self.manager.connection_refusal_reason(&key).is_none()
             {
-                self.add_beacon_to_book(beacon, How::Exchange, None);
+                self.add_beacon_to_book(beacon, PeerSource::Exchange, None);
                 self.try_connect(Some(key), addresses);
             }
         }
@@ -117,19 +117,24 @@ impl SyncEngine {
     /// it has not just failed.
     fn should_dial_at_once(
         &self,
-        how: How,
+        how: PeerSource,
         key: Option<&PublicKey>,
         addresses: &[SocketAddr],
     ) -> bool {
-        let rests = |address| self.manager.book.rests(key, address, self.manager.now);
-        how == How::Told
-            || how == How::Dht
+        let rests = |address| self.manager.book.is_paused(key, address, self.manager.now);
+        how == PeerSource::Told
+            || how == PeerSource::Dht
                 && self.has_capacity_for_dht_node(key, addresses)
                 && !addresses.iter().all(rests)
     }
 
     /// Adds a beacon to the address book.
-    pub fn add_beacon_to_book(&mut self, beacon: &Beacon, how: How, introducer: Option<PublicKey>) {
+    pub fn add_beacon_to_book(
+        &mut self,
+        beacon: &Beacon,
+        how: PeerSource,
+        introducer: Option<PublicKey>,
+    ) {
         let now = self.manager.now;
         let outcome = self.manager.book.hear(beacon, Source { how, teller: introducer }, now);
         if matches!(outcome, BeaconOutcome::New | BeaconOutcome::Newer) {

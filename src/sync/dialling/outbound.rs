@@ -7,7 +7,7 @@ use djdns_beacon::scope::is_global;
 
 use super::{inbound::InboundAdmission, policy::LocalPageRole, state::PeerLinkState};
 use crate::{
-    How, Output,
+    Output, PeerSource,
     book::{Candidate, Link},
     engine::SyncEngine,
     limits::*,
@@ -47,7 +47,7 @@ impl SyncEngine {
         for candidate in chosen {
             let known = candidate.key.and_then(|key| self.manager.book.get(&key));
             let is_trial =
-                known.is_some_and(|known| known.met == 0 && known.source.how != How::Told);
+                known.is_some_and(|known| known.met == 0 && known.source.how != PeerSource::Told);
             if !is_trial || self.dialler.trials.take(now.tick()) {
                 self.try_connect(candidate.key, candidate.addresses);
             }
@@ -226,7 +226,7 @@ impl SyncEngine {
             && self.manager.book.get(key).is_none()
             && !self.manager.named.is_named_by_user(Some(key), &address)
         {
-            self.manager.book.hear_place(address, How::Dht);
+            self.manager.book.hear_place(address, PeerSource::Dht);
         }
         self.dialler.connecting.len() < count
     }

@@ -13,8 +13,8 @@ use super::{
     state::ReferralRequest,
 };
 use crate::{
-    How, Output, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath, limits::*,
-    peer_manager::ConnectedPeer,
+    Output, PeerSource, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath,
+    limits::*, peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {
@@ -222,7 +222,7 @@ impl SyncEngine {
                 self.dialler.recent_readers.add(reader, now);
             }
             if !pause.is_zero() {
-                self.pause_visits(key, pause);
+                self.pause_host_calls(key, pause);
             }
         }
 
@@ -248,7 +248,7 @@ impl SyncEngine {
 
         if !page.light.has_light_copy() {
             hosts.retain(|host| self.manager.named.has_seat(id, &host.key()));
-            hosts.iter().for_each(|host| self.add_beacon_to_book(host, How::Exchange, None));
+            hosts.iter().for_each(|host| self.add_beacon_to_book(host, PeerSource::Exchange, None));
         }
         self.record_referral(id, by, hosts, readers);
     }

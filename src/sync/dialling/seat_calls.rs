@@ -14,7 +14,7 @@ use djdns_beacon::{Beacon, find_host_names, find_web_addresses};
 
 use super::{policy::LocalPageRole, turnover::pick_lowest_ranked};
 use crate::{
-    How, Output, Pace, Replica,
+    Output, Pace, PeerSource, Replica,
     book::{KnownNode, WebAddressSource},
     engine::SyncEngine,
     limits::*,
@@ -102,7 +102,7 @@ impl SyncEngine {
         let beacons = replica.beacons(id);
         self.manager.named.set_beacons(*id, &beacons);
         self.manager.update_named_peers(id);
-        beacons.iter().for_each(|beacon| self.add_beacon_to_book(beacon, How::Page, None));
+        beacons.iter().for_each(|beacon| self.add_beacon_to_book(beacon, PeerSource::Page, None));
 
         // Any page can be linked, so only a trusted page may steer this node's proxy and resolver.
         if self.dialler.facts.trusted.contains(id)
@@ -342,7 +342,7 @@ impl SyncEngine {
             // The book counts a visit as a failure, but visits have pauses of their own.
             if known.is_crowded() {
                 hosts.push((1, *key));
-            } else if !book.rests(Some(key), &address, now) {
+            } else if !book.is_paused(Some(key), &address, now) {
                 hosts.push((known.failures().min(1), *key));
             }
         }
@@ -364,7 +364,7 @@ impl SyncEngine {
         }
 
         if let Some(beacon) = beacon {
-            self.add_beacon_to_book(&beacon, How::Exchange, None);
+            self.add_beacon_to_book(&beacon, PeerSource::Exchange, None);
         }
         let addresses = self.manager.book.get(&key).map_or_default(KnownNode::addresses);
         self.try_connect(Some(key), addresses);
@@ -372,7 +372,7 @@ impl SyncEngine {
     }
 
     /// Takes the pause that a full host asks for.
-    pub(super) fn pause_visits(&mut self, host: &PublicKey, pause: Duration) {
+    pub(super) fn pause_host_calls(&mut self, host: &PublicKey, pause: Duration) {
         let until = self.manager.jittered_deadline(pause);
         for (id, page) in &mut self.pages {
             if self.manager.named.has_seat(id, host) {
@@ -420,7 +420,7 @@ impl SyncEngine {
         // Another page may need these hosts: they introduce the machines of their subpages.
         let is_pinned = |known: &KnownNode| {
             !self.dialler.demand.keeps_only_needed_peers()
-                && (known.hows.contains(&How::Told) || !known.is_crowded())
+                && (known.hows.contains(&PeerSource::Told) || !known.is_crowded())
         };
 
         let nodes =
@@ -563,7 +563,7 @@ impl SyncEngine {
             (true, true) => Tick::NEVER,
         };
         for beacon in chosen {
-            self.add_beacon_to_book(&beacon, How::Exchange, None);
+            self.add_beacon_to_book(&beacon, PeerSource::Exchange, None);
             self.try_connect(Some(beacon.key()), beacon.addresses().to_vec());
         }
         next

@@ -7,7 +7,7 @@ use djdns_beacon::{scope::is_global, web_address::WebAddress};
 
 use super::policy::LocalPageRole;
 use crate::{
-    How, Output,
+    Output, PeerSource,
     book::{WebAddressBook, WebAddressEntry, WebAddressSource},
     engine::SyncEngine,
     introduction::ConnectionPath,
@@ -205,7 +205,7 @@ impl SyncEngine {
         let has_absent_node = book.nodes().any(|(key, known)| {
             let is_inviter = page.supply.role == LocalPageRole::Reader
                 && !page.supply.has_host
-                && known.hows.contains(&How::Told);
+                && known.hows.contains(&PeerSource::Told);
             is_absent(key)
                 && (is_inviter || self.manager.named.is_named_by_page(id, key))
                 && known.addresses().iter().any(|address| is_global(address.ip()))

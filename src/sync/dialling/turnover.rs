@@ -14,7 +14,7 @@ use djdns_beacon::scope::is_global;
 
 use super::state::PeerReplacement;
 use crate::{
-    How, Output,
+    Output, PeerSource,
     book::{KnownNode, Link, NetworkGroup},
     engine::SyncEngine,
     limits::*,
@@ -101,8 +101,9 @@ impl PeerManager {
     /// that are `needed`.
     fn least_useful_peer(&mut self, needed: &BTreeSet<PublicKey>) -> Option<PublicKey> {
         let turn = self.next_random();
-        let is_configured =
-            |key: &PublicKey| self.book.get(key).is_none_or(|known| known.source.how == How::Told);
+        let is_configured = |key: &PublicKey| {
+            self.book.get(key).is_none_or(|known| known.source.how == PeerSource::Told)
+        };
         let judged = self.peers.iter().filter(|(key, peer)| {
             let stays = peer.named_by.is_some() || is_configured(key) || needed.contains(*key);
             peer.outbound && self.is_past_trial_period(peer) && !stays
@@ -222,7 +223,7 @@ impl SyncEngine {
             // A node that is always full is tried ever more rarely, because many others try it as well. Silent peers may be
             // all that this node has, until it reaches one that a page names.
             let known = self.manager.book.get(&new);
-            let is_named = known.is_some_and(|known| known.how() == How::Page);
+            let is_named = known.is_some_and(|known| known.how() == PeerSource::Page);
             let most = if is_cut_off && is_named { 1 } else { TURNOVER_DOUBLINGS_MAX };
             let failures = known.map_or(0, KnownNode::failures);
             if self.manager.next_random().is_multiple_of(1 << failures.min(most)) {

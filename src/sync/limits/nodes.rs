@@ -205,7 +205,7 @@ pub(crate) const WANT_RESOLVE_TIME: Duration = Duration::from_secs(60);
 /// The pause before a page tries again, after its peers had no capacity for a request (choice: about a round trip).
 pub(crate) const BUSY_PEER_RETRY: Duration = Duration::from_millis(200);
 /// The first pause before all peers are asked again for a missing page (choice).
-pub(crate) const WANT_ASK_FIRST: Duration = Duration::from_secs(5);
+pub(crate) const LOOKUP_FIRST_PAUSE: Duration = Duration::from_secs(5);
 /// Duration of each sync of a page that is followed at intervals (choice).
 pub(crate) const PULL_TIME: Duration = Duration::from_secs(300);
 /// The difference to the clocks of most peers above which the user is warned (choice: as far as

@@ -18,7 +18,7 @@ use super::{
     turnover::{Lone, closed},
 };
 use crate::{
-    How, Input, LookupTerms, NetworkFacts, Output, Replica,
+    Input, LookupTerms, NetworkFacts, Output, PeerSource, Replica,
     limits::*,
     message::{Follow, Notice, Request, Standing, write_items},
 };
@@ -74,7 +74,7 @@ impl Lone {
     /// Fills the outbound places with strangers from the DHT that claim to hold the page.
     fn surround(&mut self) {
         for node in (0..OUTBOUND_WANTED).map(remote) {
-            self.input(Input::Found { beacon: node.clone(), how: How::Dht });
+            self.input(Input::Found { beacon: node.clone(), how: PeerSource::Dht });
             self.connect(&node, true);
             self.follow(&node);
         }
@@ -112,8 +112,8 @@ fn named_nodes_get_in_among_strangers() {
         terms: LookupTerms::for_chosen_page(name()),
         beacons,
     });
-    lone.input(Input::Found { beacon: named[3].clone(), how: How::Told });
-    lone.input(Input::FoundAt { address: named[4].addresses()[0], how: How::Told });
+    lone.input(Input::Found { beacon: named[3].clone(), how: PeerSource::Told });
+    lone.input(Input::FoundAt { address: named[4].addresses()[0], how: PeerSource::Told });
     for node in &named[1..] {
         assert!(lone.connect(node, false).is_some_and(|old| old != node.key()));
     }
@@ -203,14 +203,14 @@ fn nodes_with_seats_are_called_among_strangers() {
         }
         lone.until(MINUTE, |_| None::<()>);
         for node in (0..OUTBOUND_WANTED).map(remote) {
-            lone.input(Input::Found { beacon: node.clone(), how: How::Dht });
+            lone.input(Input::Found { beacon: node.clone(), how: PeerSource::Dht });
             lone.connect(&node, true);
         }
         let impostor = Beacon::sign(&node_key(1), friend.addresses(), BEGIN + 86_400).unwrap();
         lone.seat(1, &friend);
         lone.ticks += BEACON_REREAD_DELAY.as_millis() as u64 - 1;
         for beacon in [impostor].into_iter().chain((100..1100).map(remote)) {
-            lone.input(Input::Found { beacon, how: How::Dht });
+            lone.input(Input::Found { beacon, how: PeerSource::Dht });
         }
         assert_eq!(lone.house.sync.dialler.connecting.len(), CONNECTING_MAX);
         for _ in 0..2 {
@@ -226,7 +226,7 @@ fn a_node_that_the_user_named_is_called_again() {
     let mut lone = Lone::new();
     let friend = remote(2000);
     lone.surround();
-    lone.input(Input::Found { beacon: friend.clone(), how: How::Told });
+    lone.input(Input::Found { beacon: friend.clone(), how: PeerSource::Told });
     lone.fail(&friend);
     assert_eq!(lone.until(5000, calls(&friend)), Some(()));
 }
@@ -236,7 +236,7 @@ fn a_node_that_the_user_named_is_called_again() {
 fn a_called_stranger_stays_a_stranger() {
     let mut lone = Lone::new();
     lone.connect(&remote(0), true);
-    assert_eq!(lone.house.sync.peers()[0].how, How::Dht);
+    assert_eq!(lone.house.sync.peers()[0].how, PeerSource::Dht);
 }
 
 /// N7 accepts: a possible source of a page from the DHT, in place of a stranger without a common page.
@@ -244,13 +244,13 @@ fn a_called_stranger_stays_a_stranger() {
 fn strangers_without_a_common_page_give_way() {
     let mut lone = Lone::new();
     for node in (0..OUTBOUND_STRANGERS_MAX).map(remote) {
-        lone.input(Input::Found { beacon: node.clone(), how: How::Dht });
+        lone.input(Input::Found { beacon: node.clone(), how: PeerSource::Dht });
         lone.ticks += 1;
         assert_eq!(lone.connect(&node, true), None);
     }
     lone.ticks += IDLE_VISIT_DURATION.as_millis() as u64;
     let source = remote(2000);
-    let outputs = lone.input(Input::Found { beacon: source.clone(), how: How::Dht });
+    let outputs = lone.input(Input::Found { beacon: source.clone(), how: PeerSource::Dht });
     assert_eq!(outputs.iter().find_map(called), Some(source.key()));
     assert_eq!(lone.connect(&source, true), Some(remote(RETAINED_STRANGER_PEERS).key()));
 }
@@ -265,12 +265,12 @@ fn three_strangers_stay_as_helpers() {
     let mut nodes: Vec<Beacon> = (0..60).map(remote).collect();
     nodes.insert(1, twin);
     for node in &nodes[..OUTBOUND_WANTED] {
-        lone.input(Input::Found { beacon: node.clone(), how: How::Dht });
+        lone.input(Input::Found { beacon: node.clone(), how: PeerSource::Dht });
         lone.ticks += 1;
         lone.connect(node, true);
     }
     for node in &nodes[OUTBOUND_WANTED..] {
-        lone.input(Input::Found { beacon: node.clone(), how: How::Exchange });
+        lone.input(Input::Found { beacon: node.clone(), how: PeerSource::Exchange });
     }
     let mut replaced = Vec::new();
     for _ in 0..40 {
@@ -288,11 +288,11 @@ fn helpers_are_called_beyond_the_default_places() {
     let mut lone = Lone::new();
     lone.seat(0, &beacon(0));
     for node in (0..OUTBOUND_WANTED).map(remote) {
-        lone.input(Input::Found { beacon: node.clone(), how: How::Told });
+        lone.input(Input::Found { beacon: node.clone(), how: PeerSource::Told });
         lone.connect(&node, true);
         lone.follow(&node);
     }
-    let found = (100..200).map(|n| Input::Found { beacon: remote(n), how: How::Dht });
+    let found = (100..200).map(|n| Input::Found { beacon: remote(n), how: PeerSource::Dht });
     let outputs: Vec<Output> = found.flat_map(|found| lone.input(found)).collect();
     assert_eq!(outputs.iter().filter_map(called).count(), RETAINED_STRANGER_PEERS);
 }

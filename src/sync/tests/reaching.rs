@@ -10,8 +10,8 @@ use super::{
     town::*,
 };
 use crate::{
-    Book, Event, Input, LookupTerms, Moment, Output, Pace, Replica, SyncEngine, Wish, limits::*,
-    message::Request,
+    Book, Event, FollowPolicy, Input, LookupTerms, Moment, Output, Pace, Replica, SyncEngine,
+    limits::*, message::Request,
 };
 
 fn want(town: &mut Town, at: usize, page: Id, name: Name) {
@@ -223,8 +223,8 @@ fn missing_seals_below_a_snapshot_are_no_fault() {
     seal_again(&mut town, &page);
     town.join(0, 2);
     town.until(60_000, |town| is_same(town, 0, 2, &page));
-    let paused = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
-    town.input(1, Input::Wish { page: page.page().id(), wish: paused });
+    let paused = FollowPolicy { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
+    town.input(1, Input::FollowPolicy { page: page.page().id(), wish: paused });
     town.join(1, 2);
     town.run(600_000);
     for (n, house) in town.houses.iter().enumerate() {
@@ -357,9 +357,9 @@ fn the_rate_of_a_page_is_limited() {
         others[0].shelf.copy(&first[0].shelf, &id);
         (0..2).for_each(|n| town.join(2, n));
         town.run(1000);
-        let policy = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: rate };
+        let policy = FollowPolicy { pace: Pace::Live, bytes_max: None, bytes_per_second_max: rate };
         want(&mut town, 2, id, name());
-        town.input(2, Input::Wish { page: id, wish: policy });
+        town.input(2, Input::FollowPolicy { page: id, wish: policy });
         let took = town.until(600_000, |town| is_same(town, 0, 2, &page));
         let came = std::mem::take(&mut town.houses[2].came_bytes);
         let most = came.iter().map(|(begin, _)| {
@@ -388,9 +388,10 @@ fn pages_above_their_size_limit_are_not_fetched() {
     let id = page.page().id();
     let mut town = Town::new(2, 27);
     town.houses[0].shelf.put(&page);
-    let policy = Wish { pace: Pace::Live, bytes_max: Some(20_000), bytes_per_second_max: None };
+    let policy =
+        FollowPolicy { pace: Pace::Live, bytes_max: Some(20_000), bytes_per_second_max: None };
     want(&mut town, 1, id, name());
-    town.input(1, Input::Wish { page: id, wish: policy });
+    town.input(1, Input::FollowPolicy { page: id, wish: policy });
     town.run(30_000);
     assert!(!town.houses[1].shelf.has(&id));
     let is_large =
@@ -407,9 +408,10 @@ fn pages_that_outgrow_their_limit_are_not_updated() {
     let mut town = Town::new(2, 29);
     town.houses.iter().for_each(|house| house.shelf.put(&page));
     let bytes = page.page().state().iter().map(|(_, value)| value.len() as u64 + 32).sum::<u64>();
-    let policy = |bytes_max| Wish { pace: Pace::Live, bytes_max, bytes_per_second_max: None };
+    let policy =
+        |bytes_max| FollowPolicy { pace: Pace::Live, bytes_max, bytes_per_second_max: None };
     // The first seal adds the presences of all participants.
-    town.input(1, Input::Wish { page: id, wish: policy(Some(bytes + 10)) });
+    town.input(1, Input::FollowPolicy { page: id, wish: policy(Some(bytes + 10)) });
     seal_often(&mut town, &page, 3);
     town.join(0, 1);
     town.run(600_000);
@@ -417,7 +419,7 @@ fn pages_that_outgrow_their_limit_are_not_updated() {
     assert_eq!(height(&town), 1);
     let is_large = |event: &&Event| matches!(event, Event::Stuck { why, .. } if why.contains("its size limit is"));
     assert_eq!(town.houses[1].events.iter().filter(is_large).count(), 1);
-    town.input(1, Input::Wish { page: id, wish: policy(None) });
+    town.input(1, Input::FollowPolicy { page: id, wish: policy(None) });
     town.until(60_000, |town| height(town) == 3);
     assert_eq!(town.named(1), []);
 }
@@ -535,7 +537,7 @@ fn few_of_many_unverified_beacons_are_tried() {
         seed[..4].copy_from_slice(&n.to_be_bytes());
         let key = djdns_base::key::SecretKey::from_seed(&seed);
         let beacon = djdns_beacon::Beacon::sign(&key, &victim, BEGIN + 86_400).unwrap();
-        town.input(0, Input::Found { beacon, how: crate::How::Lan });
+        town.input(0, Input::Found { beacon, how: crate::PeerSource::Lan });
         town.run(10);
         tried = town.tried;
     }

@@ -18,7 +18,7 @@ use super::{
     turnover::{Lone, closed},
 };
 use crate::{
-    How, Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
+    Input, NetworkFacts, Output, PeerSource, Replica, SourceReport, WebAddressSource, answer,
     dialling::Referral,
     introduction::STREAM_PORT,
     limits::*,
@@ -67,7 +67,7 @@ impl Lone {
 
     /// Calls a node that has the page.
     fn source(&mut self, node: &Beacon, distance: u8) {
-        self.house.sync.add_beacon_to_book(node, How::Exchange, None);
+        self.house.sync.add_beacon_to_book(node, PeerSource::Exchange, None);
         self.house.sync.try_connect(Some(node.key()), node.addresses().to_vec());
         self.connect(node, true);
         self.follow(node);
@@ -200,7 +200,8 @@ fn a_club_adds_only_its_own_connections() {
     lone.connect(&friend, true);
     (0..300).for_each(|_| drop(lone.second_with_responses()));
 
-    (60..70).for_each(|n| lone.house.sync.add_beacon_to_book(&remote(n), How::Exchange, None));
+    (60..70)
+        .for_each(|n| lone.house.sync.add_beacon_to_book(&remote(n), PeerSource::Exchange, None));
     let is_stranger = |key: &_| (60..70).any(|n| remote(n).key() == *key);
     let calls: Vec<PublicKey> = (0..600).flat_map(|_| lone.second_with_responses()).collect();
     let supplies = Vec::from_iter(lone.house.sync.pages.values().map(|page| page.supply));

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use super::{people::*, town::*};
 use crate::{
-    Event, Input, Moment, Pace, Replica, Wish,
+    Event, FollowPolicy, Input, Moment, Pace, Replica,
     limits::{ASKS_PER_PEER_MAX, NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL},
     message::{Follow, Notice, Standing},
 };
@@ -211,8 +211,8 @@ fn peers_that_do_not_follow_get_no_news() {
     town.join(0, 2);
     town.run(5000);
     let sent = town.houses[0].sent_notice_bytes;
-    let policy = Wish { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
-    town.input(2, Input::Wish { page: id, wish: policy });
+    let policy = FollowPolicy { pace: Pace::Paused, bytes_max: None, bytes_per_second_max: None };
+    town.input(2, Input::FollowPolicy { page: id, wish: policy });
     town.run(1000);
     say(&mut town, 0, &proposal(&page, 0, 0, "brick", 9));
     town.run(5000);
@@ -371,10 +371,10 @@ fn pages_are_updated_at_the_chosen_pace() {
     let id = page.page().id();
     let mut town = town(3, 12, &page);
     town.mesh();
-    let policy = |pace| Wish { pace, bytes_max: None, bytes_per_second_max: None };
+    let policy = |pace| FollowPolicy { pace, bytes_max: None, bytes_per_second_max: None };
     let often = Pace::Every(Duration::from_secs(600));
-    town.input(1, Input::Wish { page: id, wish: policy(often) });
-    town.input(2, Input::Wish { page: id, wish: policy(Pace::Paused) });
+    town.input(1, Input::FollowPolicy { page: id, wish: policy(often) });
+    town.input(2, Input::FollowPolicy { page: id, wish: policy(Pace::Paused) });
     town.run(400_000);
     say(&mut town, 0, &proposal(&page, 0, 0, "one", 1));
     say(&mut town, 2, &proposal(&page, 1, 0, "two", 2));
@@ -384,7 +384,7 @@ fn pages_are_updated_at_the_chosen_pace() {
     town.run(800_000);
     assert!(is_in(&town, 1, &page, "one") && is_in(&town, 1, &page, "two"));
     assert!(!is_in(&town, 2, &page, "one"), "it is paused");
-    town.input(2, Input::Wish { page: id, wish: policy(Pace::Live) });
+    town.input(2, Input::FollowPolicy { page: id, wish: policy(Pace::Live) });
     town.until(10_000, |town| is_equal(town, &page));
     no_lies(&town);
 }
@@ -544,8 +544,9 @@ fn deferred_statements_follow_their_dependency() {
     town.houses[0].shelf.say(&hosting_after(&page, attested));
     town.input(0, Input::Wake);
     town.houses[0].shelf.attest(&id, &node_key(0), BEGIN);
-    let policy = Wish { pace: Pace::Live, bytes_max: None, bytes_per_second_max: Some(700) };
-    town.input(1, Input::Wish { page: id, wish: policy });
+    let policy =
+        FollowPolicy { pace: Pace::Live, bytes_max: None, bytes_per_second_max: Some(700) };
+    town.input(1, Input::FollowPolicy { page: id, wish: policy });
     town.join(0, 1);
     town.until(15_000, |town| is_equal(town, &page));
     assert_eq!(town.houses[1].came[&attested], 2, "it came before the presence");

@@ -6,7 +6,7 @@ use djdns_base::key::PublicKey;
 
 use super::{people::*, town::*};
 use crate::{
-    How, Input, Moment, Output, Replica,
+    Input, Moment, Output, PeerSource, Replica,
     limits::*,
     message::{Follow, News, Notice, Standing},
 };
@@ -172,14 +172,14 @@ fn one_network_cannot_keep_all_inbound_places() {
 fn a_silent_outbound_peer_is_replaced() {
     let mut lone = Lone::new();
     for n in 1..=OUTBOUND_WANTED {
-        lone.input(Input::Found { beacon: beacon(n), how: How::Dht });
+        lone.input(Input::Found { beacon: beacon(n), how: PeerSource::Dht });
         lone.join(n, address(n), true);
     }
     let silent = node_key(3).public();
     let useful = (1..=OUTBOUND_WANTED).map(|n| node_key(n).public()).filter(|key| *key != silent);
     useful.for_each(|key| lone.house.sync.manager.record_news_from(&key));
     let new = OUTBOUND_WANTED + 1;
-    lone.input(Input::Found { beacon: beacon(new), how: How::Dht });
+    lone.input(Input::Found { beacon: beacon(new), how: PeerSource::Dht });
     let connects = |output: &Output| match output {
         Output::Connect { key, .. } => *key,
         _ => None,
@@ -197,7 +197,7 @@ fn the_dht_cannot_fill_the_outbound_places() {
     let mut lone = Lone::new();
     let mut last = 0;
     for n in 1..=2 * (OUTBOUND_WANTED + DHT_TRIED_MAX) {
-        let outputs = lone.input(Input::Found { beacon: beacon(n), how: How::Dht });
+        let outputs = lone.input(Input::Found { beacon: beacon(n), how: PeerSource::Dht });
         if outputs.iter().any(|output| matches!(output, Output::Connect { .. })) {
             lone.join(n, address(n), true);
             last = n;
@@ -219,7 +219,7 @@ fn the_dht_cannot_fill_the_outbound_places() {
 fn a_full_node_that_a_page_names_is_tried_again() {
     let mut lone = Lone::new();
     for n in 1..=OUTBOUND_WANTED {
-        lone.input(Input::Found { beacon: beacon(n), how: How::Dht });
+        lone.input(Input::Found { beacon: beacon(n), how: PeerSource::Dht });
         lone.join(n, address(n), true);
     }
     let named = OUTBOUND_WANTED + 1;
@@ -229,7 +229,7 @@ fn a_full_node_that_a_page_names_is_tried_again() {
         Output::Connect { key, .. } => *key,
         _ => None,
     };
-    for how in [How::Dht, How::Page] {
+    for how in [PeerSource::Dht, PeerSource::Page] {
         lone.input(Input::Found { beacon: beacon(named), how });
     }
     for _ in 0..6 {

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{
     machines::{JOB, ZOE},
-    model::{TYPES, Wish},
+    model::{FollowPolicy, TYPES},
     story::{SHOP, Story, TakenBack, diff_lines, is_partly_approved, name_in},
 };
 use crate::changes::club::{Record, text, zone_text};
@@ -86,7 +86,7 @@ impl Story {
             self.propose_new(member, &format!("set --page ourclub {name} {rtype} {value}"));
 
         self.note_proposal(member, &result);
-        self.model.wish(member, name, rtype, Wish::Set([value].into()), &seen);
+        self.model.wish(member, name, rtype, FollowPolicy::Set([value].into()), &seen);
         result
     }
 
@@ -103,7 +103,7 @@ impl Story {
         let result = self.propose_new(member, &line);
 
         self.note_proposal(member, &result);
-        self.model.wish(member, self.name, rtype, Wish::Add(value), &seen);
+        self.model.wish(member, self.name, rtype, FollowPolicy::Add(value), &seen);
     }
 
     fn delete(&mut self, member: usize) {
@@ -229,7 +229,7 @@ impl Story {
 
         self.note_proposal(member, &site);
         self.sites.insert(self.name);
-        let wish = Wish::Set([text(&site["version"])].into());
+        let wish = FollowPolicy::Set([text(&site["version"])].into());
         self.model.wish(member, self.name, "SITE", wish, &seen);
     }
 
@@ -271,8 +271,8 @@ impl Story {
             let rtype = *self.random.pick(&["A", "AAAA"]);
             let value = self.new_value(rtype);
             let (verb, wish) = match self.random.percent(60) {
-                true => ("set", Wish::Set([value.clone()].into())),
-                false => ("add", Wish::Add(value.clone())),
+                true => ("set", FollowPolicy::Set([value.clone()].into())),
+                false => ("add", FollowPolicy::Add(value.clone())),
             };
 
             let result = self.propose_new(ZOE, &format!("{verb} {SHOP}.ourclub {value}"));

@@ -8,7 +8,7 @@ pub const TYPES: [&str; 3] = ["A", "AAAA", "TXT"];
 
 /// What a person wants for one type at one name.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Wish {
+pub enum FollowPolicy {
     /// Exactly these values. Without values, it is a deletion.
     Set(BTreeSet<String>),
     Add(String),
@@ -28,7 +28,7 @@ struct Change {
     step: usize,
     name: String,
     rtype: String,
-    wish: Wish,
+    wish: FollowPolicy,
     origin: Origin,
     /// The values that were served on its author's machine.
     seen: BTreeSet<String>,
@@ -78,17 +78,17 @@ impl Change {
 
     fn brings(&self, value: &str) -> bool {
         match &self.wish {
-            Wish::Set(values) => values.contains(value),
-            Wish::Add(added) => added == value,
-            Wish::Remove(_) => false,
+            FollowPolicy::Set(values) => values.contains(value),
+            FollowPolicy::Add(added) => added == value,
+            FollowPolicy::Remove(_) => false,
         }
     }
 
     fn removes(&self, value: &str) -> bool {
         match &self.wish {
-            Wish::Set(values) => !values.contains(value),
-            Wish::Add(_) => false,
-            Wish::Remove(removed) => removed == value,
+            FollowPolicy::Set(values) => !values.contains(value),
+            FollowPolicy::Add(_) => false,
+            FollowPolicy::Remove(removed) => removed == value,
         }
     }
 }
@@ -111,7 +111,7 @@ impl Model {
         author: usize,
         name: &str,
         rtype: &str,
-        wish: Wish,
+        wish: FollowPolicy,
         seen: &BTreeSet<Record>,
     ) -> &mut Change {
         self.changes.push(Change {
@@ -146,10 +146,10 @@ impl Model {
         author: usize,
         name: &str,
         rtype: &str,
-        wish: Wish,
+        wish: FollowPolicy,
         seen: &BTreeSet<Record>,
     ) {
-        if let Wish::Set(wanted) = &wish {
+        if let FollowPolicy::Set(wanted) = &wish {
             for earlier in self.changes_of(author) {
                 earlier.is_dropped |= earlier.is_at(name, rtype);
             }
@@ -163,14 +163,14 @@ impl Model {
     /// A member deletes the records of one type. That includes the records that her rename would bring.
     pub fn delete(&mut self, author: usize, name: &str, rtype: &str, seen: &BTreeSet<Record>) {
         for change in &self.changes {
-            if let (Origin::Rename, Wish::Add(value)) = (change.origin, &change.wish)
+            if let (Origin::Rename, FollowPolicy::Add(value)) = (change.origin, &change.wish)
                 && change.author == author
                 && change.is_at(name, rtype)
             {
                 self.given_up.insert(value.clone());
             }
         }
-        self.wish(author, name, rtype, Wish::Set([].into()), seen);
+        self.wish(author, name, rtype, FollowPolicy::Set([].into()), seen);
     }
 
     /// A zone file replaces its author's earlier files, and her changes of the names at which it differs from `seen`.
@@ -181,7 +181,13 @@ impl Model {
         for name in &names {
             if TYPES.iter().any(|rtype| values(file, name, rtype) != values(seen, name, rtype)) {
                 for rtype in TYPES {
-                    self.wish(author, name, rtype, Wish::Set(values(file, name, rtype)), seen);
+                    self.wish(
+                        author,
+                        name,
+                        rtype,
+                        FollowPolicy::Set(values(file, name, rtype)),
+                        seen,
+                    );
                 }
                 continue;
             }
@@ -206,9 +212,10 @@ impl Model {
 
         for record @ [name, rtype, value] in file.symmetric_difference(seen) {
             // Its approval may also replace records of this type that have come since.
-            self.push(job, name, rtype, Wish::Set(values(file, name, rtype)), seen).make_optional();
+            self.push(job, name, rtype, FollowPolicy::Set(values(file, name, rtype)), seen)
+                .make_optional();
 
-            let wish = if file.contains(record) { Wish::Add } else { Wish::Remove };
+            let wish = if file.contains(record) { FollowPolicy::Add } else { FollowPolicy::Remove };
             self.push(job, name, rtype, wish(value.clone()), seen);
         }
     }
@@ -219,7 +226,7 @@ impl Model {
 
         // A record that has lost its votes meanwhile needs no removal. If it passes again, that is a later decision.
         for change in self.changes.iter_mut().filter(|change| change.step == step) {
-            if let Wish::Remove(value) = &change.wish
+            if let FollowPolicy::Remove(value) = &change.wish
                 && !values(served, &change.name, &change.rtype).contains(value)
             {
                 change.make_optional();
@@ -230,10 +237,10 @@ impl Model {
     /// `moved` are the records that the new name gets.
     pub fn rename(&mut self, author: usize, old: &str, moved: &[Record], seen: &BTreeSet<Record>) {
         for rtype in TYPES {
-            self.wish(author, old, rtype, Wish::Set([].into()), seen);
+            self.wish(author, old, rtype, FollowPolicy::Set([].into()), seen);
         }
         for [name, rtype, value] in moved {
-            self.push(author, name, rtype, Wish::Add(value.clone()), seen);
+            self.push(author, name, rtype, FollowPolicy::Add(value.clone()), seen);
         }
         self.mark(Origin::Rename);
     }
@@ -263,7 +270,7 @@ impl Model {
             if !earlier.iter().any(|it| it.is_at(name, rtype) && it.brings(value)) {
                 return Err(format!("the retry adds {record:?}, which its author never added"));
             }
-            self.push(author, name, rtype, Wish::Add(value.clone()), seen);
+            self.push(author, name, rtype, FollowPolicy::Add(value.clone()), seen);
         }
 
         for record @ [name, rtype, value] in &removed {
@@ -274,11 +281,11 @@ impl Model {
 
             // An addition replaces too if it is the first record of its type, or follows her own deletion.
             let own = || earlier.iter().filter(|it| it.is_at(name, rtype));
-            let has_set = own().any(|it| matches!(it.wish, Wish::Set(_)));
+            let has_set = own().any(|it| matches!(it.wish, FollowPolicy::Set(_)));
             let replaces = own().any(|it| match &it.wish {
-                Wish::Set(values) => !values.is_empty(),
-                Wish::Add(_) => it.seen.is_empty() || has_set,
-                Wish::Remove(_) => false,
+                FollowPolicy::Set(values) => !values.is_empty(),
+                FollowPolicy::Add(_) => it.seen.is_empty() || has_set,
+                FollowPolicy::Remove(_) => false,
             });
             if cause.is_none() && !replaces {
                 return Err(format!(
@@ -287,7 +294,8 @@ impl Model {
             }
 
             let origin = cause.map_or(Origin::Command, |cause| cause.origin);
-            self.push(author, name, rtype, Wish::Remove(value.clone()), seen).origin = origin;
+            self.push(author, name, rtype, FollowPolicy::Remove(value.clone()), seen).origin =
+                origin;
         }
         Ok(())
     }
@@ -345,8 +353,8 @@ impl Model {
         let mut records: BTreeSet<Record> = self.initial.union(served).cloned().collect();
         for change in &self.changes {
             let wanted = match &change.wish {
-                Wish::Set(values) => Vec::from_iter(values),
-                Wish::Add(value) | Wish::Remove(value) => vec![value],
+                FollowPolicy::Set(values) => Vec::from_iter(values),
+                FollowPolicy::Add(value) | FollowPolicy::Remove(value) => vec![value],
             };
             for value in wanted {
                 records.insert([&change.name, &change.rtype, value].map(String::clone));

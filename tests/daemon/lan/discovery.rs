@@ -18,7 +18,7 @@ use djdns_beacon::Beacon;
 use djdns_discovery::{Discovery, Options, Packet, Sighting, own_addresses};
 use djdns_os::{clock, interfaces::NetworkChanges};
 use djdns_peers::limits::LAN_BROADCAST_PORT;
-use djdns_sync::How;
+use djdns_sync::PeerSource;
 use hickory_proto::{
     op::{Message, MessageType, OpCode},
     rr::{
@@ -46,7 +46,7 @@ struct Seeker {
 }
 
 impl Seeker {
-    fn start(machine: &Machine, n: u8, how: How) -> Seeker {
+    fn start(machine: &Machine, n: u8, how: PeerSource) -> Seeker {
         let (found, sightings) = channel();
         let (beacons, mut changes) = unbounded_channel::<Beacon>();
         let address = SocketAddr::from((machine.address, PORT));
@@ -75,7 +75,7 @@ impl Seeker {
 
     /// Waits until it finds node `n` at this address.
     #[track_caller]
-    fn finds(&self, n: u8, address: SocketAddr, how: How) -> Sighting {
+    fn finds(&self, n: u8, address: SocketAddr, how: PeerSource) -> Sighting {
         let is_wanted = |sighting: &Sighting| {
             assert_eq!(sighting.how, how);
             sighting.beacon.key() == secret(n).public() && sighting.beacon.addresses() == [address]
@@ -108,14 +108,14 @@ impl Drop for Seeker {
 
 fn start(
     beacon: Beacon,
-    how: How,
+    how: PeerSource,
     found: Sender<Sighting>,
 ) -> (Discovery, Vec<djdns_discovery::DiscoveryError>) {
     let options = Options {
         seed: beacon.expires(),
         beacon,
-        lan: how == How::Lan,
-        broadcast: how == How::Broadcast,
+        lan: how == PeerSource::Lan,
+        broadcast: how == PeerSource::Broadcast,
         broadcast_port: LAN_BROADCAST_PORT,
         now: clock::now,
         ticks: clock::ticks,
@@ -137,7 +137,7 @@ fn at(machine: &Machine) -> SocketAddr {
 }
 
 /// Two nodes meet by one way, a third comes later, and one moves.
-fn meet(how: How) {
+fn meet(how: PeerSource) {
     let lan = Lan::new(3);
     let [one, two, three] = &lan.machines[..] else { unreachable!() };
     let first = Seeker::start(one, 1, how);
@@ -161,14 +161,14 @@ fn meet(how: How) {
 #[test]
 #[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_find_each_other_by_dns_sd_alone() {
-    meet(How::Lan);
+    meet(PeerSource::Lan);
 }
 
 /// D2 accepts: the same by broadcast alone.
 #[test]
 #[ignore = "needs namespaces: tests/run namespaces"]
 fn nodes_find_each_other_by_broadcast_alone() {
-    meet(How::Broadcast);
+    meet(PeerSource::Broadcast);
 }
 
 #[test]
@@ -177,16 +177,16 @@ fn a_node_is_found_again_when_its_cable_is_back() {
     let lan = Lan::new(3);
     let [one, two, three] = &lan.machines[..] else { unreachable!() };
     two.unplug();
-    let first = Seeker::start(one, 1, How::Broadcast);
-    let second = Seeker::start(two, 2, How::Broadcast);
+    let first = Seeker::start(one, 1, PeerSource::Broadcast);
+    let second = Seeker::start(two, 2, PeerSource::Broadcast);
     // A node that starts later is found, so the second node would have been found by then.
-    let third = Seeker::start(three, 3, How::Broadcast);
-    first.finds(3, at(three), How::Broadcast);
-    third.finds(1, at(one), How::Broadcast);
+    let third = Seeker::start(three, 3, PeerSource::Broadcast);
+    first.finds(3, at(three), PeerSource::Broadcast);
+    third.finds(1, at(one), PeerSource::Broadcast);
     assert!(first.heard.borrow().is_empty(), "{:?}", first.heard);
     two.plug();
-    first.finds(2, at(two), How::Broadcast);
-    second.finds(1, at(one), How::Broadcast);
+    first.finds(2, at(two), PeerSource::Broadcast);
+    second.finds(1, at(one), PeerSource::Broadcast);
 }
 
 /// D2 refuses: garbage, forged and expired beacons. A node that floods does not hide the others.
@@ -195,7 +195,7 @@ fn a_node_is_found_again_when_its_cable_is_back() {
 fn a_broadcast_flood_does_not_hide_other_nodes() {
     let lan = Lan::new(3);
     let [one, two, three] = &lan.machines[..] else { unreachable!() };
-    let first = Seeker::start(one, 1, How::Broadcast);
+    let first = Seeker::start(one, 1, PeerSource::Broadcast);
     let target = SocketAddr::from((one.address, LAN_BROADCAST_PORT));
     let victim = at(two);
     let flood = three.spawn(move || {
@@ -215,10 +215,10 @@ fn a_broadcast_flood_does_not_hide_other_nodes() {
             let _ = socket.send_to(&bytes, target);
         }
     });
-    let second = Seeker::start(two, 2, How::Broadcast);
-    let sighting = first.finds(2, at(two), How::Broadcast);
+    let second = Seeker::start(two, 2, PeerSource::Broadcast);
+    let sighting = first.finds(2, at(two), PeerSource::Broadcast);
     assert_eq!(sighting.hints.len(), 1);
-    second.finds(1, at(one), How::Broadcast);
+    second.finds(1, at(one), PeerSource::Broadcast);
     flood.join().unwrap();
     // No other node was found, and none twice.
     let others: Vec<Sighting> = first.found.try_iter().collect();
@@ -232,7 +232,7 @@ fn a_broadcast_flood_does_not_hide_other_nodes() {
 fn a_dns_sd_flood_pauses_dns_sd() {
     let lan = Lan::new(2);
     let [one, two] = &lan.machines[..] else { unreachable!() };
-    let seeker = Seeker::start(one, 1, How::Lan);
+    let seeker = Seeker::start(one, 1, PeerSource::Lan);
     let runs = || {
         let sockets = one.spawn(|| std::fs::read_to_string("/proc/thread-self/net/udp").unwrap());
         // Port 5353, as the kernel writes it (proc(5)).
@@ -306,7 +306,7 @@ fn a_taken_discovery_port_is_reported() {
                 tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             runtime.block_on(async {
                 let (found, _) = channel();
-                let (_, errors) = start(beacon(1, address), How::Broadcast, found);
+                let (_, errors) = start(beacon(1, address), PeerSource::Broadcast, found);
                 let [error] = &errors[..] else { panic!("{errors:?}") };
                 assert!(error.to_string().contains("UDP port 31416"), "{error}");
             });

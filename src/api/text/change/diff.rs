@@ -77,11 +77,7 @@ pub fn supplementary_diff_lines(diff: &ChangeDiff) -> Vec<DiffLine> {
 }
 
 /// The records that a change removes and adds, and optionally the records that it keeps.
-pub fn diff_records(
-    entry: &EntryChange,
-    with_unchanged: bool,
-    with_music: bool,
-) -> Vec<DiffLine> {
+pub fn diff_records(entry: &EntryChange, with_unchanged: bool, with_music: bool) -> Vec<DiffLine> {
     let Some(before) = &entry.before else {
         return vec![DiffLine::remark("the previous records are not stored here")];
     };

@@ -6,7 +6,7 @@ use djdns_base::id::Id;
 
 use crate::{
     error::page::{FullCopyReason, PageError},
-    limits::{TREES_MAX, WISHES_MAX},
+    limits::{FOLLOW_POLICIES_MAX, TREES_MAX},
     report::peers::PEERS_OFF_MESSAGE,
     text::shell_word::{quote_page_name, shell_quote},
 };
@@ -111,17 +111,17 @@ impl Display for PageError {
             StaysWhole { name, reason } => write!(f, "{name} stays whole: {reason}"),
             TooManyPolicies => write!(
                 f,
-                "{WISHES_MAX} pages already have custom follow settings, which is the limit\n\
+                "{FOLLOW_POLICIES_MAX} pages already have custom follow settings, which is the limit\n\
                  Reset a page first: `djdns page follow PAGE --live --max-size none --max-rate none`"
             ),
             TooManyHistorySettings => write!(
                 f,
-                "{WISHES_MAX} pages already have a setting for history, which is the limit\n\
+                "{FOLLOW_POLICIES_MAX} pages already have a setting for history, which is the limit\n\
                  Reset a page first: `djdns page follow PAGE --history auto`"
             ),
             TooManyCopyChoices => write!(
                 f,
-                "{WISHES_MAX} pages already have --light or --whole, which is the limit\n\
+                "{FOLLOW_POLICIES_MAX} pages already have --light or --whole, which is the limit\n\
                  Delete a page first with `djdns page forget`"
             ),
             LogDamaged { name, cause } => write!(

@@ -34,10 +34,7 @@ use crate::{
 };
 
 /// The state of a proposal, as the words after its id.
-pub fn describe_proposal_state(
-    state: ProposalState,
-    expires_in: Option<Duration>,
-) -> String {
+pub fn describe_proposal_state(state: ProposalState, expires_in: Option<Duration>) -> String {
     use ProposalState::*;
     let words = match (state, expires_in) {
         (Open, Some(time)) => return format!("is open for {}", left(time.as_secs())),
@@ -146,13 +143,7 @@ pub fn warn_of_withdrawn_proposal(
 }
 
 /// The error of a vote that comes too late, with what the voter can still do.
-pub fn closed(
-    id: Id,
-    ending: ProposalState,
-    page: &str,
-    choice: Choice,
-    reason: &str,
-) -> String {
+pub fn closed(id: Id, ending: ProposalState, page: &str, choice: Choice, reason: &str) -> String {
     let id = id.short();
     if ending == ProposalState::Unknown {
         return format!("the proposal {id} is closed");
@@ -181,11 +172,7 @@ pub fn request_instead(petition: &Petition) -> String {
 }
 
 /// The line about the members without a vote, if there are any.
-pub fn not_voted(
-    members: &VoterGroup,
-    is_open: bool,
-    reader: ReaderContext<'_>,
-) -> Option<String> {
+pub fn not_voted(members: &VoterGroup, is_open: bool, reader: ReaderContext<'_>) -> Option<String> {
     let label = if is_open { "Not voted yet: " } else { "Did not vote: " };
     (!members.is_empty()).then(|| words![label, members.format_names("and"), "."].line(reader))
 }
@@ -273,10 +260,7 @@ pub fn describe_obstacle(obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -
     build_obstacle_advice("", obstacle, reader)
 }
 
-pub fn describe_quorum_warning(
-    warning: &QuorumWarning,
-    reader: ReaderContext<'_>,
-) -> Advice {
+pub fn describe_quorum_warning(warning: &QuorumWarning, reader: ReaderContext<'_>) -> Advice {
     match warning {
         QuorumWarning::Obstacle(obstacle) => {
             build_obstacle_advice("after this change, ", obstacle, reader)

@@ -70,10 +70,7 @@ impl Client {
     ///
     /// # Errors
     /// If no key was replaced here, a key cannot be unlocked, or an answer is invalid.
-    pub fn resume_key_replacement(
-        &mut self,
-        answers: &TheftAnswers,
-    ) -> Result<Vec<KeyProposal>> {
+    pub fn resume_key_replacement(&mut self, answers: &TheftAnswers) -> Result<Vec<KeyProposal>> {
         let all = self.retired_keys().keys;
         let mut unmatched = None;
         let mut is_answered = false;

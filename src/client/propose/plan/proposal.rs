@@ -656,11 +656,7 @@ impl FreeSlots {
     }
 }
 
-pub fn count_free_slots(
-    client: &mut Client,
-    plan: &EditPlan,
-    changes: usize,
-) -> Result<FreeSlots> {
+pub fn count_free_slots(client: &mut Client, plan: &EditPlan, changes: usize) -> Result<FreeSlots> {
     Ok(FreeSlots::from_draft(plan, &fetch_draft_with_slots(client, plan, changes)?, changes))
 }
 

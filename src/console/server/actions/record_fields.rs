@@ -19,10 +19,7 @@ use djdns_page::{
 use crate::server::submission::{FieldErrorExt, FormRefusal, FormSubmission};
 
 /// The name in the field `owner`. An empty field means the page itself.
-pub fn parse_owner_name(
-    form: &FormSubmission<'_>,
-    page: &Name,
-) -> Result<Owner, FormRefusal> {
+pub fn parse_owner_name(form: &FormSubmission<'_>, page: &Name) -> Result<Owner, FormRefusal> {
     let text = form.get("owner");
     if text.is_empty() || text == "@" {
         return Ok(Owner::apex());

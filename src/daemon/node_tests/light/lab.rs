@@ -20,6 +20,7 @@ use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},
 };
+use djdns_node::{Node, env::Environment, log::replay::PageLog};
 use djdns_page::{
     Page, RawPage,
     entry::RecordSets,
@@ -31,11 +32,9 @@ use djdns_page::{
 };
 use djdns_store::fake::{Bytes, FakeDisk, Names, Survival};
 use djdns_sync::{
-    AskFailed, Event, How, Input, LookupTerms, Moment, Output, SharedPeerData, SourceReport,
+    AskFailed, Event, Input, LookupTerms, Moment, Output, PeerSource, SharedPeerData, SourceReport,
     SyncEngine, message::Request,
 };
-
-use djdns_node::{Node, env::Environment, log::replay::PageLog};
 
 const BEGIN: u64 = 1_795_132_800;
 
@@ -240,7 +239,7 @@ impl Lab {
     pub(crate) fn call(&mut self, peer: usize, distance: u8, outbound: bool) {
         let key = self.peers[peer].key();
         let address = SocketAddr::from(([10, peer as u8, 0, 1], 31_415));
-        self.handle(Input::FoundAt { address, how: How::Page });
+        self.handle(Input::FoundAt { address, how: PeerSource::Page });
         self.run(Input::Joined { peer: key, address, outbound });
 
         let mut report = SourceReport { sequence: 1, ..SourceReport::default() };

@@ -10,7 +10,11 @@ use djdns_sync::{
 };
 
 use super::*;
-use djdns_node::{history::backfill::Backfill, history::backfill::find_false_seal, history::backfill::read_genesis_entries, history::holes::LogHoles, import::import_bundle, verify::verify_page};
+use djdns_node::{
+    history::backfill::Backfill, history::backfill::find_false_seal,
+    history::backfill::read_genesis_entries, history::holes::LogHoles, import::import_bundle,
+    verify::verify_page,
+};
 
 /// Responds as the daemon of this node would.
 pub(super) fn source_of(home: &Home) -> impl FnMut(Vec<u8>, usize) -> Option<Vec<u8>> {

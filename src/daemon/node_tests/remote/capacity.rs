@@ -1,7 +1,7 @@
 //! Tests of pages that do not fit on the disk, and of removed downloads.
 
-use djdns_api::problem::ProblemKind;
 use crate::{handlers::Api, handlers::forget::forget_page};
+use djdns_api::problem::ProblemKind;
 use djdns_page::entry::RecordSets;
 use djdns_sync::{
     Event,

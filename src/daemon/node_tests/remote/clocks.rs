@@ -1,7 +1,7 @@
 //! Tests of nodes whose clocks leap (S6).
 
-use djdns_api::{control::calls, problem::ProblemArea};
 use crate::{handlers::Api, handlers::session::NodeSession};
+use djdns_api::{control::calls, problem::ProblemArea};
 use djdns_governance::attest::Attestation;
 
 use super::{

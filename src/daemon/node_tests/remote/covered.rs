@@ -1,6 +1,8 @@
 //! Tests of sealed operations that travel with the signature of their batch alone.
 
-use crate::{handlers::Api, handlers::pages::resolve_fork_and_report, handlers::upload::import_and_report};
+use crate::{
+    handlers::Api, handlers::pages::resolve_fork_and_report, handlers::upload::import_and_report,
+};
 use djdns_governance::{
     ballot::Batch,
     covered::{BatchCoverage, is_covered, without_signature},
@@ -16,7 +18,7 @@ use super::{
     steps::{clock, home, seal, sealer},
     *,
 };
-use djdns_node::{verify::verify_page};
+use djdns_node::verify::verify_page;
 
 /// A node that seals, and followers at its height. None are connected.
 fn network(followers: u8) -> (TestNetwork, Id) {

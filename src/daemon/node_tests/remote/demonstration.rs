@@ -6,7 +6,7 @@ use super::{
     steps::{clock, home},
     *,
 };
-use djdns_node::{follow_policy};
+use djdns_node::follow_policy;
 
 /// A node with a demonstration page of one participant.
 fn demonstration() -> (Home, Id) {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::{handlers::Api, handlers::session::import_and_report};
 use djdns_api::{
     page::{ImportOutcome, WishChange},
     report::StorageReason,
 };
 use djdns_config::peers::Lan;
-use crate::{handlers::Api, handlers::session::import_and_report};
 use djdns_dns::{Answer, MissingPage, limits::MISS_PATIENCE, query_name::QueryName as NamePath};
 use djdns_os::{clock, runtime::SharedRuntime};
 use djdns_page::entry::RecordSets;

@@ -8,7 +8,7 @@ use djdns_governance::increment::IncrementalBundle;
 use djdns_store::files;
 
 use super::*;
-use djdns_node::{visit};
+use djdns_node::visit;
 
 const DAY: u64 = 86_400;
 

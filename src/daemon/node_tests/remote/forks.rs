@@ -1,10 +1,13 @@
 //! Tests of forks by two copies of a node key, and of the operator's decision.
 
+use crate::{
+    handlers::Api, handlers::attestations, handlers::pages::resolve_fork_and_report,
+    handlers::proposal_list, handlers::upload::import_and_report,
+};
 use djdns_api::{
     failure::Failure, page::ImportOutcome, problem::ProblemArea, report::ForkChoiceReport,
     text::pages as remarks,
 };
-use crate::{handlers::Api, handlers::attestations, handlers::pages::resolve_fork_and_report, handlers::proposal_list, handlers::upload::import_and_report};
 use djdns_governance::limits::SEALS_REPLAYED_MAX;
 use djdns_page::entry::RecordSets;
 use djdns_sync::Event;
@@ -14,7 +17,7 @@ use super::{
     steps::{clock, home, seal, sealer},
     *,
 };
-use djdns_node::{verify::verify_page};
+use djdns_node::verify::verify_page;
 
 fn is_forked(network: &TestNetwork, at: usize, id: &Id) -> bool {
     let member = &network.members[at];

@@ -1,7 +1,7 @@
 //! Shortened logs lose nothing but history (N13).
 
 use super::*;
-use djdns_node::{verify::verify_page};
+use djdns_node::verify::verify_page;
 
 /// A sealer with thirteen seals.
 fn with_history() -> (Home, Id) {

@@ -18,7 +18,10 @@ use super::{
     forks::snapshot,
     *,
 };
-use djdns_node::{known_seals::raise_repair_floor, known_seals::recall, known_seals::set_required_seal, recovery::forks::find_undecided_rival};
+use djdns_node::{
+    known_seals::raise_repair_floor, known_seals::recall, known_seals::set_required_seal,
+    recovery::forks::find_undecided_rival,
+};
 
 const FOUNDER: u8 = 5;
 const DAY: u64 = 24 * 3600;

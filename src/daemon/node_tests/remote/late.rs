@@ -1,7 +1,7 @@
 //! Operations whose parents have ended end in every order of arrival (G10).
 
 use super::*;
-use djdns_node::{verify::verify_page};
+use djdns_node::verify::verify_page;
 
 /// G10 accepts: the end of a chain of operations whose first parent was superseded, also after a restart.
 #[test]

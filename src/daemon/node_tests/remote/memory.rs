@@ -1,12 +1,12 @@
 //! Tests of pages that need more memory than a node may use.
 
+use crate::handlers::Api;
 use djdns_api::problem::ProblemArea;
-use crate::{handlers::Api};
 use djdns_store::limits::TOO_LARGE_MESSAGE;
 use djdns_sync::{Event, limits::ROOM_WAIT_MAX};
 
 use super::{capacity::large, network::TestNetwork, *};
-use djdns_node::{memory::estimate_for_page_log};
+use djdns_node::memory::estimate_for_page_log;
 
 /// Enough for a page of 300 entries, but not for two of them or for 600 entries.
 const MAX: u64 = 200_000;

@@ -7,7 +7,7 @@ use super::{
     steps::{clock, home, seal, sealer},
     *,
 };
-use djdns_node::{verify::verify_page};
+use djdns_node::verify::verify_page;
 
 /// A page with two valid seals at height 2. The sealer and the reader have the same seal, and do not know the rival.
 struct Fork {

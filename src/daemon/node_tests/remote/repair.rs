@@ -12,7 +12,7 @@ use super::{
     steps::{clock, home, seal, sealer},
     *,
 };
-use djdns_node::{verify::verify_page};
+use djdns_node::verify::verify_page;
 
 fn file(id: &Id, name: &str) -> PathBuf {
     Path::new("/data/pages").join(id.to_string()).join(name)

@@ -3,7 +3,7 @@
 use djdns_governance::{height::OpenHeight, history::Outcome};
 
 use super::{network::TestNetwork, *};
-use djdns_node::{sealing::decision::SealWaitReason};
+use djdns_node::sealing::decision::SealWaitReason;
 
 /// Two connected nodes that have sealed a page once. Neither has a quorum alone.
 fn sealing_pair() -> (TestNetwork, Id, Arc<AtomicU64>) {

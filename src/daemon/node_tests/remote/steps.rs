@@ -1,13 +1,16 @@
 //! Tests of every way to receive a seal: followed, imported, or by a snapshot.
 
+use crate::{
+    handlers::Api, handlers::attestations, handlers::proposal_list,
+    handlers::upload::import_and_report,
+};
 use djdns_api::{page::ImportOutcome, problem::ProblemArea};
 use djdns_base::time::date;
-use crate::{handlers::Api, handlers::attestations, handlers::proposal_list, handlers::upload::import_and_report};
 use djdns_governance::chain::certificate_chain::verify_from_genesis;
 use djdns_sync::Event;
 
 use super::{network::TestNetwork, *};
-use djdns_node::{limits::SUPERSEDED_TOLD};
+use djdns_node::limits::SUPERSEDED_TOLD;
 
 pub(crate) fn home(number: u8, clock: &Arc<AtomicU64>) -> Home {
     Home::on(FakeDisk::new(), number, clock)

@@ -48,7 +48,7 @@ pub(crate) fn issue_pass(
     let signed = Pass::sign(&key, domain, issued);
     Ok(IssuedPass {
         link: SecretText::new(signed.format_link(domain)),
-        header: SecretText::new(signed.format_header_line()),
+        header: SecretText::new(signed.format_cookie_header()),
         expires: pass::expiry_time(issued),
     })
 }

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_api::{failure::Failure, limits::WISHES_MAX, space::ReplicationWarning};
+use djdns_api::{failure::Failure, limits::FOLLOW_POLICIES_MAX, space::ReplicationWarning};
 use djdns_base::{id::Id, limits::MIB, time::Timestamp, util::mutex::lock};
 use djdns_content::{
     claims::StorageOffer,
@@ -211,10 +211,10 @@ pub(crate) fn set_keep_policy(node: &Node, page: &Id, keep: Option<Keep>) -> Res
         Some(keep) => choices.pages.insert(*page, keep),
         None => choices.pages.remove(page),
     };
-    if choices.pages.len() >= WISHES_MAX {
+    if choices.pages.len() >= FOLLOW_POLICIES_MAX {
         choices.pages.retain(|page, keep| keep.copies > 0 || hosts_page(node, page));
     }
-    if choices.pages.len() > WISHES_MAX {
+    if choices.pages.len() > FOLLOW_POLICIES_MAX {
         return Err(MusicError::TooManyKeptPages.into());
     }
     let saved = save_replication_settings(node, &choices);

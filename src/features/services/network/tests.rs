@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use djdns_base::{features::FeatureList, id::Id};
 use djdns_network::{
     testing,
-    testing::{How, Node, SURELY},
+    testing::{Node, NodeSettings, SURELY},
     *,
 };
 use djdns_page::name::Name;
@@ -28,11 +28,11 @@ use crate::{
 };
 
 fn node(n: u8) -> Node {
-    node_with(n, How::default())
+    node_with(n, NodeSettings::default())
 }
 
-fn node_with(n: u8, how: How) -> Node {
-    testing::node_with(n, How { features: FeatureList(&[crate::FEATURE]), ..how })
+fn node_with(n: u8, how: NodeSettings) -> Node {
+    testing::node_with(n, NodeSettings { features: FeatureList(&[crate::FEATURE]), ..how })
 }
 
 /// Admits one node to one port, until `revoked` changes.

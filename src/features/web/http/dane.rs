@@ -24,8 +24,7 @@ use rustls::{
 use crate::origin::{Tlsa, TlsaUsage};
 
 /// The error for a chain in which no record names a certificate.
-pub const NO_TLSA_MATCH_ERROR: CertificateError =
-    CertificateError::ApplicationVerificationFailure;
+pub const NO_TLSA_MATCH_ERROR: CertificateError = CertificateError::ApplicationVerificationFailure;
 
 /// The TLS settings for a server with these records. `base` is the name that has them.
 pub fn client_config(

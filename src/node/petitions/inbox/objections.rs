@@ -84,19 +84,12 @@ fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
 }
 
 /// The objection to one petition.
-pub fn find_for_petition(
-    node: &Node,
-    petition: &Petition,
-) -> Result<Option<Refusal>, Failure> {
+pub fn find_for_petition(node: &Node, petition: &Petition) -> Result<Option<Refusal>, Failure> {
     with_inbox(node, &petition.page(), |inbox| Ok(inbox.overruled_refusal(&petition.id()).cloned()))
 }
 
 /// Takes in a withdrawal, or a refusal that was made on another host. The first of them stays.
-pub fn record_objection(
-    node: &Node,
-    refusal: &Refusal,
-    now: Timestamp,
-) -> Result<(), Failure> {
+pub fn record_objection(node: &Node, refusal: &Refusal, now: Timestamp) -> Result<(), Failure> {
     let page = require_stored_page(node, &refusal.page())?;
     let id = refusal.petition();
 
