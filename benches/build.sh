@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Measures a build from an empty target directory: time, processor time and peak memory. Downloads do not count.
 #
-#     benches/build.sh                     the README's two commands. It fails if they need over 7 and 9 GiB
+#     benches/build.sh                     the README's two commands, in both orders. It fails if one needs over 4 GiB
+#     benches/build.sh edits               the time from an edit in three crates until their unit tests are built
 #     benches/build.sh cargo test -j 1     any other command, without a limit
 #
 # `cargo build` stands for `cargo run -- serve`, which makes the same build. The memory is the highest sum of the resident sizes of
@@ -37,17 +38,43 @@ measure() {
     read -r elapsed user system largest < "$scratch/costs"
     peak=$((largest > peak ? largest : peak))
     echo "$elapsed $user $system $largest $peak" | awk -v command="$*" '{
-        printf "| `%s` | %.0f min | %.0f min | %.1f GiB | %.1f GiB |\n", command, $1 / 60, ($2 + $3) / 60, $4 / 2^20, $5 / 2^20
+        printf "| `%s` | %.1f min | %.1f min | %.1f GiB | %.1f GiB |\n", command, $1 / 60, ($2 + $3) / 60, $4 / 2^20, $5 / 2^20
     }'
 }
 
-# measure_within GIB COMMAND...
-measure_within() {
-    measure "${@:2}"
-    [ "$peak" -le $(($1 * 1024 * 1024)) ] || excesses+="\`${*:2}\` needs over $1 GiB. "
+measure_within_limit() {
+    measure "$@"
+    [ "$peak" -le $((4 * 1024 * 1024)) ] || excesses+="\`$*\` needs over 4 GiB. "
+}
+
+# Changes a string in a function, in a copy of the source. In a tree of one crate, that crate's unit tests are built.
+measure_edits() {
+    mkdir "$scratch/source"
+    git ls-files -z | xargs -0 cp --parents --target-directory "$scratch/source"
+    cd "$scratch/source"
+
+    local file crate command files=(dns/cookie governance/tally features/music/search)
+    for file in "${files[@]}"; do
+        printf '#[test]\nfn edited() {\n    println!("before the edit");\n}\n' >> "src/$file.rs"
+    done
+
+    printf '| edit in | until its unit tests are built |\n|---|---|\n'
+    for file in "${files[@]}"; do
+        crate=$(basename "${file%/*}")
+        command=(cargo test --quiet --lib --no-run)
+        [ ! -e "src/${file%/*}/Cargo.toml" ] || command+=(--package "djdns-$crate")
+        "${command[@]}"
+        sed -i 's/before the edit/after the edit/' "src/$file.rs"
+        /usr/bin/time --format "| \`$crate\` | %e s |" "${command[@]}" 2>&1
+    done
 }
 
 cargo fetch --quiet --locked
+if [ "${1:-}" = edits ]; then
+    measure_edits
+    exit
+fi
+
 printf '| command | time | processor time | largest process | all processes |\n|---|---|---|---|---|\n'
 if [ "$#" -gt 0 ]; then
     measure "$@"
@@ -55,6 +82,9 @@ if [ "$#" -gt 0 ]; then
 fi
 
 excesses=''
-measure_within 7 cargo build
-measure_within 9 cargo test
-[ -z "$excesses" ] || fail "${excesses}docs/internals/development.md lists what is expensive to compile"
+measure_within_limit cargo build
+measure_within_limit cargo test
+# In the other order only the build differs.
+rm -rf "$CARGO_TARGET_DIR"
+measure_within_limit cargo test --no-run
+[ -z "$excesses" ] || fail "${excesses}Split the crate whose compiler needs the most"
