@@ -15,7 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 # The suites of ignored Rust tests. tests/tidy checks that each Rust file is compiled.
 IGNORED = ["heavy", "timed", "servers", "namespaces", "slow"]
 # The suites that compile the source.
-COMPILED = ["rust", "examples", "promises", *IGNORED]
+COMPILED = ["rust", "examples", "promises", "sources", *IGNORED]
 
 # A suite has tests/suites/NAME, or tests/suites/NAME/run and the test_*.py beside it. It also has these files, or calls them.
 MORE_FILES = {
