@@ -23,7 +23,7 @@ impl PollableEvent {
     }
 
     #[cfg(any(not(target_os = "linux"), feature = "portable"))]
-    pub fn new() -> io::Result<PollableEvent> {
+    pub(crate) fn new() -> io::Result<PollableEvent> {
         let (reader, writer) = std::os::unix::net::UnixStream::pair()?;
         reader.set_nonblocking(true)?;
         writer.set_nonblocking(true)?;

@@ -17,9 +17,6 @@ pub const DNS_UDP_BATCH: usize = 64;
 /// Bytes of a UDP message. A longer query is malformed, and a longer update is sent back to TCP (choice: the largest
 /// payload size that clients commonly use, RFC 6891 section 6.2.5).
 pub const DNS_UDP_QUERY_BYTES_MAX: usize = 4096;
-/// The time slice that such a thread requests (choice: the least that Linux accepts; hundreds of
-/// answers, shorter than any change of a page).
-pub(crate) const DNS_WORKER_TURN: Duration = Duration::from_micros(100);
 
 /// Bytes of a line that is typed at a prompt (choice: sixteen times the line buffer of a terminal).
 pub const PROMPT_BYTES_MAX: u64 = 64 * KIB as u64;
@@ -29,10 +26,6 @@ pub const PROMPT_BYTES_MAX: u64 = 64 * KIB as u64;
 pub(crate) const BUSY_FILE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest pause between two attempts during [`BUSY_FILE_TIMEOUT`] (choice: too short for a person to notice).
 pub(crate) const BUSY_FILE_PAUSE_MAX: Duration = Duration::from_millis(50);
-
-/// Nice value of a thread that imports a page (choice: half way; with a higher one the user would
-/// wait for ever on a busy machine).
-pub(crate) const NICE_OF_IMPORTS: i32 = 10;
 
 /// Worker threads of the shared runtime; one for each processor, if that is less (choice: a browser cannot keep more busy).
 pub(crate) const SHARED_WORKERS_MAX: usize = 4;

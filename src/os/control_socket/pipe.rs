@@ -53,18 +53,18 @@ pub(super) struct Pipe {
 
 impl Pipe {
     /// Takes a handle that was opened with `FILE_FLAG_OVERLAPPED`.
-    pub fn new(handle: OwnedHandle) -> io::Result<Pipe> {
+    pub(crate) fn new(handle: OwnedHandle) -> io::Result<Pipe> {
         let handle = RwLock::new(Some(handle));
         let closing = new_event()?;
         Ok(Pipe { handle, closing, timeout_milliseconds: AtomicU32::new(INFINITE) })
     }
 
-    pub fn set_timeout(&self, timeout: Option<Duration>) {
+    pub(crate) fn set_timeout(&self, timeout: Option<Duration>) {
         self.timeout_milliseconds.store(timeout.map_or(INFINITE, milliseconds), Ordering::Relaxed);
     }
 
     /// Interrupts all operations, and closes the handle. The other end can still read what was written.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         // SAFETY: the event is open.
         unsafe { SetEvent(self.closing.as_raw_handle()) };
         *self.handle.write().unwrap_or_else(PoisonError::into_inner) = None;
@@ -90,7 +90,7 @@ impl Pipe {
     }
 
     /// Returns 0 once either end is closed.
-    pub fn read(&self, buffer: &mut [u8]) -> io::Result<usize> {
+    pub(crate) fn read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let to = buffer.as_mut_ptr();
         let size = limited(buffer);
         // SAFETY: the buffer has `size` bytes, and `run` returns only after the operation has ended.
@@ -100,7 +100,7 @@ impl Pipe {
         }
     }
 
-    pub fn write(&self, bytes: &[u8]) -> io::Result<usize> {
+    pub(crate) fn write(&self, bytes: &[u8]) -> io::Result<usize> {
         // The other end would take an empty write for the end of the data.
         if bytes.is_empty() {
             return Ok(0);

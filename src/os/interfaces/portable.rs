@@ -97,7 +97,7 @@ pub(super) struct ChangeSource {
 
 impl ChangeSource {
     /// Subscribes. All subscriptions of a process share one source, which stays until the process ends.
-    pub fn subscribe() -> ChangeSource {
+    pub(crate) fn subscribe() -> ChangeSource {
         static WATCHING: Once = Once::new();
         WATCHING.call_once(|| {
             if let Err(error) = native::watch(count_change).or_else(|_| poll()) {
@@ -108,7 +108,7 @@ impl ChangeSource {
     }
 
     /// Waits until something may have changed. No notification is lost if this is cancelled.
-    pub async fn next(&self) {
+    pub(crate) async fn next(&self) {
         let mut changes = CHANGES.subscribe();
         while *changes.borrow_and_update() == self.reported.load(Ordering::Relaxed) {
             // The sender is never dropped.

@@ -9,7 +9,12 @@ use rustix::{
     },
 };
 
-use crate::limits::{DNS_WORKER_TURN, NICE_OF_IMPORTS};
+/// The time slice that a DNS thread requests (choice: the least that Linux accepts; hundreds of
+/// answers, shorter than any change of a page).
+const DNS_WORKER_TURN: Duration = Duration::from_micros(100);
+/// Nice value of a thread that imports a page (choice: half way; with a higher one the user would
+/// wait for ever on a busy machine).
+const NICE_OF_IMPORTS: i32 = 10;
 
 /// The time slice of a thread of low priority (choice: the most that Linux accepts).
 const LOW_PRIORITY_TIME_SLICE: Duration = Duration::from_millis(100);

@@ -22,7 +22,7 @@ pub(crate) struct SocketEntry {
 #[cfg(unix)]
 impl SocketEntry {
     /// The user who created the socket.
-    pub fn user(&self) -> Option<u32> {
+    pub(crate) fn user(&self) -> Option<u32> {
         Some(self.user)
     }
 }

@@ -118,7 +118,7 @@ const ERROR_NOT_SUPPORTED: i32 = 50;
 impl SocketEntry {
     /// The user of the socket's process. A service may not read the tokens of other accounts. For a service, it is therefore
     /// the user who is signed in to the session of that process, as the privileged service has listed that user.
-    pub fn user(&self) -> Option<Sid> {
+    pub(crate) fn user(&self) -> Option<Sid> {
         let id = self.process?;
         let user = Sid::for_process(id);
         let processes = processes::all().ok()?;

@@ -68,7 +68,7 @@ impl SecurityDescriptor {
     }
 
     /// The owner. What an elevated process creates belongs to [`Sid::ADMINISTRATORS`], unless its SDDL names an owner.
-    pub fn owner(&self) -> Option<Sid> {
+    pub(crate) fn owner(&self) -> Option<Sid> {
         let mut owner = ptr::null_mut();
         let mut is_default = 0;
         // SAFETY: the descriptor is valid, and so is the owner in it unless it is null.
@@ -79,7 +79,7 @@ impl SecurityDescriptor {
     }
 
     /// For a function that creates an object whose handle is not inherited. It is valid while `self` lives.
-    pub fn attributes(&self) -> SECURITY_ATTRIBUTES {
+    pub(crate) fn attributes(&self) -> SECURITY_ATTRIBUTES {
         SECURITY_ATTRIBUTES {
             nLength: size_of::<SECURITY_ATTRIBUTES>() as u32,
             lpSecurityDescriptor: self.0,
@@ -88,7 +88,7 @@ impl SecurityDescriptor {
     }
 
     /// For functions that only read a descriptor. It is valid while `self` lives.
-    pub fn as_ptr(&self) -> PSECURITY_DESCRIPTOR {
+    pub(crate) fn as_ptr(&self) -> PSECURITY_DESCRIPTOR {
         self.0
     }
 }
