@@ -27,6 +27,7 @@ use crate::{
 
 impl Petition {
     /// A waiting request of the key with the seed `author`.
+    #[doc(hidden)]
     pub fn example_for(id: u8, author: u8, name: &str, standing: AuthorRelation) -> Petition {
         let example = Petition::example(id, PetitionState::Waiting);
         let owner = Owner::parse(name, &example.page).unwrap();
@@ -36,6 +37,7 @@ impl Petition {
     }
 
     /// A stranger's petition to ff.ct.
+    #[doc(hidden)]
     pub fn example(id: u8, state: PetitionState) -> Petition {
         let page = Name::parse("ff.ct").unwrap();
         let owner = Owner::parse("friend", &page).unwrap();

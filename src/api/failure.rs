@@ -6,8 +6,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Failure {
+    #[doc(hidden)]
     pub kind: FailureKind,
     /// The failure, its cause and its remedy.
+    #[doc(hidden)]
     pub message: String,
 }
 
@@ -36,6 +38,7 @@ impl Failure {
     }
 
     /// Creates a failure of kind [`FailureKind::NotFound`].
+    #[doc(hidden)]
     pub fn not_found(message: impl std::fmt::Display) -> Failure {
         Failure { kind: FailureKind::NotFound, message: message.to_string() }
     }

@@ -19,12 +19,15 @@ pub struct Inbox {
     pub key: PublicKey,
     /// The pages with something to decide, or with a replaced proposal of the key.
     pub pages: Vec<PageInbox>,
-    /// The pages that wait for [`Client::host`](djdns_client::Client::host) by this key.
+    /// The pages that wait for `Client::host` by this key.
     pub unhosted: Vec<String>,
     /// Why changes do not become final, on the pages for which the key has named no node.
+    #[doc(hidden)]
     pub obstacles: Vec<QuorumObstacle>,
+    #[doc(hidden)]
     pub removed: Vec<RemovalReport>,
     /// Pages of peers that the key takes part in and this node lacks. The client adds them.
+    #[doc(hidden)]
     pub offered: Vec<OfferedPage>,
 }
 
@@ -43,8 +46,10 @@ pub struct PageInbox {
     pub more: usize,
     /// The waiting petitions.
     pub petitions: Vec<Petition>,
+    #[doc(hidden)]
     pub name: Name,
     /// Only for JSON. People read the setbacks of [`super::people::ProposalWithSetback`].
+    #[doc(hidden)]
     pub superseded: Vec<SupersededProposal>,
 }
 
@@ -69,6 +74,7 @@ impl Inbox {
     }
 
     /// Whether nothing waits on the pages of this machine.
+    #[doc(hidden)]
     pub fn is_empty_here(&self) -> bool {
         self.pages.is_empty()
             && self.obstacles.is_empty()
@@ -79,6 +85,7 @@ impl Inbox {
 
 impl PageInbox {
     /// The ids of its batches, proposals and petitions.
+    #[doc(hidden)]
     pub fn ids(&self) -> impl Iterator<Item = Id> {
         proposal::vote_target_ids(&self.batches, &self.proposals)
             .chain(self.petitions.iter().map(|petition| petition.id))

@@ -44,6 +44,7 @@ pub struct MemberMachine {
 
 impl MemberMachines {
     /// The machines in a member's draft.
+    #[doc(hidden)]
     pub fn from_draft(draft: &Draft, member: PublicKey) -> MemberMachines {
         let mut machines = Vec::new();
         if let Some(presence) = &draft.presence {
@@ -88,6 +89,7 @@ pub struct RemovedMachine {
 
 impl MemberMachine {
     /// Whether the member has not chosen a name for it yet.
+    #[doc(hidden)]
     pub fn is_unnamed(&self) -> bool {
         // A second machine of the same kind has a number after the default name.
         let stem =

@@ -50,37 +50,56 @@ pub struct Petition {
     pub reason: String,
     /// The time until it expires without a decision.
     pub expires_in: Duration,
+    #[doc(hidden)]
     pub page: Name,
+    #[doc(hidden)]
     pub owner: Owner,
+    #[doc(hidden)]
     pub purpose: PetitionPurpose,
+    #[doc(hidden)]
     pub lines: Vec<DiffLine>,
     /// The subpage that it asks to link.
+    #[doc(hidden)]
     pub link: Option<Id>,
+    #[doc(hidden)]
     pub origin: PetitionOrigin,
     /// When it was made, by its author's clock. The other times are this node's.
+    #[doc(hidden)]
     pub created: Timestamp,
+    #[doc(hidden)]
     pub received: Timestamp,
+    #[doc(hidden)]
     pub expires_at: Timestamp,
     /// When the seal is due that makes an accepted participant final.
+    #[doc(hidden)]
     pub final_from: Option<Timestamp>,
+    #[doc(hidden)]
     pub responses: Vec<HostResponse>,
     /// The petitions of the request that are here, the first too. `owner` and `purpose` are the first's, and `lines` has all.
+    #[doc(hidden)]
     pub parts: Vec<RequestPart>,
     /// Whether all parts are here and fit together.
+    #[doc(hidden)]
     pub is_whole: bool,
     /// How its author stands to the names. Only in a host's lists, while a request for records waits.
+    #[doc(hidden)]
     pub standing: Option<AuthorRelation>,
     /// Some of the other waiting requests for its names, the requests of other keys first.
+    #[doc(hidden)]
     pub related: Vec<mark::RelatedRequest>,
     /// The links that it asks for. Only in lists, while it waits.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[doc(hidden)]
     pub checked_links: Vec<super::links::CheckedLink>,
     /// Only in lists, while a request for a linked name waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[doc(hidden)]
     pub link_standing: Option<mark::LinkRequestStatus>,
     /// Who has sent it, if it is a zone file. Only in a host's lists, while it waits.
+    #[doc(hidden)]
     pub zone_sender: Option<super::zone_sender::ZoneSenderStatus>,
     /// A defeated proposal that has one of its changes. Only in a host's lists, while it waits.
+    #[doc(hidden)]
     pub rejected_in: Option<Id>,
 }
 
@@ -181,6 +200,7 @@ pub struct HostResponse {
 
 impl PetitionState {
     /// The state in JSON and in tables.
+    #[doc(hidden)]
     pub fn as_str(self) -> &'static str {
         match self {
             PetitionState::OnItsWay => "on its way",
@@ -198,15 +218,18 @@ impl PetitionState {
 pub type SignedPetition = (Petition, Rdata);
 
 impl Petition {
+    #[doc(hidden)]
     pub fn replaces_key(&self) -> bool {
         self.purpose == PetitionPurpose::ReplaceKey
     }
 
+    #[doc(hidden)]
     pub fn is_withdrawn(&self) -> bool {
         self.refused_by == Some(self.author)
     }
 
     /// Whether a later change of its author has taken its place before it was granted.
+    #[doc(hidden)]
     pub fn is_replaced(&self) -> bool {
         self.is_withdrawn()
             && self.reason == REPLACED_REASON
@@ -215,11 +238,13 @@ impl Petition {
     }
 
     /// Whether the proposal for one of its names has lost, or was taken back.
+    #[doc(hidden)]
     pub fn has_failed(&self) -> bool {
         self.proposal_state.is_some_and(ProposalState::has_failed)
     }
 
     /// The state in JSON.
+    #[doc(hidden)]
     pub fn state_label(&self) -> &'static str {
         match self.state {
             PetitionState::Refused if self.is_withdrawn() => "withdrawn",
@@ -228,6 +253,7 @@ impl Petition {
     }
 
     /// Whether it has neither ended, nor been accepted or withdrawn.
+    #[doc(hidden)]
     pub fn can_be_withdrawn(&self) -> bool {
         match (self.state, self.proposal_state) {
             _ if self.refused_by.is_some() => false,
@@ -243,22 +269,26 @@ impl Petition {
     }
 
     /// Whether no participant has decided yet.
+    #[doc(hidden)]
     pub fn is_pending(&self) -> bool {
         matches!(self.state, PetitionState::OnItsWay | PetitionState::Waiting)
     }
 
     /// Whether it is pending, or its proposal has yet to take effect.
+    #[doc(hidden)]
     pub fn is_undecided(&self) -> bool {
         self.is_pending()
             || matches!(self.proposal_state, Some(ProposalState::Open | ProposalState::Passed))
     }
 
     /// Whether it requests a link to this page, and is pending.
+    #[doc(hidden)]
     pub fn awaits_link_to(&self, page: &Id) -> bool {
         self.is_pending() && self.link == Some(*page)
     }
 
     /// Whether its proposal has ended without a decision against it.
+    #[doc(hidden)]
     pub fn has_lapsed(&self) -> bool {
         self.proposal_state.is_some_and(ProposalState::has_lapsed)
     }

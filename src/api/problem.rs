@@ -489,14 +489,17 @@ pub enum Remedy {
 }
 
 impl Problem {
+    #[doc(hidden)]
     pub fn new(kind: ProblemKind) -> Problem {
         Problem { severity: kind.severity(), kind, remedy: None }
     }
 
+    #[doc(hidden)]
     pub fn with_remedy(self, remedy: impl Into<Option<Remedy>>) -> Problem {
         Problem { remedy: remedy.into(), ..self }
     }
 
+    #[doc(hidden)]
     pub fn as_internal(&self) -> Option<&InternalProblem> {
         match &self.kind {
             ProblemKind::Other(OtherProblem(problem)) => Some(problem),
@@ -504,6 +507,7 @@ impl Problem {
         }
     }
 
+    #[doc(hidden)]
     pub fn as_public_names(&self) -> Option<&PublicNamesProblem> {
         match self.as_internal()? {
             InternalProblem::PublicNames(problem) => Some(problem),
@@ -651,6 +655,7 @@ impl ProblemKind {
 
 impl HeldBack {
     /// The problem of a page whose seal is held back for this reason.
+    #[doc(hidden)]
     pub fn into_problem(self, page: &Name) -> Problem {
         Problem::new(ProblemKind::SealHeldBack { page: page.clone(), reason: self })
     }

@@ -58,30 +58,47 @@ pub struct Proposal {
     /// A warning for the participants, before the change takes effect.
     #[serde(skip)]
     pub warning: Option<String>,
+    #[doc(hidden)]
     pub subject: OperationSubject,
     /// The changed records and files. The records themselves could be too large for a list of proposals.
+    #[doc(hidden)]
     pub lines: Vec<DiffLine>,
+    #[doc(hidden)]
     pub cause: ProposalStateCause,
+    #[doc(hidden)]
     pub rivals: Vec<RivalProposal>,
+    #[doc(hidden)]
     pub abstaining: Power,
+    #[doc(hidden)]
     pub total: Power,
     /// The number of keys that approve, and the required number.
+    #[doc(hidden)]
     pub approvers: u32,
+    #[doc(hidden)]
     pub approvers_needed: usize,
     /// When an open proposal expires, in the page's seal time (G10).
+    #[doc(hidden)]
     pub expires_at: Option<Timestamp>,
     /// The first participants without a vote, the most powerful first, and the number of the rest.
+    #[doc(hidden)]
     pub awaited: Vec<PublicKey>,
+    #[doc(hidden)]
     pub awaited_more: usize,
+    #[doc(hidden)]
     pub awaited_away: Vec<Away>,
     /// When the next seal is due, if the proposal waits for it and the page can be sealed.
+    #[doc(hidden)]
     pub seal_due: Option<Timestamp>,
+    #[doc(hidden)]
     pub delay: Option<FinalityDelay>,
+    #[doc(hidden)]
     pub quorum_warning: Option<QuorumWarning>,
     /// The batch by which people vote on it together with other names.
+    #[doc(hidden)]
     pub batch: Option<Id>,
     /// Whether it is no longer offered, because it would take a name from a batch that is in effect. The explanation of a
     /// name also sets it if `batch` is no longer offered.
+    #[doc(hidden)]
     pub is_stranded: bool,
 }
 
@@ -114,17 +131,24 @@ pub struct Batch {
     /// The time until its first open proposal expires.
     pub expires_in: Option<Duration>,
     /// The lowest and the highest approving and rejecting power among its proposals.
+    #[doc(hidden)]
     pub approving: [Power; 2],
+    #[doc(hidden)]
     pub rejecting: [Power; 2],
     /// When its first open proposal expires, in the page's seal time.
+    #[doc(hidden)]
     pub expires_at: Option<Timestamp>,
     /// Its first proposals.
+    #[doc(hidden)]
     pub first: Vec<Proposal>,
     /// Some of the proposals that change one of its names.
+    #[doc(hidden)]
     pub rivals: Vec<RivalProposal>,
     /// Whether it is no longer offered, because one of its changes has failed.
+    #[doc(hidden)]
     pub is_stranded: bool,
     /// The first names whose changes wait for votes. Only the list of a page's open proposals has them.
+    #[doc(hidden)]
     pub names: Vec<Owner>,
 }
 
@@ -135,7 +159,7 @@ pub struct ProposalList {
     pub page: String,
     /// The batches.
     pub batches: Vec<Batch>,
-    /// The proposals outside batches. From [`Client::batch`](djdns_client::Client::batch), the proposals of that batch.
+    /// The proposals outside batches. From `Client::batch`, the proposals of that batch.
     pub proposals: Vec<Proposal>,
     /// The number of proposals that are not listed.
     pub more: usize,
@@ -256,6 +280,7 @@ pub struct VotedProposals {
 
 impl ProposalState {
     /// The state in JSON.
+    #[doc(hidden)]
     pub fn as_str(self) -> &'static str {
         match self {
             ProposalState::Open => "open",
@@ -276,16 +301,19 @@ impl ProposalState {
     }
 
     /// Whether the proposal has enough votes, and waits for a seal.
+    #[doc(hidden)]
     pub fn awaits_seal(self) -> bool {
         matches!(self, ProposalState::Ratified | ProposalState::Passed)
     }
 
     /// Whether the proposal has enough votes, or is final.
+    #[doc(hidden)]
     pub fn is_accepted(self) -> bool {
         self.awaits_seal() || self == ProposalState::Sealed
     }
 
     /// Whether the proposal is neither accepted nor waiting for votes.
+    #[doc(hidden)]
     pub fn has_failed(self) -> bool {
         !self.is_accepted()
             && !matches!(
@@ -295,6 +323,7 @@ impl ProposalState {
     }
 
     /// Whether the proposal has ended without a decision against it, so that it can be made again.
+    #[doc(hidden)]
     pub fn has_lapsed(self) -> bool {
         matches!(self, ProposalState::Superseded | ProposalState::Expired | ProposalState::Dropped)
     }
@@ -302,21 +331,25 @@ impl ProposalState {
 
 impl Proposal {
     /// Whether it is on track 1.
+    #[doc(hidden)]
     pub fn changes_records(&self) -> bool {
         self.track == Track::One as u8
     }
 
     /// The batch that decides it, while it needs votes.
+    #[doc(hidden)]
     pub fn deciding_batch(&self) -> Option<Id> {
         self.batch.filter(|_| self.state == ProposalState::Open)
     }
 
     /// The height of the seal at which it ended.
+    #[doc(hidden)]
     pub fn end_height(&self) -> Option<u64> {
         let ProposalStateCause::Ended(outcome) = self.cause else { return None };
         Some(outcome.height())
     }
 
+    #[doc(hidden)]
     pub fn is_approved_by(&self, key: PublicKey) -> bool {
         self.votes.iter().any(|vote| vote.voter == key && vote.choice == Choice::Approve)
     }
@@ -324,6 +357,7 @@ impl Proposal {
 
 impl Batch {
     /// The number of its proposals.
+    #[doc(hidden)]
     pub fn size(&self) -> usize {
         self.states.iter().map(|(_, count)| count).sum()
     }

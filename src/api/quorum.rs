@@ -26,6 +26,7 @@ pub struct QuorumShortfall {
 /// The participants who keep the changes of a page from becoming final.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuorumObstacle {
+    #[doc(hidden)]
     pub page: Name,
     pub is_demonstration: bool,
     pub shortfall: QuorumShortfall,
@@ -36,6 +37,7 @@ pub struct QuorumObstacle {
     /// Participants who were heard lately, but whose seat is on a lost node.
     pub stranded: ParticipantSample,
     /// Participants who have named no node, and how many of them the change admits.
+    #[doc(hidden)]
     pub unnamed: ParticipantSample,
     pub newcomers: usize,
     /// Whether a seal is possible without a lost node, so that its participant can be removed.
@@ -68,9 +70,11 @@ pub enum QuorumWarning {
 /// How far the next seal of a page is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealProgress {
+    #[doc(hidden)]
     pub page: Name,
     /// The share of the needed signatures that this node has. `None` until a node has proposed the seal.
     pub percent: Option<u64>,
+    #[doc(hidden)]
     pub next: NextSigner,
 }
 

@@ -49,6 +49,7 @@ pub enum Kind {
 
 impl Kind {
     /// All kinds, in the order of their tags.
+    #[doc(hidden)]
     pub const ALL: [Kind; 16] = [
         Kind::Genesis,
         Kind::Operation,
@@ -69,11 +70,13 @@ impl Kind {
     ];
 
     /// The kind with this wire tag, or `None`.
+    #[doc(hidden)]
     pub fn from_tag(tag: u8) -> Option<Kind> {
         Self::ALL.into_iter().find(|kind| *kind as u8 == tag)
     }
 
     /// The word that separates this kind's hashes and signatures from all others (P3).
+    #[doc(hidden)]
     pub fn word(self) -> &'static str {
         match self {
             Kind::Genesis => "genesis",

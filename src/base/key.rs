@@ -61,11 +61,11 @@ impl PartialOrd for PublicKey {
 
 /// The bytes of a key, not checked yet; see [`PublicKey::admit`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct RawKey(pub [u8; 32]);
+pub struct RawKey(#[doc(hidden)] pub [u8; 32]);
 
 /// An Ed25519 signature, 64 bytes, not checked before [`PublicKey::verify`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Signature(pub [u8; 64]);
+pub struct Signature(#[doc(hidden)] pub [u8; 64]);
 
 /// Checked keys, ready to verify signatures: decompressing a key takes a tenth of a verification.
 /// At most [`KNOWN_KEYS_MAX`].

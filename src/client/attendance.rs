@@ -39,18 +39,22 @@ pub struct PageAttendance {
     /// The number of final entries.
     pub entries: usize,
     /// The number of names with a change that is not final yet.
+    #[doc(hidden)]
     pub not_final: usize,
     /// The number of proposals that wait for votes.
+    #[doc(hidden)]
     pub undecided: usize,
     /// The number of open proposals.
     pub open_proposals: usize,
     /// The number of participants.
+    #[doc(hidden)]
     pub members: usize,
     /// The participants: first the user, then by name.
     pub participants: Vec<Attendee>,
     /// While the page is being founded: who decides, and what has to happen next.
     pub founding: Option<String>,
     /// Sentences about lent seats and powerful nodes.
+    #[doc(hidden)]
     pub seats: Vec<String>,
 }
 

@@ -62,6 +62,7 @@ pub struct BackupOptions {
     /// options for notices.
     pub keys: bool,
     /// Include these keys also without `keys`, if the file is private. Under `sudo`, the user's identity keys still need `keys`.
+    #[doc(hidden)]
     pub keys_if_private: bool,
     /// Leave out the music.
     pub no_music: bool,
@@ -88,6 +89,7 @@ pub struct BackupContents {
     /// Whether the node key is included.
     pub node_key: bool,
     /// The keys that the backup lacks, and that cannot be made again.
+    #[doc(hidden)]
     pub left_out_keys: Vec<String>,
 }
 

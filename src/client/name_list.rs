@@ -56,6 +56,7 @@ pub struct NameList {
     pub names: Vec<ListedName>,
     /// The number of names beyond the limit.
     pub more: usize,
+    #[doc(hidden)]
     pub page_id: Id,
 }
 
@@ -75,6 +76,7 @@ pub struct ListedName {
     pub proposals: Vec<Id>,
     /// Why the name leads nowhere, in words for people.
     pub fault: Option<String>,
+    #[doc(hidden)]
     pub owner: Owner,
 }
 
@@ -86,11 +88,13 @@ pub struct ListedRecord {
     pub rtype: RecordType,
     /// The data as in a zone file. Songs without an album are listed as one record without data.
     pub data: String,
+    #[doc(hidden)]
     pub description: RecordDescription,
 }
 
 impl ListedName {
     /// The records as people read them.
+    #[doc(hidden)]
     pub fn descriptions(&self) -> Vec<&RecordDescription> {
         record_kinds::sort_for_listing(self.records.iter().map(|record| &record.description))
     }

@@ -68,8 +68,10 @@ pub struct RestoreOptions {
     pub same_node: bool,
     /// Open all shares, secrets and agents of the backup, also those that were closed after it. Otherwise each stays closed, unless
     /// the user consents.
+    #[doc(hidden)]
     pub reopen: bool,
     /// Ask the user for `same_node`, if the backup has that key.
+    #[doc(hidden)]
     pub asks: bool,
 }
 

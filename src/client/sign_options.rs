@@ -72,6 +72,7 @@ pub struct KeyRef(pub(crate) String);
 
 impl KeyRef {
     /// Looks the key up.
+    #[doc(hidden)]
     pub fn resolve(&self, client: &mut Client) -> Result<PublicKey> {
         signing::resolve_key_with_demo_note(client, &self.0)
     }

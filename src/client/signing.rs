@@ -276,7 +276,7 @@ impl KeyNames {
         &self.0
     }
 
-    /// See [`text::people::People::reader`].
+    /// The context of a reader who knows these names.
     pub fn reader(&self) -> ReaderContext<'_> {
         ReaderContext::new(&self.0)
     }

@@ -43,6 +43,7 @@ pub struct Tally {
 
 impl Tally {
     /// The state of a proposal or batch that more approvals of the same voters cannot pass.
+    #[doc(hidden)]
     pub fn find_loss(&self) -> Option<ProposalState> {
         let of_batches =
             self.batches.iter().flat_map(|batch| &batch.states).map(|(state, _)| *state);

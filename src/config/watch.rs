@@ -130,7 +130,7 @@ impl Ticks {
     }
 }
 
-/// A change that [`run`] reports.
+/// A change that `run` reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Change {
     /// A watched file changed, or the DNS servers of an adapter of Windows.

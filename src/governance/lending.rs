@@ -102,7 +102,7 @@ pub struct LendingUpdate {
 
 impl Lending {
     /// A page without lending. `powers` are those of the participants, by position; their sum is at
-    /// most [`TOTAL_POWER_MAX`].
+    /// most `TOTAL_POWER_MAX`.
     pub fn new(powers: Arc<[u32]>) -> Lending {
         let total = powers.iter().map(|power| power_to_units(*power)).sum();
         Lending { powers, total, rows: OrdMap::new(), arrivals: OrdMap::new() }

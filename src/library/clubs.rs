@@ -1,6 +1,8 @@
 //! The documented methods for clubs and their people.
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{
     AddMachineOptions, AdmitOptions, Admitted, Applicant, Attendance, DelegateOptions,
     FoundOptions, FoundedPage, FoundingState, HostOptions, Id, JoinRequest, KeyRef, MemberMachines,

@@ -1,6 +1,8 @@
 //! The documented methods for the gateway.
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{Name, Result};
 
 impl Client {

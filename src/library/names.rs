@@ -1,6 +1,8 @@
 //! The documented methods for names.
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{
     Claim, ClaimOptions, ClaimedName, Explanation, Name, NameList, NamesOptions, RecordType,
     Release, ReleaseOptions, Resolution, Result, Scope,

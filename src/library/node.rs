@@ -11,6 +11,8 @@ use crate::client::{
     JoinRequest, Log, MemberMachines, Options, PageSelector, Peers, Proposal, ProposeOptions,
     PublicKey, RestoreOptions, Restored, Result, StartedDaemon, Stats, Status,
 };
+#[cfg(doc)]
+use crate::client::{ClientError, ErrorKind};
 
 impl Client {
     /// Starts `program serve` for this client's data directory, now and at each login, and waits until it runs.
@@ -148,7 +150,7 @@ impl Client {
     /// Returns the counters of the running daemon.
     ///
     /// # Errors
-    /// [`ClientError::NoDaemon`](super::ClientError::NoDaemon), or if the daemon cannot be reached.
+    /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn stats(&mut self) -> Result<Stats> {
         self.0.stats()
     }

@@ -3,6 +3,8 @@
 use std::{io::Write, ops::ControlFlow};
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{
     Acceptance, AuditLog, ChosenSeal, CreatedPage, ExportOptions, FollowOptions, FollowSettings,
     ForgetOptions, ForgottenPage, Freshness, HistoryEvent, HistoryOptions, Id, ImportedBundle,

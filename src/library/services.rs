@@ -1,6 +1,8 @@
 //! The documented methods for shared services.
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{
     Forwarding, Name, PipeReader, PipeWriter, ProposeOptions, Result, Share, ShareChange,
     ShareOptions, SharedService,

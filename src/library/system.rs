@@ -1,6 +1,8 @@
 //! The documented methods for the machine's nameserver.
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{
     HttpsOptions, Name, NameserverOptions, Result, SystemChange, SystemOptions, SystemPlan,
     SystemStatus,

@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use super::Client;
+#[cfg(doc)]
+use crate::client::ClientError;
 use crate::client::{
     ApplyOptions, Change, Choice, Inbox, Name, Petition, PetitionList, Proposal, ProposalList,
     ProposeOptions, ProposedBatch, RequestOptions, Result, Reverted, SetOptions, SignOptions,

@@ -164,7 +164,7 @@ pub struct PeerLook {
     /// The age of the connection.
     pub connected: Duration,
     /// The time since the last packet arrived, measured every
-    /// [`NETWORK_HEARD_EVERY`](crate::limits::NETWORK_HEARD_EVERY).
+    /// [`NETWORK_HEARD_EVERY`].
     pub silent: Duration,
 }
 

@@ -13,6 +13,7 @@ use super::platform::Platform;
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Holder {
     /// Name of the program as the system reports it. Linux reports the first 15 characters.
+    #[doc(hidden)]
     pub name: String,
     pub pid: u32,
 }

@@ -156,6 +156,7 @@ impl Owner {
     ///
     /// # Errors
     /// Any [`NameRefusal`].
+    #[doc(hidden)]
     pub fn parse(text: &str, page: &Name) -> Result<Owner, NameRefusal> {
         if text == "@" {
             return Ok(Owner::apex());
@@ -193,6 +194,7 @@ impl Owner {
     }
 
     /// The labels, leftmost first.
+    #[doc(hidden)]
     pub fn labels(&self) -> impl DoubleEndedIterator<Item = &[u8]> + Clone {
         label_offsets(&self.0).into_iter().map(|at| label_at(&self.0, at))
     }
@@ -212,6 +214,7 @@ impl Owner {
     ///
     /// # Errors
     /// [`NameRefusal::NameTooLong`].
+    #[doc(hidden)]
     pub fn at(&self, page: &Name) -> Result<Name, NameRefusal> {
         if self.0.len() + page.0.len() > NAME_BYTES_MAX {
             return Err(NameRefusal::NameTooLong);

@@ -190,7 +190,7 @@ pub const MISS_REMEMBERED_MAX: usize = 1024;
 /// arrives (choice).
 pub(crate) const EVICTION_LOOKED_EVERY: Duration = Duration::from_secs(60);
 
-/// Interval at which the sync engine learns how much of a response has arrived (choice: [`LATE_MIN`]).
+/// Interval at which the sync engine learns how much of a response has arrived (choice: `LATE_MIN`).
 pub const REQUEST_PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 // Discovery on the local network, the address book, settings for pages.

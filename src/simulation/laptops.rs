@@ -1,6 +1,6 @@
 //! Measures how long a seal takes among laptops that are each on for two random hours a day (S3, S9).
 //!
-//! Every laptop runs the shipped [`Rounds`], and is shut down after its two hours. Signatures, pages and the network
+//! Every laptop runs the shipped `Rounds`, and is shut down after its two hours. Signatures, pages and the network
 //! are left out, so that ten thousand seeds take minutes: all machines that are on exchange what they have without
 //! delay. A run begins when two participants have ratified a change, and ends when every honest laptop has the seal.
 

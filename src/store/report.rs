@@ -77,11 +77,13 @@ pub enum StoreError {
 )]
 pub struct LogFault {
     #[serde(serialize_with = "serialize_path_lossy")]
+    #[doc(hidden)]
     pub path: PathBuf,
     /// Offset of the first invalid frame.
     pub offset: u64,
     /// Sequence number that this frame has or should have, starting at 0.
     pub sequence: u64,
+    #[doc(hidden)]
     pub what: FaultKind,
 }
 

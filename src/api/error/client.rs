@@ -21,7 +21,7 @@ pub enum ClientError {
     },
     /// The daemon's response does not belong to the request.
     UnexpectedResponse,
-    /// The key is encrypted, and the [`Ui`](djdns_client::Ui) has no passphrase for it.
+    /// The key is encrypted, and the `Ui` has no passphrase for it.
     PassphraseRequired {
         /// The name of the key.
         key: String,
@@ -166,20 +166,23 @@ impl ClientError {
         }
     }
 
-    /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of [`Ui`](djdns_client::Ui).
+    /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of `Ui`.
     pub fn refused(message: impl Display) -> ClientError {
         Failure::refused(message).into()
     }
 
     /// Whether the node has responded, and refused the request.
+    #[doc(hidden)]
     pub fn is_refusal(&self) -> bool {
         matches!(self, ClientError::Failed(failure) if failure.kind != FailureKind::Unreachable)
     }
 
+    #[doc(hidden)]
     pub fn not_found(message: impl Display) -> ClientError {
         Failure::not_found(message).into()
     }
 
+    #[doc(hidden)]
     pub fn invalid(message: impl Display) -> ClientError {
         ClientError::InvalidInput(message.to_string())
     }
@@ -207,6 +210,7 @@ impl From<Failure> for ClientError {
 
 impl ClientError {
     /// Turns a missing consent into the variant by which programs know this risk.
+    #[doc(hidden)]
     pub fn map_no_consent(self, variant: impl FnOnce(String) -> ClientError) -> ClientError {
         match self {
             ClientError::NoConsent { message } => variant(message),

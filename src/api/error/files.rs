@@ -8,6 +8,7 @@ use djdns_store::StoreError;
 use super::{action::ActionError, client::ClientError};
 
 impl ClientError {
+    #[doc(hidden)]
     pub fn from_file_error(action: &str, path: &Path, error: &io::Error) -> ClientError {
         let cause = path_error::cause(path, error).unwrap_or_else(|| error.to_string());
         let action = action.to_owned();

@@ -82,6 +82,7 @@ impl TriageMark {
 
 impl Petition {
     /// `None` if it is decided, or waits only on other nodes.
+    #[doc(hidden)]
     pub fn triage_mark(&self) -> Option<TriageMark> {
         if self.joins_as.is_some() {
             return self.is_pending().then_some(TriageMark::Join);
@@ -105,6 +106,7 @@ impl Petition {
     }
 
     /// Whether the decision on another request settles this one.
+    #[doc(hidden)]
     pub fn is_settled_by_other(&self) -> bool {
         matches!(self.link_standing, Some(LinkRequestStatus::Covered(_)))
     }

@@ -90,10 +90,12 @@ pub enum BindReason {
 }
 
 impl BindFailure {
+    #[doc(hidden)]
     pub fn for_tcp(address: SocketAddr, error: &io::Error) -> BindFailure {
         BindFailure::new(address, false, error)
     }
 
+    #[doc(hidden)]
     pub fn for_udp(address: SocketAddr, error: &io::Error) -> BindFailure {
         BindFailure::new(address, true, error)
     }

@@ -15,11 +15,11 @@ use crate::{
 
 /// A problem whose data is private. The `Display` of its [`Problem`](super::Problem) describes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OtherProblem(pub InternalProblem);
+pub struct OtherProblem(#[doc(hidden)] pub InternalProblem);
 
 /// A remedy whose data is private. The `Display` of its [`Remedy`](super::Remedy) writes its command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OtherRemedy(pub InternalRemedy);
+pub struct OtherRemedy(#[doc(hidden)] pub InternalRemedy);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum InternalProblem {

@@ -31,6 +31,7 @@ impl Display for ResponseCode {
 
 impl AnswerStatus {
     /// The protocol's word, as JSON has it.
+    #[doc(hidden)]
     pub fn protocol_label(self) -> &'static str {
         match self {
             AnswerStatus::Final => "sealed",

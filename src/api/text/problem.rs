@@ -180,6 +180,7 @@ impl DisplayWithNames for Problem {
 }
 
 impl Problem {
+    #[doc(hidden)]
     pub fn advice(&self, people: &DisplayNames) -> Advice {
         let command = self.remedy.as_ref().map_or_default(|remedy| format!("`{remedy}`"));
         describe_problem_kind(&self.kind, &command, people)

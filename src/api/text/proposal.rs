@@ -153,6 +153,7 @@ impl fmt::Display for PetitionPurpose {
 
 impl Proposal {
     /// How the change would make seals harder.
+    #[doc(hidden)]
     pub fn warning_text(&self, people: &DisplayNames) -> Option<String> {
         self.quorum_warning
             .as_ref()
@@ -194,6 +195,7 @@ impl Petition {
         if self.is_whole { purpose } else { purpose + " (incomplete)" }
     }
 
+    #[doc(hidden)]
     pub fn with_text_fields(mut self) -> Petition {
         self.fill_text_fields();
         self
@@ -201,6 +203,7 @@ impl Petition {
 }
 
 impl ProposalList {
+    #[doc(hidden)]
     pub fn with_text_fields(mut self) -> ProposalList {
         self.proposals.iter_mut().for_each(Proposal::fill_text_fields);
         self
@@ -208,6 +211,7 @@ impl ProposalList {
 }
 
 impl PetitionList {
+    #[doc(hidden)]
     pub fn with_text_fields(mut self) -> PetitionList {
         self.petitions.iter_mut().for_each(Petition::fill_text_fields);
         self
@@ -215,6 +219,7 @@ impl PetitionList {
 }
 
 impl Inbox {
+    #[doc(hidden)]
     pub fn with_text_fields(mut self) -> Inbox {
         for page in &mut self.pages {
             page.proposals.iter_mut().for_each(Proposal::fill_text_fields);

@@ -20,6 +20,7 @@ impl Display for AwaitedSeal {
 
 impl FetchState {
     /// The word that `page join` prints.
+    #[doc(hidden)]
     pub fn word(self) -> &'static str {
         match self {
             FetchState::Stored => "held",

@@ -50,6 +50,7 @@ impl RequestProgress {
 }
 
 impl Petition {
+    #[doc(hidden)]
     pub fn progress(&self) -> RequestProgress {
         use ProposalState::{Open, Passed, Ratified, Sealed, Waiting};
         match (self.state, self.proposal_state) {
@@ -68,6 +69,7 @@ impl Petition {
     }
 
     /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
+    #[doc(hidden)]
     pub fn describe_goal(&self) -> String {
         let PetitionPurpose::Records(OperationSubject::Entry { owner, is_deletion, .. }) =
             &self.purpose

@@ -42,6 +42,7 @@ pub struct Applicant {
     request: JoinStage,
     lost_key: Option<PublicKey>,
     /// Whether the person asks to become a new member under the name of a member.
+    #[doc(hidden)]
     pub has_taken_name: bool,
 }
 

@@ -39,8 +39,10 @@ pub struct TrustedPage {
     /// The page that the name came from until now.
     pub replaced: Option<Id>,
     /// Whether the replaced page is above the name.
+    #[doc(hidden)]
     pub replaced_is_above: bool,
     /// `None` if the page was here before.
+    #[doc(hidden)]
     pub joining: Option<JoinProgress>,
 }
 

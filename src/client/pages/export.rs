@@ -46,6 +46,7 @@ pub struct ExportOptions {
 
 impl ExportOptions {
     /// Refuses a height for the formats that have none.
+    #[doc(hidden)]
     pub fn check(&self) -> Result<()> {
         if self.format == ExportFormat::Bundle && self.height.is_some() {
             return Err(ClientError::invalid(

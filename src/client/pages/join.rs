@@ -51,6 +51,7 @@ pub struct JoinOptions {
     /// Replace the page that the name comes from now, or names of the public DNS, without asking.
     pub replace: bool,
     /// Also host the page for a member who made no request here, and has signed no presence. A script may name another node.
+    #[doc(hidden)]
     pub hosts_member: bool,
 }
 

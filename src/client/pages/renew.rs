@@ -62,6 +62,7 @@ pub struct RenewedPage {
     /// The id of the previous page.
     pub previous: Id,
     /// How the parent page was asked to link the new page.
+    #[doc(hidden)]
     pub link: Option<LinkSubmission>,
 }
 

@@ -42,6 +42,7 @@ pub struct Page {
 }
 
 impl Page {
+    #[doc(hidden)]
     pub fn from_summary(report: PageSummary) -> Page {
         Page {
             name: report.name,

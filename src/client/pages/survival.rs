@@ -61,6 +61,7 @@ impl Survival {
     }
 
     /// The lines that `page create` prints.
+    #[doc(hidden)]
     pub fn describe(self) -> String {
         let Survival { track1, track2 } = self;
         [

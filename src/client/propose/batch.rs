@@ -28,10 +28,14 @@ pub struct ProposedBatch {
     /// Links to subpages that are missing from the zone file. They stay in the page.
     pub kept_links: Vec<String>,
     /// The command that gives a slot to each change, if some have none.
+    #[doc(hidden)]
     pub raise: Option<String>,
+    #[doc(hidden)]
     pub has_voted: bool,
     /// The changes that belong together, such as the entries of a long album, counted once: all, and the left out.
+    #[doc(hidden)]
     pub groups: usize,
+    #[doc(hidden)]
     pub groups_left_out: usize,
     /// The author's earlier operations that these changes replace.
     pub(crate) withdrawn: Vec<Id>,
@@ -64,6 +68,7 @@ pub struct NameChange {
     pub name: String,
     /// Removed records with `-`, then added records with `+`.
     pub diff: Vec<String>,
+    #[doc(hidden)]
     pub lines: Vec<DiffLine>,
 }
 

@@ -11,6 +11,7 @@ use std::fmt;
 
 impl Refusal {
     /// Names of the refusals in metrics.
+    #[doc(hidden)]
     pub const WORDS: [&str; 10] = [
         "not-allowed",
         "unsigned",
@@ -25,6 +26,7 @@ impl Refusal {
     ];
 
     /// Index into [`Refusal::WORDS`].
+    #[doc(hidden)]
     pub fn index(&self) -> usize {
         match self {
             Refusal::NotAllowed => 0,
@@ -46,6 +48,7 @@ impl Refusal {
     }
 
     /// The refusal that matches a TSIG error.
+    #[doc(hidden)]
     pub fn of(fault: Fault, signed: &TsigMessage, key: &Key, now: u64) -> Refusal {
         let key_name = key.display_name();
         match fault {

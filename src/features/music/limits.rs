@@ -1,6 +1,6 @@
 //! Limits of music: files and tags, reviews, the Subsonic API, and what players save on this machine.
 //!
-//! Each saved file stays below [`NOTE_BYTES_MAX`](super::NOTE_BYTES_MAX) at these limits.
+//! Each saved file stays below `NOTE_BYTES_MAX` at these limits.
 
 use std::time::Duration;
 

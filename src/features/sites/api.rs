@@ -56,6 +56,7 @@ pub struct SiteList {
     /// The served and the proposed versions, sorted by name.
     pub sites: Vec<Site>,
     /// The number of sites that are not listed.
+    #[doc(hidden)]
     pub more: usize,
     /// The disk space of all sites, including previous versions.
     pub stored_bytes: u64,
@@ -69,6 +70,7 @@ pub struct SiteList {
 pub struct Site {
     /// The site's name.
     pub name: Name,
+    #[doc(hidden)]
     pub page: Name,
     /// Identifies this version.
     pub version: Id,
@@ -83,9 +85,11 @@ pub struct Site {
     pub is_complete: bool,
     /// Bytes of the files that are on this machine.
     pub(crate) stored_bytes: u64,
+    #[doc(hidden)]
     pub copy: SiteCopyState,
     /// Why the version is invalid.
     #[serde(serialize_with = "serialize_refusal")]
+    #[doc(hidden)]
     pub error: Option<SiteRefusal>,
     /// The address of the site, or of the preview of a proposed version. `None` if the gateway is off.
     pub url: Option<String>,

@@ -70,6 +70,7 @@ pub struct NameserverOptions {
     /// Whether the previous nameservers may replace a stopped service on Linux.
     pub(crate) fallback: Option<bool>,
     /// Send all names to djdns, also where the pages' domains could be routed.
+    #[doc(hidden)]
     pub all: bool,
     /// The domains that programs append to a short name. `None` keeps the previous choice.
     pub(crate) search: Option<Vec<Name>>,

@@ -57,6 +57,7 @@ impl AdmittedGateway {
     }
 
     /// The host under which the gateway serves a name.
+    #[doc(hidden)]
     pub fn host_for_name(&self, name: &Name) -> String {
         format!("{}.{}", name.to_host(), self.domain.to_host())
     }
@@ -89,20 +90,24 @@ impl Proxy {
     }
 
     /// These options, and besides them the URL's own host, no forwarding headers, or both.
+    #[doc(hidden)]
     pub fn with_header_options(&self, own_host: bool, no_forwarding: bool) -> Proxy {
         let host = own_host.then(|| self.url.authority()).or_else(|| self.host.clone());
         Proxy { host, omits_forwarding: self.omits_forwarding || no_forwarding, ..self.clone() }
     }
 
     /// Whether the options remove the signs by which applications tell remote visitors from local users.
+    #[doc(hidden)]
     pub fn hides_visitors(&self) -> bool {
         self.omits_forwarding || self.host.is_some()
     }
 
+    #[doc(hidden)]
     pub fn has_valid_host(&self) -> bool {
         self.host.as_deref().is_none_or(|host| UrlHost::parse_with_port(host).is_ok())
     }
 
+    #[doc(hidden)]
     pub fn has_valid_pin(&self) -> bool {
         let is_digit = |byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
         self.pin
@@ -133,6 +138,7 @@ impl Share {
     }
 
     /// The URL that is shared, or that a shared port has if it speaks HTTP.
+    #[doc(hidden)]
     pub fn url(&self) -> ServiceUrl {
         self.proxy
             .as_ref()
@@ -140,6 +146,7 @@ impl Share {
     }
 
     /// Whether this share differs from `old` only by admitting fewer visitors.
+    #[doc(hidden)]
     pub fn only_restricts_access(&self, old: &Share) -> bool {
         let widened =
             Share { is_public: old.is_public, gateways: old.gateways.clone(), ..self.clone() };

@@ -15,8 +15,11 @@ use url::Host;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct ServiceUrl {
+    #[doc(hidden)]
     pub is_tls: bool,
+    #[doc(hidden)]
     pub host: UrlHost,
+    #[doc(hidden)]
     pub port: u16,
 }
 
@@ -96,11 +99,13 @@ impl ServiceUrl {
         ServiceUrl { is_tls: false, host: UrlHost::Name(name), port }
     }
 
+    #[doc(hidden)]
     pub fn scheme(&self) -> &'static str {
         if self.is_tls { "https" } else { "http" }
     }
 
     /// The host and port as a browser writes them in the header `Host`.
+    #[doc(hidden)]
     pub fn authority(&self) -> String {
         if self.port == default_port(self.is_tls) {
             return self.host.to_string();
@@ -109,6 +114,7 @@ impl ServiceUrl {
     }
 
     /// Where this server would offer TLS.
+    #[doc(hidden)]
     pub fn with_tls(&self) -> ServiceUrl {
         let port = if self.port == default_port(false) { default_port(true) } else { self.port };
         ServiceUrl { is_tls: true, host: self.host.clone(), port }

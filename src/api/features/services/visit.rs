@@ -80,6 +80,7 @@ pub enum KnownApplication {
 
 impl KnownApplication {
     /// The application whose error page or front page begins with these bytes.
+    #[doc(hidden)]
     pub fn detect(body: &[u8]) -> Option<KnownApplication> {
         use KnownApplication::*;
         let marks = [
@@ -97,6 +98,7 @@ impl KnownApplication {
 
 impl ServiceFault {
     /// The share whose options mend this fault, if options can.
+    #[doc(hidden)]
     pub fn suggest_fixed_share(&self, share: &Share) -> Option<Share> {
         let mut proxy = share.proxy.clone().unwrap_or_else(|| Proxy::to(share.url()));
         match self {
@@ -111,6 +113,7 @@ impl ServiceFault {
     }
 
     /// Whether no connection was made.
+    #[doc(hidden)]
     pub fn is_connection_failure(&self) -> bool {
         use ServiceFault::*;
         !matches!(

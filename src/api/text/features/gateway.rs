@@ -20,6 +20,7 @@ pub fn https_command(words: &str) -> String {
 }
 
 impl HttpsProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use HttpsProblem::*;
         let on = https_command;
@@ -53,6 +54,7 @@ impl HttpsProblem {
 }
 
 impl GatewayProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         match self {
             GatewayProblem::NotBound(failure) => advice!(

@@ -10,6 +10,7 @@ use crate::{
 };
 
 impl MusicProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         match self {
             MusicProblem::PlayersExposed { address } => advice!(

@@ -12,6 +12,7 @@ use crate::{
 
 impl Share {
     /// The command that shares this service.
+    #[doc(hidden)]
     pub fn to_command_line(&self) -> String {
         let target = self
             .proxy
@@ -51,6 +52,7 @@ impl Share {
     }
 
     /// The note about the options of `old` that this share lacks, if there are any.
+    #[doc(hidden)]
     pub fn describe_dropped_options(&self, old: &Share) -> Option<String> {
         let mut dropped = old.clone();
         if let Some(proxy) = &mut dropped.proxy {
@@ -75,6 +77,7 @@ impl Share {
     }
 
     /// "port 8096", or the URL.
+    #[doc(hidden)]
     pub fn describe_port_or_url(&self) -> String {
         self.proxy
             .as_ref()

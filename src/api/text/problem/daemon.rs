@@ -22,6 +22,7 @@ use crate::{
 display_advice!(DaemonProblem);
 
 impl DaemonProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use DaemonProblem::*;
         match self {
@@ -94,6 +95,7 @@ impl DaemonProblem {
 display_advice!(ConfigFault);
 
 impl ConfigFault {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use ConfigFault::*;
         match self {
@@ -122,6 +124,7 @@ pub fn explain_unusable_host_name(name: &Name) -> Advice {
 display_advice!(LiteralPath);
 
 impl LiteralPath {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         match self {
             LiteralPath::Unknown { path, cause } => {
@@ -138,6 +141,7 @@ impl LiteralPath {
 display_advice!(SettingProblem);
 
 impl SettingProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use SettingProblem::*;
         match self {

@@ -95,6 +95,7 @@ impl DisplayWithNames for StaleReason {
 display_advice!(FetchProgress);
 
 impl FetchProgress {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         match self {
             FetchProgress::Failed { cause, is_retried: false } => Advice::quoting(cause),
@@ -127,6 +128,7 @@ impl FetchProgress {
 display_advice!(NameProblem);
 
 impl NameProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use NameProblem::*;
         match self {

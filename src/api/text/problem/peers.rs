@@ -40,6 +40,7 @@ fn suggest_https_fallback(failure: Option<&str>) -> String {
 }
 
 impl PeerProblem {
+    #[doc(hidden)]
     pub fn advice(&self, people: &DisplayNames) -> Advice {
         use PeerProblem::*;
         match self {

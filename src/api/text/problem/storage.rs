@@ -17,6 +17,7 @@ use crate::problem::{LogDamage, MemoryLimit, StorageProblem};
 display_advice!(StorageProblem);
 
 impl StorageProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use StorageProblem::*;
         match self {

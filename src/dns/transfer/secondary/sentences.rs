@@ -22,6 +22,7 @@ use crate::{
 display_advice!(SecondaryProblem);
 
 impl SecondaryProblem {
+    #[doc(hidden)]
     pub fn advice(&self) -> Advice {
         use SecondaryFault::*;
         let start = self.since.map(|since| time::since(since.0, self.now.0));

@@ -110,6 +110,7 @@ pub struct Mailbox {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AgentMessage {
+    #[doc(hidden)]
     pub id: Id,
     /// The name of the receiving agent.
     pub agent: String,
@@ -120,6 +121,7 @@ pub struct AgentMessage {
     pub from_name: Option<String>,
     /// When it was written, in seconds since 1970 (UTC).
     pub created: u64,
+    #[doc(hidden)]
     pub received: Timestamp,
     /// The text, which may contain control characters.
     pub text: String,
@@ -161,6 +163,7 @@ pub struct Task {
     pub(crate) unlisted_sender: Option<PublicKey>,
     pub(crate) deadline: Timestamp,
     /// The state in the protocol, of which `status` is a summary.
+    #[doc(hidden)]
     pub state: TaskState,
     /// The result, once it is on this machine. A list of tasks leaves it out.
     pub(crate) result: Option<Attachment>,
@@ -191,6 +194,7 @@ pub enum TaskStatus {
 }
 
 impl TaskStatus {
+    #[doc(hidden)]
     pub fn new(state: TaskState, has_ended: bool) -> TaskStatus {
         match state {
             _ if !has_ended => TaskStatus::InProgress,

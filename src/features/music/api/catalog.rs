@@ -26,6 +26,7 @@ pub struct Catalog {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Album {
+    #[doc(hidden)]
     pub id: Id,
     /// The name of the page.
     pub page: String,
@@ -38,6 +39,7 @@ pub struct Album {
     /// The hash of the cover picture.
     pub cover: Option<Id>,
     /// The names at which the page lists it.
+    #[doc(hidden)]
     pub names: Vec<Owner>,
     /// The tracks, in order.
     pub tracks: Vec<Track>,
@@ -134,6 +136,7 @@ impl Album {
         }
     }
 
+    #[doc(hidden)]
     pub fn is_listed(&self) -> bool {
         self.id != Id::ZERO
     }

@@ -20,6 +20,7 @@ pub fn describe_skipped_login(share: &Share) -> Advice {
 
 impl ServiceFault {
     /// The fault and its remedy. If [`ServiceFault::suggest_fixed_share`] has a share, the text leads up to its command.
+    #[doc(hidden)]
     pub fn advice(&self, share: &Share) -> Advice {
         use ServiceFault::*;
         let name = share.name.to_host();
@@ -87,6 +88,7 @@ impl ServiceFault {
     }
 
     /// [`ServiceFault::advice`] with its command, for the list of problems.
+    #[doc(hidden)]
     pub fn advice_with_command(&self, share: &Share) -> Advice {
         let command = self
             .suggest_fixed_share(share)
