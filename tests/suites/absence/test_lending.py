@@ -77,7 +77,7 @@ class Lending(lab.Test):
 
         ann.go(f"page?id={CLUB}&show=people")
         ann.click("Actions for you")
-        ann.click("Leave the club")
+        ann.click("Before you leave")
         ann.sees("lent to ann", "would remain")
         self.assertEqual(self.ann.json("proposals", CLUB)["operations"], [])
 

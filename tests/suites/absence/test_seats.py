@@ -92,7 +92,7 @@ class Seats(lab.Test):
         self.assertEqual([machine["node"] for machine in self.cleo.json("machines")[0]["machines"]], [node(self.cleo)])
 
     def test_a_loan_above_30_percent_needs_consent(self):
-        refusal = self.dan.says("delegate", CLUB, "--to", "cleo", "--seat")
+        refusal = self.dan.says("delegate", CLUB, "--to", "cleo", "--seat", "--yes")
         self.assertIn("ben's machine would sign for 3 seats (33.33 %)", refusal)
         self.assertIn("--allow-concentration", refusal)
         self.assertIn("--allow-concentration", self.dan.types([], "delegate", CLUB, "--to", "cleo", "--seat", "--yes"))
@@ -101,7 +101,7 @@ class Seats(lab.Test):
         self.assertEqual(questions.split("all the same?")[0].count("would sign for 3 seats"), 1)
         self.assertEqual(self.dan.roster()[self.dan.key]["away"], [])
 
-        self.dan.run("delegate", CLUB, "--to", "cleo", "--seat", "--allow-concentration")
+        self.dan.run("delegate", CLUB, "--to", "cleo", "--seat", "--allow-concentration", "--yes")
         self.ann.sees("ben's machine signs for 3 seats (33.33 %), enough to stall ourclub")
 
     def test_the_page_seals_while_the_lenders_are_off(self):
@@ -124,7 +124,7 @@ class Seats(lab.Test):
 
     def test_the_seat_returns_after_the_end(self):
         self.settle()
-        self.dan.run("delegate", CLUB, "--to", "ann", "--seat", "--allow-concentration", "--until", "1d")
+        self.dan.run("delegate", CLUB, "--to", "ann", "--seat", "--allow-concentration", "--until", "1d", "--yes")
         self.dan.sees("this machine may go off")
         self.dan.home.stop()
 

@@ -38,9 +38,12 @@ class Alone(lab.Test):
         self.assertIn("none of your pages", says(self.ann, "set", "nas.mylabb", "192.0.2.1", code=3))
         says(self.ann, "delete", "nas.mylab", "192.0.2.77", code=3)
 
-    def test_a_renamed_name_leaves_a_dead_alias(self):
+    def test_an_alias_follows_a_rename_and_a_dead_alias_is_shown(self):
         self.ann.run("names", "rename", "nas.mylab", "box.mylab")
         self.assertEqual((self.values("nas"), len(self.values("box"))), ([], 2))
+        self.assertIn("photos.mylab alias box.mylab", says(self.ann, "names"))
+
+        self.ann.run("set", "photos.mylab", "CNAME", "nas.mylab.")
         self.assertIn("photos.mylab dead nas.mylab does not exist", says(self.ann, "names"))
         self.assertIn("nas.mylab does not exist", self.ann.run("explain", "http://photos.mylab.localhost:8055/a", check=False))
 

@@ -95,7 +95,7 @@ class Band(lab.Test):
 
     def test_status_counts_single_copies_and_an_absent_song_is_skipped(self):
         for host in [self.ben, self.dan]:
-            host.run("track", "keep", "ourband", "--copies", "0")
+            host.run("track", "keep", "ourband", "--copies", "0", "--yes")
         self.ann.start()
         self.decide("add", album(self.ann, "Second", ["Away", "Near"]), "--page", "ourband")
         lab.wait_for(lambda: "6 tracks of ourband have only one known copy" in self.ann.run("status"), "the count")
