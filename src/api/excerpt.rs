@@ -16,6 +16,8 @@ pub struct ExcerptQuery {
     pub find: String,
     /// Only names after this one.
     pub after: Option<Owner>,
+    /// Leaves out the records that say who owns a name (G15).
+    pub hides_owner_records: bool,
     /// The largest number of names, and of participants.
     pub names: usize,
     pub participants: usize,
@@ -27,7 +29,15 @@ impl ExcerptQuery {
     pub fn only(page: &str, subject: ExcerptSubject) -> ExcerptQuery {
         let page = page.to_owned();
         let find = String::new();
-        ExcerptQuery { page, find, after: None, names: 0, participants: 0, subject }
+        ExcerptQuery {
+            page,
+            find,
+            after: None,
+            hides_owner_records: false,
+            names: 0,
+            participants: 0,
+            subject,
+        }
     }
 }
 
@@ -88,6 +98,8 @@ pub struct NameRow {
     pub records: Vec<RecordRow>,
     /// Number of records that are left out.
     pub more: usize,
+    /// The member on whose machine its agent runs.
+    pub agent_owner: Option<PublicKey>,
 }
 
 /// One record.

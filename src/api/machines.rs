@@ -106,3 +106,20 @@ pub fn default_name() -> &'static str {
         Platform::Windows => "windows-pc",
     }
 }
+
+impl Draft {
+    /// The member's other machine that signs for her until a seal has moved her seat to this machine (S2).
+    pub fn machine_handing_over(&self) -> Option<PublicKey> {
+        let list = MachineList::from_presence(self.presence.as_ref()?);
+        self.previous_signer()
+            .filter(|old| list.is_removed(&old.raw()) || list.get(&old.raw()).is_some())
+    }
+
+    /// [`Draft::machine_handing_over`], or the machine of her former delegate.
+    pub fn previous_signer(&self) -> Option<PublicKey> {
+        let presence = self.presence.as_ref().filter(|presence| !presence.is_seat_lent())?;
+        let own = self.node.filter(|node| presence.node == [*node])?;
+        let old = self.unsealed_node.or(self.sealed_node).filter(|old| *old != own)?;
+        PublicKey::admit(old).ok()
+    }
+}

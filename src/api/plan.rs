@@ -116,3 +116,13 @@ pub struct NextSealEffects {
     /// Whether the seal can come within seconds.
     pub is_near: bool,
 }
+
+/// An open proposal to admit a person whose request a participant has refused.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RefusedAdmission {
+    pub page: Id,
+    pub voter: PublicKey,
+    pub operation: Id,
+    /// The reason of her refusal.
+    pub reason: String,
+}

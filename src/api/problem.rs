@@ -13,6 +13,7 @@ pub mod notices;
 mod pages;
 mod peers;
 pub mod renewal;
+pub mod steps;
 pub mod stop;
 mod storage;
 

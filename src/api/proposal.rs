@@ -276,6 +276,8 @@ pub struct VotedProposals {
     pub page_id: Id,
     pub changes: Vec<ChangeDetails>,
     pub list: ProposalList,
+    /// Whether she has voted on further proposals.
+    pub has_more: bool,
 }
 
 impl ProposalState {

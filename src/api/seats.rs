@@ -179,6 +179,12 @@ pub enum SeatProblem {
     NotLent { page: Name, delegate: String },
     /// The user's seat is on a machine that she has called lost. Only the client finds this problem.
     OnGoneMachine { page: Name, machine: String },
+    /// The user has moved her seat to this machine, but the seal for that waits for her old machine, which is off. Only the client
+    /// finds this problem.
+    AwaitsOldMachine { page: Name },
     /// A seat has moved from the machine of a restored backup to a machine that this node has not met.
     OnLaterMachine { page: Name, machine: String },
+    /// A seat of the user is on a machine that is off: that of her former delegate, or one for which a seal waits. Only the client finds
+    /// this problem.
+    AwaitsOtherMachine { page: Name },
 }

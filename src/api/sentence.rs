@@ -1,6 +1,6 @@
 //! A described change. `text` makes and renders it. The daemon sends it only in place of data that would exceed a message.
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -32,6 +32,8 @@ pub enum SentencePart {
     Name(String),
     /// Text that a user wrote. It is shown in quotation marks.
     Quoted(String),
+    /// A point in time.
+    Time(Timestamp),
     /// A person.
     Person(PublicKey),
     /// A person as an owner: "ben's".

@@ -32,6 +32,10 @@ pub enum MachineState {
         is_listening: bool,
     },
     On,
+    /// It is on, and says that the program does not run, or that it no longer shares it.
+    Closed {
+        is_shared: bool,
+    },
     /// It is off or offline. `seconds` have passed since it was last seen.
     Away {
         seconds: Option<u64>,

@@ -22,8 +22,13 @@ use djdns_api::{
 use djdns_base::{id::Id, util::plural::join_displayed};
 use djdns_client::{
     Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
-    attendance::MemberListLength, inbox::unhosted_problem, petition::equal_grants,
-    review::ReviewsById, signing::KeyNames, timeline, timeline::seen,
+    attendance::MemberListLength,
+    inbox::unhosted_problem,
+    petition::{equal_grants, objections},
+    review::ReviewsById,
+    signing::KeyNames,
+    timeline,
+    timeline::seen,
 };
 use serde::Serialize;
 
@@ -101,6 +106,7 @@ impl InboxCommand {
         }
 
         equal_grants::approve_duplicate_proposals(context);
+        objections::reject_refused_applicants(context);
 
         let mut inboxes = context.inbox(self.author.key.as_deref())?;
         let setbacks = context.list_setbacks(self.author.key.as_deref())?;

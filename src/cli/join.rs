@@ -2,6 +2,7 @@
 
 use clap::Args;
 use djdns_api::text::{display_domain, shell_word::quote_page_name};
+use djdns_base::util::plural::to_strings;
 use djdns_beacon::{Invitation, InvitationRefusal};
 use djdns_client::{
     ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
@@ -23,7 +24,8 @@ mod returning;
 /// it, and sends your request to become a member. If you have no key yet, the command creates one.
 ///
 /// Once you are admitted, this machine seals changes for you. On a terminal the command waits for that during a founding.
-/// Otherwise `djdns watch`, the console or your next command finishes it. A key with a passphrase gets a notice instead.
+/// Otherwise your daemon finishes it, unless you join with --json or --quiet. With the system service, `djdns watch`, the console or
+/// your next command does. A key with a passphrase gets a notice instead.
 /// `djdns request status` shows the state of your request.
 ///
 /// A member on a new or second machine adds --recover, and enters the code from `djdns key code`. That needs no vote. The command then
@@ -58,6 +60,9 @@ pub(crate) struct JoinCommand {
     /// Replace the page that the name comes from now, or public names, without asking
     #[arg(long)]
     replace: bool,
+    /// Only finish the admissions that wait for this machine, as the daemon does
+    #[arg(long, conflicts_with_all = ["line", "name", "only_follow", "lend_to", "replace", "recover", "lost_key", "wait"])]
+    finish: bool,
     #[command(flatten)]
     returning: returning::RejoinArgs,
     #[command(flatten)]
@@ -82,6 +87,10 @@ struct JoinJson {
 
 impl JoinCommand {
     pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
+        if self.finish {
+            return finish_admissions(context);
+        }
+
         returning::reject_code_in_arguments(&self.line)?;
         prompt_for_invitation(context, &mut self.line, self.returning.recover)?;
         join::parse_invitation(&self.line)?;
@@ -122,6 +131,9 @@ impl JoinCommand {
                 || (self.beginning.waits_for_user(context)
                     && (!trusted.is_here()
                         || context.founding_notice(&page.to_string())?.is_some()));
+            if !context.json && !context.quiet {
+                context.leave_admission_to_daemon(page, first.key);
+            }
             if !context.json {
                 explain_request(context, &trusted, &first, waits)?;
             }
@@ -155,6 +167,29 @@ impl JoinCommand {
             replaced: trusted.replaced.map(|before| before.to_string()),
         })
     }
+}
+
+/// The JSON output of `--finish`.
+#[derive(Serialize)]
+struct FinishedJson {
+    /// The pages that this machine now seals for the user, or in which her seat is now lent.
+    finished: Vec<String>,
+    /// The pages for which she has to run `djdns host`.
+    left: Vec<String>,
+}
+
+fn finish_admissions(context: &mut CommandContext) -> Result<()> {
+    let admissions = context.finish_admissions();
+    let finished = admissions.finished.iter().chain(&admissions.lent);
+    if context.json {
+        return output::print_json(&FinishedJson {
+            finished: to_strings(finished),
+            left: to_strings(&admissions.left),
+        });
+    }
+    finished
+        .map(|page| format!("you were admitted to {}\n", display_domain(page)))
+        .try_for_each(|line| output::print(&line))
 }
 
 /// Asks a user at a terminal for an invitation that is missing, or for the rest of one that the shell has cut off.
@@ -222,7 +257,12 @@ fn explain_request(
         "your request to join {name} is on its way. Your key begins with {}",
         request.key.stub()
     ));
-    let later = "djdns finishes the admission when you next use it";
+    let later = match context.uses_system_service()?
+        || context.keys()?.iter().any(|key| key.is_encrypted)
+    {
+        true => "djdns finishes the admission when you next use it",
+        false => "djdns finishes the admission by itself",
+    };
     context.show_note(match (waits, trusted.is_here()) {
         (true, _) => format!("waiting until you are admitted. You can press Ctrl-C: {later}"),
         (false, true) => format!(

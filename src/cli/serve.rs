@@ -1,5 +1,7 @@
 //! `djdns serve`: runs the daemon.
 
+mod admissions;
+
 use std::{
     env,
     net::{Ipv4Addr, SocketAddr},
@@ -421,6 +423,10 @@ impl ServeCommand {
         ports.save(&node.store);
         for notice in node.notices() {
             tracing::warn!("{notice}");
+        }
+        // A service of the system cannot read the keys of users.
+        if service.is_none() {
+            admissions::finish_in_background(context, &node)?;
         }
         let _service = service
             .map(|(service, dir)| {

@@ -453,7 +453,7 @@ fn render_summary_and_problems(
     }
     for problem in listed_problems(problems) {
         let sentence = describe_sealing_problem(problem, &pages, known);
-        let mut sentence = sentence.unwrap_or_else(|| {
+        let sentence = sentence.unwrap_or_else(|| {
             let people = known.people();
             if context.details {
                 problem.to_string_with_names(people)
@@ -461,12 +461,7 @@ fn render_summary_and_problems(
                 describe_in_plain_words(problem, people)
             }
         });
-        if let ProblemKind::SealPending(progress) = &problem.kind
-            && let Some(hint) =
-                standing::advise_if_own_machine_awaited(progress, &context.readable_keys())
-        {
-            sentence = format!("{sentence}\n{hint}");
-        }
+
         out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
     }
 

@@ -63,7 +63,7 @@ pub mod repair;
 
 mod restart;
 mod restore;
-mod returning;
+pub mod returning;
 pub mod review;
 pub mod session;
 pub mod settings_file;

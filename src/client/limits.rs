@@ -8,7 +8,7 @@ use djdns_base::limits::{KIB, MIB};
 pub(crate) const PEOPLE_MAX: usize = 10_000;
 
 /// Bytes of a zone file or a bundle that a command reads (choice: a page with ten million names needs less than half).
-pub(crate) const PAGE_FILE_BYTES_MAX: u64 = 2048 * MIB as u64;
+pub const PAGE_FILE_BYTES_MAX: u64 = 2048 * MIB as u64;
 /// Bytes by which an audit file may exceed the export of the whole log and is still compared row by row (choice).
 pub(crate) const AUDIT_EXCESS_BYTES_MAX: u64 = 16 * MIB as u64;
 

@@ -6,12 +6,14 @@ use djdns_api::{
     control::calls,
     excerpt::{ExcerptQuery, ExcerptSubject, NameRow},
     item::VotableItem,
-    report::PageSummary,
+    report::{PageReport, PageSummary},
     text::{
         change::diff::format_rdata, display_domain, record_kinds, record_kinds::RecordDescription,
+        spelling::to_unicode_name,
     },
 };
 use djdns_base::id::Id;
+use djdns_governance::owners::owned_name_for_record;
 use djdns_page::{
     name::{Name, Owner},
     rdata,
@@ -19,6 +21,7 @@ use djdns_page::{
 };
 
 use super::{Client, ClientError, ResponseCode, Result};
+use crate::signing::fetch_draft_unchecked;
 
 /// The most names in one response (choice: it stays well below the limit of a message).
 const NAMES_PER_REQUEST: usize = 2000;
@@ -154,6 +157,40 @@ impl Client {
             fault: None,
         });
         new.chain(names).collect()
+    }
+
+    /// The names that only wait for votes, if they contain `find`. The records of owners are left out.
+    pub fn find_proposed_names(&mut self, page: &PageReport, find: &str) -> Result<Vec<Owner>> {
+        let find = find.to_lowercase();
+        let is_meant = |owner: &Owner| {
+            // The page's own name would match every name, so it counts only after a dot.
+            let name = if find.contains('.') {
+                to_full_name(&page.summary.name, owner).to_string()
+            } else {
+                owner.to_string()
+            };
+            owned_name_for_record(owner).is_none()
+                && (name.contains(&find) || to_unicode_name(&name).contains(&find))
+        };
+        let owners: Vec<Owner> =
+            self.proposed_names(&page.summary).into_keys().filter(is_meant).collect();
+        let Some(member) = page.roster.first().filter(|_| !owners.is_empty()) else {
+            return Ok(Vec::new());
+        };
+
+        let draft = fetch_draft_unchecked(
+            self,
+            &page.summary.page_id.to_string(),
+            &member.key,
+            owners.clone(),
+            0,
+        )?;
+        Ok(owners
+            .into_iter()
+            .zip(draft.entries)
+            .filter(|(_, (_, served))| served.is_empty())
+            .map(|(owner, _)| owner)
+            .collect())
     }
 
     fn describe_name(&mut self, origin: &Name, row: &NameRow) -> ListedName {

@@ -2,6 +2,7 @@
 
 mod changes;
 pub mod equal_grants;
+pub mod objections;
 mod withdrawal;
 pub mod zone;
 
@@ -236,6 +237,8 @@ impl Client {
     }
 
     /// Refuses a petition, as a participant of its page. `id` is its id, or the first six or more digits.
+    ///
+    /// If the members already vote on admitting its author, this is a vote against that.
     pub fn refuse_petition(
         &mut self,
         id: &str,
@@ -256,6 +259,13 @@ impl Client {
     ) -> Result<Petition> {
         check_reason(reason)?;
         let mut report = self.petition(id)?;
+        if report.joins_as.is_some() {
+            self.check_may_admit(&report.page_id.to_string(), &key.public())?;
+        }
+        if let Some(rejected) = self.reject_admission(&report, reason, key)? {
+            return Ok(rejected);
+        }
+
         let is_waiting = report.state == PetitionState::Waiting && report.parts.len() > 1;
         let mut results = Vec::new();
         for part in std::mem::take(&mut report.parts) {
@@ -272,7 +282,9 @@ impl Client {
             }
         }
         let last = results.into_iter().max_by_key(Result::is_ok);
-        last.unwrap_or(Err(ClientError::UnexpectedResponse))
+        let refused = last.unwrap_or(Err(ClientError::UnexpectedResponse))?;
+        // The node may notice the proposal only now.
+        Ok(self.reject_admission(&refused, reason, key)?.unwrap_or(refused))
     }
 
     /// Lists the waiting petitions to a page. With `all`, also the decided and expired petitions.

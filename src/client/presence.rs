@@ -1,6 +1,7 @@
 //! A participant's sealing node and lent votes (G6).
 
 pub(super) mod merge;
+mod naming;
 pub mod seats;
 
 use djdns_api::{
@@ -86,6 +87,15 @@ pub struct PresenceUpdate {
     pub seat_lent_to: Option<PublicKey>,
 }
 
+/// Why a node is named for a member.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HostingCause {
+    Choice,
+    /// The daemon, the console and the watcher may all finish one admission. A later one must neither take back the loan that the first
+    /// has made, nor forget that it has failed.
+    Admission,
+}
+
 impl Client {
     /// Chooses the node that seals a page for a participant. Notes say what else is needed before changes become final.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
@@ -112,7 +122,8 @@ impl Client {
         key: &SecretKey,
     ) -> Result<PresenceUpdate> {
         let named = resolve_node_option(self, page, options)?;
-        let (updated, info) = self.set_sealing_node(page, options, named, key)?;
+        let (updated, info) =
+            self.set_sealing_node(page, options, named, key, HostingCause::Choice)?;
         self.show_hosting_advice(&info, updated.participant, named);
         Ok(updated)
     }
@@ -124,6 +135,7 @@ impl Client {
         options: &HostOptions,
         named: Option<PublicKey>,
         key: &SecretKey,
+        cause: HostingCause,
     ) -> Result<(PresenceUpdate, PageReport)> {
         let name = match options.name.as_deref() {
             Some("") => Some(String::new()),
@@ -136,7 +148,7 @@ impl Client {
             let key_name = key_name(&ring, &key.public().raw()).filter(|_| name.is_none())?;
             Some(self.preferred_name_spelling(&key.public(), key_name))
         });
-        let loan = self.prepare_first_loan(page, key.public(), named.is_some())?;
+        let loan = self.prepare_first_loan(page, key.public(), named.is_some(), cause)?;
         let addresses = self.call(calls::transfer::ListHostAddresses)?;
         let mut lost = None;
         let mut admitted_to = None;
@@ -154,6 +166,9 @@ impl Client {
             }
             let node = named.map_or_else(|| own_node_key(draft), |node| Ok(node.raw()))?;
             let was_lent = presence.is_seat_lent();
+            if was_lent && cause == HostingCause::Admission {
+                return Ok(());
+            }
             if was_lent && only_renames {
                 presence.set_name(name.as_deref());
                 return Ok(());

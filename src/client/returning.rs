@@ -1,5 +1,7 @@
 //! A member who returns on a new machine: with the recovery code, or with a request for a new key (G13, S2).
 
+pub mod unfinished;
+
 use std::time::Duration;
 
 use djdns_api::{

@@ -12,13 +12,15 @@ use djdns_api::{
     people::{ProposalSetback, ProposalWithSetback},
     problem::{
         DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
-        SettingProblem,
+        SettingProblem, steps::RemedyStep,
     },
+    quorum::NextSigner,
     report::{RemovalReport, connections::ConnectionsReport},
+    seats::SeatProblem,
     status::NodeStatus,
     text::problem::{problems_in_areas, summarize_health},
 };
-use djdns_base::{id::Id, util::people::DisplayWithNames};
+use djdns_base::{id::Id, key::PublicKey, util::people::DisplayWithNames};
 use djdns_config::paths;
 use djdns_page::name::Name;
 
@@ -88,6 +90,24 @@ impl Status {
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
+}
+
+/// The seals that wait for a seat of these keys, unless another problem already offers to take that seat over.
+fn find_awaited_own_seats(problems: &[Problem], keys: &[PublicKey]) -> Vec<Problem> {
+    let mut found = Vec::new();
+    for problem in problems {
+        if let ProblemKind::SealPending(progress) = &problem.kind
+            && let NextSigner::Offline { owners, .. } = &progress.next
+            && owners.first.iter().any(|owner| keys.contains(owner))
+        {
+            let step = RemedyStep::TakeOverSeat { page: progress.page.to_string() };
+            if problems.iter().all(|other| !other.help().steps().contains(&step)) {
+                let awaited = SeatProblem::AwaitsOtherMachine { page: progress.page.clone() };
+                found.push(InternalProblem::Seats(Box::new(awaited)).into());
+            }
+        }
+    }
+    found
 }
 
 impl Client {
@@ -196,6 +216,7 @@ impl Client {
         let old_keys = self.old_key_problems().into_iter();
         node.problems.extend(old_keys.map(InternalProblem::OldKey).map(Problem::from));
         node.problems.extend(self.seat_problems());
+        node.problems.extend(find_awaited_own_seats(&node.problems, &public));
         if !keys.is_empty() {
             self.add_renewal_problems(&mut node.problems)?;
         }

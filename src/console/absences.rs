@@ -15,10 +15,9 @@ use maud::{Html, html};
 use super::{
     Console, OwnKey,
     form::CONSENT_FIELD,
-    markup::{
-        StatusTone, build_url, format_count, render_sentence, render_untrusted_text, sentence_case,
-    },
-    proposals::{hidden_field, render_advice, render_signing_fields},
+    markup::{StatusTone, build_url, format_count, render_untrusted_text, sentence_case},
+    message::{render_advice_body, render_message},
+    proposals::{hidden_field, render_signing_fields},
     ui,
 };
 
@@ -40,14 +39,26 @@ pub(crate) fn render_absence_warning(
         LockRemedy::Vote => html! {
             p { "Their removal is proposed. " a href={ (build_url("page", &[("id", &page_id)])) "#proposals" } { "See its votes" } }
         },
-        _ => return render_advice(StatusTone::Notice, &whole),
+        _ => {
+            let renew = html! { p { a href={ (build_url("page", &[("id", &page_id), ("show", "settings")])) "#renew" } { "Renew the club" } } };
+            let buttons = if matches!(warning.step, LockRemedy::Renew(..)) && !seats.is_empty() {
+                renew
+            } else {
+                html! {}
+            };
+            return ui::notice(
+                StatusTone::Notice,
+                "",
+                render_advice_body(StatusTone::Notice, &whole, buttons),
+            );
+        }
     };
 
     let body = html! {
         p { (render_untrusted_text(&whole.fact)) "." }
         @if warning.has_unlent_seats { p { (UNLENT_SEATS_NOTE) "." } }
         (step)
-        @if warning.stranded_seats > 0 { p { (render_sentence(STRANDED_SEATS)) "." } }
+        @if warning.stranded_seats > 0 { (render_message(STRANDED_SEATS)) }
     };
     ui::notice(StatusTone::Notice, "Absent members can lock this club", body)
 }
@@ -64,7 +75,7 @@ pub(crate) fn silence_notice(
 
     let body = html! {
         p { (render_untrusted_text(&sentence_case(&whole.fact))) "." }
-        @for line in whole.remedy.lines() { p { (render_sentence(line)) "." } }
+        (render_message(&whole.remedy))
         p {
             a href=(view("people")) { "See the members" }
             @if voters.is_locked { " · " a href={ (view("settings")) "#renew" } { "Renew the club" } }

@@ -86,7 +86,7 @@ pub(crate) fn render_applicants_card(
             }
         }
         (further_requests(asking.get(REQUESTS_SHOWN..).unwrap_or_default()))
-        (render_admit_all_button(id, &asking, &deciders, roster))
+        (render_admit_all_button(id, &asking, &deciders, roster, founder.map(|_| places)))
         @if !asking.is_empty() {
             p .dim .small {
                 @if is_closing { "More people can be admitted when the founding has ended." }
@@ -121,18 +121,23 @@ fn further_requests(requests: &[Petition]) -> Html {
     ui::collapsible(&format!("And {}", format_count(requests.len(), "more request")), list)
 }
 
-/// The button that admits everyone who is shown. A request with a warning needs its own decision.
+/// The button that admits everyone who is shown. A request with a warning needs its own decision, and so do more
+/// requests than a founding has `places`.
 fn render_admit_all_button(
     page: &str,
     asking: &[Petition],
     deciders: &[OwnKey],
     roster: &[Member],
+    places: Option<usize>,
 ) -> Html {
     let shown = asking.iter().take(ROSTER_BATCH_MAX);
     let ordinary: Vec<&Petition> = shown
         .filter(|request| !request.replaces_key() && !has_taken_name(request, roster))
         .collect();
-    if ordinary.len() < 2 || deciders.is_empty() {
+    if ordinary.len() < 2
+        || deciders.is_empty()
+        || places.is_some_and(|places| places < ordinary.len())
+    {
         return html! {};
     }
 

@@ -4,12 +4,9 @@ use djdns_api::problem::Problem;
 use maud::{Html, html};
 
 use super::{
-    Console,
-    form::TextInput,
-    markup::StatusTone,
-    proposals::{hidden_field, render_advice},
-    ui::{self, equivalent_command},
+    Console, form::TextInput, markup::StatusTone, proposals::hidden_field, ui::equivalent_command,
 };
+use crate::message::render_advice;
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]
@@ -58,5 +55,5 @@ pub(crate) fn render_notice_settings(console: &Console<'_>) -> Html {
         true => "Desktop and phone notices: failing",
         false => "Desktop and phone notices: off",
     };
-    if form.is_refused() { body } else { ui::collapsible(summary, html! { div .stack { (body) } }) }
+    html! { details .fold #notice-settings open[form.is_refused()] { summary { (summary) } div .stack { (body) } } }
 }

@@ -11,7 +11,12 @@ use std::sync::{
 use djdns_api::text::capitalize;
 use maud::{Html, html};
 
-use super::{Console, FormFields, OwnKey, markup::render_sentence, ui};
+use super::{
+    Console, FormFields, OwnKey,
+    markup::render_sentence,
+    message::{Message, respell},
+    ui,
+};
 
 /// The field that has a question to which the user has said yes. A form can have several.
 pub(super) const CONSENT_FIELD: &str = "consent";
@@ -25,6 +30,8 @@ pub struct RefusedForm {
     input: FormFields,
     field: Option<String>,
     message: String,
+    /// Whether the frame has to show the message, because a field cannot have a fold.
+    has_details: bool,
     is_shown: AtomicBool,
     /// The question of consent at which the action has stopped.
     question: Option<String>,
@@ -46,11 +53,14 @@ impl RefusedForm {
                 .collect(),
         );
         // Errors are written to follow "error: ".
-        let message = capitalize(message);
+        let message = Message::parse(message);
+        let has_details = !message.details.is_empty();
+        let message = capitalize(&message.to_text());
         RefusedForm {
             input,
             field,
             message,
+            has_details,
             is_shown: AtomicBool::new(false),
             question: None,
             secrets,
@@ -68,7 +78,7 @@ impl RefusedForm {
         Some(html! {
             form .stack method="post" action="do" {
                 @for (name, value) in &self.input.0 { input type="hidden" name=(name) value=(value); }
-                p { strong { (render_sentence(question)) } }
+                p { strong { (render_sentence(&respell(question))) } }
                 @for (name, label) in &self.secrets {
                     (ui::labelled_field(label, html! { input type="password" name=(name) autocomplete="off" required; }, "", ""))
                 }
@@ -82,7 +92,7 @@ impl RefusedForm {
 
     /// Whether the view has shown the error at its field.
     pub(super) fn is_error_shown(&self) -> bool {
-        self.is_shown.load(Ordering::Relaxed)
+        self.is_shown.load(Ordering::Relaxed) && !self.has_details
     }
 }
 
@@ -116,7 +126,7 @@ impl FormState {
     }
 
     /// Whether this form was refused. A fold around it must then be open.
-    pub(crate) fn is_refused(&self) -> bool {
+    pub fn is_refused(&self) -> bool {
         self.refused.is_some()
     }
 
@@ -126,12 +136,12 @@ impl FormState {
     }
 
     /// The user's input in a field of the refused form, or else `default`.
-    pub(crate) fn value_or<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
+    pub fn value_or<'a>(&'a self, field: &str, default: &'a str) -> &'a str {
         self.refused.as_ref().map_or(default, |form| form.input.get_untrimmed(field))
     }
 
     /// Whether the refused form had this value in one of the fields of this name.
-    pub(crate) fn has_value(&self, field: &str, value: &str) -> bool {
+    pub fn has_value(&self, field: &str, value: &str) -> bool {
         self.refused
             .as_ref()
             .is_some_and(|form| form.input.get_all(field).any(|sent| sent == value))

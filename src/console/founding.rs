@@ -54,7 +54,7 @@ fn render_founding_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Html {
         form .card .start-form method="post" action="do" {
             (form.render_form_name_field()) (hidden_field("act", "found-for-friends"))
             (ui::labelled_field("Name of the club", name, "One word, or a name below another club. All of the club's names end in it, as in www.ourclub.", error("name")))
-            (own_name_field(&form, "person", keys))
+            (own_name_field(console, &form, "person"))
             (ui::labelled_field("Number of friends", count, "Without you. If fewer friends join, you can continue without the rest. With three or more, the club survives a lost key.", error("count")))
             @if has_parents {
                 (checkbox(&form, "request-link", "Ask the club above this name for a link, so that all its readers get your names"))
@@ -97,8 +97,12 @@ fn render_more_options(form: &FormState) -> Html {
 }
 
 /// The field for the user's own name. A user without a key needs a name, because the new key is named after it.
-pub(crate) fn own_name_field(form: &FormState, field: &str, keys: &[OwnKey]) -> Html {
-    let known = if let [key] = keys { key.name.as_str() } else { "" };
+pub(crate) fn own_name_field(console: &mut Console<'_>, form: &FormState, field: &str) -> Html {
+    let keys = console.keys.unwrap_or_default();
+    let known = &match keys {
+        [key] => console.client.chosen_name(&key.public).unwrap_or_else(|| key.name.clone()),
+        _ => String::new(),
+    };
     let error = form.show_field_error(field);
     let control = html! {
         input name=(field) required[keys.is_empty()] maxlength=(PERSON_NAME_CHARS_MAX) autocomplete="nickname"

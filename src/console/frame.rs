@@ -7,6 +7,7 @@ use maud::{DOCTYPE, Html, html};
 use super::{
     ActionNotes, ActionReport, ConsoleRoute, ConsoleView, FeatureView, NavigationPlacement, hooks,
     markup::{StatusTone, render_sentence, sanitize, sentence_case},
+    message::{Message, UNWORDED_FACT, render_details_fold, render_message, render_paragraphs},
     ui::{Icon, command_toggle, icon, notice},
 };
 
@@ -50,6 +51,8 @@ fn navigation_entry_for(features: FeatureList, route: ConsoleRoute) -> ConsoleRo
         ConsoleRoute::Namesake
         | ConsoleRoute::Recover
         | ConsoleRoute::Returning
+        | ConsoleRoute::Import
+        | ConsoleRoute::Fork
         | ConsoleRoute::Key => ConsoleRoute::Home,
         ConsoleRoute::Charts => ConsoleRoute::Peers,
         other => other,
@@ -135,12 +138,17 @@ impl ViewFrame<'_> {
 
 /// The first line of the result is the headline. Warnings have their own box, so that they do not look like a success.
 fn render_action_outcome(report: &ActionReport) -> Html {
-    let mut result = non_empty_lines(&report.result);
-    let headline = result.next().unwrap_or_default();
+    let result = Message::parse(&report.result);
+    let text = result.to_text();
+    let mut lines = text.lines().map(str::trim);
+    let headline = lines.next().unwrap_or_default();
     let headline = if report.succeeded { headline.to_owned() } else { sentence_case(headline) };
+
     let ActionNotes { remarks, warnings, details } = &report.notes;
-    let remarks = remarks.iter().flat_map(|remark| non_empty_lines(remark));
-    let paragraph = |text: &str| html! { p { (render_sentence(&sentence_case(text))) } };
+    let remarks: Vec<Message> = remarks.iter().map(|remark| Message::parse(remark)).collect();
+    let folded = remarks.iter().flat_map(|remark| &remark.details);
+    let details: Vec<String> =
+        result.details.iter().chain(folded).chain(details).cloned().collect();
     let question = report.refused.as_ref().and_then(|form| form.render_question());
     let tone = match question {
         Some(_) => StatusTone::Notice,
@@ -148,9 +156,10 @@ fn render_action_outcome(report: &ActionReport) -> Html {
         None => StatusTone::Bad,
     };
     let body = html! {
-        @for line in result.chain(remarks) { p { (render_sentence(line)) } }
+        @for line in lines { p { (render_sentence(line)) } }
+        (render_paragraphs(remarks.iter().flat_map(|remark| &remark.lines).filter(|line| *line != UNWORDED_FACT)))
         @if let Some(question) = question { (question) }
-        @if !details.is_empty() { (super::ui::collapsible("Details", html! { @for detail in details { (paragraph(detail)) } })) }
+        (render_details_fold(&details))
         @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
     html! {
@@ -162,14 +171,10 @@ fn render_action_outcome(report: &ActionReport) -> Html {
                 }
             }
             @for warning in warnings {
-                (notice(StatusTone::Notice, "", paragraph(warning)))
+                (notice(StatusTone::Notice, "", render_message(warning)))
             }
         }
     }
-}
-
-fn non_empty_lines(text: &str) -> impl Iterator<Item = &str> {
-    text.lines().map(str::trim).filter(|line| !line.is_empty())
 }
 
 /// The style sheet shows it only in Safari, and only in a view with a link that Safari cannot open.
@@ -211,6 +216,6 @@ mod tests {
         let html = render_action_outcome(&report).into_string();
         let (success, warning) = html.split_once("message notice").unwrap();
         assert!(success.contains(r#"title">You founded club.</p><p>It has 2"#), "{html}");
-        assert!(warning.contains("<p>The key of &lt;b&gt; is public</p>"), "{html}");
+        assert!(warning.contains("<p>The key of &lt;b&gt; is public.</p>"), "{html}");
     }
 }

@@ -10,8 +10,10 @@ use djdns_base::{id::Id, time::Timestamp, util::plural::size};
 use maud::{Html, html};
 
 use super::{
-    markup::{build_url, format_number, render_sentence, render_untrusted_text, sentence_case},
-    ui::{self, equivalent_command},
+    markup::{build_url, format_number, render_untrusted_text},
+    message::render_message,
+    ui,
+    ui::equivalent_command,
 };
 
 /// The most pages that are listed (choice: a readable number).
@@ -45,7 +47,7 @@ pub(super) fn render_hierarchy_card(
     }
 
     let body = html! {
-        @for followed in &hierarchy.trees { p { (render_sentence(&sentence_case(&tree::summarize_tree(followed)))) } }
+        @for followed in &hierarchy.trees { (render_message(&tree::summarize_tree(followed))) }
         (render_nested_lists(&rows[..rows.len().min(ROWS_SHOWN)], now))
         @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (format_number(rows.len())) ". Search for the other pages." } }
         (equivalent_command(&["page", "list", "--tree"]))

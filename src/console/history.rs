@@ -5,7 +5,7 @@
 use djdns_api::{
     change::ChangeTense,
     excerpt::{HistoryCursor, HistoryQuery},
-    history::HistoryRow,
+    history::{HistoryRow, HistoryRowContents},
     lookup::NameExplanation,
     report::{PageSummary, history::RowKind},
     review::{FinalChange, Timeline},
@@ -24,6 +24,7 @@ use super::{
         StatusTone, build_url, format_count, format_number, render_domain_name, render_timestamp,
         render_untrusted_text, strip_root_dot,
     },
+    message::respell,
     proposals::{
         ReviewsById, SentenceRenderer, VotingContext, hidden_field, render_details,
         render_votes_and_details,
@@ -236,7 +237,11 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
     let people = console.people;
     let describe = |id: Id, tense: ChangeTense, summary: String| match reviews.get(id) {
         Some(review) => voice.render_proposal_sentence(&ChangeReview { tense, ..review.clone() }),
-        None => render_untrusted_text(&summary),
+        None => render_untrusted_text(&respell(&summary)),
+    };
+    let in_words = |contents: &HistoryRowContents| match contents {
+        HistoryRowContents::Operation { subject, .. } => Some(subject.in_plain_words(people)),
+        _ => None,
     };
     let applied = event.seal.as_ref().map_or(&[][..], |seal| &seal.applied);
     let about = html! {
@@ -248,7 +253,7 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
         @if let Some(review) = reviews.get(event.id) { (render_details(voice, &ChangeReview { tense: ChangeTense::Wanted, ..review.clone() })) }
         @if !applied.is_empty() {
             ul {
-                @for (id, contents) in applied.iter().take(CHANGES_PER_SEAL_SHOWN) { li { (describe(*id, ChangeTense::Done, contents.summary(people))) } }
+                @for (id, contents) in applied.iter().take(CHANGES_PER_SEAL_SHOWN) { li { (describe(*id, ChangeTense::Done, in_words(contents).unwrap_or_else(|| contents.summary(people)))) } }
                 @if applied.len() > CHANGES_PER_SEAL_SHOWN { li { "and " (format_number(applied.len() - CHANGES_PER_SEAL_SHOWN)) " more" } }
             }
         }
@@ -259,5 +264,14 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
         None => icon_tile(Icon::Page, StatusTone::Dim),
     };
     let tense = if is_ballot(event) { ChangeTense::Done } else { ChangeTense::Wanted };
-    row(picture, describe(event.id, tense, event.summary(people)), about, html! {})
+    row(
+        picture,
+        describe(
+            event.id,
+            tense,
+            in_words(&event.contents).unwrap_or_else(|| event.summary(people)),
+        ),
+        about,
+        html! {},
+    )
 }

@@ -1,6 +1,9 @@
 //! The home view: the sections of features, the votes that wait for the user, the clubs, and this machine.
 
-use djdns_api::report::{Member, PageReport, PageSummary, machines::MachinesQuery};
+use djdns_api::{
+    problem::{Problem, ProblemKind, Severity},
+    report::{Member, PageReport, PageSummary, machines::MachinesQuery},
+};
 use djdns_client::{Result, pages::lookup};
 use maud::{Html, html};
 
@@ -10,7 +13,7 @@ use super::{
     markup::{
         StatusTone, build_url, format_count, is_blank, render_untrusted_text, strip_root_dot,
     },
-    pages, recovery, this_machine, ui,
+    pages, recovery, returning, this_machine, ui,
     ui::{Icon, icon},
     welcome,
 };
@@ -24,7 +27,10 @@ const PEOPLE_SHOWN: usize = 8;
 const CHANGES_SHOWN: usize = 5;
 
 pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
-    let mut report = console.client.node_status()?;
+    let (mut report, removals) = match console.keys {
+        Some(_) => console.client.user_status().map(|(status, _)| (status.node, status.removed))?,
+        None => (console.client.node_status()?, Vec::new()),
+    };
     let reader_news = super::reader_news::extract_successor_notices(console, &mut report.problems);
     let portal = super::portal::extract_portal_notices(console, &mut report.problems);
     let pages = lookup::list_current_pages(console.client)?;
@@ -51,7 +57,11 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         })
     };
     let example = name_to_try.or_else(default_name);
-    let is_new = own.is_empty() && console.joins.is_empty();
+    let is_missing = |problem: &Problem| matches!(problem.kind, ProblemKind::PageMissing { .. });
+    let is_new = own.is_empty()
+        && console.joins.is_empty()
+        && console.returns.is_empty()
+        && !report.problems.iter().any(is_missing);
     let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());
     let renewals = super::successors::render_undecided_cards(console);
     let main = html! {
@@ -59,9 +69,10 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
             (ui::page_header("Home", html! {}, html! {}))
             @if report.daemon.is_none() { (welcome::render_daemon_stopped_warning(console)) }
         }
-        (this_machine::render_failure_warning(console, &report))
+        (this_machine::render_urgent_problems(console, &report, Severity::Error))
         (portal)
         (joining::render_pending_joins_card(console)?)
+        (returning::render_unfinished_returns_card(console))
         (renewals)
         (reader_news)
         (of_features)
@@ -69,7 +80,9 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         @if !shown.is_empty() { (super::setbacks::render_setback_notices(console)) }
         (super::name_notices::render_name_notices(console))
         (super::lending::render_loan_notices(console))
-        (this_machine::render_warnings(console, &report))
+        (inbox::render_removal_notices(console, &removals))
+        @for feature in console.features() { (feature.render_home_notices(console)) }
+        (this_machine::render_urgent_problems(console, &report, Severity::Warning))
         (recovery::render_key_backup_reminder(console))
         @for (page, seats) in &shown { (render_club_card(console, page, seats, shown.len() == 1)) }
         @if own.len() > shown.len() {

@@ -1,6 +1,6 @@
 //! What the console needs from features.
 
-use djdns_api::{report::PageSummary, sentence::ChangeReview};
+use djdns_api::{problem::steps::RemedyStep, report::PageSummary, sentence::ChangeReview};
 use djdns_base::features::FeatureList;
 use djdns_client::{Client, Result};
 use djdns_page::{name::Name, record::RecordType};
@@ -10,7 +10,7 @@ use maud::Html;
 
 use super::{
     Console, FeatureView, FormFields, MachineDnsSetup, OwnKey,
-    server::submission::{FormParseResult, FormSubmission},
+    server::submission::{FormParseResult, FormRefusal, FormSubmission},
 };
 
 /// The part of a feature in the console.
@@ -46,6 +46,21 @@ pub trait ConsoleFeature: Sync {
         _console: &mut Console<'_>,
         _clubs: &[(&PageSummary, Vec<OwnKey>)],
     ) -> Option<(Html, Option<String>)> {
+        None
+    }
+
+    /// Its notices on the home view.
+    fn render_home_notices(&self, _console: &mut Console<'_>) -> Html {
+        Html::default()
+    }
+
+    /// Takes a step against a problem, if the step is one of the feature's. Returns the result.
+    fn take_step(
+        &self,
+        _client: &mut Client,
+        _form: &mut FormSubmission<'_>,
+        _step: &RemedyStep,
+    ) -> Option<Result<String, FormRefusal>> {
         None
     }
 

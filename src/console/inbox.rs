@@ -4,11 +4,12 @@ use std::collections::HashSet;
 
 use djdns_api::{
     proposal::VotedProposals,
+    report::RemovalReport,
     sentence::ChangeReview,
     text::{request::RequestProgress, review::standing, sentence::ReaderContext},
 };
 use djdns_base::util::advice::Advice;
-use djdns_client::{Id, Inbox, PageInbox, Petition, PetitionState, Result};
+use djdns_client::{Id, Inbox, PageInbox, Petition, PetitionState, PublicKey, Result};
 use maud::{Html, html};
 
 use super::{
@@ -17,15 +18,18 @@ use super::{
         StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
         render_untrusted_text, strip_root_dot,
     },
+    message::respell,
+    proposals,
     proposals::{
-        self, ReviewsById, SentenceRenderer, VotableItem, VotingContext, hidden_field,
-        render_advice, render_signing_fields, render_votes_and_details, to_raw_keys,
+        ReviewsById, SentenceRenderer, VotableItem, VotingContext, hidden_field,
+        render_signing_fields, render_votes_and_details, to_raw_keys,
     },
     ui::{
         Icon, avatar, card, collapsible, copy_box, empty_state, equivalent_command, icon, notice,
         page_header, row,
     },
 };
+use crate::message::render_advice;
 
 /// The user's requests that are listed (choice: a screen).
 const REQUESTS_SHOWN: usize = 10;
@@ -189,10 +193,28 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
             })))
         }
         @for why in &unsealed { (console.render_dismissible(&why.fact, render_advice(StatusTone::Notice, why))) }
-        @for one in &inbox.removed {
-            (console.render_dismissible(&format!("removed {}", one.id), notice(StatusTone::Dim, "", html! { p {
-                "You are no longer a member of " (render_domain_name(&one.page)) ", as " (render_untrusted_text(&people.person(&one.by))) " proposed"
+        (render_removal_notices(console, &inbox.removed))
+    }
+}
+
+/// Says in which clubs a key of the user is no longer a member.
+pub(crate) fn render_removal_notices(console: &Console<'_>, removals: &[RemovalReport]) -> Html {
+    let is_own = |key: &PublicKey| own_keys(console).iter().any(|own| own.public == *key);
+    html! {
+        @for one in removals {
+            @let page = render_domain_name(&one.page);
+            @let proposal = html! {
+                ", as " (render_untrusted_text(&console.people.person(&one.by))) " proposed"
                 @if !one.reason.is_empty() { ": " (render_untrusted_text(&one.reason)) } "."
+            };
+            (console.render_dismissible(&format!("removed {}", one.id), notice(StatusTone::Dim, "", html! { p {
+                @match &one.replaced_by {
+                    Some(new) if is_own(new) => { "Your new key has replaced your old key in " (page) "." }
+                    Some(_) => { "Another key has replaced your key in " (page) (proposal) " If that key is not yours, ask the other members." }
+                    None if is_own(&one.by) => { "You have left " (page) "." }
+                    None => { "You are no longer a member of " (page) (proposal) }
+                }
+                " Its names still work here."
             } })))
         }
     }
@@ -205,8 +227,18 @@ fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Htm
     let pages = console.load_or_default(|client| client.list_voted_proposals(keys));
     let mut cards = Vec::new();
     let mut rows = Vec::new();
-    for VotedProposals { page_id, changes, list } in pages {
+    let mut longer = Vec::new();
+    for VotedProposals { page_id, changes, list, has_more } in pages {
         let mut items = proposals::select_displayed_items(&list.batches, &list.proposals, &[]);
+        if has_more || items.len() < list.batches.len() + list.proposals.len() {
+            longer.push((
+                build_url(
+                    "page",
+                    &[("id", &page_id.to_string()), ("show", "history"), ("events", "all")],
+                ),
+                list.page.clone(),
+            ));
+        }
         items.retain(|item| !shown.contains(&item.id()));
         items.sort_by_key(|item| changes.iter().position(|change| change.id == item.id()));
         let (open, ended): (Vec<VotableItem<'_>>, Vec<VotableItem<'_>>) =
@@ -229,6 +261,9 @@ fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Htm
                 h2 { "Your votes" }
                 @for card in &cards { (card) }
                 @if !rows.is_empty() { ul .card .rows { @for row in &rows { (row) } } }
+                @for (history, page) in &longer {
+                    p .dim { "These are only your latest votes in " (render_domain_name(page)) ". " a href=(history) { "Show the earlier votes" } }
+                }
             }
         }
     }
@@ -254,7 +289,7 @@ fn render_own_requests(console: &mut Console<'_>, requests: &[Petition]) -> Html
         @for one in requests.iter().take(REQUESTS_SHOWN) { (render_own_request(console, one)) }
     };
     let body = html! { ul .rows { (rows) } (equivalent_command(&["request", "status"])) };
-    html! { @if !requests.is_empty() { (card("Your requests", html! {}, body)) } }
+    html! { @if !requests.is_empty() { div #requests { (card("Your requests", html! {}, body)) } } }
 }
 
 /// The outcome of a request that this user made.
@@ -276,7 +311,7 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Html {
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.render_proposal_purpose(review)) }
-            None => { "You asked to " (render_untrusted_text(&one.describe_goal())) }
+            None => { "You asked to " (render_untrusted_text(&respell(&one.describe_goal()))) }
         }
     };
     let about = html! {

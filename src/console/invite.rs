@@ -10,9 +10,7 @@ use maud::{Html, html};
 use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
-    Console, applicants,
-    markup::{StatusTone, render_sentence},
-    ui::{self, equivalent_command},
+    Console, applicants, markup::StatusTone, message::render_message, ui, ui::equivalent_command,
     welcome,
 };
 
@@ -42,7 +40,7 @@ pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummar
         // The daemon sends the notice only once, so updates must not remove it.
         div #dht-notice data-keep {
             @if let Some(notice) = notice {
-                (ui::notice(StatusTone::Dim, "", html! { @for line in notice.lines() { p { (render_sentence(line)) } } }))
+                (ui::notice(StatusTone::Dim, "", render_message(&notice)))
             }
         }
         @if daemon_runs && !has_address {

@@ -2,7 +2,10 @@
 
 use djdns_api::{
     excerpt::{ExcerptQuery, ExcerptSubject},
+    problem::InternalProblem,
     report::PageReport,
+    seats::SeatProblem,
+    text::seats::describe_loan_preview,
 };
 use djdns_base::key::PublicKey;
 use djdns_client::{
@@ -16,7 +19,9 @@ use super::{
         StatusTone, build_url, render_domain_name, render_sentence, render_untrusted_text,
         sanitize, strip_root_dot,
     },
+    message::{Message, render_details_fold, render_message},
     proposals::{hidden_field, render_signing_fields},
+    remedies::render_remedy_buttons,
     ui::{self, Icon, equivalent_command, icon},
     welcome,
 };
@@ -50,11 +55,12 @@ pub(crate) fn form_view(console: &mut Console<'_>, query: &FormFields) -> Consol
         form .card .start-form method="post" action="do" {
             (form.render_form_name_field()) (hidden_field("act", "join"))
             (ui::labelled_field("Invitation", line, hint, form.show_field_error("line").unwrap_or_default()))
-            (founding::own_name_field(&form, "name", keys))
+            (founding::own_name_field(console, &form, "name"))
             (super::seats::render_newcomer_loan_fields(&form))
             (form.render_signing_fields(keys))
             (welcome::render_daemon_start_note(console))
-            div .buttons { button { "Join" } a .button .quiet href="recover" { "I have a recovery code" } }
+            div .buttons { button { "Join" } button .secondary name="only-follow" value="on" formnovalidate { "Only use its names" }
+                a .button .quiet href="recover" { "I have a recovery code" } }
             (equivalent_command(&["join", "DJDNS:…", "--name", "NAME"]))
         }
     };
@@ -82,24 +88,30 @@ struct JoinStepProgress {
     step: JoinStep,
     /// The event that the step waits for, or why the step has failed.
     words: String,
+    details: Vec<String>,
     has_failed: bool,
 }
 
 impl JoinStepProgress {
     fn waiting_at(step: JoinStep, words: impl Into<String>) -> JoinStepProgress {
-        JoinStepProgress { step, words: words.into(), has_failed: false }
+        JoinStepProgress { step, words: words.into(), details: Vec::new(), has_failed: false }
     }
 
     fn failed_at(step: JoinStep, words: impl Into<String>) -> JoinStepProgress {
-        JoinStepProgress { step, words: words.into(), has_failed: true }
+        JoinStepProgress { step, words: words.into(), details: Vec::new(), has_failed: true }
+    }
+
+    /// Takes its words from a message of the client.
+    fn with_message(self, message: &str) -> JoinStepProgress {
+        let message = Message::parse(message);
+        JoinStepProgress { words: message.to_text(), details: message.details, ..self }
     }
 
     /// Names this machine's setting instead, if the step waits because the system refuses to send.
     fn explain_if_sending_blocked(self, console: &mut Console<'_>) -> JoinStepProgress {
-        let refused = console.client.find_send_denied_problem();
-        JoinStepProgress {
-            words: refused.map_or(self.words, |problem| problem.to_string()),
-            ..self
+        match console.client.find_send_denied_problem() {
+            Some(problem) => self.with_message(&problem.to_string()),
+            None => self,
         }
     }
 
@@ -160,7 +172,7 @@ impl JoinRequestState {
             let words =
                 "Looking for your friend's machine, which has to be on. This can take a minute.";
             let progress = match &join.failure {
-                Some(why) => JoinStepProgress::failed_at(JoinStep::Fetch, why),
+                Some(why) => JoinStepProgress::failed_at(JoinStep::Fetch, "").with_message(why),
                 None => JoinStepProgress::waiting_at(JoinStep::Fetch, words)
                     .explain_if_sending_blocked(console),
             };
@@ -182,7 +194,7 @@ impl JoinRequestState {
             };
             match (JoinStepProgress::from_petition(own.iter().find(is_meant)), &join.failure) {
                 (progress, Some(why)) if !progress.has_failed => {
-                    JoinStepProgress::failed_at(progress.step, why)
+                    JoinStepProgress::failed_at(progress.step, "").with_message(why)
                 }
                 (progress, _) if progress.step == JoinStep::Send => {
                     progress.explain_if_sending_blocked(console)
@@ -193,7 +205,7 @@ impl JoinRequestState {
             let lent = "Your vote and your seat are lent. The club's members view says when this machine may go off.";
             JoinStepProgress::waiting_at(JoinStep::Done, if own.is_seat_lent() { lent } else { "" })
         } else if let Some(why) = &join.failure {
-            JoinStepProgress::failed_at(JoinStep::Host, why)
+            JoinStepProgress::failed_at(JoinStep::Host, "").with_message(why)
         } else if join.is_automatic {
             JoinStepProgress::waiting_at(
                 JoinStep::Host,
@@ -236,7 +248,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
         return Ok(form_view(console, query));
     };
     if let Some(name) = &join.taken_name {
-        return super::recovery::render_name_clash_view(console, &join.page, name);
+        return super::returning::render_name_clash_view(console, &join.page, name);
     }
     let JoinRequestState { page, progress } = JoinRequestState::load(console, &join)?;
     let name = sanitize(&djdns_api::text::display_domain(&join.name));
@@ -271,6 +283,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
                             @if *step < progress.step { span .visually-hidden { ": done" } }
                             @if is_current {
                                 @for line in progress.words.lines() { p .dim { (render_sentence(line)) } }
+                                (render_details_fold(&progress.details))
                                 @if *step == JoinStep::Decide && !progress.has_failed {
                                     p .dim { "If you are asked, your key begins with " (founding::key_comparison_code(&join.key)) }
                                 }
@@ -280,10 +293,54 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
                 }
             }
             @if let Some(page) = page.as_ref().filter(|_| is_done) { (founding::render_founding_notice(page, console.people)) }
+            @if let Some(page) = page.as_ref().filter(|_| is_done) { (render_failed_loan(console, page, &join)) }
             (render_next_actions(console, &join, &progress, page.as_ref()))
         }
     };
     Ok(ConsoleView::new(title, main))
+}
+
+/// Why the loan that the newcomer has chosen was not made, and her ways on. Empty if it was made, or if she has chosen none.
+fn render_failed_loan(console: &mut Console<'_>, page: &PageReport, join: &PendingJoin) -> Html {
+    let failed = console.client.seat_problems().into_iter().find_map(|problem| {
+        match problem.as_internal()? {
+            InternalProblem::Seats(seat)
+                if let SeatProblem::NotLent { page: name, delegate } = &**seat
+                    && *name == page.summary.name =>
+            {
+                Some((delegate.clone(), problem.clone()))
+            }
+            _ => None,
+        }
+    });
+    let Some((delegate, problem)) = failed else { return html! {} };
+
+    let cause = explain_failed_loan(console, &join.page, join.key, &delegate);
+    let is_vote_lent = page.find_member(&join.key).is_some_and(|own| !own.delegates.is_empty());
+    let title = if is_vote_lent {
+        "Your vote is lent, but your seat is not"
+    } else {
+        "Your vote and your seat are not lent"
+    };
+    ui::notice(
+        StatusTone::Notice,
+        title,
+        html! { (render_message(&cause)) (render_remedy_buttons(console, &problem)) },
+    )
+}
+
+/// What keeps a seat from being lent to the member with this name.
+pub(crate) fn explain_failed_loan(
+    console: &mut Console<'_>,
+    page: &str,
+    lender: PublicKey,
+    delegate: &str,
+) -> String {
+    let member = console.client.find_member_by_name(page, delegate);
+    match member.and_then(|member| console.client.preview_seat_loan(page, lender, member)) {
+        Ok(preview) => describe_loan_preview(&preview, console.people).to_string(),
+        Err(error) => error.to_string(),
+    }
 }
 
 /// The user's options at this step.
@@ -327,6 +384,10 @@ fn render_next_actions(
                 } @else {
                     "Your request stays valid for 14 days. Come back here after the decision, for the last step."
                 }
+            }
+            div .buttons {
+                a .button .quiet href=(build_url("join", &[("line", &line)])) { "Correct your name" }
+                a .button .quiet href="inbox#requests" { "Withdraw it under Votes" }
             }
         }
     }

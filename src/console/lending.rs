@@ -21,6 +21,7 @@ use super::{
         StatusTone, build_url, render_sentence, render_timestamp, render_untrusted_text, sanitize,
         sentence_case,
     },
+    message::render_message,
     proposals::{SentenceRenderer, hidden_field, render_signing_fields},
     ui::{self, card, equivalent_command, labelled_field},
 };
@@ -115,6 +116,7 @@ pub(crate) fn render_sections(
     console: &mut Console<'_>,
     page: &PageReport,
     seats: &[OwnKey],
+    seat_lenders: &[PublicKey],
 ) -> LendingSections {
     let page_id = &page.summary.page_id.to_string();
     let standing = load_standings(console)
@@ -139,7 +141,7 @@ pub(crate) fn render_sections(
     let form = LoanForm { console, page, seats, form: console.form_state("lend") };
     LendingSections {
         absences: warning.unwrap_or_default(),
-        own_vote: html! { @if can_lend { (render_own_vote_status(console, page, seats, standing.as_ref())) } },
+        own_vote: html! { @if can_lend { (render_own_vote_status(console, page, seats, standing.as_ref(), seat_lenders)) } },
         lend: html! { @if can_lend { (form.render_collapsible()) } },
         chart: html! { @if carriers.lenders > 0 { (card("Who carries the votes", html! {}, carried)) } },
     }
@@ -167,6 +169,7 @@ fn render_own_vote_status(
     page: &PageReport,
     seats: &[OwnKey],
     standing: Option<&LoanSummary>,
+    seat_lenders: &[PublicKey],
 ) -> Html {
     let voice = SentenceRenderer::for_console(console);
     let is_summarized = |own: &OwnKey| {
@@ -187,7 +190,8 @@ fn render_own_vote_status(
                 @if let Some(one) = page.find_member(&own.public).filter(|_| !is_summarized(own)) {
                     p { @if seats.len() == 1 { "You lend " } @else { (render_untrusted_text(&own.name)) " lends " } (describe_loans(console, one)) "." }
                 }
-                button .secondary name="act" value="take-back" { "Take my vote back" }
+                // A lent seat returns with the vote, and has the button for both.
+                @if !seat_lenders.contains(&own.public) { button .secondary name="act" value="take-back" { "Take my vote back" } }
             }
         }
     }
@@ -236,7 +240,7 @@ impl LoanForm<'_, '_> {
                         (hidden_field("page", &self.page.summary.page_id)) (form.render_form_name_field())
                         (self.render_delegate_row(0))
                         (self.render_extra_rows(1, rows))
-                        div .fields { (labelled_field("Until", until, "Without a date, until you take it back.", self.field_error("until"))) }
+                        div .fields { (labelled_field("Until", until, "Until the end of that day. Without a date, until you take it back.", self.field_error("until"))) }
                         (self.render_seat_checkbox())
                         (super::seats::render_pruning_offer(form))
                         (form.render_signing_fields(self.seats))
@@ -256,9 +260,7 @@ impl LoanForm<'_, '_> {
         else {
             return html! {};
         };
-        let lines = html! { @for line in warning.lines() { p { (render_sentence(&sentence_case(line))) "." } } };
-
-        ui::notice(StatusTone::Notice, "", lines)
+        ui::notice(StatusTone::Notice, "", render_message(&warning))
     }
 
     fn render_delegate_datalist(&self) -> Html {

@@ -31,9 +31,11 @@ mod inbox;
 pub mod invite;
 mod joining;
 mod lending;
+mod local_time;
 mod machines;
 pub mod markup;
 mod membership;
+pub mod message;
 pub mod name_form;
 mod name_notices;
 mod notices;
@@ -46,8 +48,11 @@ mod portal;
 pub mod proposals;
 mod reader_news;
 mod recovery;
+mod remedies;
+mod repair;
 mod requests;
-mod response;
+pub mod response;
+mod returning;
 mod seats;
 pub mod server;
 mod setbacks;
@@ -65,7 +70,10 @@ pub(crate) use autostart::NoticeSettingsState;
 use djdns_api::report::PageSummary;
 pub(crate) use djdns_base::util::people::DisplayNames;
 use djdns_base::{features::FeatureList, id::Id, key::PublicKey, time::Timestamp};
-use djdns_client::{Client, ClientError, ErrorKind, Result, signing::fetch_draft_unchecked};
+use djdns_client::{
+    Client, ClientError, ErrorKind, Result, returning::unfinished::UnfinishedReturn,
+    signing::fetch_draft_unchecked,
+};
 use djdns_node::demo;
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
@@ -105,6 +113,8 @@ pub struct Console<'s> {
     pub machine: Option<MachineDnsSetup>,
     /// The user's requests to join pages.
     pub joins: &'s [PendingJoin],
+    /// The clubs to which the user has begun to return.
+    pub returns: &'s [UnfinishedReturn],
     /// The notices that the user has dismissed.
     pub dismissed: &'s [Id],
     /// A key whose owner is to be reminded of its recovery code.
@@ -214,6 +224,8 @@ pub enum ConsoleRoute {
     Namesake,
     Recover,
     Returning,
+    Import,
+    Fork,
     Key,
     Demonstration,
     Pages,
@@ -261,6 +273,8 @@ impl ConsoleRoute {
             "namesake" => ConsoleRoute::Namesake,
             "recover" => ConsoleRoute::Recover,
             "returning" => ConsoleRoute::Returning,
+            "import" => ConsoleRoute::Import,
+            "fork" => ConsoleRoute::Fork,
             "key" => ConsoleRoute::Key,
             "demonstration" => ConsoleRoute::Demonstration,
             "pages" => ConsoleRoute::Pages,
@@ -289,7 +303,7 @@ impl ConsoleView {
     fn with_failure(self, failure: Option<ClientError>) -> ConsoleView {
         let Some(failure) = failure else { return self };
 
-        let cause = html! { p { (markup::render_untrusted_text(&failure.to_string())) } };
+        let cause = message::render_message(&failure.to_string());
         let notice = ui::notice(markup::StatusTone::Bad, "A part of this view is missing", cause);
         ConsoleView { main: html! { (notice) (self.main) }, ..self }
     }
@@ -309,6 +323,7 @@ impl<'s> Console<'s> {
             keys: None,
             machine: None,
             joins: &[],
+            returns: &[],
             dismissed: &[],
             key_without_copy: None,
             autostart: None,
@@ -341,10 +356,12 @@ impl<'s> Console<'s> {
             ConsoleRoute::Join => Ok(joining::form_view(self, query)),
             ConsoleRoute::Joining => joining::steps_view(self, query),
             ConsoleRoute::Namesake => {
-                recovery::render_name_clash_view(self, query.get("id"), query.get("name"))
+                returning::render_name_clash_view(self, query.get("id"), query.get("name"))
             }
-            ConsoleRoute::Recover => Ok(recovery::render_enter_code_view(self, query)),
-            ConsoleRoute::Returning => recovery::render_lost_machines_view(self, query),
+            ConsoleRoute::Recover => Ok(returning::render_enter_code_view(self, query)),
+            ConsoleRoute::Returning => returning::render_lost_machines_view(self, query),
+            ConsoleRoute::Import => Ok(repair::import_view(self, query)),
+            ConsoleRoute::Fork => repair::fork_view(self, query),
             ConsoleRoute::Key => Ok(recovery::key_view(self)),
             ConsoleRoute::Demonstration => welcome::demonstration_view(self),
             ConsoleRoute::Pages => pages::view(self, query),
@@ -439,7 +456,7 @@ fn http_status_for_error(kind: ErrorKind) -> u16 {
 fn render_error_view(error: &ClientError) -> ConsoleView {
     let main = html! {
         h1 { "That did not work" }
-        (ui::notice(markup::StatusTone::Bad, "", html! { @for line in error.to_string().lines() { p { (markup::render_sentence(line)) } } }))
+        (ui::notice(markup::StatusTone::Bad, "", message::render_message(&error.to_string())))
         p { a .button .secondary href="./" { "Go to Home" } }
     };
     ConsoleView::new("Failed", main)

@@ -20,9 +20,10 @@ use maud::{Html, html};
 use super::{
     Console,
     markup::{StatusTone, badge, format_count, render_timestamp, render_untrusted_text},
-    proposals::{SentenceRenderer, render_advice},
+    proposals::SentenceRenderer,
     ui::{Icon, avatar, collapsible, icon_tile, progress_bar, row, status_dot},
 };
+use crate::message::render_advice;
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
 /// it as present for a minute).
@@ -185,8 +186,13 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
             html! { "Signing begins " (render_timestamp(seal.due, now)) ". " (needs) },
         ),
         _ => {
-            let names = seal.awaited.iter().map(|key| SentencePart::Possessive(*key).into());
-            let awaited = words!["Waiting for ", RichText::list(names, 0, "or"), " machine. "];
+            // After a loan, that may be another member's machine.
+            let names = seal.awaited.iter().map(|key| SentencePart::Person(*key).into());
+            let awaited = words![
+                "Waiting for the machine that signs for ",
+                RichText::list(names, 0, "or"),
+                ". "
+            ];
             let awaited = html! { @if !seal.awaited.is_empty() { (SentenceRenderer::for_console(console).render_text(&awaited)) } };
             let bar = progress_bar("Signatures", seal.percent, 100);
             (

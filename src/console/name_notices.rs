@@ -2,11 +2,7 @@
 
 use maud::{Html, html};
 
-use super::{
-    Console,
-    markup::{StatusTone, render_sentence},
-    ui,
-};
+use super::{Console, markup::StatusTone, message::render_message, ui};
 
 /// A box for each decision. Empty if there is none.
 pub(crate) fn render_name_notices(console: &mut Console<'_>) -> Html {
@@ -19,7 +15,10 @@ pub(crate) fn render_name_notices(console: &mut Console<'_>) -> Html {
         @for notice in &notices {
             @let tone = if notice.is_loss() { StatusTone::Notice } else { StatusTone::Dim };
             @let key = format!("{} {}", notice.kind, notice.id.as_deref().unwrap_or_default());
-            (console.render_dismissible(&key, ui::notice(tone, "", html! { p { (render_sentence(&notice.text)) } })))
+            (console.render_dismissible(&key, ui::notice(tone, "", html! {
+                (render_message(&notice.text))
+                @if notice.is_loss() { div .buttons { a .button .secondary .small href="pages" { "Show the clubs" } } }
+            })))
         }
     }
 }

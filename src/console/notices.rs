@@ -3,20 +3,26 @@
 //! A notice is known by its subject: a text that changes when the notice has something new to say, and that has no times.
 
 use djdns_api::{
-    grants::GrantProblem,
     problem::{
-        DaemonProblem, InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, PeerProblem,
-        Problem, ProblemKind, Remedy, Severity, stop::PageStall,
+        DaemonProblem, InternalProblem, OtherProblem, PeerProblem, Problem, ProblemKind, Remedy,
+        Severity,
+        steps::{ProblemHelp, RemedyStep},
+        stop::PageStall,
     },
-    text::grants::describe_stored_access,
+    seats::SeatProblem,
+    text::display_page_name,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::advice::Advice};
 use maud::{Html, html};
 
 use super::{
     Console,
+    joining::explain_failed_loan,
     markup::{StatusTone, is_blank},
-    proposals::{hidden_field, render_advice},
+    message::render_advice_body,
+    proposals::hidden_field,
+    remedies::render_remedy_buttons,
+    ui,
     ui::{Icon, icon},
 };
 
@@ -28,7 +34,7 @@ impl Console<'_> {
     /// A notice or a card with a button that dismisses it. Empty once the user has dismissed this subject.
     ///
     /// The button has its own form, so the result must not be put inside a form.
-    pub(crate) fn render_dismissible(&self, subject: &str, notice: Html) -> Html {
+    pub fn render_dismissible(&self, subject: &str, notice: Html) -> Html {
         if self.keys.is_none() || is_blank(&notice) {
             return notice;
         }
@@ -54,34 +60,29 @@ pub(crate) fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
     console.dismissed.contains(&notice_id(&dismissal_key(&problem.kind)))
 }
 
-/// The notice about a problem. An error cannot be dismissed.
-pub(crate) fn render_problem_notice(console: &Console<'_>, problem: &Problem) -> Html {
-    let notice = render_advice(tone_for_problem(problem), &problem.advice(console.people));
-    if let Some(Remedy::Other(OtherRemedy(InternalRemedy::CarryOver { old, new }))) =
-        &problem.remedy
-        && console.keys.is_some()
-    {
-        return html! {
-            (notice)
-            form method="post" action="do" {
-                (hidden_field("page", &old.to_string())) (hidden_field("successor", &new.to_string()))
-                button name="act" value="carry-over" { "Move them to the page in use" }
-            }
-        };
+/// The notice about a problem, with its buttons. An error cannot be dismissed.
+pub(crate) fn render_problem_notice(console: &mut Console<'_>, problem: &Problem) -> Html {
+    let tone = tone_for_problem(problem);
+    let mut advice = problem.advice(console.people);
+    if let ProblemKind::PageMissing { name, is_out_of_space: false, .. } = &problem.kind {
+        let fact = format!(
+            "{} has not arrived yet, so its names do not work. djdns continues to look for it",
+            display_page_name(name)
+        );
+        advice = Advice::new(fact, advice.to_string());
     }
-    if let Some(InternalProblem::Grants(GrantProblem::Unconfirmed(closed))) = problem.as_internal()
-        && console.keys.is_some()
+
+    if let Some(InternalProblem::Seats(seat)) = problem.as_internal()
+        && let SeatProblem::NotLent { page, delegate } = &**seat
+        && let Some(own) = console.own_participant_keys(&page.to_string()).first()
     {
-        return html! {
-            (notice)
-            @for access in closed {
-                form method="post" action="do" {
-                    (hidden_field("access", &access.selector()))
-                    button .secondary name="act" value="reopen" { "Open " (describe_stored_access(access)) }
-                }
-            }
-        };
+        advice.fact += "\n";
+        advice.fact += &explain_failed_loan(console, &page.to_string(), own.public, delegate);
     }
+
+    let title = if tone == StatusTone::Bad { "Something is wrong on this machine" } else { "" };
+    let body = render_advice_body(tone, &advice, render_remedy_buttons(console, problem));
+    let notice = ui::notice(tone, title, body);
     if problem.severity == Severity::Error || is_dismissed(console, problem) {
         notice
     } else {
@@ -93,7 +94,20 @@ pub(crate) fn render_problem_notice(console: &Console<'_>, problem: &Problem) ->
 pub(crate) fn tone_for_problem(problem: &Problem) -> StatusTone {
     use ProblemKind::*;
     let asks = match &problem.remedy {
-        _ if matches!(problem.as_internal(), Some(InternalProblem::Stop(_))) => true,
+        _ if matches!(
+            problem.as_internal(),
+            Some(
+                InternalProblem::Stop(_) | InternalProblem::OldKey(_) | InternalProblem::Notices(_)
+            )
+        ) =>
+        {
+            true
+        }
+        None if let ProblemHelp::Steps(steps) = problem.help()
+            && steps.iter().any(|step| !matches!(step, RemedyStep::Open(_))) =>
+        {
+            true
+        }
         Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
         Some(_) => true,
         None if problem.as_public_names().is_some() => true,
@@ -117,6 +131,9 @@ pub(crate) fn tone_for_problem(problem: &Problem) -> StatusTone {
         ),
     };
     match problem.severity {
+        _ if matches!(problem.kind, PageMissing { is_out_of_space: false, .. }) => {
+            StatusTone::Notice
+        }
         Severity::Error => StatusTone::Bad,
         Severity::Warning if asks => StatusTone::Notice,
         _ => StatusTone::Dim,

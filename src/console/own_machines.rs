@@ -2,7 +2,9 @@
 
 use djdns_api::{
     machines::{MemberMachine, MemberMachines},
+    problem::{InternalProblem, Problem},
     report::PageSummary,
+    seats::SeatProblem,
     text::{capitalize, machines as text},
 };
 use djdns_client::signing::fetch_draft_unchecked;
@@ -13,6 +15,7 @@ use super::{
     form::{FormState, TextInput},
     markup::{StatusTone, badge, is_blank, render_untrusted_text, strip_root_dot},
     proposals::hidden_field,
+    remedies::render_remedy_buttons,
     ui::{Icon, equivalent_command, icon_tile, notice, row},
 };
 
@@ -23,6 +26,8 @@ pub(crate) struct OwnMachineSections {
     pub folds: Vec<Html>,
     /// Whether a fold is open because the user has to do something there.
     pub needs_attention: bool,
+    /// Says that an old machine still signs.
+    pub handover: Html,
     /// The offer to name this machine, while it has its default name.
     pub naming: Html,
 }
@@ -45,6 +50,10 @@ pub(crate) fn render_sections(
             continue;
         };
         let list = MemberMachines::from_draft(&draft, member);
+        let is_handing_over = draft.machine_handing_over().is_some();
+        if is_handing_over {
+            parts.handover = render_handover_notice(console, page);
+        }
         if is_blank(&parts.naming) {
             parts.naming = render_naming_notice(console, &list, own);
         }
@@ -59,10 +68,30 @@ pub(crate) fn render_sections(
         let has_refusal = console.refused_form_name().is_some_and(is_machines_form);
         parts.needs_attention |= needs_attention;
         parts.folds.push(html! {
-            details .fold open[needs_attention || has_refusal] { summary { (title) } div { (render_machine_list(console, &list, own)) } }
+            details .fold open[needs_attention || has_refusal] { summary { (title) } div { (render_machine_list(console, &list, own, is_handing_over)) } }
         });
     }
     parts
+}
+
+/// Says who signs while the user's seat moves to this machine. It cannot be dismissed, because the club may be waiting.
+fn render_handover_notice(console: &mut Console<'_>, page: &PageSummary) -> Html {
+    let awaited = Problem::from(InternalProblem::Seats(Box::new(SeatProblem::AwaitsOldMachine {
+        page: page.name.clone(),
+    })));
+    let is_off = console.client.seat_problems().contains(&awaited);
+    let body = html! {
+        p { "This machine takes over with the next final change, which may need the old machine." }
+        @if is_off {
+            p { "The old machine is off. If you can, start it once more." }
+            (render_remedy_buttons(console, &awaited))
+        }
+    };
+    notice(
+        if is_off { StatusTone::Notice } else { StatusTone::Dim },
+        "Your old machine still signs for you",
+        body,
+    )
 }
 
 /// Whether the form with this name is in the fold of the user's machines.
@@ -111,10 +140,17 @@ fn render_machine_name_form(
     }
 }
 
-fn render_machine_list(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
+fn render_machine_list(
+    console: &Console<'_>,
+    list: &MemberMachines,
+    own: &OwnKey,
+    is_handing_over: bool,
+) -> Html {
     let machine = |machine: &MemberMachine| {
         let title = html! { (render_untrusted_text(&machine.name)) @if machine.is_this { " " (badge(StatusTone::Dim, "this machine")) } };
-        let about = html! { (capitalize(&text::describe_machine(machine, console.now))) };
+        let about = html! {
+            @if is_handing_over && machine.seals { "Takes over with the next final change" } @else { (capitalize(&text::describe_machine(machine, console.now))) }
+        };
         row(
             icon_tile(
                 Icon::Machine,
@@ -165,7 +201,7 @@ fn render_add_machine_form(console: &Console<'_>, list: &MemberMachines, own: &O
 fn render_always_on_form(console: &Console<'_>, list: &MemberMachines, own: &OwnKey) -> Html {
     let form = console.form_state(&format!("host-on-{}", own.name));
     let key = TextInput::new("node", "Key of the always-on machine")
-        .with_hint("On that machine, Network and `djdns peers` show the key.");
+        .with_hint("On that machine, the view Network has the key.");
     html! {
         details .fold open[form.is_refused()] {
             summary { "Use an always-on machine" }

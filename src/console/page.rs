@@ -1,10 +1,11 @@
 //! One page: its heading, its tabs, and the views that change its names.
 
 mod editor;
+mod links;
 mod next_steps;
 mod settings;
 mod table;
-mod upload;
+pub(crate) mod upload;
 
 use djdns_api::{
     excerpt::{ExcerptQuery, ExcerptSubject, PageExcerpt},
@@ -47,6 +48,8 @@ struct DisplayedPage {
     signers: Vec<OwnKey>,
     /// Whether the name key of this machine signs changes instead.
     is_claimed: bool,
+    /// The club that links this page. It is looked up only for the form of a new name.
+    club_above: Option<Name>,
 }
 
 impl DisplayedPage {
@@ -107,6 +110,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         page: query.get("id").to_owned(),
         find: query.get("find").to_owned(),
         after: after.filter(|_| !query.get("after").is_empty()),
+        hides_owner_records: true,
         names: if VIEWS_WITHOUT_NAME_TABLE.contains(&show) { 0 } else { NAMES_SHOWN },
         participants: PARTICIPANTS_SHOWN,
         subject: ExcerptSubject::Overview,
@@ -121,7 +125,11 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         if seats.is_empty() { console.keys.unwrap_or_default().to_vec() } else { seats.clone() };
     let is_claimed =
         seats.is_empty() && console.keys.is_some() && is_claimed_page(console.client, &id);
-    let page = DisplayedPage { info, id, title, seats, signers, is_claimed };
+    let above =
+        (show == "add").then(|| links::find_page_above(console, &info.summary.name)).flatten();
+    let club_above =
+        above.filter(|above| above.linked == Some(info.summary.page_id)).map(|above| above.name);
+    let page = DisplayedPage { info, id, title, seats, signers, is_claimed, club_above };
     let info = &page.info;
     let summary = &page.info.summary;
     let seats = &page.seats;

@@ -19,6 +19,7 @@ use super::{
         StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
         render_untrusted_text,
     },
+    message::Message,
     proposals::hidden_field,
     ui::{self, Icon, equivalent_command, icon},
 };
@@ -52,9 +53,10 @@ fn render_pages_from_peers(console: &mut Console<'_>) -> Html {
             @for page in &offered {
                 form .card method="post" action="do" {
                     p {
-                        "You are a member of " strong { (render_domain_name(&page.page)) } ", which another machine has. Compare its id with the id that your friends \
-                         see: " code { (page.page_id) }
+                        "You are a member of " strong { (render_domain_name(&page.page)) } ", which another machine has. Before you fetch it, compare its id under “Details” "
+                        "with the id that your friends see."
                     }
+                    (ui::collapsible("Details", html! { p { code { (page.page_id) } } }))
                     @if page.replaces.is_some() {
                         (ui::notice(StatusTone::Notice, "", html! {
                             p { "Another page has this name on this machine. Press “Fetch the club” to compare the two first." }
@@ -135,7 +137,9 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
     let pages = lookup::list_current_pages(console.client)?;
     let find = query.get("find").to_lowercase();
     let is_meant = |page: &&PageSummary| {
-        page.name.to_string().contains(&find) || page.page_id.has_hex_prefix(&find)
+        page.name.to_string().contains(&find)
+            || title(page).contains(&find)
+            || page.page_id.has_hex_prefix(&find)
     };
     let (own, rest): (Vec<_>, Vec<_>) =
         pages.iter().filter(is_meant).partition(|page| is_own_page(page));
@@ -220,7 +224,7 @@ fn render_light_copies(copies: &[&LightCopyReport]) -> Html {
         };
         let details = html! {
             "light copy: peers send the parts that queries need"
-            @if !remarks.is_empty() { " · " (render_untrusted_text(&remarks)) }
+            @if !remarks.is_empty() { " · " (render_untrusted_text(&Message::parse(&remarks).to_text())) }
         };
         ui::row(tile, html! { (render_untrusted_text(&title(page))) }, details, html! {})
     };

@@ -36,10 +36,11 @@ pub(crate) fn render_member_list(
     let keys: Vec<PublicKey> = members.iter().map(|member| member.key).collect();
     let states = console.client.machine_states(&summary.page_id.to_string(), &keys);
     let user_machines = own_machines::render_sections(console, summary, seats);
-    let super::seats::SeatSections { warnings, own_seat, before_leaving } =
+    let super::seats::SeatSections { warnings, own_seat, lenders, before_leaving } =
         super::seats::render_sections(console, &summary.page_id.to_string(), seats);
     let lending::LendingSections { absences, own_vote, lend, chart } =
-        lending::render_sections(console, page, seats);
+        lending::render_sections(console, page, seats, &lenders);
+    let own_name = render_own_name_form(console, page, seats);
     let console = &*console;
     // A founder's large power is only a means of the founding, which has its own notice.
     let is_equal = roster.iter().all(|participant| participant.power == roster[0].power)
@@ -54,11 +55,12 @@ pub(crate) fn render_member_list(
     // A menu is open if the user has to correct a form in it.
     let refused = console.refused_form_name().unwrap_or_default();
     let is_own_open = user_machines.needs_attention
-        || matches!(refused, "lend" | "leave")
+        || matches!(refused, "lend" | "own-name" | "leave")
         || own_machines::is_machines_form(refused);
     let own_actions = html! {
         (lend)
         @for fold in &user_machines.folds { (fold) }
+        (own_name)
         (before_leaving)
         (membership::render_leave_form(console, page, seats))
     };
@@ -110,6 +112,7 @@ pub(crate) fn render_member_list(
         (founding::dismissible_notice(console, page))
         (absences)
         (warnings)
+        (user_machines.handover)
         (user_machines.naming)
         // A long list would hide the chart.
         @if is_long { (chart) }
@@ -196,6 +199,29 @@ fn render_name_member_form(console: &Console<'_>, page: &PageReport, member: &Me
                 }
                 (copy_box(&format!("the key of {name}"), &key))
                 (equivalent_command(&["key", "name", "NAME", &key]))
+            }
+        }
+    }
+}
+
+/// The form that changes the name by which the others see the user.
+fn render_own_name_form(console: &mut Console<'_>, page: &PageReport, seats: &[OwnKey]) -> Html {
+    if seats.is_empty() || page.summary.demonstration {
+        return html! {};
+    }
+
+    let form = console.form_state("own-name");
+    html! {
+        details .fold #own-name open[form.is_refused()] {
+            summary { "Change your name" }
+            div {
+                form method="post" action="do" {
+                    (hidden_field("page", &page.summary.page_id))
+                    (form.render_form_name_field())
+                    (founding::own_name_field(console, &form, "name"))
+                    (form.render_signing_fields(seats))
+                    button name="act" value="own-name" { "Save my name" }
+                }
             }
         }
     }

@@ -17,17 +17,18 @@ use djdns_sync::PeerSource;
 use maud::{Html, html};
 
 use super::{
-    Console, ConsoleView,
-    machines::{self, MachineOverview},
+    Console, ConsoleView, machines,
+    machines::MachineOverview,
     markup::{
         StatusTone, build_url, format_count, format_number, render_sentence, render_untrusted_text,
     },
-    proposals::{render_advice, to_raw_keys},
+    proposals::to_raw_keys,
     ui::{
         Icon, card, collapsible, copy_box, empty_state, equivalent_command, icon_tile,
         labelled_field, notice, page_header, row, status_dot,
     },
 };
+use crate::message::render_advice;
 
 /// Connections that are listed (choice: a readable number).
 const ROWS_SHOWN: usize = 100;
@@ -98,14 +99,14 @@ fn render_own_reachability(console: &Console<'_>, peers: &PeerList) -> Html {
             dt { "Listens on" } dd { (join_displayed(&network.listening, ", ")) }
             @if let Some(router) = &network.router { dt { "Router" } dd { (render_sentence(&router.to_string())) } }
             @if let Some(dht) = &network.dht { dt { "DHT" } dd { (render_sentence(&dht.to_string())) } }
-            dt { "Key of this machine" } dd { code { (peers.node.stub()) } }
+            dt { "Key of this machine" } dd { (copy_box("the key of this machine", &peers.node.to_string())) }
         }
         @if let Some(beacon) = &peers.beacon { (copy_box("this machine's beacon", beacon)) }
     };
     let body = html! {
         ul .rows { (row(icon_tile(symbol, tone), html! { (title) }, html! { (meaning) }, html! {})) }
         @for problem in &peers.problems { (render_advice(StatusTone::Dim, &problem.advice(console.people))) }
-        (collapsible("Addresses and details", facts))
+        (collapsible("Details", facts))
     };
     card("This machine", html! {}, body)
 }

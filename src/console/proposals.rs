@@ -13,12 +13,13 @@ use djdns_api::{proposal::RivalProposal, report::PageSummary, text::display_doma
 use djdns_base::{id::Id, key::RawKey};
 pub(super) use djdns_client::review::ReviewsById;
 use djdns_client::{Batch, ClientError, Petition, Proposal, ProposalList, Result};
-pub(crate) use forms::{VotingContext, hidden_field, render_signing_fields};
+pub use forms::hidden_field;
+pub(crate) use forms::{VotingContext, render_signing_fields};
 use maud::{Html, html};
-pub(crate) use words::{SentenceRenderer, render_advice};
+pub(crate) use words::SentenceRenderer;
 
 use super::{
-    Console, ConsoleView, FormFields, OwnKey,
+    Console, ConsoleView, FormFields, OwnKey, founding,
     markup::{build_url, format_count, format_number},
     ui::{Icon, back_link, equivalent_command, icon, page_header},
 };
@@ -82,7 +83,15 @@ pub(crate) fn render_open_proposals(
 ) -> Result<Html> {
     let ProposalList { batches, proposals: operations, more, .. } =
         console.client.list_proposals_from_offset(&page.page_id.to_string(), false, 0)?;
-    let petitions = console.client.petitions(&page.page_id.to_string(), false)?.petitions;
+    let mut petitions = console.client.petitions(&page.page_id.to_string(), false)?.petitions;
+    // During a founding, only the founder decides who joins.
+    if petitions.iter().any(|petition| petition.joins_as.is_some())
+        && let Some(info) = founding::load_page_if_small(console, page)
+        && info.find_founder().is_some()
+        && founding::founder_keys(&info, seats).is_empty()
+    {
+        petitions.retain(|petition| petition.joins_as.is_none());
+    }
     let items = select_displayed_items(&batches, &operations, &petitions);
     let unlisted = batches.len() + operations.len() + more + petitions.len() - items.len();
     let name = page.name.to_string();

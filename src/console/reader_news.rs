@@ -1,26 +1,21 @@
-//! Shows a reader the successors of her pages, and a member that the parent still links the old page.
+//! Shows a reader the successors of her pages.
 
 use djdns_api::{
     problem::{InternalProblem, Problem},
-    reader_news::{OutdatedLink, SuccessorNews},
+    reader_news::SuccessorNews,
     successors::SuccessorDetailLevel,
-    text::{
-        links::{describe_outdated_link, format_parent_name},
-        reader_news::headline,
-    },
+    text::reader_news::headline,
 };
 use djdns_client::Client;
 use maud::{Html, html};
 
 use super::{
     Console,
-    markup::{StatusTone, render_untrusted_text, strip_root_dot},
-    proposals::hidden_field,
-    successors,
-    ui::{self, equivalent_command},
+    markup::{StatusTone, render_untrusted_text},
+    successors, ui,
 };
 
-/// Takes the problems that have a button here, and shows them. A read-only console keeps them as problems.
+/// Takes the problems about successors, and shows their cards. A read-only console keeps them as problems.
 pub(super) fn extract_successor_notices(
     console: &mut Console<'_>,
     problems: &mut Vec<Problem>,
@@ -30,14 +25,11 @@ pub(super) fn extract_successor_notices(
     }
 
     let mut has_news = false;
-    let mut links = Vec::new();
+
     problems.retain(|problem| {
-        match problem.as_internal() {
-            Some(InternalProblem::ReaderNews(_)) => has_news = true,
-            Some(InternalProblem::OutdatedLink(link)) if !link.is_asked => links.push(link.clone()),
-            _ => return true,
-        }
-        false
+        let is_news = matches!(problem.as_internal(), Some(InternalProblem::ReaderNews(_)));
+        has_news |= is_news;
+        !is_news
     });
 
     let all = if has_news {
@@ -47,7 +39,6 @@ pub(super) fn extract_successor_notices(
     };
     html! {
         @for news in &all { (render_successor_cards(console, news)) }
-        @for link in &links { (render_outdated_link_notice(console, link)) }
     }
 }
 
@@ -63,24 +54,4 @@ fn render_successor_cards(console: &mut Console<'_>, news: &SuccessorNews) -> Ht
         }))
         @if let Some(succession) = &succession { (successors::render_successor_cards(console, succession)) }
     }
-}
-
-fn render_outdated_link_notice(console: &mut Console<'_>, link: &OutdatedLink) -> Html {
-    let name = link.name.to_string();
-    let seats = console.own_participant_keys(&name);
-    let form = console.form_state(&format!("ask-parent-{name}"));
-
-    let body = html! {
-        p { (render_untrusted_text(&describe_outdated_link(link, "").fact)) ". Its readers get the old records." }
-        p { "If no other member has asked " (render_untrusted_text(&format_parent_name(&link.name))) " for the new link yet, you can." }
-        form .stack method="post" action="do" {
-            (form.render_form_name_field()) (hidden_field("page", &name)) (form.render_signing_fields(&seats))
-            div .buttons { button .secondary name="act" value="ask-parent" { "Ask for the new link" } }
-            (equivalent_command(&["page", "ask-parent", strip_root_dot(&name)]))
-        }
-    };
-    console.render_dismissible(
-        &format!("outdated link {name}"),
-        ui::notice(StatusTone::Notice, "", body),
-    )
 }

@@ -33,6 +33,22 @@ pub(crate) fn build_asset_response(
     Some(build_response(StatusCode::OK, media_type, "default-src 'none'", text.into()))
 }
 
+/// A file that the browser saves.
+pub fn build_download_response(
+    name: &str,
+    media_type: &'static str,
+    bytes: Vec<u8>,
+) -> Response<Full<Bytes>> {
+    let mut response =
+        build_response(StatusCode::OK, media_type, "default-src 'none'", bytes.into());
+    let name =
+        name.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter), "_");
+    if let Ok(attachment) = HeaderValue::from_str(&format!("attachment; filename=\"{name}\"")) {
+        response.headers_mut().insert(header::CONTENT_DISPOSITION, attachment);
+    }
+    response
+}
+
 fn build_response(
     status: StatusCode,
     media_type: &'static str,

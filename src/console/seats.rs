@@ -4,16 +4,18 @@ use djdns_api::{
     seats::{DepartureForecast, SeatLoanProblem},
     text::{display_domain, member_batch, seats as text},
 };
-use djdns_base::util::advice::Advice;
+use djdns_base::{key::PublicKey, util::advice::Advice};
 use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
     form::{FormState, TextInput},
-    markup::{StatusTone, render_sentence},
-    proposals::{hidden_field, render_advice, render_signing_fields},
+    markup::StatusTone,
+    message::render_message,
+    proposals::{hidden_field, render_signing_fields},
     ui::equivalent_command,
 };
+use crate::message::render_advice;
 
 /// The field at which a form stops before a departure, if members have vanished.
 pub(super) const VANISHED_FIELD: &str = "vanished";
@@ -25,6 +27,8 @@ pub(crate) struct SeatSections {
     pub warnings: Html,
     /// The user's lent and borrowed seats, with the buttons that take a seat back.
     pub own_seat: Html,
+    /// The user's keys whose seats are lent.
+    pub lenders: Vec<PublicKey>,
     /// What a delegate has to know before leaving.
     pub before_leaving: Html,
 }
@@ -61,9 +65,9 @@ pub(crate) fn render_sections(
         }
     };
     let own_seat = html! {
-        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (render_paragraphs(&borrowed)) }
+        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (render_message(&borrowed)) }
         @for loan in &overview.own {
-            (render_paragraphs(&text::describe_own_loan(loan, &overview, people)))
+            (render_message(&text::describe_own_loan(loan, &overview, people)))
             @if let Some(own) = keys.iter().find(|own| own.public == loan.lender) {
                 form .cluster method="post" action="do" {
                     (hidden_field("page", page)) (render_signing_fields(std::slice::from_ref(own)))
@@ -80,7 +84,7 @@ pub(crate) fn render_sections(
     let before_leaving = html! {
         @for departure in &departures {
             (super::ui::collapsible("Before you leave or lend in turn", html! {
-                (render_paragraphs(&text::describe_departure(departure, people).to_string()))
+                (render_message(&text::describe_departure(departure, people).to_string()))
                 p { "If you lend in turn, the lent votes pass on, but the lent seats stay on your machine." }
                 @if !departure.vanished.is_empty() {
                     form .cluster method="post" action="do" { (hidden_field("page", page)) (render_signing_fields(keys)) (render_remove_vanished_button()) }
@@ -90,11 +94,8 @@ pub(crate) fn render_sections(
         }
     };
 
-    SeatSections { warnings, own_seat, before_leaving }
-}
-
-fn render_paragraphs(text: &str) -> Html {
-    html! { @for line in text.lines() { p { (render_sentence(line)) "." } } }
+    let lenders = overview.own.iter().map(|loan| loan.lender).collect();
+    SeatSections { warnings, own_seat, lenders, before_leaving }
 }
 
 fn render_remove_vanished_button() -> Html {

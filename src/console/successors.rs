@@ -18,6 +18,7 @@ use super::{
         StatusTone, build_url, format_count, render_timestamp, render_untrusted_text, sanitize,
         strip_root_dot,
     },
+    message::render_message,
     proposals::hidden_field,
     ui::{self, equivalent_command},
 };
@@ -138,11 +139,17 @@ pub(super) fn render_successor_cards(console: &Console<'_>, succession: &Success
 
 fn render_successor_card(card: &SuccessorCard, form: Html) -> Html {
     let body = html! {
-        @for line in &card.lines {
-            @match line {
-                CardLine::Fact(fact) => { p { (render_untrusted_text(fact)) } }
-                CardLine::Warning(warning) => { (ui::notice(StatusTone::Notice, "", html! { p { (render_untrusted_text(warning)) } })) }
-                CardLine::Record(record) => { p .small { code { (render_untrusted_text(record)) } } }
+        @for lines in card.lines.chunk_by(|line, next| matches!((line, next), (CardLine::Record(_), CardLine::Record(_)))) {
+            @match &lines[0] {
+                CardLine::Fact(fact) => { (render_message(fact)) }
+                CardLine::Warning(warning) => { (ui::notice(StatusTone::Notice, "", render_message(warning))) }
+                CardLine::Record(_) => {
+                    // A forged record is the reason not to follow, so the fold is open.
+                    details .fold open {
+                        summary { "Details" }
+                        div { @for line in lines { @if let CardLine::Record(record) = line { p .small { code { (render_untrusted_text(record)) } } } } }
+                    }
+                }
             }
         }
         (form)

@@ -1,22 +1,20 @@
 //! This machine on the home view: its health, and the line for root that lets all programs use the pages' names.
 
+use std::cmp::Reverse;
+
 use djdns_api::{
     problem::{InternalProblem, Problem, ProblemKind, Severity},
     status::NodeStatus,
-    text::{
-        capitalize,
-        problem::{find_worst_problem, headline, listed_problems},
-    },
 };
-use djdns_base::util::plural::join_displayed;
+use djdns_base::{id::Id, util::plural::join_displayed};
 use djdns_os::platform::Platform;
 use maud::{Html, html};
 
 use super::{
     Console,
-    markup::{StatusTone, format_count, render_sentence},
-    notices,
-    ui::{self, equivalent_command},
+    markup::{StatusTone, format_count},
+    notices, ui,
+    ui::equivalent_command,
 };
 
 /// The most warnings above the clubs on the home view (choice: half a screen of a phone). The card has the rest.
@@ -33,76 +31,87 @@ pub struct MachineDnsSetup {
     pub root_line: String,
 }
 
-/// The warning for the top of the home view, if names do not resolve or changes are refused.
-pub(crate) fn render_failure_warning(console: &Console<'_>, report: &NodeStatus) -> Html {
+/// The problems of a status that Home lists. It shows news for members, and a daemon that does not run, in their own places.
+fn list_problems<'r>(
+    console: &Console<'_>,
+    report: &'r NodeStatus,
+) -> impl Iterator<Item = &'r Problem> {
     // The page of a request to join is missing until it arrives, and the request shows that.
-    let is_awaited = |problem: &Problem| {
-        !console.joins.is_empty()
-            && matches!(problem.kind, ProblemKind::PageMissing { is_out_of_space: false, .. })
+    let is_awaited = |page: &Id| {
+        console.joins.iter().any(|join| join.page == page.to_string())
+            || console.returns.iter().any(|row| row.page == *page)
     };
-    let error = find_worst_problem(&report.problems).filter(|problem| {
-        report.daemon.is_some() && problem.severity == Severity::Error && !is_awaited(problem)
-    });
-    html! {
-        @if let Some(error) = error {
-            (ui::notice(StatusTone::Bad, "Something is wrong on this machine", html! {
-                p { (render_sentence(&capitalize(headline(error).text))) ". " a href="#machine" { "Show the details" } }
-            }))
-        }
-    }
+    report.problems.iter().filter(move |problem| match &problem.kind {
+        ProblemKind::NoDaemon => false,
+        ProblemKind::PageMissing { page, is_out_of_space: false, .. } => !is_awaited(page),
+        _ => problem.severity > Severity::Info,
+    })
 }
 
-/// The first problems that ask the user to do something.
+/// The first problems that ask the user to do something, beginning with the errors.
 fn select_urgent_problems<'r>(console: &Console<'_>, report: &'r NodeStatus) -> Vec<&'r Problem> {
-    // A member gets the warning of absences with its button.
+    use InternalProblem::*;
+    // A member gets these with the forms that help.
     let has_own_notice = |problem: &Problem| {
         !console.keys.unwrap_or_default().is_empty()
             && (matches!(problem.kind, ProblemKind::ParticipantsAway { .. })
                 || matches!(
                     problem.as_internal(),
-                    Some(InternalProblem::Absences { .. } | InternalProblem::SilentVoters { .. })
+                    Some(Absences { .. } | SilentVoters { .. } | LoanFault { .. })
                 ))
     };
-    let asking = listed_problems(&report.problems).filter(|problem| {
-        notices::tone_for_problem(problem) == StatusTone::Notice
-            && !notices::is_dismissed(console, problem)
-            && !has_own_notice(problem)
-    });
-    asking.take(WARNINGS_SHOWN).collect()
+    let is_urgent = |problem: &&Problem| match problem.severity {
+        Severity::Error => report.daemon.is_some(),
+        _ => {
+            notices::tone_for_problem(problem) == StatusTone::Notice
+                && !notices::is_dismissed(console, problem)
+                && !has_own_notice(problem)
+        }
+    };
+    let mut urgent: Vec<&Problem> = list_problems(console, report).filter(is_urgent).collect();
+    urgent.sort_by_key(|problem| Reverse(problem.severity));
+    urgent.truncate(WARNINGS_SHOWN);
+    urgent
 }
 
-/// The warnings for the upper part of the home view.
-pub(crate) fn render_warnings(console: &Console<'_>, report: &NodeStatus) -> Html {
-    html! { @for problem in select_urgent_problems(console, report) { (notices::render_problem_notice(console, problem)) } }
+/// The urgent problems of one severity, for the upper part of the home view.
+pub(crate) fn render_urgent_problems(
+    console: &mut Console<'_>,
+    report: &NodeStatus,
+    severity: Severity,
+) -> Html {
+    let urgent = select_urgent_problems(console, report);
+    html! { @for problem in urgent.iter().filter(|problem| problem.severity == severity) { (notices::render_problem_notice(console, problem)) } }
 }
 
 /// The card at the end of the home view. `example` is a name of the user's page.
 pub(crate) fn render_machine_card(
-    console: &Console<'_>,
+    console: &mut Console<'_>,
     report: &NodeStatus,
     example: Option<&str>,
 ) -> Html {
     let urgent = select_urgent_problems(console, report);
-    let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = listed_problems(&report.problems)
+    let (dismissed, rest): (Vec<&Problem>, Vec<&Problem>) = list_problems(console, report)
         .filter(|problem| !urgent.contains(problem))
         .partition(|problem| notices::is_dismissed(console, problem));
     let state = match report.daemon {
         Some(_) => ui::status_dot(StatusTone::Good, "Running"),
         None => ui::status_dot(StatusTone::Dim, "Not running"),
     };
-    let list = |problems: &[&Problem], noun: &str| {
+    let mut list = |problems: &[&Problem], noun: &str| {
         let all = html! { @for problem in problems { (notices::render_problem_notice(console, problem)) } };
         html! { @if !problems.is_empty() { (ui::collapsible(&format_count(problems.len(), noun), all)) } }
     };
+    let (rest, dismissed) = (list(&rest, "notice"), list(&dismissed, "dismissed notice"));
     let body = html! {
         @match &console.machine {
             Some(machine) => (render_system_dns_setup(machine, example)),
-            None if report.daemon.is_none() => p .dim { "djdns starts when you found or join a club." },
+            None if report.daemon.is_none() => @if example.is_none() { p .dim { "djdns starts when you found or join a club." } },
             None => p .dim { "djdns answers DNS queries at " (join_displayed(&report.dns, " and ")) "." },
         }
         (super::autostart::render_notice_settings(console))
-        (list(&rest, "notice"))
-        (list(&dismissed, "dismissed notice"))
+        (rest)
+        (dismissed)
         @if console.keys.is_some() { p .small { a href=(super::uninstall::PATH) { "Remove djdns" } } }
         (equivalent_command(&["status"]))
     };

@@ -145,10 +145,19 @@ pub(crate) fn labelled_field(label: &str, control: Html, hint: &str, error: &str
         label .field .invalid[!error.is_empty()] {
             span .label { (sanitize(label)) }
             (control)
-            @if !error.is_empty() { span .error role="alert" { (super::markup::render_sentence(error)) } }
+            @if !error.is_empty() { span .error role="alert" { (super::markup::render_sentence(&join_lines(error))) } }
             @if !hint.is_empty() { span .hint { (sanitize(hint)) } }
         }
     }
+}
+
+/// The lines of a message, as sentences in one line.
+fn join_lines(message: &str) -> String {
+    let sentences: Vec<&str> = message.lines().collect();
+    let Some((last, earlier)) = sentences.split_last() else { return String::new() };
+    let stop =
+        |line: &&str| format!("{line}{} ", if line.ends_with(['.', ':', '?']) { "" } else { "." });
+    earlier.iter().map(stop).collect::<String>() + last
 }
 
 /// Content that is hidden until its summary is clicked. Live updates keep it open.

@@ -13,8 +13,10 @@ use maud::{Html, html};
 
 use super::{
     Console, ConsoleRoute, ConsoleView, HtmlPage,
-    markup::{StatusTone, build_url, render_sentence, render_untrusted_text},
-    ui::{self, Icon, equivalent_command, icon},
+    markup::{StatusTone, build_url, render_untrusted_text},
+    message::render_message,
+    ui,
+    ui::{Icon, equivalent_command, icon},
 };
 
 /// The address of the view. Only `djdns open` has it, because only the user's own process finds the user's files.
@@ -97,7 +99,7 @@ fn render_item_rows(items: &[&InstalledItem]) -> Html {
                 @let title = if item.kind == InstalledItemKind::Nameserver { item.title().to_owned() } else { capitalize(item.title()) };
                 (ui::row(html! {}, html! { (title) }, html! {
                     @if let Some(path) = &item.path { code { (render_untrusted_text(&path.to_string_lossy())) } }
-                    @if let Some(remedy) = item.remedy() { p { "You have to do this yourself. " (render_sentence(&remedy)) } }
+                    @if let Some(remedy) = item.remedy() { (render_message(&format!("You have to do this yourself.\n{remedy}"))) }
                 }, html! {}))
             }
         }

@@ -1,20 +1,22 @@
 //! Why a name is answered as it is.
 
 use djdns_api::{
+    change::OperationSubject,
     lookup::{
         AnswerOrigin, AnswerStatus, ForwardTrace, LookupPathPage, LookupResult, NameExplanation,
         ResponseCode,
     },
-    text::display_domain,
+    text::{display_domain, record_kinds},
 };
 use djdns_base::{time::lasted, util::people::DisplayWithNames};
-use djdns_client::Result;
-use djdns_page::{name::Name, record::RecordType};
+use djdns_client::{ProposalState, Result};
+use djdns_page::{name::Name, rdata, record::RecordType};
 use maud::{Html, html};
 
 use super::{
     Console, ConsoleView, FormFields, OwnKey, history,
     markup::{StatusTone, badge, build_url, is_blank, render_sentence, render_untrusted_text},
+    message::render_message,
     proposals::{VotingContext, render_cards},
     ui::{
         Icon, card, collapsible, empty_state, equivalent_command, icon_tile, labelled_field,
@@ -85,6 +87,10 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
     // A site or a service opens without an address.
     let is_answered =
         destination.is_some() && rtype == RecordType::A && resolved.records.is_empty();
+    let is_proposed = explanation.operations.iter().any(|proposal| {
+        proposal.state == ProposalState::Open
+            && !matches!(proposal.subject, OperationSubject::Roster(_))
+    });
     let seats = explanation
         .page
         .as_ref()
@@ -96,7 +102,7 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
         @if !is_answered { (render_answer(&resolved, &explanation)) }
         (remarks)
         (render_last_changes(console, &explanation, &seats))
-        @if explanation.code == Some(ResponseCode::NxDomain) { (render_name_offer(console, &explanation, &seats)) }
+        @if explanation.code == Some(ResponseCode::NxDomain) && !is_proposed { (render_name_offer(console, &explanation, &seats)) }
         (render_resolution_path(console, &resolved, &explanation))
         (render_related_proposals(console, &explanation, &seats))
     })
@@ -138,8 +144,14 @@ fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Html
                         @for row in &resolved.records {
                             tr {
                                 td .data { (render_untrusted_text(&display_domain(&row.name))) }
-                                td { span .badge .dim { (row.rtype) } }
-                                td .data { code { (render_untrusted_text(&row.data)) } }
+                                @let data = rdata::parse_text(row.rtype, &row.data, &Name::root()).ok().filter(|_| row.rtype.is_private());
+                                @if let Some(record) = data.and_then(|data| record_kinds::describe(row.rtype, &data)) {
+                                    td { span .badge .dim { (record.label) } }
+                                    td .data { (render_untrusted_text(&record.value_with_detail())) }
+                                } @else {
+                                    td { span .badge .dim { (row.rtype) } }
+                                    td .data { code { (render_untrusted_text(&row.data)) } }
+                                }
                                 td .number .dim { (lasted(row.ttl.into())) }
                             }
                         }
@@ -179,6 +191,12 @@ fn render_resolution_path(
         @for line in sentences.iter().flat_map(|words| words.lines()) { p { (render_sentence(line)) } }
         @for note in &resolved.note_texts() { p { (render_untrusted_text(note)) } }
     };
+    let plain = sentences
+        .iter()
+        .chain(&resolved.note_texts())
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join("\n");
     let proofs = html! {
         @for step in &resolved.pages {
             p {
@@ -204,9 +222,9 @@ fn render_resolution_path(
                 (notice(StatusTone::Dim, &format!("{} may be out of date", page_name(step)), collapsible("Details", html! { p { (render_sentence(&why.to_string_with_names(console.people))) } })))
             }
         }
-        @if !is_settled && !is_blank(&reasons) { div .stack { (reasons) } }
+        @if !is_settled && !plain.is_empty() { div .stack { (render_message(&plain)) } }
         @if is_settled || !is_blank(&proofs) {
-            (collapsible("Technical details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
+            (collapsible("Details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }
         (equivalent_command(&["explain", &display_domain(&explanation.name)]))
     };

@@ -160,7 +160,7 @@ pub struct Node {
     /// Wakes the thread that seals.
     pub alarm: SealWakeSignal,
     /// Wakes the clients that wait for a change.
-    pub change_counter: changes::ChangeCounter,
+    pub change_counter: Arc<changes::ChangeCounter>,
     /// The served view. Replaced only while `state` is locked, so that no change of it is lost.
     pub view: OpaqueBox<ManuallyDrop<Arc<ArcSwap<View>>>>,
     /// Whether `view` is built. Its readers must not lock `state`, which is held while a change is synced.
@@ -384,7 +384,7 @@ impl Node {
             memory_max,
             state: OpaqueBox::new(Mutex::new(ManuallyDrop::new(state))),
             alarm: SealWakeSignal::default(),
-            change_counter: changes::ChangeCounter::default(),
+            change_counter: Arc::default(),
             view: OpaqueBox::new(ManuallyDrop::new(Arc::new(ArcSwap::from_pointee(view)))),
             has_view: AtomicBool::new(false),
             inboxes: OpaqueBox::default(),

@@ -580,7 +580,7 @@ fn describe_restore_step(step: &RestoreStep, command: &str) -> Advice {
         RestoreStep::SecretMissing { file } => {
             let declared = FileSpec::for_path(file);
             advice!(
-                "the backup was made without --keys, so it lacked {}",
+                "the backup was made without keys, so it lacked {}",
                 declared.map_or(file.as_str(), |file| file.holds)
             )
             .then(declared.map_or("", describe_file_loss))

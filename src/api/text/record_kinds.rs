@@ -7,7 +7,9 @@ use djdns_page::{
     record::RecordType,
 };
 
-use crate::text::{change::diff::format_rdata, shell_word::quote_page_name};
+use crate::text::{
+    change::diff::format_rdata, shell_word::quote_page_name, spelling::to_unicode_name,
+};
 
 /// The longest string in a TXT record (RFC 1035 section 3.3).
 const TXT_STRING_BYTES_MAX: usize = 255;
@@ -69,10 +71,12 @@ pub fn to_form_fields(
 ) -> (RecordFormKind, Vec<(&'static str, String)>) {
     let text = format_rdata(rtype, data);
     let words: Vec<&str> = text.split(' ').collect();
-    let host = |name: &str| match name.strip_suffix('.') {
-        // Without any dot, a form takes it for a name in the page.
-        Some(bare) if bare.contains('.') => bare.to_owned(),
-        _ => name.to_owned(),
+    let host = |name: &str| {
+        to_unicode_name(match name.strip_suffix('.') {
+            // Without any dot, a form takes it for a name in the page.
+            Some(bare) if bare.contains('.') => bare,
+            _ => name,
+        })
     };
     match (rtype, &words[..]) {
         (RecordType::A | RecordType::AAAA, [address]) => {
@@ -199,6 +203,10 @@ pub fn describe(rtype: RecordType, data: &[u8]) -> Option<RecordDescription> {
         RecordFormKind::Server => {
             format!("priority {}, weight {}", field("priority"), field("weight"))
         }
+        _ if rtype == RecordType::AGENT => {
+            let agent = AgentEntry::from_rdata(data).filter(|agent| !agent.is_mailbox());
+            agent.map_or_default(|agent| format!("capabilities: {}", agent.capabilities.join(", ")))
+        }
         _ => String::new(),
     };
     Some(RecordDescription { rtype, label: label.to_owned(), value, detail })
@@ -262,7 +270,11 @@ mod tests {
         check(RecordType::TXT, r#""F\195\188nf \"x\"""#, "Text: Fünf \"x\"");
         let agent = djdns_base::key::SecretKey::from_seed(&[1; 32]).public();
         check(RecordType::AGENT, &format!("{agent} b message"), "Agent: A mailbox for messages");
-        check(RecordType::AGENT, &format!("{agent} b sort"), "Agent: A program that takes tasks");
+        check(
+            RecordType::AGENT,
+            &format!("{agent} b sort"),
+            "Agent: A program that takes tasks, capabilities: sort",
+        );
         // A text field would join these strings, or lose a character.
         check(RecordType::TXT, "a b", r#"Text: "a" "b""#);
         check(RecordType::TXT, r#""a\010b""#, r#"Text: "a\010b""#);

@@ -249,6 +249,18 @@ impl SeatProblem {
                  To take over now: `djdns host {} --old-node-lost`",
                 quote_page_name(page)
             ),
+            SeatProblem::AwaitsOldMachine { page } => advice!(
+                "your old machine still signs for you in {}, and it is off", display_domain(page);
+                "This machine takes over with the next final change, which may need the old machine. If you can, start it once more\n\
+                 If it is gone for good: `djdns host {} --old-node-lost`",
+                quote_page_name(page)
+            ),
+            SeatProblem::AwaitsOtherMachine { page } => advice!(
+                "another machine signs for you in {}, and it is off\n\
+                 If you have taken back a lent seat, that is the machine of your former delegate. Have it started, if you can",
+                display_domain(page);
+                "If it is gone for good: `djdns host {} --old-node-lost`", quote_page_name(page)
+            ),
             SeatProblem::OnLaterMachine { page, machine } => advice!(
                 "the machine {} has replaced the machine of the restored backup, and still signs in {}", sanitize(machine), display_domain(page);
                 "If it was yours and is gone for good, run `djdns host {} --old-node-lost` here\n\
@@ -318,7 +330,7 @@ fn describe_passing_proposals(departure: &DepartureForecast, people: &DisplayNam
     let lines = departure
         .passing
         .iter()
-        .map(|(id, subject)| format!("{} {}", id.short(), subject.named(people)));
+        .map(|(id, subject)| format!("{} {}", id.short(), subject.in_plain_words(people)));
     advice!(
         "with your lent vote, {} would pass at once", format_count(departure.passing.len(), "open proposal");
         "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", join_displayed(lines, "\n"), quote_page_name(&departure.page)

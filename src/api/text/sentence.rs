@@ -80,6 +80,7 @@ impl SentencePart {
         let you = if is_first { "You" } else { "you" };
         let text = match self {
             SentencePart::Plain(text) | SentencePart::Name(text) => text.clone(),
+            SentencePart::Time(time) => time.in_words(),
             SentencePart::Quoted(text) => format!("“{}”", text.replace(['“', '”'], "\"")),
             SentencePart::Person(key) if reader.is(key) => you.to_owned(),
             SentencePart::Possessive(key) if reader.is(key) => format!("{you}r"),
@@ -198,7 +199,10 @@ impl ChangeDescription {
         let texts = texts.chain(self.notes.iter().map(|note| &note.text));
         texts.flat_map(|text| &text.0).filter_map(|word| match word {
             SentencePart::Person(key) | SentencePart::Possessive(key) => Some(*key),
-            SentencePart::Plain(_) | SentencePart::Name(_) | SentencePart::Quoted(_) => None,
+            SentencePart::Plain(_)
+            | SentencePart::Name(_)
+            | SentencePart::Quoted(_)
+            | SentencePart::Time(_) => None,
         })
     }
 

@@ -25,6 +25,12 @@ impl ServiceMachine {
             MachineState::Here { is_listening: false, .. } => {
                 "its program is not running".to_owned()
             }
+            MachineState::Closed { is_shared: false } => {
+                format!("{} no longer shares it", self.title())
+            }
+            MachineState::Closed { is_shared: true } => {
+                format!("its program on {} is not running", self.title())
+            }
             MachineState::Away { .. } => format!("{} is off", self.title()),
             _ => return None,
         })
@@ -38,6 +44,12 @@ impl ServiceMachine {
             }
             MachineState::Here { is_listening: false, .. } => {
                 "Its program is not running. Start that program.".to_owned()
+            }
+            MachineState::Closed { is_shared: false } => {
+                "That machine no longer shares it.".to_owned()
+            }
+            MachineState::Closed { is_shared: true } => {
+                "That machine is on, but the program is not running.".to_owned()
             }
             MachineState::Away { seconds } => {
                 let seen =

@@ -135,3 +135,13 @@ pub fn warn_before_history_switch(copy: &KnownSealComparison) -> String {
         copy.page.short()
     )
 }
+
+/// What a user loses who chooses a seal that contradicts her history.
+pub fn warn_before_seal_choice(page: &str, height: u64) -> String {
+    format!(
+        "choosing this seal deletes this machine's seals from height {height} on\n\
+         Changes that only those seals made final are lost.\n\
+         To keep a copy: `djdns page export {} --format bundle -o FILE`",
+        super::shell_word::shell_quote(page)
+    )
+}

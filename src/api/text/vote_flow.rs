@@ -75,8 +75,12 @@ impl OutgoingLoan {
             text = text.and(format!(" {} of it abstains.", format_percent(self.abstains)));
         }
         if let Some(until) = self.until {
-            let until = until.in_words();
-            text = text.and(format!(" The loan ends with the first final change after {until}."));
+            text = words![
+                text,
+                " The loan ends with the first final change after ",
+                SentencePart::Time(until),
+                "."
+            ];
         }
         if !is_asked {
             text = text.and(" You are not asked to vote, but you still can.");

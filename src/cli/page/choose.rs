@@ -2,10 +2,7 @@
 
 use clap::Args;
 use djdns_api::{draft::PageSelector, report::ForkChoiceReport, text::shell_word::shell_quote};
-use djdns_client::{
-    HistoryOptions, Result, Risk,
-    pages::{history::HistoryPager, known_seal},
-};
+use djdns_client::{Result, pages::known_seal};
 use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 
 use crate::{args, context::CommandContext, output};
@@ -95,36 +92,11 @@ fn choose_by_known_seal(
     })
 }
 
-/// Gets consent if the digits name a seal that contradicts the stored history.
-fn confirm_other_seal(
-    context: &mut CommandContext,
-    page: &str,
-    digits: &str,
-    yes: bool,
-) -> Result<()> {
-    let rows = HistoryPager::new(page, &HistoryOptions::default()).fetch_remaining(context)?;
-    let chosen = rows.iter().filter(|row| row.id.has_hex_prefix(digits));
-    let Some(seal) =
-        chosen.filter_map(|row| row.seal.as_ref()).find(|seal| seal.contradicts.is_some())
-    else {
-        return Ok(());
-    };
-
-    let facts = format!(
-        "choosing this seal deletes this machine's seals from height {} on\n\
-         Changes that only those seals made final are lost.\n\
-         To keep a copy: `djdns page export {} --format bundle -o FILE`",
-        seal.height,
-        shell_quote(page)
-    );
-    context.require_consent(&Risk::new(facts, "Delete them?"), yes)
-}
-
 impl ChooseHistoryCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let chosen = match &self.seal {
             SealArgument::OfFork(digits) => {
-                confirm_other_seal(context, &self.page, digits, self.yes)?;
+                context.confirm_other_seal(&self.page, digits, self.yes)?;
                 context.choose_fork_with_report(&self.page, digits)?
             }
             SealArgument::Known(known) => {

@@ -1,10 +1,12 @@
 //! Finishes an admission without a command of its own: names this machine as the newcomer's node (G6).
 //!
-//! The daemon has no identity key. So a waiting `join`, the watcher, the console or the next command signs. Only the machine
+//! The daemon has no identity key. So a waiting `join`, the watcher, the console, the next command, or `join --finish` signs, which
+//! the daemon starts. Only the machine
 //! that made the request or the acceptance does that, and only while it is in sync, because two machines of one key must not
 //! both take the seat (S2).
 //!
-//! To let another machine sign, a newcomer runs `djdns host PAGE --node KEY` before her admission finishes. Afterwards that command is
+//! To let another machine sign, a newcomer joins with `--quiet` or `--json`, and runs `djdns host PAGE --node KEY` before
+//! her admission finishes. Afterwards that command is
 //! refused until the next seal.
 //!
 //! Commands with `--json` or `--quiet` finish no admission. The newcomer also has to run `djdns host` in these cases:
@@ -32,6 +34,7 @@ use super::{newcomer::POLL_INTERVAL, reminders::UnfinishedAdmission};
 use crate::{
     Client, FoundingState, HostOptions, PresenceUpdate, Result,
     keys::{ring::Keyring, standing::is_in_sync},
+    presence::HostingCause,
 };
 
 /// Checks for the end of the founding after the last friend is admitted. The founder proposes it a moment later (choice: 5 s).
@@ -156,12 +159,10 @@ impl Client {
     ) -> Result<PresenceUpdate> {
         let page = page.to_string();
         self.wait_for_handover(&page)?;
-        if let Some(update) = self.find_completed_first_loan(&page, key)? {
-            return Ok(update);
-        }
 
         let options = HostOptions { name, ..HostOptions::default() };
-        let (update, _) = self.set_sealing_node(&page, &options, None, key)?;
+        let (update, _) =
+            self.set_sealing_node(&page, &options, None, key, HostingCause::Admission)?;
         Ok(update)
     }
 

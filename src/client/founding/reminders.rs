@@ -1,7 +1,7 @@
 //! Remembers the pages that the user has requested or agreed to join, so that a later command can finish the admission.
 //!
 //! The file is in the key directory. Each line has a page id, a key, and the time of the request. The page's name may follow,
-//! and then the petition's id if the console is to host the page. The last word names the node on which the line was written,
+//! and then the petition's id if the console is to host the page, or `unattended` if a command has left that to the daemon. The last word names the node on which the line was written,
 //! because a backup takes the file to other machines. Without the file, the user gets a notice and hosts the page herself.
 
 use djdns_api::user_files::UserFile;
@@ -24,6 +24,9 @@ const REMINDER_LIFETIME_SECS: u64 = 365 * 86_400;
 /// Precedes the node's key. The word is longer than a label, so version 0.4 does not take it for a name.
 const NODE_KEY_PREFIX: &str = " node:";
 
+/// Marks a request of a command that the daemon may finish.
+const UNATTENDED_WORD: &str = "unattended";
+
 /// A request to join, until the page is hosted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinReminder {
@@ -33,6 +36,8 @@ pub struct JoinReminder {
     pub name: Option<Name>,
     /// The petition, if the request was made in the console. The console then hosts the page after the admission.
     pub console_petition: Option<Id>,
+    /// Whether the daemon may finish the admission. A script may want to name another node.
+    pub is_unattended: bool,
     /// The node on which the row was written. `None` for a row of version 0.4, or if the machine had no node yet.
     pub node: Option<RawKey>,
 }
@@ -53,12 +58,19 @@ impl JoinReminder {
             .and_then(|(rest, node)| Some((rest, RawKey(*Id::from_hex(node)?.as_bytes()))));
 
         let mut words = marked.map_or(line, |(rest, _)| rest).split(' ');
+        let page = Id::from_hex(words.next()?)?;
+        let key = PublicKey::parse(words.next()?).ok()?;
+        let requested = words.next()?.parse().ok()?;
+        let name = words.next().and_then(|name| Name::parse(name).ok());
+        let finisher = words.next().unwrap_or_default();
+        let console_petition = Id::from_hex(finisher);
         Some(JoinReminder {
-            page: Id::from_hex(words.next()?)?,
-            key: PublicKey::parse(words.next()?).ok()?,
-            requested: words.next()?.parse().ok()?,
-            name: words.next().and_then(|name| Name::parse(name).ok()),
-            console_petition: words.next().and_then(Id::from_hex),
+            page,
+            key,
+            requested,
+            name,
+            console_petition,
+            is_unattended: console_petition.is_some() || finisher == UNATTENDED_WORD,
             node: marked.map(|(_, node)| node),
         })
     }
@@ -68,7 +80,8 @@ impl JoinReminder {
             vec![self.page.to_string(), self.key.to_string(), self.requested.to_string()];
         if let Some(name) = &self.name {
             words.push(name.to_string());
-            words.extend(self.console_petition.map(|id| id.to_string()));
+            let mark = self.is_unattended.then(|| UNATTENDED_WORD.to_owned());
+            words.extend(self.console_petition.map(|id| id.to_string()).or(mark));
         }
 
         let node = self.node.map(|node| format!("{NODE_KEY_PREFIX}{}", Id::from_bytes(node.0)));
@@ -148,7 +161,15 @@ impl Client {
     pub(crate) fn remember_acceptance(&mut self, page: Id, key: PublicKey) {
         let node = self.existing_node_key();
         let requested = clock::now();
-        let new = JoinReminder { page, key, requested, name: None, console_petition: None, node };
+        let new = JoinReminder {
+            page,
+            key,
+            requested,
+            name: None,
+            console_petition: None,
+            is_unattended: false,
+            node,
+        };
 
         self.update_join_reminders(&|rows| {
             if rows.iter().all(|row| (row.page, row.key) != (page, key)) {
@@ -174,11 +195,22 @@ impl Client {
         let requested = clock::now();
         let name = Some(name.clone());
         let node = self.existing_node_key();
-        let new = JoinReminder { page, key, requested, name, console_petition, node };
+        let is_unattended = console_petition.is_some();
+        let new =
+            JoinReminder { page, key, requested, name, console_petition, is_unattended, node };
         self.update_join_reminders(&|rows| {
             rows.retain(|row| (row.page, row.key) != (page, key));
             rows.insert(0, new.clone());
             rows.truncate(REMINDERS_MAX);
+        });
+    }
+
+    /// Lets the daemon finish the admission that a key has requested.
+    pub fn leave_admission_to_daemon(&self, page: Id, key: PublicKey) {
+        self.update_join_reminders(&|rows| {
+            for row in rows.iter_mut().filter(|row| (row.page, row.key) == (page, key)) {
+                row.is_unattended = true;
+            }
         });
     }
 
@@ -226,10 +258,11 @@ mod tests {
         let short = JoinReminder::parse(&format!("{page} {key} 7")).unwrap();
         assert_eq!((&short.name, short.console_petition), (&None, None));
         let name = Name::parse(r"our\032club").ok();
-        let long = JoinReminder { name, console_petition: Some(page), ..short.clone() };
+        let long = JoinReminder { name, is_unattended: true, ..short.clone() };
+        let of_console = JoinReminder { console_petition: Some(page), ..long.clone() };
         assert_eq!(short.node, None);
 
-        for row in [short, long] {
+        for row in [short, long, of_console] {
             let with_node = JoinReminder { node: Some(key.raw()), ..row.clone() };
             assert_eq!(JoinReminder::parse(row.to_line().trim_end()), Some(row));
             assert_eq!(JoinReminder::parse(with_node.to_line().trim_end()), Some(with_node));

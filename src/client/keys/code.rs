@@ -72,11 +72,7 @@ impl Client {
     /// default is the new key.
     pub fn recovery_code(&self, name: Option<&str>) -> Result<RecoveryCode> {
         let ring = Keyring::open(self)?;
-        let retired = self.retired_keys().keys.pop();
-        let in_use =
-            retired.filter(|key| ring.find_by_public_key(&key.old).is_ok_and(|old| old.is_some()));
-        let new = copies::read_recovery_state(self).replacements.pop().map(|row| row.new);
-        let new = new.or(in_use.map(|key| key.new)).map(|key| key.to_string());
+        let new = self.find_replacing_key().map(|key| key.to_string());
         let chosen = name.map(str::to_owned).or(new).or_else(|| self.sole_member_key_name());
         let secret = signing::unlock_signer(self, chosen.as_deref())?;
         let key = secret.public();
@@ -89,7 +85,19 @@ impl Client {
             ));
         }
         let name = stored.map_or_default(|stored| stored.name);
+        self.record_key_backup(std::slice::from_ref(&name));
         Ok(RecoveryCode { name, key, code: format_recovery_code(&secret) })
+    }
+
+    /// The user's new key, while she replaces a key that is still in use.
+    #[doc(hidden)]
+    pub fn find_replacing_key(&self) -> Option<PublicKey> {
+        let ring = Keyring::open(self).ok()?;
+        let retired = self.retired_keys().keys.pop();
+        let in_use =
+            retired.filter(|key| ring.find_by_public_key(&key.old).is_ok_and(|old| old.is_some()));
+        let new = copies::read_recovery_state(self).replacements.pop().map(|row| row.new);
+        new.or(in_use.map(|key| key.new))
     }
 
     /// The name of the one key that is a member of a club, if the user has several keys.

@@ -5,12 +5,13 @@
 
 use djdns_api::user_files::UserFile;
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 use super::ring::Keyring;
 use crate::{Client, Result, user_files::lock::UserFilesLock};
 
-/// The contents of the file. All lists but the last name only keys that the user has.
+/// The contents of the file. All lists but the last two name only keys that the user has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecoveryState {
     /// The keys that have a copy, or whose owner was reminded to make a copy.
@@ -21,6 +22,9 @@ pub struct RecoveryState {
     /// The friends whose names djdns has stored at their admission. The user has not chosen these names.
     #[serde(default)]
     pub admitted: Vec<(PublicKey, String)>,
+    /// The clubs to which the user has begun to return.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub returns: Vec<UnfinishedReturn>,
 }
 
 /// A proposal to replace a key of the user on one page.
@@ -31,6 +35,22 @@ pub struct PendingReplacement {
     pub new: PublicKey,
     /// The member's name, which the page forgets with the old key.
     pub name: Option<String>,
+}
+
+/// A club to which the user has begun to return.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnfinishedReturn {
+    pub page: Id,
+    pub name: Name,
+    pub question: ReturnQuestion,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReturnQuestion {
+    /// Whether her old machine is gone.
+    OldMachine,
+    /// Whether she is the member who has this name.
+    Namesake(String),
 }
 
 impl RecoveryState {

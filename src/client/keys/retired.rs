@@ -235,7 +235,7 @@ impl Client {
         kept.map(|suspect| suspect.label).collect()
     }
 
-    /// Records that a backup has the keys with these names.
+    /// Records that the keys with these names have a copy: a backup, or a recovery code.
     pub(crate) fn record_key_backup(&self, names: &[String]) {
         if self.retired_keys().keys.is_empty() {
             return;

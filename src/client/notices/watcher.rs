@@ -28,7 +28,9 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
-    Client, ClientError, ErrorKind, Result, hooks::ClientFeature, petition::equal_grants,
+    Client, ClientError, ErrorKind, Result,
+    hooks::ClientFeature,
+    petition::{equal_grants, objections},
     user_files::user_file_path,
 };
 
@@ -104,6 +106,7 @@ impl<'c> NoticeWatcher<'c> {
             approver.approve_due_requests(self.client, false)?;
         }
         equal_grants::approve_duplicate_proposals(self.client);
+        objections::reject_refused_applicants(self.client);
         let (keys, clubs) = self.read_news()?;
         let mut result = Ok(());
         for outlet in &mut self.outlets {
@@ -200,6 +203,7 @@ impl<'c> NoticeWatcher<'c> {
         self.client.finish_admissions();
         self.client.refresh_weak_link_seals(false);
         equal_grants::approve_duplicate_proposals(self.client);
+        objections::reject_refused_applicants(self.client);
         if self.login.is_some() {
             let settings = self.client.notice_settings();
             if settings != self.settings || self.outlets.is_empty() {

@@ -12,7 +12,7 @@ use djdns_api::{
 };
 use djdns_base::id::Id;
 
-use crate::{Client, Page, Result};
+use crate::{Client, HistoryOptions, Page, Result, Risk, pages::history::HistoryPager};
 
 /// The result of checking the stored copy of a page.
 #[derive(Clone, Debug)]
@@ -135,6 +135,20 @@ impl Client {
             height: at.height,
             removed_seals: gone,
         })
+    }
+
+    /// Gets consent if the digits name a seal that contradicts the stored history.
+    pub fn confirm_other_seal(&mut self, page: &str, digits: &str, yes: bool) -> Result<()> {
+        let rows = HistoryPager::new(page, &HistoryOptions::default()).fetch_remaining(self)?;
+        let chosen = rows.iter().filter(|row| row.id.has_hex_prefix(digits));
+        let Some(seal) =
+            chosen.filter_map(|row| row.seal.as_ref()).find(|seal| seal.contradicts.is_some())
+        else {
+            return Ok(());
+        };
+
+        let facts = djdns_api::text::trust::warn_before_seal_choice(page, seal.height);
+        self.require_consent(&Risk::new(facts, "Delete them?"), yes)
     }
 
     pub fn choose_fork_with_report(&mut self, page: &str, seal: &str) -> Result<ForkChoiceReport> {

@@ -13,8 +13,12 @@ use djdns_api::{
     },
     text::{capitalize, seats as text},
 };
-use djdns_base::{key::PublicKey, util::advice::Advice};
+use djdns_base::{
+    key::PublicKey,
+    util::{advice::Advice, people::DisplayNames},
+};
 use djdns_governance::{limits::PRESENCE_BEACONS_MAX, presence::Presence};
+use djdns_page::name::Name;
 
 use super::assign_sealing_node;
 use crate::{
@@ -117,10 +121,23 @@ impl Client {
         self.call(calls::seats::ListSeats { page: page.to_owned(), own })
     }
 
-    /// The user's seats that need attention. This sends no request for a user who has lent no seat and lost no machine.
-    pub(crate) fn seat_problems(&mut self) -> Vec<Problem> {
+    /// The user's seats that need attention.
+    pub fn seat_problems(&mut self) -> Vec<Problem> {
         let mut problems = self.failed_loan_problems();
-        problems.extend(gone_machines::find_seat_problems(self));
+        let on_gone_machines = gone_machines::find_seat_problems(self);
+        let is_reported = |page: &Name| {
+            on_gone_machines.iter().any(|problem| matches!(problem, SeatProblem::OnGoneMachine { page: other, .. } if other == page))
+        };
+        let awaiting = self
+            .drafts_awaiting_previous_signer()
+            .unwrap_or_default()
+            .into_iter()
+            .filter(|draft| !is_reported(&draft.name));
+        problems.extend(awaiting.map(|draft| match draft.machine_handing_over() {
+            Some(_) => SeatProblem::AwaitsOldMachine { page: draft.name },
+            None => SeatProblem::AwaitsOtherMachine { page: draft.name },
+        }));
+        problems.extend(on_gone_machines);
 
         for page in self.pages_with_lent_seat() {
             // The page may have been forgotten.
@@ -135,6 +152,29 @@ impl Client {
             .into_iter()
             .map(|problem| InternalProblem::Seats(Box::new(problem)).into())
             .collect()
+    }
+
+    /// The drafts of the pages in which a seat of the user is on its way here, from a machine that is not connected.
+    fn drafts_awaiting_previous_signer(&mut self) -> Result<Vec<Draft>> {
+        let mut drafts = Vec::new();
+        for key in self.readable_keys() {
+            let authors = self
+                .list_clubs_of_key(&key)?
+                .iter()
+                .map(|page| (page.to_string(), key.raw()))
+                .collect();
+            for draft in self.call(calls::PrepareDrafts { authors })?.into_iter().flatten() {
+                // Without peers, the old machine may be on.
+                if let Some(old) = draft.previous_signer()
+                    && self
+                        .connections(&DisplayNames::unnamed())?
+                        .is_some_and(|all| all.route(&old).is_none())
+                {
+                    drafts.push(draft);
+                }
+            }
+        }
+        Ok(drafts)
     }
 
     /// What would remain if a member left, or lent to these delegates. `None` if nothing is lent to her.

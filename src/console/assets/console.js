@@ -117,19 +117,24 @@ const djdns = (() => {
     if (title && title.getBoundingClientRect().top < visibleFrom) tell(title.textContent);
   }
 
-  function arrive(url, scroll) {
+  function openFolds(element) {
+        for (let fold = element?.closest('details'); fold; fold = fold.parentElement.closest('details')) fold.open = true;
+    }
+
+    function arrive(url, scroll) {
     const target = scroll === undefined && url.hash && document.getElementById(url.hash.slice(1));
     scrollTo(0, scroll ?? 0);
     (live.querySelector('[autofocus]') ?? main).focus({ preventScroll: true });
     if (!target) return;
-    target.classList.add('targeted');
+    openFolds(target);
+        target.classList.add('targeted');
     target.scrollIntoView();
   }
 
   /** Leads to the field that must be corrected, or else to the reason. */
   function showRefusal() {
     const field = live.querySelector('[aria-invalid=true], .invalid :is(input, select, textarea)');
-    for (let fold = field?.closest('details'); fold; fold = fold.parentElement.closest('details')) fold.open = true;
+    openFolds(field);
     if (field) field.focus();
     else outcome.scrollIntoView({ block: 'nearest' });
   }
@@ -312,7 +317,7 @@ const djdns = (() => {
     const link = event.target.closest('a[href]');
     const isPlain = !(event.defaultPrevented || event.button || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey);
     if (!(link instanceof HTMLAnchorElement) || !isPlain || link.target || link.hasAttribute('download') || !isView(link.href)) return;
-    if (link.hash && withoutHash(link.href) === shownUrl) return;
+    if (link.hash && withoutHash(link.href) === shownUrl) return openFolds(document.getElementById(link.hash.slice(1)));
     event.preventDefault();
     visit(link.href);
   });
@@ -339,6 +344,7 @@ const djdns = (() => {
   root.classList.add('scripted');
   live.querySelectorAll('noscript').forEach((fallback) => fallback.remove());
   for (const part of [live, sections]) remember(part, part.cloneNode(true));
+    openFolds(document.getElementById(location.hash.slice(1)));
   schedule();
   return { visit, refresh, tell };
 })();

@@ -8,13 +8,16 @@
   const POLL_MS = 400;
   const MUSIC = /\.(mp3|flac|ogg|oga|opus|m4a|aac|wav|aiff?|ape|wv)$/i;
 
-  /** The folder of each form: its name, and its files as {path, file}. */
+  /** The names of a start page, as in the sites' paths.rs. */
+    const START_PAGE = /^(index\.(html?|xhtml)|Index\.html?|INDEX\.HTML?|default\.html?|Default\.htm)$/;
+    /** The folder of each form: its name, and its files as {path, file}. */
   const folders = new WeakMap();
   /** The upload that is being sent. */
   let current = null;
 
   const isHidden = (name) => name.startsWith('.') && name !== '.well-known';
-  const total = (files) => files.reduce((sum, { file }) => sum + file.size, 0);
+  const nounOf = (form) => form.dataset.upload === 'file' ? 'file' : 'folder';
+    const total = (files) => files.reduce((sum, { file }) => sum + file.size, 0);
   const counted = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 
   function size(bytes) {
@@ -63,13 +66,13 @@
     folders.set(form, folder);
     showError(form, '');
     let details = `${counted(folder.files.length, 'file')}, ${size(total(folder.files))}`;
-    if (form.dataset.upload === 'site' && !filesFor(form).some(({ path }) => path === 'index.html')) {
+    if (form.dataset.upload === 'site' && !filesFor(form).some(({ path }) => START_PAGE.test(path))) {
       details += '. It has no index.html, so the site will have no start page.';
     }
     form.querySelector('.drop').classList.add('filled');
-    form.querySelector('.drop-title').textContent = folder.top ?? 'Dropped files';
+    form.querySelector('.drop-title').textContent = folder.top ?? (folder.files.length === 1 ? folder.files[0].path : 'Dropped files');
     form.querySelector('.drop-details').textContent = details;
-    form.querySelector('[data-choose]').textContent = 'Choose another folder';
+    form.querySelector('[data-choose]').textContent = `Choose another ${nounOf(form)}`;
   }
 
   /** Without `all`, the bar shows that the amount is unknown. Without `text`, it is hidden. */
@@ -157,7 +160,7 @@
     if (!form.dataset.upload || form.elements.upload) return;
     event.preventDefault();
     if (form.hasAttribute('aria-busy')) return;
-    if (!folders.has(form)) return showError(form, 'Drop or choose a folder first.');
+    if (!folders.has(form)) return showError(form, `Drop or choose a ${nounOf(form)} first.`);
     showError(form, '');
     form.setAttribute('aria-busy', 'true');
     let id;
@@ -215,7 +218,8 @@
     }
     if (area.dataset.dropSite) {
       const has = (pattern) => files.some(({ path }) => pattern.test(path));
-      await djdns.visit(has(MUSIC) && !has(/^([^/]*\/)?index\.html$/) ? area.dataset.dropMusic : area.dataset.dropSite);
+            const hasStartPage = files.some(({ path }) => START_PAGE.test(path.replace(/^[^/]*\//, '')));
+      await djdns.visit(has(MUSIC) && !hasStartPage ? area.dataset.dropMusic : area.dataset.dropSite);
     }
     const form = document.querySelector('form[data-upload]');
     if (form) choose(form, folderOf(files));

@@ -5,6 +5,7 @@ mod ttls;
 
 use djdns_api::text::{
     change::full_name, display_domain, record_kinds, record_kinds::RecordFormKind,
+    spelling::to_unicode_name,
 };
 use djdns_base::util::plural::to_strings;
 use djdns_client::{
@@ -26,6 +27,7 @@ use crate::{
     markup::{
         StatusTone, build_url, format_count, render_domain_name, render_untrusted_text, sanitize,
     },
+    message::respell,
     name_form,
     name_form::NameInput,
     proposals::hidden_field,
@@ -73,7 +75,7 @@ pub(super) fn name_field(page: &DisplayedPage, form: &FormState, default: &str) 
     let error = form.show_field_error("owner");
     let control = html! {
         span .name-field {
-            input name="owner" value=(form.value_or("owner", default)) maxlength="253" autocomplete="off"
+            input name="owner" value=(form.value_or("owner", &to_unicode_name(default))) maxlength="253" autocomplete="off"
                 autocapitalize="none" spellcheck="false" aria-invalid=[error.map(|_| "true")];
             span .suffix { (render_untrusted_text(&page.domain_suffix())) }
         }
@@ -97,7 +99,7 @@ pub(super) fn render_edit_name_view(
     let owner =
         Owner::parse(query.get("name"), &page.info.summary.name).map_err(ClientError::refused)?;
     let name = load_edited_name(console, page, owner)?;
-    let title = full_name(&page.info.summary.name, &name.owner);
+    let title = to_unicode_name(&full_name(&page.info.summary.name, &name.owner));
     let word = name.owner.to_string();
 
     let shown = &name.state.basis.shown;
@@ -123,7 +125,10 @@ pub(super) fn render_edit_name_view(
             @if !shown.is_empty() { (render_remove_name_form(console, page, &name, &title)) }
         } @else if shown.is_empty() {
             (ui::empty_state(Icon::Name, "This name does not exist", "It was removed, or another member's proposal of it still waits for votes.", html! {}))
-        } @else { (render_record_list(&name.state, &title)) }
+        } @else { (render_record_list(&name.state, &title))
+            @if has(RecordType::PAGE) && !page.is_claimed {
+                (super::links::render_unlink_form(console, page.info.summary.page_id, &name.owner, &page.seats, &page.signers))
+            } }
     };
     Ok(ConsoleView::new(sanitize(&title), main))
 }
@@ -176,7 +181,7 @@ fn render_open_change(page: &DisplayedPage, change: &OpenChange) -> Html {
             full_name(&page.info.summary.name, &rename.from)
         ),
     };
-    ui::notice(StatusTone::Dim, "", html! { p { (render_untrusted_text(&text)) } })
+    ui::notice(StatusTone::Dim, "", html! { p { (render_untrusted_text(&respell(&text))) } })
 }
 
 /// The one form for a name. `name` is `None` for a new name.
@@ -275,7 +280,7 @@ fn render_remove_name_form(
         form .card .editor method="post" action="do" {
             @if let OpenChange::Rename(rename) = &name.state.open_change {
                 header { h2 { "Take back the rename" } }
-                p { (render_untrusted_text(&full_name(&page.info.summary.name, &rename.from))) " then stays as it is." }
+                p { (render_domain_name(full_name(&page.info.summary.name, &rename.from))) " then stays as it is." }
             } @else if is_served {
                 header { h2 { "Remove the name" } }
                 p { (render_untrusted_text(title)) " stops working when enough members agree. The removal can be undone under “History”." }
@@ -286,7 +291,7 @@ fn render_remove_name_form(
             @if !below.is_empty() {
                 label .check {
                     input type="checkbox" name="below" checked[form.value_or("below", "") == "on"];
-                    span { "Also remove " (format_count(below.len(), "name")) " below it: " (render_untrusted_text(&format_first_names(below.iter().map(String::as_str)))) }
+                    span { "Also remove " (format_count(below.len(), "name")) " below it: " (render_untrusted_text(&respell(&format_first_names(below.iter().map(String::as_str))))) }
                 }
             }
             @if is_served && !page.is_claimed { (form.render_text_input(TextInput::new("reason", "Reason for the removal (optional)"))) }

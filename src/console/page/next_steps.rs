@@ -18,7 +18,7 @@ use crate::{
 /// The steps that the page still needs from this user: trust on this machine, and a node that signs for the user's seat.
 pub(crate) fn render_missing_steps(
     page: &PageReport,
-    console: &Console<'_>,
+    console: &mut Console<'_>,
     seats: &[OwnKey],
 ) -> Html {
     let summary = &page.summary;
@@ -66,7 +66,7 @@ pub(crate) fn host_form(page: &PageReport, seats: &[OwnKey]) -> Html {
 }
 
 /// The form that requests to join the page, as an invitation does.
-fn join_form(console: &Console<'_>, page: &PageSummary) -> Html {
+fn join_form(console: &mut Console<'_>, page: &PageSummary) -> Html {
     let Some(keys) = console.keys else { return html! {} };
     let line = invite::build_invitation_line(page);
     let form = console.form_state("join");
@@ -75,7 +75,7 @@ fn join_form(console: &Console<'_>, page: &PageSummary) -> Html {
             summary { "You are not a member. Ask to join" }
             form .card .start-form method="post" action="do" {
                 (form.render_form_name_field()) (hidden_field("line", &line))
-                (founding::own_name_field(&form, "name", keys))
+                (founding::own_name_field(console, &form, "name"))
                 (form.render_signing_fields(keys))
                 @if !page.linked { (pages::render_replace_checkbox(&page.name)) }
                 div .buttons { button name="act" value="join" { "Request to join" } }

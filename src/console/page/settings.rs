@@ -6,19 +6,21 @@ use maud::{Html, html};
 
 use super::DisplayedPage;
 use crate::{
-    Console,
+    Console, build_url,
     form::TextInput,
     markup::{
         StatusTone, format_number, render_domain_name, render_timestamp, render_untrusted_text,
     },
+    message::render_message,
     proposals::hidden_field,
+    repair::PAGE_FILE_PATH,
     ui,
     ui::{Icon, equivalent_command, icon},
 };
 
 /// `signers` are some of the `count` participants whose machines signed the newest seal.
 pub(super) fn render_settings_section(
-    console: &Console<'_>,
+    console: &mut Console<'_>,
     page: &DisplayedPage,
     signers: &[PublicKey],
     count: usize,
@@ -36,11 +38,15 @@ pub(super) fn render_settings_section(
             dt { "On this machine" }
             dd { @if info.summary.linked { "Trusted: its names work here" } @else { "Not trusted: its names do not work here" } }
         }
-        (ui::collapsible("Details", html! { p { "The id of this " (page.page_kind_noun()) ":" } (ui::copy_box("the id", page.id())) }))
+        (ui::collapsible("Details", html! { p { "The id of this " (page.page_kind_noun()) ":" } (ui::copy_box("the id", page.id()))
+            @if console.keys.is_some() {
+                p { a href=(build_url(PAGE_FILE_PATH, &[("id", page.id())])) { "Save it as a file" } ", for a member whose machine cannot fetch it." }
+            } }))
         (equivalent_command(&["page", "show", page.title()]))
     };
     html! {
         (ui::card(&format!("About this {}", page.page_kind_noun()), html! {}, facts))
+        (super::links::render_link_card(console, page))
         @if !page.seats.is_empty() && !info.summary.demonstration { (render_leave_form(console, page)) }
         @if console.keys.is_some() { (render_forget_page_form(console, page)) }
     }
@@ -91,7 +97,7 @@ fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Html 
                     }))
                 }
                 @if let Some(error) = only_copy {
-                    div role="alert" { (ui::notice(StatusTone::Bad, "This may be the only copy", html! { p { (render_untrusted_text(error)) } })) }
+                    div role="alert" { (ui::notice(StatusTone::Bad, "This may be the only copy", render_message(error))) }
                     label .check { input type="checkbox" name="force" aria-invalid="true"; "Delete it even if it is lost permanently" }
                 }
                 (form.render_form_name_field()) (hidden_field("page", page.id()))

@@ -1,6 +1,9 @@
 //! The table of a page's names, with its search.
 
-use djdns_api::{excerpt::NameRow, text::change::full_name};
+use djdns_api::{
+    excerpt::NameRow,
+    text::{change::full_name, spelling::to_unicode_name},
+};
 use djdns_client::ListedName;
 use djdns_page::{name::Owner, record::RecordType};
 use maud::{Html, html};
@@ -34,8 +37,21 @@ pub(super) fn render_name_table(
     let find = query.get("find");
     let is_first = query.get("after").is_empty();
     let is_whole = find.is_empty() && is_first && more == 0;
-    let listed = console.client.describe_names(&page.info.summary, names, is_whole);
-    let (new, names) = listed.split_at(listed.partition_point(|name| name.records.is_empty()));
+    let listed = console.client.describe_names(&page.info.summary, names, false);
+    let agent_owners =
+        names.iter().map(|row| row.agent_owner.map(|owner| console.people.person(&owner)));
+    let agent_owners: Vec<Option<String>> = agent_owners.collect();
+    let names = &listed[..];
+    let new = if is_first {
+        console.load_or_default(|client| client.find_proposed_names(&page.info, find))
+    } else {
+        Vec::new()
+    };
+    let shown = if find.is_empty() && query.get("proposed") != "all" {
+        new.len().min(PROPOSED_NAMES_SHOWN)
+    } else {
+        new.len()
+    };
     let buttons = console.load_name_buttons();
     let can_edit = console.keys.is_some();
     let proposals = format!("{}#proposals", page.view_url(""));
@@ -55,30 +71,35 @@ pub(super) fn render_name_table(
                     p .dim .small role="status" {
                         @if !is_first { (format_count(names.len() + more, "more name")) }
                         @else if find.is_empty() { (format_count(names.len() + more, "name")) }
-                        @else { (format_count(names.len() + more, "name")) " found" }
+                        @else { (format_count(names.len() + new.len() + more, "name")) " found" }
                     }
                 }
                 @if names.is_empty() && new.is_empty() {
-                    (ui::empty_state(Icon::Search, "No names found", "The search looks at names, addresses, texts and album titles.", html! {
+                    (ui::empty_state(Icon::Search, "No names found", "The search looks at names, addresses, texts, album titles and agents.", html! {
                         a .button .secondary href=(page.view_url("")) { "Show all names" }
                     }))
                 } @else {
                     table {
                         thead { tr { th { "Name" } th { "Leads to" } th { span .visually-hidden { "Actions" } } } }
                         tbody {
-                            @for row in new.iter().take(PROPOSED_NAMES_SHOWN) {
+                            @for owner in &new[..shown] {
                                 tr .proposed {
-                                    th scope="row" { (name_cell(page, &row.owner.to_string())) }
+                                    th scope="row" { (name_cell(page, &owner.to_string())) }
                                     td { (badge(StatusTone::Dim, "Proposed, waits for votes")) }
                                     td .actions {
                                         a .button .quiet .small href=(proposals) { "See the votes" }
-                                        (edit_link(page, &row.owner, can_edit))
+                                        (edit_link(page, owner, can_edit))
                                     }
                                 }
                             }
-                            @for row in names {
-                                (table_row(page, row, &*buttons, can_edit))
+                            @if shown < new.len() {
+                                tr .proposed {
+                                    td colspan="3" {
+                                        a href=(build_url("page", &[("id", page.id()), ("proposed", "all")])) { "Show " (format_count(new.len() - shown, "more proposed name")) }
+                                    }
+                                }
                             }
+                            @for (row, agent_owner) in names.iter().zip(&agent_owners) { (table_row(page, row, agent_owner.as_deref(), &*buttons, can_edit)) }
                         }
                     }
                 }
@@ -127,13 +148,11 @@ pub(super) fn record_icon(rtype: RecordType) -> Icon {
     }
 }
 
-/// A full name, with the page's part dimmed. A name in another script also has its readable form.
+/// A full name, with the page's part dimmed.
 fn name_cell(page: &DisplayedPage, owner: &str) -> Html {
-    let readable = owner.contains("xn--").then(|| idna::domain_to_unicode(owner).0);
     html! {
-        @if let Some(readable) = readable { (render_untrusted_text(&readable)) " " span .suffix { "(" (render_untrusted_text(owner)) (render_untrusted_text(&page.domain_suffix())) ")" } }
-        @else if owner == "@" { (render_domain_name(page.title())) } @else {
-            bdi { (sanitize(owner)) span .suffix { (sanitize(&page.domain_suffix())) } }
+        @if owner == "@" { (render_domain_name(page.title())) } @else {
+            bdi { (sanitize(&to_unicode_name(owner))) span .suffix { (sanitize(&page.domain_suffix())) } }
         }
     }
 }
@@ -141,6 +160,7 @@ fn name_cell(page: &DisplayedPage, owner: &str) -> Html {
 fn table_row(
     page: &DisplayedPage,
     row: &ListedName,
+    agent_owner: Option<&str>,
     buttons: &dyn NameButtons,
     can_edit: bool,
 ) -> Html {
@@ -152,7 +172,8 @@ fn table_row(
             th scope="row" { (name_cell(page, &owner)) }
             td {
                 @for one in row.descriptions().iter().take(RECORDS_SHOWN) {
-                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " (render_untrusted_text(&one.value_with_detail())) }
+                    div .record { span .kind { (icon(record_icon(one.rtype))) (one.label) } " " @let place = agent_owner.filter(|_| one.rtype == RecordType::AGENT).map_or_default(|owner| format!(". It runs on {owner}'s machine"));
+                        (render_untrusted_text(&(one.value_with_detail() + &place))) }
                 }
                 @if let Some(fault) = &row.fault { div .small { (badge(StatusTone::Notice, "Leads nowhere")) " " (render_untrusted_text(fault)) } }
                 @if unlisted > 0 { div .dim .small { "and " (format_number(unlisted)) " more" } }
@@ -174,7 +195,7 @@ fn edit_link(page: &DisplayedPage, owner: &Owner, can_edit: bool) -> Html {
     html! {
         a .button .quiet .small href=(view) {
             @if can_edit { (icon(Icon::Edit)) "Edit" } @else { "Details" }
-            span .visually-hidden { " " (sanitize(&full_name(&page.info.summary.name, owner))) }
+            span .visually-hidden { " " (sanitize(&to_unicode_name(&full_name(&page.info.summary.name, owner)))) }
         }
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn site_view(
     let name = if has_name || !is_www_free(console) { name } else { "www" };
 
     let fields = html! {
-        (drop_area(&form, "Drop the site's folder here", "The folder with index.html. Hidden files are left out."))
+        (render_drop_area(&form, DropKind::Folder, "Drop the site's folder here", "The folder with index.html. Hidden files are left out."))
         (editor::name_field(page, &form, name))
         (hidden_field("replaces", query.get("to")))
         (editor::reason_field(&form, query.get("reason")))
@@ -55,7 +55,7 @@ pub(super) fn site_view(
 pub(super) fn music_view(console: &Console<'_>, page: &DisplayedPage) -> ConsoleView {
     let form = console.form_state("music");
     let fields = html! {
-        (drop_area(&form, "Drop a folder of music here", "One album or many. Titles and covers come from the files."))
+        (render_drop_area(&form, DropKind::Folder, "Drop a folder of music here", "One album or many. Titles and covers come from the files."))
         (editor::reason_field(&form, ""))
         (render_form_footer(page, &form, "add-music", "Propose the music"))
         (equivalent_command(&["track", "add", "FOLDER", "--page", page.title()]))
@@ -93,7 +93,19 @@ fn view(
     ConsoleView::new(title, main)
 }
 
-fn drop_area(form: &FormState, title: &str, hint: &str) -> Html {
+/// What a form takes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DropKind {
+    Folder,
+    File,
+}
+
+pub(crate) fn render_drop_area(
+    form: &FormState,
+    dropped: DropKind,
+    title: &str,
+    hint: &str,
+) -> Html {
     let error = form.show_field_error("upload");
     html! {
         div .drop .invalid[error.is_some()] {
@@ -102,8 +114,8 @@ fn drop_area(form: &FormState, title: &str, hint: &str) -> Html {
                 p .drop-title { (sanitize(title)) }
                 p .drop-details .dim { (sanitize(hint)) }
             }
-            button .secondary .needs-script type="button" data-choose { "Choose a folder" }
-            input type="file" webkitdirectory multiple hidden;
+            button .secondary .needs-script type="button" data-choose { @if dropped == DropKind::File { "Choose a file" } @else { "Choose a folder" } }
+            input type="file" webkitdirectory[dropped == DropKind::Folder] multiple[dropped == DropKind::Folder] hidden;
             p .drop-error role="alert" {}
             p .error role="alert" { @if let Some(error) = error { (render_sentence(error)) } }
         }
@@ -112,12 +124,16 @@ fn drop_area(form: &FormState, title: &str, hint: &str) -> Html {
 
 /// The signature, the progress and the buttons.
 fn render_form_footer(page: &DisplayedPage, form: &FormState, act: &str, button: &str) -> Html {
+    html! { (page.render_common_fields(form)) (render_upload_buttons(act, button, &page.view_url(""))) }
+}
+
+/// The progress and the buttons. `back` is the view to which "Cancel" leads.
+pub(crate) fn render_upload_buttons(act: &str, button: &str, back: &str) -> Html {
     html! {
-        (page.render_common_fields(form))
         div .upload-progress hidden { (ui::progress_bar("Progress", 0, 1)) p .dim .small {} }
         div .buttons {
             button name="act" value=(act) { (button) }
-            a .button .quiet href=(page.view_url("")) data-cancel { "Cancel" }
+            a .button .quiet href=(back) data-cancel { "Cancel" }
         }
     }
 }

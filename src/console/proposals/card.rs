@@ -10,6 +10,7 @@ use djdns_api::{
         request,
         review::standing,
         sentence::{ReaderContext, words},
+        spelling::to_unicode_name,
     },
 };
 use djdns_base::{key::PublicKey, time::left};
@@ -19,8 +20,7 @@ use djdns_page::name::Owner;
 use maud::{Html, html};
 
 use super::{
-    ReviewsById, SentenceRenderer, VotableItem, VotingContext, contents, forms, render_advice,
-    tally::render_tally,
+    ReviewsById, SentenceRenderer, VotableItem, VotingContext, contents, forms, tally::render_tally,
 };
 use crate::{
     Console,
@@ -28,6 +28,7 @@ use crate::{
         StatusTone, badge, build_url, format_number, is_blank, render_sentence, render_timestamp,
         render_untrusted_text, strip_root_dot,
     },
+    message::{render_advice, respell},
     requests::render_request_badge,
     ui::{avatar, collapsible, equivalent_command, notice},
 };
@@ -49,7 +50,7 @@ impl CardRenderer<'_, '_> {
         let review = self.reviews.get(item.vote_target_id()).or(self.reviews.get(id));
         let (author, summary, diffs) = match item {
             VotableItem::Operation(one) => {
-                (one.author, one.subject.named(people), vec![(one.id, &one.lines[..])])
+                (one.author, one.subject.in_plain_words(people), vec![(one.id, &one.lines[..])])
             }
             VotableItem::Petition(one) => {
                 (one.author, one.describe_goal(), vec![(one.id, &one.lines[..])])
@@ -81,7 +82,7 @@ impl CardRenderer<'_, '_> {
                         h3 {
                             @match review {
                                 Some(review) => { (voice.render_proposal_sentence(review)) }
-                                None => { (render_untrusted_text(&voice.person_name(&author))) ": " (render_untrusted_text(&summary)) }
+                                None => { (render_untrusted_text(&voice.person_name(&author))) ": " (render_untrusted_text(&respell(&summary))) }
                             }
                         }
                         p .dim .small {
@@ -93,8 +94,7 @@ impl CardRenderer<'_, '_> {
                 @if !message.is_empty() { blockquote { (render_untrusted_text(message)) } }
                 @match review {
                     Some(review) => { (self.render_contents(item, review)) }
-                    // Without a sentence, the records are all that a voter can read.
-                    None => { (records) }
+                    None => {}
                 }
                 @if let VotableItem::Petition(petition) = item { (contents::render_notes(voice, &request::build_request_notes(petition), true)) }
                 (self.render_conflicts(item))
@@ -119,7 +119,7 @@ impl CardRenderer<'_, '_> {
                 }
                 @if !is_taken_back { (self.render_correction_link(item, author)) }
                 footer {
-                    @if review.is_some() && !is_blank(&records) { (collapsible(records_title(item), records)) }
+                    @if !is_blank(&records) { (collapsible(records_title(item), records)) }
                     (self.render_cli_command(item))
                 }
             }
@@ -156,7 +156,7 @@ impl CardRenderer<'_, '_> {
             [name] => html! { p { a href=(form(name)) { "Correct this proposal" } } },
             _ => collapsible(
                 "Correct one of its names",
-                html! { p .cluster { @for name in &names { a href=(form(name)) { (render_untrusted_text(&name.to_string())) } } } },
+                html! { p .cluster { @for name in &names { a href=(form(name)) { (render_untrusted_text(&to_unicode_name(&name.to_string()))) } } } },
             ),
         }
     }
@@ -171,7 +171,7 @@ impl CardRenderer<'_, '_> {
                         "proposal "
                         @match self.reviews.get(rival.listed_id()) {
                             Some(other) => { (voice.render_proposal_purpose(other)) }
-                            None => { (render_untrusted_text(&rival.subject.named(self.console.people))) }
+                            None => { (render_untrusted_text(&rival.subject.in_plain_words(self.console.people))) }
                         }
                     }
                     ". Only one of the two can take effect."

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// A field that is not shown.
-pub(crate) fn hidden_field(name: &str, value: &(impl ToString + ?Sized)) -> Html {
+pub fn hidden_field(name: &str, value: &(impl ToString + ?Sized)) -> Html {
     html! { input type="hidden" name=(name) value=(value.to_string()); }
 }
 

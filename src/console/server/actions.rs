@@ -2,15 +2,16 @@
 
 mod autostart;
 mod lending;
+mod links;
 mod machines;
 mod membership;
 mod names;
 mod people;
-mod portal;
 pub mod record_fields;
 pub mod records;
 pub(crate) mod recovery;
-mod reopen;
+mod remedies;
+pub(crate) mod repair;
 mod requests;
 mod seats;
 mod start;
@@ -39,9 +40,10 @@ const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
     seats::parse,
     start::parse,
     autostart::parse,
-    portal::parse,
+    links::parse,
     recovery::parse,
-    reopen::parse,
+    remedies::parse,
+    repair::parse,
     requests::parse,
     votes::parse,
     undo::parse,
@@ -67,7 +69,8 @@ pub(crate) fn parse(
         || hooks::features(features).find_map(|feature| feature.parse_form(form).transpose());
     let action = action.or_else(of_features).ok_or(unknown)??;
     // Checked here, because some actions change something before they sign.
-    let encrypted = keys.iter().find(|own| own.locked && own.name == form.get("as"));
+    let signs = !form.is_checked("only-follow");
+    let encrypted = keys.iter().find(|own| signs && own.locked && own.name == form.get("as"));
     if let (Some(own), None) = (encrypted, form.passphrase()) {
         return Err(FormRefusal::for_field("passphrase", missing_passphrase_message(&own.name)));
     }
@@ -113,7 +116,7 @@ pub(crate) mod tests {
         );
         check(
             "act=lend&page=ab&to=ben&percent=50+%25&until=14d",
-            "delegate ab --to=ben=50 --until=14d",
+            "delegate ab --to=ben=50 --until=2027-01-29T08:00:00Z",
         );
         let name = Name::parse("club").unwrap();
         let page = Id::hash(&[b"page"]);
@@ -128,9 +131,7 @@ pub(crate) mod tests {
             "act=found-for-friends&name=OurClub&count=4&person=ann&start=on",
             "found ourclub --friends=4 --name=ann --start-daemon",
         );
-        check("act=portal-on", "portal");
-        check("act=reopen&access=passes", "repair --reopen=passes");
-        check("act=portal-off", "portal --off");
+        check("act=unlink&page=ab&label=ff&reason=gone", "propose ab unlink ff --reason=gone");
         check("act=end-founding&page=ab&as=ann", "admit ab --done --as=ann");
         let id = "ab".repeat(32);
         check(&format!("act=leave&page={id}"), "people abababab leave");

@@ -27,7 +27,7 @@ impl CommandLine {
     }
 
     /// Appends an option without a value, if it is set.
-    pub(crate) fn add_flag(&mut self, name: &str, is_set: bool) -> &mut CommandLine {
+    pub fn add_flag(&mut self, name: &str, is_set: bool) -> &mut CommandLine {
         if is_set {
             self.options.push(format!("--{name}"));
         }

@@ -36,6 +36,10 @@ impl Ui for FormUi {
             .push((NoteKind::Warning, Advice::new(fact.to_owned(), remedy.to_owned())));
     }
 
+    fn suggest(&self, command: &str) {
+        self.note(&format!("`{command}`"));
+    }
+
     fn names_owners(&self) -> bool {
         true
     }
@@ -51,16 +55,13 @@ impl Ui for FormUi {
     }
 }
 
-/// Sorts the client's notes for display. The fact of a warning gets its own box.
+/// Sorts the client's notes for display. A warning gets its own box.
 pub(crate) fn group_notes(notes: &[(NoteKind, Advice)]) -> ActionNotes {
     let mut sorted = ActionNotes::default();
     for (kind, note) in notes {
-        if *kind == NoteKind::Warning {
-            sorted.warnings.push(note.fact.clone());
-            sorted.remarks.push(note.remedy.clone());
-        } else {
-            sorted.remarks.push(format!("{}{note}", kind.label()));
-        }
+        let list =
+            if *kind == NoteKind::Warning { &mut sorted.warnings } else { &mut sorted.remarks };
+        list.push(note.to_string());
     }
     sorted
 }
@@ -69,9 +70,10 @@ pub(crate) fn group_notes(notes: &[(NoteKind, Advice)]) -> ActionNotes {
 pub(crate) fn group_notes_for_beginners(notes: &[(NoteKind, Advice)]) -> ActionNotes {
     let mut folded = ActionNotes::default();
     for (kind, note) in notes {
-        let list =
-            if *kind == NoteKind::Warning { &mut folded.warnings } else { &mut folded.details };
-        list.push(note.to_string().lines().collect::<Vec<_>>().join(". ") + ".");
+        match kind {
+            NoteKind::Warning => folded.warnings.push(note.to_string()),
+            _ => folded.details.extend(note.to_string().lines().map(str::to_owned)),
+        }
     }
     let summary =
         NOTE_SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
@@ -107,8 +109,8 @@ mod tests {
             (NoteKind::Warning, Advice::new("few".to_owned(), "One is lost".to_owned())),
             (NoteKind::PublicDht, "the DHT\nTurn it off".to_owned().into()),
         ]);
-        assert_eq!(notes.warnings, ["few. One is lost."]);
-        assert_eq!(notes.details, ["the DHT. Turn it off."]);
+        assert_eq!(notes.warnings, ["few\nOne is lost"]);
+        assert_eq!(notes.details, ["the DHT", "Turn it off"]);
         assert_eq!(notes.remarks, [NOTE_SUMMARIES[1].1]);
     }
 
@@ -124,7 +126,7 @@ mod tests {
         assert!(!ui.can_confirm() && !ui.confirm("Replace the page?").unwrap());
         ui.warning("a warning", "Its remedy");
         let ActionNotes { warnings, remarks, .. } = group_notes(&lock(&notes));
-        assert_eq!([warnings, remarks], [["a warning"], ["Its remedy"]]);
+        assert_eq!((warnings, remarks), (vec!["a warning\nIts remedy".to_owned()], Vec::new()));
         let error = FormUi { passphrase: None, notes, upload: None }.passphrase("ann").unwrap_err();
         assert!(error.to_string().contains("`ann` has a passphrase"), "{error}");
     }

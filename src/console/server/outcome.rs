@@ -18,6 +18,11 @@ pub fn describe_new_proposal(client: &mut Client, page: &str, id: Id) -> String 
     })
 }
 
+/// [`describe_new_proposal`] for each of several proposals.
+pub fn describe_new_proposals(client: &mut Client, page: &str, ids: &[Id]) -> String {
+    ids.iter().map(|id| describe_new_proposal(client, page, *id)).collect::<Vec<_>>().join("\n")
+}
+
 /// A headline, and what became of the proposal or batch.
 pub(crate) fn describe_with_vote_status(
     client: &mut Client,
@@ -61,6 +66,18 @@ pub(crate) fn describe_vain_approval(
             format!(". It {state}.")
         ]
     })
+}
+
+/// "You rejected …", if the refusal of a request to join has become a vote against its proposal.
+pub(crate) fn describe_rejected_admission(
+    client: &mut Client,
+    request: &Petition,
+) -> Option<String> {
+    let proposal = request.proposal.filter(|_| request.joins_as.is_some())?;
+    let vote = describe_cast_vote(client, &request.page_id.to_string(), proposal, Choice::Reject);
+    Some(
+        vote + "\nAnother member had proposed this already, so your refusal counts as a vote against it.",
+    )
 }
 
 /// "You refused dan's request to …".

@@ -11,8 +11,11 @@ use djdns_base::{
     util::mutex::lock,
 };
 use djdns_client::{
-    Client, DeferredConsent, options::SystemOptions, petition::equal_grants,
-    session::ClientFactory, signing::KeyNames,
+    Client, DeferredConsent,
+    options::SystemOptions,
+    petition::{equal_grants, objections},
+    session::ClientFactory,
+    signing::KeyNames,
 };
 use djdns_http::{
     SiteHandler, limits::HTTP_BODY_BYTES_MAX, plain_text_response, refuse_bad_host_or_prefetch,
@@ -37,7 +40,7 @@ use super::{
 };
 use crate::{
     ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, form::CONSENT_FIELD, hooks,
-    recovery, response, uninstall,
+    recovery, repair::PAGE_FILE_PATH, response, uninstall,
 };
 
 /// The console of one user.
@@ -101,6 +104,7 @@ impl ConsoleSite {
         client.finish_admissions();
         client.refresh_weak_link_seals(false);
         equal_grants::approve_duplicate_proposals(&mut client);
+        objections::reject_refused_applicants(&mut client);
         let key_without_copy = path.is_empty().then(|| client.find_key_without_backup()).flatten();
         let keys = load_own_keys(&client);
         let known = KeyNames::load(&mut client);
@@ -111,6 +115,7 @@ impl ConsoleSite {
             None
         };
         let joins = self.joins.pending_joins(&mut client);
+        let returns = client.unfinished_returns();
         let installation = (path == uninstall::PATH)
             .then(|| client.inspect_installation(&SystemOptions::default()));
         let unmerged = client.merge_machines_silently();
@@ -130,6 +135,7 @@ impl ConsoleSite {
             keys: Some(&keys),
             machine,
             joins: &joins,
+            returns: &returns,
             key_without_copy: key_without_copy.map(|key| key.to_string()),
             unmerged: &unmerged,
             dismissed: &dismissed,
@@ -150,14 +156,17 @@ impl ConsoleSite {
         page.map(response::build_page_response)
     }
 
-    /// The download of a feature, or a page with the reason why it fails. `None` if no download has this path.
+    /// A download, or a page with the reason why it fails. `None` if no download has this path.
     fn serve_download(
         &self,
         path: &str,
         request: &HttpRequest<Bytes>,
     ) -> Option<Response<Full<Bytes>>> {
-        let download = hooks::features(self.clients.features)
-            .find_map(|feature| feature.find_download(path))?;
+        let download = match path {
+            PAGE_FILE_PATH => actions::repair::download_page_file,
+            _ => hooks::features(self.clients.features)
+                .find_map(|feature| feature.find_download(path))?,
+        };
         let query =
             FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = self.clients.create();
@@ -172,11 +181,13 @@ impl ConsoleSite {
 
     /// Performs the action of a form, and redirects to a page.
     fn handle_form_post(&self, request: &HttpRequest<Bytes>) -> Response<Full<Bytes>> {
-        let (report, back) = self.run_form_action(&FormFields::from_urlencoded(request.body()));
+        let (report, back, stays) =
+            self.run_form_action(&FormFields::from_urlencoded(request.body()));
         let folder = lock(&self.gate).secret_path_prefix();
         // A refused form leads back to its view, which shows the input and the error. So does an action without a result.
         let is_silent = report.succeeded && report.result.is_empty();
-        let view = referring_view(request, &folder).filter(|_| is_silent || !report.succeeded);
+        let view =
+            referring_view(request, &folder).filter(|_| stays || is_silent || !report.succeeded);
         let back = view.or(report.succeeded.then_some(back));
         // A script that sends a form reads the response, and navigates by itself.
         let is_script = request.headers().contains_key("x-djdns");
@@ -190,8 +201,9 @@ impl ConsoleSite {
         if is_script { plain_text_response(StatusCode::OK, to) } else { redirect(&to) }
     }
 
-    /// Performs the action of a form. Returns its report, and the relative address to show next.
-    fn run_form_action(&self, fields: &FormFields) -> (ActionReport, String) {
+    /// Performs the action of a form. Returns its report, the relative address to show next, and whether the form's own view is
+    /// better.
+    fn run_form_action(&self, fields: &FormFields) -> (ActionReport, String, bool) {
         let client = self.clients.create();
         let keys = load_own_keys(&client);
         let mut form = FormSubmission::new(fields, clock::now());
@@ -239,7 +251,7 @@ impl ConsoleSite {
         let pass_link = form.pass_link;
         let report =
             ActionReport { command, succeeded, result, notes, refused, recovery_code, pass_link };
-        (report, form.back)
+        (report, form.back, form.stays_in_view)
     }
 }
 

@@ -96,6 +96,8 @@ pub struct FormSubmission<'f> {
     pub reason_option: &'static str,
     /// The relative address to show after the action. By default, the view of the field `page`.
     pub back: String,
+    /// Whether the browser stays in the form's view, in place of `back`.
+    pub stays_in_view: bool,
     /// A page and its invitation, if the console is to complete a request to join in the background.
     pub accepted_invitation: Option<(Id, String)>,
     /// The recovery code that the next view shows.
@@ -119,6 +121,7 @@ impl<'f> FormSubmission<'f> {
             command: CommandLine::default(),
             reason_option: "reason",
             back,
+            stays_in_view: false,
             accepted_invitation: None,
             recovery_code: None,
             pass_link: None,
@@ -133,7 +136,7 @@ impl<'f> FormSubmission<'f> {
         self.fields.get(name)
     }
 
-    pub(crate) fn optional_field(&self, name: &str) -> Option<String> {
+    pub fn optional_field(&self, name: &str) -> Option<String> {
         Some(self.get(name)).filter(|value| !value.is_empty()).map(str::to_owned)
     }
 
@@ -143,7 +146,7 @@ impl<'f> FormSubmission<'f> {
     }
 
     /// Whether a checkbox is checked.
-    pub(crate) fn is_checked(&self, name: &str) -> bool {
+    pub fn is_checked(&self, name: &str) -> bool {
         self.get(name) == "on"
     }
 
@@ -158,7 +161,7 @@ impl<'f> FormSubmission<'f> {
     }
 
     /// The field `name` as a domain name.
-    pub(crate) fn domain_name_field(&self) -> Result<Name, FormRefusal> {
+    pub fn domain_name_field(&self) -> Result<Name, FormRefusal> {
         parse::parse_name(&self.required_field("name")?).at_field("name")
     }
 

@@ -7,12 +7,15 @@ use djdns_api::{
     text::change::diff::format_rdata,
 };
 use djdns_base::key::PublicKey;
-use djdns_governance::{Governance, RatifiedSets};
+use djdns_beacon::Code;
+use djdns_governance::{
+    Governance, RatifiedSets, owners::owned_name_for_record, statement::Statement,
+};
 use djdns_node::Node;
 use djdns_page::{
     entry::{Rdata, RecordSet},
-    name::{Name, Owner},
-    rdata::Album,
+    name::Owner,
+    rdata::{AgentEntry, Album},
     record::RecordType,
     zonefile::canonical,
 };
@@ -46,10 +49,11 @@ pub(super) fn register(handlers: &mut Handlers) {
 
 /// The first names after a given name, and the number of remaining names.
 fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
-    let search = TextSearch::new(&of.find, page.page().name());
+    let search = TextSearch::new(&of.find, page);
     let mut found: Vec<(Owner, RatifiedSets)> = page
         .outline()
         .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
+        .filter(|(owner, ..)| !of.hides_owner_records || owned_name_for_record(owner).is_none())
         .filter(|(owner, types, entry)| search.matches(owner, types, entry))
         .map(|(owner, _, entry)| (owner, entry))
         .collect();
@@ -62,18 +66,18 @@ fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
     }
     found.truncate(of.names);
     found.sort_by(by_name);
-    (found.into_iter().map(|(owner, entry)| build_name_row(owner, &entry)).collect(), more)
+    (found.into_iter().map(|(owner, entry)| build_name_row(page, owner, &entry)).collect(), more)
 }
 
 /// A text that is looked for in names and in the readable data of their records.
 struct TextSearch<'p> {
     /// In lower case.
     text: String,
-    page: &'p Name,
+    page: &'p Governance,
 }
 
 impl<'p> TextSearch<'p> {
-    fn new(text: &str, page: &'p Name) -> TextSearch<'p> {
+    fn new(text: &str, page: &'p Governance) -> TextSearch<'p> {
         TextSearch { text: text.to_lowercase(), page }
     }
 
@@ -97,7 +101,7 @@ impl<'p> TextSearch<'p> {
 
     fn is_in_name(&self, owner: &Owner) -> bool {
         // The page's own name would match every name, so it counts only after a dot.
-        let name = match owner.at(self.page) {
+        let name = match owner.at(self.page.page().name()) {
             Ok(name) if owner.is_apex() || self.text.contains('.') => name.to_string(),
             _ => owner.to_string(),
         };
@@ -114,6 +118,12 @@ impl<'p> TextSearch<'p> {
                 Some(album) => format!("{}, {}", album.title, album.artist),
                 None => return false,
             },
+            RecordType::AGENT => {
+                let Some(agent) = AgentEntry::from_rdata(data) else { return false };
+                let owner = find_agent_owner(self.page, &agent)
+                    .and_then(|presence| presence.as_presence()?.name());
+                format!("agent, {}, {}", agent.capabilities.join(", "), owner.unwrap_or_default())
+            }
             // Hashes and keys would match by chance.
             _ if rtype.is_private() => return false,
             _ => format_rdata(rtype, data),
@@ -122,7 +132,29 @@ impl<'p> TextSearch<'p> {
     }
 }
 
-fn build_name_row(owner: Owner, entry: &RatifiedSets) -> NameRow {
+/// The presence of the only member who has the machine of an agent. A member can list any machine, so several prove nothing.
+fn find_agent_owner<'p>(page: &'p Governance, agent: &AgentEntry) -> Option<&'p Statement> {
+    let node = match agent.beacon.parse().ok()? {
+        Code::Short(short) => short,
+        Code::Long(beacon) => beacon.short(),
+    };
+    let has_node = |statement: &&Statement| {
+        page.page().roster().power(&statement.author()).is_some()
+            && statement.as_presence().is_some_and(|presence| {
+                let is_borrowed = |machine: &PublicKey| {
+                    presence.is_seat_lent() && presence.node.contains(&machine.raw())
+                };
+                presence
+                    .machines()
+                    .iter()
+                    .any(|machine| node.matches(machine) && !is_borrowed(machine))
+            })
+    };
+    let mut owners = page.presences().filter(has_node);
+    owners.next().filter(|_| owners.next().is_none())
+}
+
+fn build_name_row(page: &Governance, owner: Owner, entry: &RatifiedSets) -> NameRow {
     let sets = entry.sets();
     let line = |set: &RecordSet| {
         let rtype = set.rtype;
@@ -133,7 +165,12 @@ fn build_name_row(owner: Owner, entry: &RatifiedSets) -> NameRow {
     let count: usize = sets.iter().map(|set| set.rdata.len()).sum();
     let records: Vec<RecordRow> = sets.iter().flat_map(line).collect();
     let more = count - records.len();
-    NameRow { owner, soft: matches!(entry, RatifiedSets::Soft(_)), records, more }
+    let agent = records
+        .iter()
+        .find(|record| record.rtype == RecordType::AGENT)
+        .and_then(|record| AgentEntry::from_rdata(&record.data.0));
+    let agent_owner = agent.and_then(|agent| find_agent_owner(page, &agent)).map(Statement::author);
+    NameRow { agent_owner, owner, soft: matches!(entry, RatifiedSets::Soft(_)), records, more }
 }
 
 /// Some of the participants whose seats signed the newest seal, and their number.

@@ -14,7 +14,7 @@ use super::{
     Api, absences, batch, link_checks,
     marks::annotate_requests,
     people::own_proposals::superseded,
-    petitions::{awaits_vote_of, list_inbox_petitions},
+    petitions::{awaits_vote_of, list_decidable_petitions},
     quorum::{NodeAttendance, SeatAvailability},
     removed, survey,
 };
@@ -54,8 +54,11 @@ impl Api<'_> {
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
             let waits_for_host = is_sealed && page.presence(&key).is_none();
             unhosted.extend(waits_for_host.then(|| node.name_selector(page.page())));
-            let requests =
-                if is_asked { list_inbox_petitions(node, &page, false, now)? } else { Vec::new() };
+            let requests = if is_asked {
+                list_decidable_petitions(node, &page, &[key], now)?
+            } else {
+                Vec::new()
+            };
             let mut awaiting = PageInbox {
                 page: node.name_selector(page.page()),
                 page_id: page.page().id(),

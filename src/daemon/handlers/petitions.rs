@@ -14,6 +14,7 @@ use djdns_api::{
         HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
         PetitionState, RequestDraft, RequestPart, SignedPetition,
     },
+    plan::RefusedAdmission,
     proposal::ProposalState,
     text::change::diff::all_diff_lines,
 };
@@ -26,6 +27,7 @@ use djdns_governance::{
     Governance, State,
     agenda::AgendaItem,
     history::Outcome,
+    operation::Register,
     owners::nearest_record,
     petition::{
         Petition, Refusal,
@@ -307,6 +309,50 @@ pub(super) fn list_inbox_petitions(
     // Another host may have reported a decision.
     reports.retain(|report| all || report.state == PetitionState::Waiting);
     Ok(reports)
+}
+
+/// The undecided petitions that one of these participants may decide. During a founding, only the founder decides who joins (G14).
+pub(super) fn list_decidable_petitions(
+    node: &Node,
+    page: &Governance,
+    keys: &[PublicKey],
+    now: Timestamp,
+) -> Result<Vec<Reported>, Failure> {
+    let mut requests = list_inbox_petitions(node, page, false, now)?;
+    if page.founder().is_some_and(|(founder, _)| !keys.contains(&founder)) {
+        requests.retain(|request| request.joins_as.is_none());
+    }
+    Ok(requests)
+}
+
+/// The open admissions of people whom these participants have refused, unless they have voted on them.
+pub(super) fn list_refused_admissions(node: &Node, voters: &[PublicKey]) -> Vec<RefusedAdmission> {
+    let mut found = Vec::new();
+    for page in node.pages() {
+        if page.proposals_on(&Register::Roster).next().is_none() {
+            continue;
+        }
+        for objection in objections::list_open(node, &page, node.timestamp()) {
+            let voter = objection.refusal.author();
+            let awaits_vote = page.proposal(&objection.operation).is_some_and(|proposal| {
+                page.state(proposal) == State::Open && proposal.last_vote(&voter).is_none()
+            });
+            if awaits_vote
+                && voters.contains(&voter)
+                && objection.petition.has_joining_form()
+                && voter != objection.petition.author()
+            {
+                let reason = objection.refusal.words().to_owned();
+                found.push(RefusedAdmission {
+                    page: page.page().id(),
+                    voter,
+                    operation: objection.operation,
+                    reason,
+                });
+            }
+        }
+    }
+    found
 }
 
 /// The request that a petition in an inbox is a part of, and that petition.

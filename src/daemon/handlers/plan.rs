@@ -93,6 +93,9 @@ fn register_open_change_calls(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListEqualGrants { voters }| {
         Ok(equal_grants::list_owed_votes(cx.node, &voters))
     });
+    handlers.add(|cx, calls::ListRefusedAdmissions { voters }| {
+        Ok(super::petitions::list_refused_admissions(cx.node, &voters))
+    });
     handlers.add(|cx, calls::ListAddedTypes { page, author, proposal }| {
         Ok(entries::find_types_added_by(cx.node, &page, &author, proposal))
     });

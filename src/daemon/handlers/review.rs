@@ -158,7 +158,7 @@ fn count_waiting_items(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Fai
             keys.iter().any(|key| petitions::awaits_vote_of(node, item, key))
         };
         count += agenda::list_items(&page).iter().filter(awaits).count();
-        count += petitions::list_inbox_petitions(node, &page, false, node.timestamp())?.len();
+        count += petitions::list_decidable_petitions(node, &page, &keys, node.timestamp())?.len();
     }
     Ok(count)
 }

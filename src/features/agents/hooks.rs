@@ -14,6 +14,7 @@ use djdns_cli::{
     hooks::{CliFeature, CommandSet},
 };
 use djdns_client::{Client, ClientError, hooks::ClientFeature};
+use djdns_console::{Console, hooks::ConsoleFeature};
 use djdns_daemon::{
     handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
     hooks::{DaemonFeature, DaemonParts},
@@ -26,6 +27,7 @@ use djdns_node::{
 };
 use djdns_peers::{PeersContext, hooks::PeerFeature};
 use djdns_store::migrate::MigrationStep;
+use maud::Html;
 
 use super::{cli, daemon, handlers, mcp, store};
 use crate::{
@@ -45,6 +47,7 @@ pub const FEATURE: Feature = &[
     &(&Agents as &dyn HandlerFeature),
     &(&Agents as &dyn ClientFeature),
     &(&Agents as &dyn ToolFeature),
+    &(&Agents as &dyn ConsoleFeature),
     &(&Agents as &dyn CliFeature),
 ];
 
@@ -138,6 +141,12 @@ impl ClientFeature for Agents {
         };
         remove_allowed_sender(client, agent, &key)?;
         Ok(true)
+    }
+}
+
+impl ConsoleFeature for Agents {
+    fn render_home_notices(&self, console: &mut Console<'_>) -> Html {
+        crate::console::render_message_notices(console)
     }
 }
 

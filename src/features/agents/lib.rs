@@ -29,6 +29,7 @@ pub mod calls;
 mod card;
 mod cli;
 pub mod client;
+mod console;
 pub mod daemon;
 pub mod exchange;
 mod handlers;

@@ -2,12 +2,13 @@
 
 use djdns_api::{
     report::PageSummary,
+    text::display_domain,
     trace::{WebTarget, WebTargetKind},
 };
 use djdns_console::{
     Console, OwnKey,
     hooks::NameButtons,
-    markup::{StatusTone, badge, build_url, render_untrusted_text, sanitize},
+    markup::{StatusTone, badge, build_url, render_domain_name, render_untrusted_text, sanitize},
     ui,
     ui::{Icon, equivalent_command, icon},
 };
@@ -64,7 +65,7 @@ fn render_open_link(name: &Name, port: Option<u16>) -> Html {
     html! {
         @if let Some(url) = port.and_then(|port| host::name_url(name, port)) {
             a .button .quiet .small href=(url) target="_blank" rel="noopener noreferrer" {
-                (icon(Icon::Open)) "Open" span .visually-hidden { " " (sanitize(&name.to_host())) }
+                (icon(Icon::Open)) "Open" span .visually-hidden { " " (sanitize(&display_domain(name))) }
             }
         }
     }
@@ -106,8 +107,8 @@ fn render_link_row(console: &mut Console<'_>, link: &WebLink) -> Html {
         if link.is_service { (Icon::Service, "Service") } else { (Icon::Globe, "Site") };
     let title = html! {
         @match url {
-            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (render_untrusted_text(&host)) (icon(Icon::Open)) },
-            None => (render_untrusted_text(&host)),
+            Some(url) => a .opens href=(url) target="_blank" rel="noopener noreferrer" { (render_domain_name(&host)) (icon(Icon::Open)) },
+            None => (render_domain_name(&host)),
         }
     };
     ui::row(
@@ -164,7 +165,7 @@ fn render_club_sites(
                     @if more.len() > COLLAPSED_LINKS_MAX { p { a href="pages" { "Find the rest among the names of a club" } } }
                 }))
             }
-            (passes::render_view_link(console))
+            p .cluster .small { (djdns_services::console::render_view_link()) (passes::render_view_link(console)) }
         }
     }
 }
@@ -189,7 +190,7 @@ pub(crate) fn render_web_status_card(
     };
     let port = gateway_port(console);
     let body = html! {
-        p { (render_untrusted_text(&web.summary(&host))) ". " (web.state()) }
+        p { (render_untrusted_text(&web.summary(&display_domain(name)))) ". " (web.state()) }
         @if web.url.is_none() { p .dim { "It cannot be opened here, because this machine's daemon or its port for sites is off." } }
         div .buttons {
             (render_open_link(name, port))
@@ -197,5 +198,5 @@ pub(crate) fn render_web_status_card(
         }
         (equivalent_command(&["explain", &host]))
     };
-    ui::card(&host, state, body)
+    ui::card(&display_domain(name), state, body)
 }

@@ -17,8 +17,9 @@ use djdns_api::{
 use djdns_base::id::Id;
 use djdns_daemon::{handle::DaemonHandle, handlers::Api};
 use djdns_dns::{Access, Fetch, MissingPage};
+use djdns_governance::{State, operation::Register};
 use djdns_http::RunningServer;
-use djdns_node::Node;
+use djdns_node::{Node, select};
 use djdns_os::{runtime::spawn_blocking, sockets::is_address_missing};
 use djdns_page::{
     name::Name,
@@ -45,6 +46,7 @@ use super::{
     },
     notice::GatewayNotice,
 };
+use crate::http::NameAbsence;
 
 mod guesses;
 pub mod https;
@@ -142,6 +144,17 @@ impl GatewayBackend for NodeBackend {
         djdns_web::dns::look_up_web_name(&self.node.view().load(), name)
     }
 
+    fn explain_absence(&self, name: &Name) -> NameAbsence {
+        let found = select::find_answering_page(&self.node, &self.node.view().load(), name);
+        let Some((page, owner)) = found.filter(|(page, _)| !page.page().name().is_root()) else {
+            return NameAbsence::NoPage;
+        };
+        let is_proposed = page
+            .proposals_on(&Register::Entry(owner))
+            .any(|proposal| page.state(proposal) == State::Open && !page.is_abandoned(proposal));
+        if is_proposed { NameAbsence::Proposed } else { NameAbsence::NotInPage }
+    }
+
     async fn fetch_page(&self, page: Id, name: Name) -> bool {
         let peers = self.daemon.peers_handle();
         let missing = MissingPage { page, name };
@@ -155,7 +168,7 @@ impl GatewayBackend for NodeBackend {
     }
 
     fn list_web_names(&self) -> Vec<WebName> {
-        let mut names = super::dns::list_web_names(&self.node.view().load_full());
+        let mut names = djdns_web::dns::listing::list_web_names(&self.node.view().load_full());
         names.retain(|found| match &found.destination {
             WebDestination::Site(record) => !is_site_hidden(&self.node, &found.page, record),
             WebDestination::Service(_) | WebDestination::Origin(_) => true,

@@ -1,58 +1,16 @@
-//! Lists the web names of the pages, and answers this machine's programs with the gateway's address for them (W5).
+//! Answers this machine's programs with the gateway's address for the web names of the pages (W5).
 
 pub(crate) mod public;
 
 use std::net::IpAddr;
 
 use djdns_dns::{
-    Answer, Query, Source, View,
-    answer::Part,
-    packed_name::PackedName,
-    query_name::QueryName,
-    view::{Authority, PageView},
+    Answer, Query, Source, View, answer::Part, query_name::QueryName, view::Authority,
 };
 use djdns_page::{apex, record::RecordType};
-use djdns_web::{
-    WebLookupResult, WebName,
-    dns::{HTTPS_TLSA_PREFIX, look_up_query_name},
-};
+use djdns_web::{WebLookupResult, dns::look_up_query_name};
 
-use super::limits::origins::{GATEWAY_ANSWER_TTL, WEB_NAMES_LISTED_MAX, WEB_NAMES_SEARCHED_MAX};
-
-/// The web names of the stored pages, sorted by their labels from the right. Aliases and wildcards are left out.
-pub(crate) fn list_web_names(view: &View) -> Vec<WebName> {
-    list_web_names_in_pages(view, view.pages().collect())
-}
-
-fn list_web_names_in_pages(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
-    // Small pages come first, so that a large page cannot use up the limits for them.
-    pages.sort_by_cached_key(|page| (page.name_count(), page.meta().id));
-    let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
-    let mut names = Vec::new();
-    let candidates = nodes.take(WEB_NAMES_SEARCHED_MAX).filter_map(|(page, node)| {
-        QueryName::read(&[web_name_candidate(node)?, page.meta().name.wire()].concat())
-    });
-    for name in candidates.take(WEB_NAMES_LISTED_MAX) {
-        match look_up_query_name(view, &name) {
-            WebLookupResult::Found(found) if found.name.wire() == name.wire() => names.push(found),
-            _ => {}
-        }
-    }
-    names.sort_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
-    names.dedup_by(|a, b| a.name == b.name);
-    names
-}
-
-/// The owner that the records of this name may make a web name.
-fn web_name_candidate(node: PackedName<'_>) -> Option<&[u8]> {
-    let owner = match node.owner().strip_prefix(HTTPS_TLSA_PREFIX) {
-        Some(owner) => owner,
-        None => {
-            node.get(RecordType::SITE).or(node.get(RecordType::SERVICE)).map(|_| node.owner())?
-        }
-    };
-    (!owner.starts_with(b"\x01*")).then_some(owner)
-}
+use super::limits::origins::GATEWAY_ANSWER_TTL;
 
 /// The answer for a program on this machine that asks for the address of a web name below an enabled label: the
 /// gateway's address, and no other address or HTTPS record. `None` for every other query.

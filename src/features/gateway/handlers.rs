@@ -70,7 +70,10 @@ pub(crate) fn list_web_links(api: Api<'_>) -> Vec<WebLink> {
         let url = address.and_then(|address| host::name_url(&found.name, address.port()));
         Some(WebLink { name: found.name, page: found.page, is_service, url })
     };
-    super::dns::list_web_names(&api.node.view().load_full()).into_iter().filter_map(link).collect()
+    djdns_web::dns::listing::list_web_names(&api.node.view().load_full())
+        .into_iter()
+        .filter_map(link)
+        .collect()
 }
 
 /// The site or the service that a name leads to.

@@ -19,6 +19,9 @@ pub(crate) enum OpenNameError {
 pub(crate) enum GatewayNotice<'a> {
     FirstSteps,
     NoSuchName,
+    /// The page of the name is here.
+    NotInPage,
+    OnlyProposed,
     NotAWebName(&'a Name),
     /// This page is on the way to the name.
     PageMissing(&'a Name),

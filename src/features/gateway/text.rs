@@ -64,6 +64,8 @@ impl Display for GatewayNotice<'_> {
                 "No page that this node trusts has this name. Check its spelling.\n\
                  If it is a club's name, join with the line that a participant sent you: `djdns join LINE`.",
             ),
+            NotInPage => f.write_str("Its page does not have this name. Check its spelling."),
+            OnlyProposed => f.write_str("This name is proposed, and works as soon as enough members agree. They find it under “Votes” in the console."),
             NotAWebName(name) => write!(
                 f,
                 "The name exists, but does not lead to a site or a service. `djdns resolve {0}` shows its addresses.\n\

@@ -214,7 +214,12 @@ impl TrackCommand {
                     context,
                     &page,
                     &paths,
-                    &AddOptions { propose: casting.options(), dry_run, yes },
+                    &AddOptions {
+                        propose: casting.options(),
+                        dry_run,
+                        yes,
+                        ..AddOptions::default()
+                    },
                 )
             }
             TrackSubcommand::List { page } => list::run(context, page.as_deref()),

@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{client::catalog::music, console::player::content_server_url};
 
+mod correction;
 pub(crate) mod player;
 pub(crate) mod server;
 
@@ -42,7 +43,8 @@ fn render_view(console: &mut Console<'_>, query: &FormFields) -> Result<ConsoleV
     let base = base.as_deref();
     let chosen = query.get("album");
     if let Some(album) = albums.iter().find(|album| album.id.to_string() == chosen) {
-        return Ok(ConsoleView::new(&*album.title, render_album_songs(album, base)));
+        let main = html! { (render_album_songs(album, base)) (correction::render_correction_card(console, album)) };
+        return Ok(ConsoleView::new(&*album.title, main));
     }
     let add = render_add_button(console);
     let songs: usize = albums.iter().map(|album| album.tracks.len()).sum();
@@ -88,7 +90,8 @@ const KEY_LOOKUP_PAGES_MAX: usize = 16;
 
 fn render_unplayable_notice(base: Option<&str>) -> Html {
     let why = html! {
-        p { "The daemon's content server is off, or does not listen on this address. Start the daemon with " code { "--content" } "." }
+        p { "The part of djdns that serves music is off, or does not listen on this address." }
+        (collapsible("Details", html! { p { "Start the daemon with " code { "--content" } "." } }))
     };
     html! { @if base.is_none() { (notice(StatusTone::Notice, "Music cannot be played here", why)) } }
 }
@@ -169,7 +172,7 @@ fn render_album_songs(album: &Album, base: Option<&str>) -> Html {
                 p .dim .small {
                     @if !album.date.is_empty() { (render_untrusted_text(&album.date)) " · " }
                     @if !album.genres.is_empty() { (render_untrusted_text(&album.genres.join(", "))) " · " }
-                    (format_count(all.len(), "song")) " · " (format_duration(seconds)) " · on " (render_untrusted_text(page))
+                    (format_count(all.len(), "song")) " · " (format_duration(seconds)) " · on " (render_domain_name(page))
                 }
                 @if let Some(base) = base {
                     div .buttons .needs-script {

@@ -196,7 +196,7 @@ impl ConsoleFeature for Music {
     }
 
     fn parse_form(&self, form: &mut FormSubmission<'_>) -> FormParseResult {
-        console::server::parse_add_music_form(form)
+        console::server::parse_form(form)
     }
 }
 

@@ -2,8 +2,11 @@
 
 use std::net::SocketAddr;
 
-use djdns_api::features::services::{share::Share, url::UrlHost, visit::ServiceFault};
-use djdns_base::key::RawKey;
+use djdns_api::{
+    features::services::{share::Share, url::UrlHost, visit::ServiceFault},
+    trace::ServiceMachine,
+};
+use djdns_base::{id::Id, key::RawKey};
 use djdns_os::{interfaces, tcp_owner, tcp_owner::ListenerId};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
@@ -18,6 +21,8 @@ pub(crate) enum ShareError {
     UnusableName(Name),
     PageMissing(Name),
     NoPage(Name),
+    /// No stored page links the page of this name.
+    NoClub(Name),
     Demonstration {
         name: Name,
         page: Name,
@@ -82,4 +87,12 @@ pub struct ShareReport {
     /// The result of a trial. `None` for requests without a trial, and for a share that is never tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) visit: Option<Visit>,
+}
+
+/// A service that a page names.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NamedService {
+    pub(crate) name: Name,
+    pub(crate) page: Id,
+    pub(crate) machine: ServiceMachine,
 }

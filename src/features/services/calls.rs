@@ -4,7 +4,10 @@ use djdns_api::{control::call::declare_calls, features::services::share::Share};
 use djdns_base::key::PublicKey;
 use djdns_page::name::Name;
 
-use super::{api::ShareReport, visit::Visit};
+use super::{
+    api::{NamedService, ShareReport},
+    visit::Visit,
+};
 
 declare_calls! {
     /// Checks that a service can be shared, fills in its page and its pin, and tries it. Changes nothing.
@@ -16,6 +19,8 @@ declare_calls! {
     EndShare { name: Name } -> ShareReport;
     /// All shares.
     ListShares -> Vec<ShareReport>;
+    /// The services of all machines that the stored pages name.
+    ListServices -> Vec<NamedService>;
     /// Tries one share, or all shares, as a visitor would.
     TryShares { name: Option<Name> } -> Vec<ShareReport>;
     /// Opens a stream to the service of a name. After the reply, the connection carries [`PipeMessage`](super::api::PipeMessage)s.

@@ -25,7 +25,7 @@ use super::{
     text::visit::VISITORS_LOOK_LOCAL_WARNING,
     visit::Visit,
 };
-use crate::client::{share_service_with_consent, shared_services, unshare};
+use crate::client::{find_club_above, share_service_with_consent, shared_services, unshare};
 
 pub(crate) mod forward;
 pub(crate) mod pipe;
@@ -61,6 +61,9 @@ pub(crate) struct ShareCommand {
     /// Admit every node, not only the members' nodes
     #[arg(long)]
     public: bool,
+    /// For a claimed name, or a name in a subpage: also admit the members of the club that links it
+    #[arg(long, conflicts_with = "public")]
+    club: bool,
     /// For a URL: send this Host header, in place of the shared name. The application may then take visitors for local users
     #[arg(long, value_name = "HOST")]
     host: Option<String>,
@@ -199,7 +202,8 @@ impl ShareCommand {
                 } else {
                     context.qualify_with_club(name)
                 };
-                self.to_share(place, name)?
+                let club = self.club.then(|| find_club_above(context, &name)).transpose()?;
+                Share { club, ..self.to_share(place, name)? }
             }
             _ => return Err(ClientError::invalid("give either a port and --at NAME, or `list`")),
         };

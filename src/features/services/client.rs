@@ -6,6 +6,7 @@ use std::io::{self, Read, Write};
 
 use djdns_api::{
     features::services::{share::Share, visit::ServiceFault},
+    links::ParentPage,
     text::features::services::visit::describe_skipped_login,
 };
 use djdns_base::{id::Id, key::PublicKey};
@@ -26,7 +27,7 @@ use djdns_page::{
 };
 
 use super::{
-    api::{ShareError, ShareReport},
+    api::{NamedService, ShareError, ShareReport},
     control::{PipeEnd, PipeMessage},
     limits::SERVICE_BUFFER_BYTES,
     text::visit::describe_name_without_share,
@@ -206,6 +207,16 @@ pub fn unshare(client: &mut Client, name: &Name, options: &ShareOptions) -> Resu
     Ok(ShareChange { service: SharedService::from_report(removed)?, proposal })
 }
 
+/// The page that links the page of a name, for [`Share::club`].
+pub(crate) fn find_club_above(client: &mut Client, name: &Name) -> Result<Id> {
+    let page = djdns_sites::client::locate_site(client, name)?.page;
+    let page_name = client.page_name(&page.to_string())?;
+    match client.find_parent_page(&page_name)? {
+        ParentPage::Stored { page: club, linked } if linked == Some(page) => Ok(club),
+        _ => Err(ClientError::refused(ShareError::NoClub(name.clone()))),
+    }
+}
+
 /// Stops admitting a gateway to a service, and keeps its other options.
 pub(crate) fn revoke_gateway(client: &mut Client, name: &Name, gateway: &PublicKey) -> Result<()> {
     let shares = client.call(super::calls::ListShares)?.into_iter().map(|report| report.share);
@@ -349,4 +360,9 @@ impl Write for PipeWriter {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
+}
+
+/// The services of all machines that the stored pages name.
+pub(crate) fn list_named_services(client: &mut Client) -> Result<Vec<NamedService>> {
+    client.call(super::calls::ListServices)
 }

@@ -142,7 +142,7 @@ async fn connect_once(
 ) -> Result<ServiceStream, ServiceError> {
     if target.node != node.key().raw() {
         let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
-        return open_service(peers, target, caller, StreamPurpose::Connection).await;
+        return open_service(&peers.shared, target, caller, StreamPurpose::Connection).await;
     }
     let ports = daemon
         .extensions
@@ -175,7 +175,7 @@ pub async fn fetch_allowed_origins(
     }
 
     let peers = daemon.peers().ok_or(ServiceError::PeersOff)?;
-    let stream = open_service(peers, target, caller, StreamPurpose::Origins).await?;
+    let stream = open_service(&peers.shared, target, caller, StreamPurpose::Origins).await?;
     let mut stream = stream.take(origins::LIST_BYTES_MAX);
     let mut list = Vec::new();
     let Ok(Ok(_)) = timeout(SERVICE_REQUEST_TIMEOUT, stream.read_to_end(&mut list)).await else {

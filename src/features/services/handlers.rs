@@ -2,6 +2,7 @@
 
 pub(crate) mod grants;
 pub mod machine;
+mod program_state;
 pub(crate) mod shares;
 pub(crate) mod trials;
 
@@ -11,6 +12,7 @@ use djdns_api::{
     problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
 };
 use djdns_daemon::handlers::{Api, registry::Handlers, resolve};
+use djdns_governance::Governance;
 use djdns_node::select;
 use djdns_os::clock;
 use djdns_page::{name::Name, record::RecordType};
@@ -19,7 +21,7 @@ use djdns_web::{WebDestination, WebLookupResult, WebName};
 use self::shares::{is_removal_proposed, last_fault, look_up_name, report_share};
 use super::{
     ServiceTarget,
-    api::{ShareError, ShareReport, reject_djdns_port},
+    api::{NamedService, ShareError, ShareReport, reject_djdns_port},
     calls,
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
     peers::connector::ShareConnector,
@@ -61,6 +63,7 @@ pub(crate) fn register(handlers: &mut Handlers) {
         let shares = shared_services(cx.node).list().into_iter();
         Ok(shares.map(|share| report_share(cx.node, share)).collect())
     });
+    handlers.add(|cx, calls::ListServices| Ok(list_services(cx.api)));
     handlers.add(|cx, calls::TryShares { name }| try_shares(cx.api, name));
     handlers.add(|cx, calls::OpenPipe { name }| {
         let daemon = cx.api.require_daemon()?;
@@ -68,6 +71,23 @@ pub(crate) fn register(handlers: &mut Handlers) {
         cx.session.takeover = Some(super::daemon::open_pipe(cx.node, daemon, &service)?);
         Ok(())
     });
+}
+
+/// The services that the stored pages name, without those of the demonstration.
+fn list_services(api: Api<'_>) -> Vec<NamedService> {
+    let view = api.node.view().load_full();
+    let mut services = Vec::new();
+    for WebName { name, page, destination } in djdns_web::dns::listing::list_web_names(&view) {
+        let WebDestination::Service(record) = destination else { continue };
+        if api.node.page(&page).is_none_or(|page| page.page().is_demonstration()) {
+            continue;
+        }
+        let target = ServiceTarget { node: record.node, page, name };
+        if let Some(machine) = machine::find_service_machine(api, &target) {
+            services.push(NamedService { name: target.name, page, machine });
+        }
+    }
+    services
 }
 
 fn try_shares(api: Api<'_>, name: Option<Name>) -> Result<Vec<ShareReport>, Failure> {
@@ -104,6 +124,12 @@ fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     };
     if page.page().is_demonstration() && !share.is_public {
         return Err(ShareError::Demonstration { name, page: page.page().name().clone() });
+    }
+    let is_above = |club: &Governance| {
+        !club.page().is_demonstration() && name.is_at_or_below(club.page().name())
+    };
+    if share.club.is_some_and(|club| !node.page(&club).is_some_and(|club| is_above(&club))) {
+        return Err(ShareError::NoClub(name));
     }
     if share.allowed_origins.len() > SERVICE_ORIGINS_MAX {
         return Err(ShareError::TooManyOrigins);

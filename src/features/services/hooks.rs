@@ -6,7 +6,7 @@ use djdns_api::{
     carry_over::{PageBoundItem, PageReplacement},
     failure::Failure,
     grants::{AccessGrant, GrantHolder, GrantedRight},
-    problem::{Problem, Remedy, RestoreStep},
+    problem::{Problem, Remedy, RestoreStep, steps::RemedyStep},
 };
 use djdns_base::{features::Feature, id::Id, util::extensions::Extensions};
 use djdns_cli::{
@@ -15,8 +15,9 @@ use djdns_cli::{
 };
 use djdns_client::{Client, ClientError, hooks::ClientFeature};
 use djdns_console::{
+    FeatureView,
     hooks::ConsoleFeature,
-    server::submission::{FormParseResult, FormSubmission},
+    server::submission::{FormParseResult, FormRefusal, FormSubmission},
 };
 use djdns_daemon::{
     handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
@@ -150,11 +151,24 @@ impl ClientFeature for Services {
 
 impl ConsoleFeature for Services {
     fn parse_form(&self, form: &mut FormSubmission<'_>) -> FormParseResult {
-        console::parse_share_form(form)
+        console::server::parse_form(form)
+    }
+
+    fn view(&self) -> Option<&'static FeatureView> {
+        Some(&console::VIEW)
+    }
+
+    fn take_step(
+        &self,
+        client: &mut Client,
+        form: &mut FormSubmission<'_>,
+        step: &RemedyStep,
+    ) -> Option<Result<String, FormRefusal>> {
+        console::server::take_step(client, form, step)
     }
 
     fn stop_sharing(&self, client: &mut Client, name: &Name) -> bool {
-        console::stop_sharing(client, name)
+        console::server::stop_sharing(client, name)
     }
 }
 

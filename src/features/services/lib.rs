@@ -18,7 +18,7 @@ mod api;
 pub mod calls;
 mod cli;
 pub mod client;
-mod console;
+pub mod console;
 mod control;
 pub mod daemon;
 mod forward;
@@ -30,6 +30,7 @@ mod network;
 mod node;
 mod origins;
 mod peers;
+mod probe;
 mod share;
 mod store;
 mod text;
@@ -74,7 +75,7 @@ pub(crate) struct StreamRequest {
 }
 
 const GUEST_FLAG: u8 = 1;
-/// The flag 2 is in [`origins`].
+/// The flag 2 is in [`origins`], and the flag 8 in [`probe`].
 const GATEWAY_FLAG: u8 = 4;
 
 impl StreamRequest {

@@ -40,6 +40,7 @@ use super::{
         SERVICE_STREAM_CREDIT, SERVICE_UPLOAD_WINDOW_BYTES, SERVICE_WINDOW_BYTES,
     },
 };
+use crate::probe::ProgramState;
 
 pub(crate) mod calls;
 pub(crate) mod socket;
@@ -71,6 +72,13 @@ pub(crate) trait ServiceHost: Send + Sync + 'static {
         visitor: PublicKey,
         request: &StreamRequest,
     ) -> Result<Vec<Name>, StreamRefusal>;
+
+    /// Whether the program of a service runs, if the visitor is admitted.
+    fn probe(
+        &self,
+        visitor: PublicKey,
+        request: StreamRequest,
+    ) -> BoxFuture<'static, Result<ProgramState, StreamRefusal>>;
 
     /// Admits one stream, and connects to its service.
     fn connect(

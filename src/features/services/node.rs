@@ -139,11 +139,24 @@ impl AdmissionTable {
         // An admitted gateway vouches for the passes of its visitors. It needs no seat, and so no key of a member.
         let is_named = request.is_gateway
             || matches!(visitor, VisitingNode::Own(_))
-            || self.is_member_machine(&share.page, &node);
+            || share.admitted_pages().any(|page| self.is_member_machine(&page, &node));
         let is_participant = !request.is_guest && is_named;
         match is_participant || share.is_public {
             true => Ok(StreamGrant { share, is_participant }),
             false => Err(StreamRefusal::NotAdmitted),
+        }
+    }
+
+    /// The share that a visitor asks about, if she is admitted. `None` if nothing is shared under that name.
+    pub(crate) fn share_to_probe(
+        &self,
+        visitor: VisitingNode,
+        request: &StreamRequest,
+    ) -> Result<Option<Share>, StreamRefusal> {
+        match self.admit_stream(visitor, request) {
+            Ok(grant) => Ok(Some(grant.share.clone())),
+            Err(StreamRefusal::NotShared) => Ok(None),
+            Err(refusal) => Err(refusal),
         }
     }
 
@@ -181,7 +194,8 @@ impl AdmissionTable {
         request: &StreamRequest,
     ) -> VisitorIdentity {
         let StreamRequest { is_guest, is_gateway, .. } = *request;
-        let id = self.share_for(request).map_or(request.page, |share| share.page);
+        let mut admitted = self.share_for(request).into_iter().flat_map(Share::admitted_pages);
+        let id = admitted.find(|page| self.is_member_machine(page, &node)).unwrap_or(request.page);
         let is_member = !is_guest && !is_gateway && self.is_member_machine(&id, &node);
         let mut pages = self.pages.get(&id).into_iter().chain(self.earlier.get(&id));
         let page = pages.find(|page| is_member && is_participant_node(page, &node));
@@ -253,7 +267,11 @@ impl AdmissionTable {
     }
 
     fn has_share_on_page(&self, page: &Id) -> bool {
-        self.stored.shares.values().any(|share| share.page == *page)
+        self.stored
+            .shares
+            .values()
+            .flat_map(Share::admitted_pages)
+            .any(|admitted| admitted == *page)
     }
 }
 
@@ -450,7 +468,10 @@ impl SharedServices {
 
     /// The shares of a page.
     pub(crate) fn bindings(&self, page: &Id) -> Vec<PageBoundItem> {
-        let shares = self.list().into_iter().filter(|share| share.page == *page);
+        let shares = self
+            .list()
+            .into_iter()
+            .filter(|share| share.admitted_pages().any(|admitted| admitted == *page));
         shares.map(|share| PageBoundItem::Share { name: share.name }).collect()
     }
 
@@ -489,6 +510,10 @@ impl SharedServices {
             shares
                 .insert(name.clone(), Share { name, page: pages.new.id, allowed_origins, ..share });
         }
+        for share in shares.values_mut().filter(|share| share.club == Some(pages.old.id)) {
+            share.club = Some(pages.new.id);
+            moved.push(share.name.clone());
+        }
         if moved.is_empty() {
             return Ok(());
         }
@@ -510,8 +535,9 @@ impl SharedServices {
     }
 
     fn publish_admission_table(&self, node: &Node, state: &NodeState, stored: ShareTable) {
-        let page = |share: &Share| Some((share.page, state.page(&share.page)?.clone()));
-        let pages = stored.shares.values().filter_map(page).collect();
+        let page = |id: Id| Some((id, state.page(&id)?.clone()));
+        let pages =
+            stored.shares.values().flat_map(Share::admitted_pages).filter_map(page).collect();
         let earlier = self.table.borrow().earlier.clone();
         let unconfirmed = select_unconfirmed_shares(node, &stored.shares);
         let mut table =

@@ -15,14 +15,19 @@ pub(crate) enum StreamPurpose {
     Connection = 0,
     /// A refusal counts as an empty list.
     Origins = 2,
+    /// See [`super::probe`].
+    State = 8,
 }
 
 impl StreamPurpose {
     /// Removes the purpose from the flags of a request.
     pub(crate) fn take_from_flags(flags: &mut u8) -> StreamPurpose {
-        let is_origins = *flags & StreamPurpose::Origins as u8 != 0;
-        *flags &= !(StreamPurpose::Origins as u8);
-        if is_origins { StreamPurpose::Origins } else { StreamPurpose::Connection }
+        let named = [StreamPurpose::Origins, StreamPurpose::State]
+            .into_iter()
+            .find(|purpose| *flags & *purpose as u8 != 0);
+        let purpose = named.unwrap_or(StreamPurpose::Connection);
+        *flags &= !(purpose as u8);
+        purpose
     }
 }
 

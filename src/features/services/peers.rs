@@ -19,7 +19,7 @@ use djdns_os::{
     runtime::{AbortOnDropTask, spawn_blocking},
 };
 use djdns_page::name::Name;
-use djdns_peers::{PeersContext, PeersService};
+use djdns_peers::PeersContext;
 use djdns_sync::{Replica, limits::*};
 use djdns_web::http::AsyncStream;
 use futures_util::future::BoxFuture;
@@ -43,7 +43,7 @@ use super::{
     share::VisitorIdentity,
     visit::Visit,
 };
-use crate::node::shared_services;
+use crate::{node::shared_services, probe::ProgramState};
 
 /// Connects admitted streams to the shared ports and URLs of this machine. A clone shares the limits.
 #[derive(Clone)]
@@ -208,6 +208,25 @@ impl ServiceHost for LocalServiceHost {
         self.table.borrow().allowed_origins(VisitingNode::Other(visitor), request)
     }
 
+    fn probe(
+        &self,
+        visitor: PublicKey,
+        request: StreamRequest,
+    ) -> BoxFuture<'static, Result<ProgramState, StreamRefusal>> {
+        let share = self.table.borrow().share_to_probe(VisitingNode::Other(visitor), &request);
+        let visits = self.visits.clone();
+        Box::pin(async move {
+            let Some(share) = share? else { return Ok(ProgramState::NotShared) };
+            // The state of a URL is that of its last visit, which is repeated if it is old.
+            visits.wanted.notify_one();
+            match spawn_blocking(move || visits.is_listening(&share)).await {
+                Ok(true) => Ok(ProgramState::Running),
+                Ok(false) => Ok(ProgramState::NotListening),
+                Err(_) => Err(StreamRefusal::Busy),
+            }
+        })
+    }
+
     fn connect(
         &self,
         visitor: PublicKey,
@@ -219,14 +238,14 @@ impl ServiceHost for LocalServiceHost {
 
 /// Opens a stream to a service of another node. May be called on any runtime.
 pub(crate) async fn open_service(
-    peers: &PeersService,
+    peers: &Arc<PeersContext>,
     target: ServiceTarget,
     caller: CallerKind,
     purpose: StreamPurpose,
 ) -> Result<ServiceStream, ServiceError> {
-    let shared = peers.shared.clone();
+    let shared = peers.clone();
     // A connection runs on the runtime that opens it.
-    let opening = peers.shared.runtime.spawn(async move {
+    let opening = peers.runtime.spawn(async move {
         let network = shared.network().ok_or(ServiceError::PeersOff)?;
         let reach = |key| -> BoxFuture<'static, Option<Peer>> {
             Box::pin(connect_to_sharing_node(shared.clone(), key, target.page))

@@ -33,6 +33,10 @@ impl Display for ShareError {
                 f,
                 "no page on this machine answers for {name}\n`djdns page list` shows all pages"
             ),
+            NoClub(name) => write!(
+                f,
+                "no club on this machine links the page of {name}\nShare it once the link is granted, or without the club"
+            ),
             Demonstration { name, page } => write!(
                 f,
                 "{name} belongs to the demonstration page {page}, whose keys are public\n\

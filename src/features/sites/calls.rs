@@ -14,6 +14,8 @@ declare_calls! {
     ListSites -> SiteList;
     /// The kept versions of a name's site.
     ListSiteVersions { name: Name } -> Vec<SiteVersion>;
+    /// The addresses at which the kept versions of a name's site can be previewed. Empty if the gateway is off.
+    ListSitePreviews { name: Name } -> Vec<(Id, String)>;
     /// A part of the version `site`, or `None` if it is missing. With `fetch`, a missing part is requested from peers.
     ReadSitePart { site: Id, root: Id, size: u32, fetch: bool } -> Option<Rdata>;
     /// The page and the records of a name.

@@ -183,6 +183,24 @@ pub fn publish_site(
     Ok(published)
 }
 
+/// Proposes that a kept version is served again. `None` if this machine has claimed the name, so that no vote is needed.
+pub(crate) fn restore_site_version(
+    client: &mut Client,
+    name: &Name,
+    version: &str,
+    options: &ProposeOptions,
+) -> Result<Option<Proposal>> {
+    let data = Rdata(get::find_site_version(client, name, Some(version))?.record.to_rdata().into());
+    let place = locate_site(client, name)?;
+    check_conflicting_records(client, name, &place)?;
+
+    let (plan, owner) = EditPlan::for_name(client, name, options)?;
+    let proposal = plan.change_name(client, &owner, &|sets| {
+        entry::set_record(sets, RecordType::SITE, None, data.clone())
+    })?;
+    Ok((!plan.page.is_claimed).then_some(proposal))
+}
+
 /// Proposes to remove the site of a name. Other records of the name stay.
 pub fn unpublish_site(
     client: &mut Client,
@@ -211,7 +229,7 @@ pub fn list_sites(client: &mut Client) -> Result<SiteList> {
 }
 
 /// The page that is authoritative for a name, and the name's records.
-pub(crate) fn locate_site(client: &mut Client, name: &Name) -> Result<SiteLocation> {
+pub fn locate_site(client: &mut Client, name: &Name) -> Result<SiteLocation> {
     client.call(super::calls::LocateSite { name: name.clone() })
 }
 

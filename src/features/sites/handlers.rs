@@ -65,6 +65,12 @@ pub(crate) fn register(handlers: &mut Handlers) {
         cx.api.fetch_linked_pages(&name.to_string())?;
         versions::list_versions(cx.node, &name)
     });
+    handlers.add(|cx, calls::ListSitePreviews { name }| {
+        let versions = versions::list_versions(cx.node, &name)?.into_iter();
+        Ok(versions
+            .filter_map(|version| Some((version.record.root, preview_url(cx.api, version.record)?)))
+            .collect())
+    });
     handlers.add(|cx, calls::ReadSitePart { site, root, size, fetch }| {
         let is_valid = (1..=SITE_MANIFEST_BYTES_MAX).contains(&(size as usize));
         Ok(versions::read_part(cx.api, site, SitePart { root, size }, fetch && is_valid))

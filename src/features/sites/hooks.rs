@@ -174,7 +174,7 @@ impl ConsoleFeature for Sites {
     }
 
     fn parse_form(&self, form: &mut FormSubmission<'_>) -> FormParseResult {
-        console::server::parse_publish_form(form)
+        console::server::parse_form(form)
     }
 }
 

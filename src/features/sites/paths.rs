@@ -8,6 +8,7 @@ use percent_encoding::{percent_decode_str, percent_encode_byte};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 /// The names of a folder's start page, in the order of preference. Old editors and Windows servers use the later names.
+/// The console's `upload.js` has them too.
 const START_PAGES: [&str; 10] = [
     "index.html",
     "index.htm",

@@ -1,5 +1,7 @@
 //! Finds out where a web name leads.
 
+pub mod listing;
+
 use djdns_base::{id::Id, util::octets};
 use djdns_dns::{
     Answer, Rcode, Source, View, answer::Part, limits::CNAME_CHAIN_MAX, query_name::QueryName,

@@ -562,6 +562,7 @@ pub fn record_refusal(
     let page = require_stored_page(node, &refusal.page())?;
     refusal.judge(page.page()).map_err(|reason| refused(&reason))?;
     let row = with_inbox(node, &refusal.page(), |inbox| {
+        check_founder_decides(&page, &require_row(inbox, &refusal.petition())?.petition, &refusal)?;
         let mut after = inbox.clone();
         after.refuse(refusal.clone(), now.0).map_err(cannot_decide_error)?;
         save_row_by_id(node, &after, &refusal.petition())?;
@@ -570,6 +571,22 @@ pub fn record_refusal(
         require_row(inbox, &refusal.petition()).cloned()
     })?;
     Ok((page, row))
+}
+
+/// During a founding, only the founder decides who joins (G14).
+fn check_founder_decides(
+    page: &Governance,
+    petition: &Petition,
+    refusal: &Refusal,
+) -> Result<(), Failure> {
+    if petition.has_joining_form()
+        && page.founder().is_some_and(|(founder, _)| founder != refusal.author())
+    {
+        return Err(Failure::refused(
+            "only the founder decides who joins, until the founding has ended",
+        ));
+    }
+    Ok(())
 }
 
 fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {

@@ -129,19 +129,9 @@ fn a_request_waits_for_its_page() {
     ann.run(&[&fay.reached_at]);
     ann.says(&["admit", "ourclub"], "Fay (z6Mk");
     ann.types(&["admit", "ourclub", "fay", "--done"]);
-    fay.says(&["page", "show", "ourclub", "--json"], "[\"min_voters\",2]");
-    // A command with --json finishes no admission.
-    fay.says(&["proposals", "ourclub", "--json"], "set the power of");
-    assert!(remarks(&fay, &["key", "list", "--json"]).contains("Run `djdns host ourclub`"));
-    // The same command again completes the join.
-    let said = remarks(&fay, &["join", line]);
-    assert!(
-        said.contains("you approved the end of the founding")
-            && said.contains("now makes changes of ourclub final"),
-        "{said}"
-    );
-    assert_eq!(remarks(&fay, &["key", "list"]), "");
+    // Fay types nothing more. Her daemon finishes the admission, and approves the end of the founding.
     ann.says(&["proposals", "ourclub", "--details"], "passed");
+    ann.says(&["people", "ourclub", "--json"], "\"name\":\"Fay\"");
     let line = ann.types(&["found", "ct", "--friends", "3"]);
     assert!(line.starts_with("DJDNS:CT/"), "the demonstration gives way: {line}");
 }

@@ -11,7 +11,10 @@ use djdns_page::{
 
 use crate::{
     control::call::declare_calls,
-    plan::{DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RetainedOperation},
+    plan::{
+        DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RefusedAdmission,
+        RetainedOperation,
+    },
 };
 
 declare_calls! {
@@ -33,6 +36,8 @@ declare_calls! {
     ListOutdatedGrants { page: Id, author: PublicKey } -> Vec<Id>;
     /// The proposals of other participants that equal the grants of these voters.
     ListEqualGrants { voters: Vec<PublicKey> } -> Vec<DuplicateProposal>;
+    /// The open admissions of people whom these participants have refused, unless they have voted on them.
+    ListRefusedAdmissions { voters: Vec<PublicKey> } -> Vec<RefusedAdmission>;
     /// The types whose first records this author has added by an operation or a batch, and not set.
     ListAddedTypes { page: Id, author: PublicKey, proposal: Id } -> Vec<RecordType>;
     /// What the next seal of a page would do for an author.

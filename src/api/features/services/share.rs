@@ -22,6 +22,9 @@ pub struct Share {
     pub port: u16,
     /// Whether every node is admitted, and not only the nodes of the page's participants.
     pub is_public: bool,
+    /// A page above the name, whose participants are admitted too. The page of a claimed name has no other participant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub club: Option<Id>,
     /// Set if the share is a URL. This node is then an HTTP proxy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<Proxy>,
@@ -124,6 +127,7 @@ impl Share {
             page: Id::ZERO,
             port,
             is_public: false,
+            club: None,
             proxy: None,
             is_unchecked: false,
             allows_skipped_login: false,
@@ -145,12 +149,26 @@ impl Share {
             .map_or_else(|| ServiceUrl::for_localhost(self.port), |proxy| proxy.url.clone())
     }
 
+    /// The pages whose participants are admitted.
+    #[doc(hidden)]
+    pub fn admitted_pages(&self) -> impl Iterator<Item = Id> + use<> {
+        [self.page].into_iter().chain(self.club)
+    }
+
     /// Whether this share differs from `old` only by admitting fewer visitors.
     #[doc(hidden)]
     pub fn only_restricts_access(&self, old: &Share) -> bool {
-        let widened =
-            Share { is_public: old.is_public, gateways: old.gateways.clone(), ..self.clone() };
+        let widened = Share {
+            is_public: old.is_public,
+            club: old.club,
+            gateways: old.gateways.clone(),
+            ..self.clone()
+        };
         let has_no_new_gateway = self.gateways.iter().all(|gateway| old.gateways.contains(gateway));
-        self != old && widened == *old && (old.is_public || !self.is_public) && has_no_new_gateway
+        self != old
+            && widened == *old
+            && (old.is_public || !self.is_public)
+            && self.club.is_none_or(|club| old.club == Some(club))
+            && has_no_new_gateway
     }
 }

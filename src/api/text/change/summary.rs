@@ -7,10 +7,40 @@ use djdns_base::{
     util::people::DisplayNames,
 };
 use djdns_governance::operation::RosterChange;
+use djdns_page::name::Owner;
 
-use crate::change::OperationSubject;
+use crate::{change::OperationSubject, text::spelling::to_unicode_name};
 
 impl OperationSubject {
+    /// [`OperationSubject::named`] without types of records and names of parameters.
+    pub fn in_plain_words(&self, people: &DisplayNames) -> String {
+        let spelt = |owner: &Owner| {
+            if owner.is_apex() {
+                "the page's own name".to_owned()
+            } else {
+                to_unicode_name(&owner.to_string())
+            }
+        };
+        match self {
+            OperationSubject::Entry { owner, is_deletion: true, .. } => {
+                format!("remove {}", spelt(owner))
+            }
+            OperationSubject::Entry { owner, .. } => format!("change {}", spelt(owner)),
+            OperationSubject::Link { owner, page: Some(_) } => {
+                format!("change the link of {}", spelt(owner))
+            }
+            OperationSubject::Link { owner, page: None } => {
+                format!("remove the link of {}", spelt(owner))
+            }
+            OperationSubject::Roster(change)
+                if matches!(**change, RosterChange::SetParameters(_)) =>
+            {
+                "change the rules".to_owned()
+            }
+            OperationSubject::Roster(_) => self.named(people),
+        }
+    }
+
     /// The summary with the names of people. The audit log hashes the summary without names, so the words must not change.
     pub fn named(&self, people: &DisplayNames) -> String {
         let name = |key: RawKey| {

@@ -42,6 +42,9 @@ impl Share {
         if self.is_public {
             options.push("--public".to_owned());
         }
+        if self.club.is_some() {
+            options.push("--club".to_owned());
+        }
         for origin in &self.allowed_origins {
             options.push(format!("--allow-origin {}", quote_page_name(origin)));
         }

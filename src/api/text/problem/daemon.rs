@@ -146,7 +146,8 @@ impl SettingProblem {
         use SettingProblem::*;
         match self {
             InFile(fault) => fault.advice(),
-            PeerArgument { name } => advice!("--peer: ").because(explain_unusable_host_name(name)),
+            PeerArgument { name } => advice!("the daemon was started with a wrong peer: ")
+                .because(explain_unusable_host_name(name)),
             LiteralDirectory { is_for_keys, path } => {
                 advice!("the {} directory ", if *is_for_keys { "key" } else { "data" })
                     .because(path.advice())

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use djdns_base::{
     id::Id,
-    key::PublicKey,
     time::{Timestamp, lasted, left},
     util::{
         advice::Advice,
@@ -21,7 +20,7 @@ use crate::{
     change::ChangeTense,
     petition::Petition,
     proposal::ProposalState,
-    quorum::{NextSigner, ParticipantSample, QuorumObstacle, QuorumWarning, SealProgress},
+    quorum::{ParticipantSample, QuorumObstacle, QuorumWarning},
     report::machines::NextSealStatus,
     review::VoterGroup,
     sentence::{ChangeReview, RichText, SentencePart},
@@ -223,20 +222,6 @@ pub fn describe_awaited_signatures(
         text = words![text, ". They wait for ", RichText::list(owners, 0, "or"), " machine"];
     }
     Some(text.line(reader))
-}
-
-/// The way out for a user whose own seat is on another machine, if a seal waits for that machine.
-pub fn advise_if_own_machine_awaited(
-    progress: &SealProgress,
-    own_keys: &[PublicKey],
-) -> Option<String> {
-    let NextSigner::Offline { owners, .. } = &progress.next else { return None };
-    owners.first.iter().find(|owner| own_keys.contains(owner))?;
-
-    Some(format!(
-        "Another machine signs for you. If it is permanently lost, run `djdns host {} --old-node-lost` here",
-        quote_page_name(&progress.page)
-    ))
 }
 
 impl NextSealStatus {

@@ -4,17 +4,13 @@
 //! the key directory has one line for each choice. A line that outlasts the first presence is a loan that has failed.
 
 use djdns_api::{draft::Draft, seats::SeatProblem, user_files::UserFile};
-use djdns_base::{
-    id::Id,
-    key::{PublicKey, SecretKey},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{limits::BASIS_POINTS, presence::Presence};
 use djdns_os::clock;
 
 use super::SeatLoan;
 use crate::{
-    Client, ClientError, PresenceUpdate, Result, presence::update_sealing_node, signing,
-    user_files::lock::UserFilesLock,
+    Client, ClientError, Result, presence::HostingCause, signing, user_files::lock::UserFilesLock,
 };
 
 /// The most choices that are remembered (choice: as many as requests to join).
@@ -119,7 +115,7 @@ impl Client {
         self.write_user_file(UserFile::Loans, text.as_bytes())
     }
 
-    /// The loan that a key's first presence has to make. A later presence ends the plan.
+    /// The loan that a key's first presence has to make. Her later choice of a machine ends the plan.
     ///
     /// A loan that cannot be made is a warning, because the page needs the newcomer's node all the more.
     pub(in crate::presence) fn prepare_first_loan(
@@ -127,6 +123,7 @@ impl Client {
         page: &str,
         key: PublicKey,
         names_node: bool,
+        cause: HostingCause,
     ) -> Result<Option<FirstLoan>> {
         let rows = self.planned_loans();
         if rows.iter().all(|row| row.key != key) {
@@ -138,7 +135,9 @@ impl Client {
             return Ok(None);
         };
         if names_node || has_node(&draft) {
-            self.save_planned_loan(draft.page, key, None)?;
+            if cause == HostingCause::Choice {
+                self.save_planned_loan(draft.page, key, None)?;
+            }
             return Ok(None);
         }
 
@@ -166,20 +165,6 @@ impl Client {
             self.report_seat_loan(seat, false);
         }
         Ok(())
-    }
-
-    /// The newcomer's settings, if another process has made her loan already. Hosting the page would take the seat back.
-    pub(crate) fn find_completed_first_loan(
-        &mut self,
-        page: &str,
-        key: &SecretKey,
-    ) -> Result<Option<PresenceUpdate>> {
-        let draft = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?;
-        if !draft.presence.as_ref().is_some_and(Presence::is_seat_lent) {
-            return Ok(None);
-        }
-
-        update_sealing_node(self, page, key, &mut |_, _| Ok(())).map(Some)
     }
 
     /// The choices that a first presence could not carry out.
@@ -214,6 +199,8 @@ fn has_node(draft: &Draft) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::key::SecretKey;
+
     use super::*;
 
     #[test]

@@ -7,7 +7,7 @@ use maud::{Html, html};
 use crate::{
     FormFields,
     form::FormState,
-    markup::{build_url, render_untrusted_text},
+    markup::{build_url, render_domain_name, render_untrusted_text},
     name_form,
     name_form::{ExistingRow, NameInput, RecordRow},
     page::DisplayedPage,
@@ -196,7 +196,15 @@ impl RowRenderer<'_> {
             @match row.kind {
                 RecordFormKind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
                 RecordFormKind::Alias => (input("target", "Points to", "", &host)),
-                RecordFormKind::Service => (input("port", "Port", "", "If the app is at localhost:8096, its port is 8096. Only the members' machines can open the app.")),
+                RecordFormKind::Service => {
+                    (input("port", "Port", "", &format!("If the app is at localhost:8096, its port is 8096. {}", self.describe_audience())))
+                    @if let Some(club) = &self.page.club_above {
+                        label .check {
+                            input type="checkbox" name={ (row.prefix) "club" } checked[row.fields.get("club") == "on"];
+                            span { "Also let the members of " (render_domain_name(club)) " open it" }
+                        }
+                    }
+                },
                 RecordFormKind::Text => (input("text", "Text", "", "Anyone who can look up the name can read the text.")),
                 RecordFormKind::Mail => {
                     (input("target", "Mail server", "", &host))
@@ -213,6 +221,20 @@ impl RowRenderer<'_> {
                     (input("data", "Data", "", "As in a zone file, such as: 0 issue \"example.org\""))
                 },
             }
+        }
+    }
+
+    /// Who can open an app that is shared in this page.
+    fn describe_audience(&self) -> String {
+        match (self.page.is_claimed, &self.page.club_above) {
+            (true, Some(_)) => {
+                "Only this machine can open the app, unless you admit the club.".to_owned()
+            }
+            (true, None) => "Only this machine can open the app.".to_owned(),
+            (false, _) => format!(
+                "The machines of the members of {} can open the app.",
+                display_domain(self.page.title())
+            ),
         }
     }
 

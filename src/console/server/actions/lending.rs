@@ -13,6 +13,7 @@ use djdns_governance::limits::BASIS_POINTS;
 use crate::{
     build_url,
     lending::DELEGATE_FIELD_NAMES,
+    local_time::parse_end_of_day,
     server::submission::{
         FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
     },
@@ -35,8 +36,13 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
 
     let page = form.page_field()?;
     let rows = parse_delegate_rows(form)?;
-    let until = form.optional_field("until").map(|text| time::when(&text, form.now));
+    let until = form
+        .optional_field("until")
+        .map(|text| parse_end_of_day(&text).map_or_else(|| time::when(&text, form.now), Ok));
     let until = until.transpose().at_field("until")?;
+    if until.is_some_and(|until| until <= form.now) {
+        return Err(FormRefusal::for_field("until", "this day has passed"));
+    }
     let seat = form.is_checked("seat");
 
     let short_page = form.abbreviated_field("page");
@@ -49,7 +55,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             }
         };
     }
-    form.command.add_option("until", form.fields.get("until"));
+    form.command.add_option("until", &until.map_or_default(time::date));
     form.command.add_flag("seat", seat);
 
     accept_with_action(move |client, form| {

@@ -1,7 +1,9 @@
 //! Actions on the user's machines: adding this machine, removing a machine, naming an always-on machine, and merging their settings.
 
 use djdns_api::text::{capitalize, display_page_name, machines as text};
-use djdns_client::{AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions};
+use djdns_client::{
+    AddMachineOptions, HostOptions, KeyRef, PublicKey, RemoveMachineOptions, signing,
+};
 
 use crate::{
     build_url,
@@ -47,6 +49,17 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                     text::describe_removed_machine(&removal, is_lost),
                     text::KEY_STAYS_WARNING
                 );
+                let draft = signing::fetch_draft_unchecked(
+                    client,
+                    &page,
+                    &removal.remaining.member,
+                    Vec::new(),
+                    0,
+                )?;
+                client.forget_return(draft.page);
+                if draft.machine_handing_over().is_some() {
+                    result += "\nThe old machine signs for you until the next final change";
+                }
                 if is_lost {
                     "key".clone_into(&mut form.back);
                     result += "\nTo prevent that, press “Replace my key” below";

@@ -106,8 +106,6 @@ fn remove_members(form: &mut FormSubmission<'_>) -> FormParseResult {
         super::seats::check_departure(client, &page, LeavingMember::Several(&members))?;
         let proposed = client.remove_members(&page, &members, &options)?;
 
-        let lines =
-            proposed.vote_on.iter().map(|id| outcome::describe_new_proposal(client, &page, *id));
-        Ok(lines.collect::<Vec<_>>().join("\n"))
+        Ok(outcome::describe_new_proposals(client, &page, &proposed.vote_on))
     })
 }

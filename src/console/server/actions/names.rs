@@ -54,6 +54,9 @@ fn forget_page(client: &mut Client, page: &str, force: bool) -> Result<String, F
         ),
         error => error.into(),
     })?;
+    if let Some(page) = djdns_client::Id::from_hex(page) {
+        client.forget_return(page);
+    }
     let name = forgotten
         .name
         .map_or("the page".to_owned(), |name| strip_root_dot(&name.to_string()).to_owned());

@@ -8,6 +8,7 @@ use djdns_api::{
         change::{diff::format_rdata, full_name},
         record_kinds,
         record_kinds::RecordFormKind,
+        spelling::to_unicode_name,
     },
 };
 use djdns_base::util::plural::format_count;
@@ -93,7 +94,7 @@ pub struct TargetName {
 impl TargetName {
     /// The whole name, for messages.
     pub fn full_name(&self) -> String {
-        full_name(&self.origin, &self.owner)
+        to_unicode_name(&full_name(&self.origin, &self.owner))
     }
 
     fn old_owner(&self) -> &Owner {

@@ -6,8 +6,9 @@ use djdns_api::text::{
 use djdns_base::util::advice::Advice;
 use djdns_beacon::Invitation;
 use djdns_client::{
-    Id, PublicKey, SecretText,
+    Id, PublicKey, Risk, SecretText,
     keys::{code, copies, retired::review::TheftAnswers},
+    returning::unfinished::ReturnQuestion,
 };
 use djdns_http::plain_text_response;
 use http_body_util::Full;
@@ -22,6 +23,10 @@ use crate::{
     FormFields, build_url,
     server::submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
 };
+
+/// What the user has to know before she replaces her key.
+const REPLACEMENT_FACTS: &str = "all your clubs then vote on a new key for you, and your recovery code stops working\n\
+    This is needed only if your key was stolen or seen";
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     match form.get("act") {
@@ -55,7 +60,8 @@ fn replace_key(form: &mut FormSubmission<'_>) -> FormParseResult {
     let answers = parse_theft_answers(form);
     accept_with_action(move |client, form| {
         let preview = client.preview_new_key(form.signing_key_name().as_deref());
-        client.confirm_departure(preview, false)?;
+        let facts = format!("{REPLACEMENT_FACTS}\n{}", preview.unwrap_or_default());
+        client.require_consent(&Risk::new(facts, "Replace your key?"), false)?;
 
         let replaced =
             client.replace_key_with_answers(form.signing_key_name().as_deref(), &answers)?;
@@ -121,6 +127,7 @@ fn recover_key_from_code(form: &mut FormSubmission<'_>) -> FormParseResult {
         client.confirm_name_takeover(&name, false)?;
         let joined = client.trust_and_start_fetch(&line, false)?;
         let member = client.recover_key(page, &text)?.key;
+        client.remember_return(page, &name, ReturnQuestion::OldMachine)?;
         // The next view reports a failure, such as the limit of machines, and offers the remedy.
         if joined.trusted.is_here()
             && let Err(error) = client.restore_member(page, member, &[])
@@ -148,6 +155,7 @@ fn restore(form: &mut FormSubmission<'_>) -> FormParseResult {
             describe_restored_machine(&client.restore_member(page, member, lost.as_slice())?)
                 .replace('\n', ".\n")
                 + ".";
+        client.forget_return(page);
         if lost.is_some() {
             result += "\nIf the old machine was stolen, its key can still vote as you. Replace the key under “Your key”.";
         }
@@ -167,6 +175,7 @@ fn request_new_key(form: &mut FormSubmission<'_>) -> FormParseResult {
     accept_with_action(move |client, form| {
         form.folds_notes = true;
         let request = client.request_new_key(page, lost, form.signing_key_name().as_deref())?;
+        client.forget_return(page);
         client.save_join_reminder(&name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
         Ok(format!(

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use djdns_api::text::{capitalize, display_domain, display_page_name, links::format_parent_name};
+use djdns_api::{
+    links::ParentPage,
+    text::{capitalize, display_domain, display_page_name, links::format_parent_name},
+};
 use djdns_base::util::{advice::Advice, plural::format_count};
 use djdns_beacon::{Invitation, InvitationRefusal};
 use djdns_client::{
@@ -12,6 +15,7 @@ use djdns_client::{
     parse,
     presence::parse_person_name,
     propose::{hosts, hosts::SuffixPolicy},
+    returning::unfinished::ReturnQuestion,
     signing,
 };
 use djdns_governance::founding::FRIENDS_MAX;
@@ -73,22 +77,7 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
             if form.get("back") == "joining" {
                 form.back = build_url("joining", &[("id", &page)]);
             }
-            accept_with_action(move |client, form| {
-                let options = HostOptions {
-                    key: form.signing_key_name(),
-                    old_node_lost,
-                    ..HostOptions::default()
-                };
-                let update = client.host(&page, &options)?;
-                if update.seat_lent_to.is_some() {
-                    let club = display_page_name(&update.page);
-                    return Ok(format!("Your vote and your seat in {club} are lent."));
-                }
-                Ok(format!(
-                    "This machine now makes changes of {} final for you.",
-                    display_page_name(&update.page)
-                ))
-            })
+            accept_with_action(move |client, form| host_page(client, form, &page, old_node_lost))
         }
         "found" => {
             form.command.add_arguments(&["page", "create", fields.get("name")]);
@@ -124,7 +113,10 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
                     DECLINE_REASON,
                     form.signing_key_name().as_deref(),
                 )?;
-                Ok(format!("You refused the request of {}.", petition.joins_as.unwrap_or_default()))
+                let vote = outcome::describe_rejected_admission(client, &petition);
+                Ok(vote.unwrap_or_else(|| {
+                    format!("You refused the request of {}.", petition.joins_as.unwrap_or_default())
+                }))
             })
         }
         "start-daemon" => {
@@ -153,6 +145,7 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
                 Ok(describe_step_after_admission(&admitted.page, admitted.founding))
             })
         }
+        "join" if form.is_checked("only-follow") => follow_page(form),
         "join" => request_to_join(form),
         "new-key" => {
             let name = form.required_field("name")?;
@@ -200,7 +193,34 @@ fn create_page(
     Ok((created.page.id, result))
 }
 
-fn describe_trusted_page(page: &TrustedPage) -> String {
+/// Makes this machine sign for the user, and says which machine signs now.
+pub(super) fn host_page(
+    client: &mut Client,
+    form: &FormSubmission<'_>,
+    page: &str,
+    old_node_lost: bool,
+) -> Result<String, FormRefusal> {
+    let options =
+        HostOptions { key: form.signing_key_name(), old_node_lost, ..HostOptions::default() };
+    let update = client.host(page, &options)?;
+    let club = display_page_name(&update.page);
+    if update.seat_lent_to.is_some() {
+        return Ok(format!("Your vote and your seat in {club} are lent."));
+    }
+
+    let draft = signing::fetch_draft_unchecked(client, page, &update.participant, Vec::new(), 0)?;
+    if old_node_lost {
+        client.forget_return(draft.page);
+    }
+    Ok(match draft.machine_handing_over() {
+        Some(_) => format!(
+            "This machine takes over in {club} with the next final change.\nUntil then your old machine signs for you."
+        ),
+        None => format!("This machine now makes changes of {club} final for you."),
+    })
+}
+
+pub(super) fn describe_trusted_page(page: &TrustedPage) -> String {
     let mut result =
         format!("This machine now uses the names of {}.", display_page_name(&page.name));
     if let Some(replaced) = page.replaced {
@@ -364,6 +384,13 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
                 Ok(None) => {}
                 Err(error) => client.warn(format!("the link is not requested: {error}")),
             }
+        } else if let Ok(ParentPage::Stored { linked, .. }) = client.find_parent_page(&name)
+            && linked != Some(page)
+        {
+            result += &format!(
+                "\nIt has no link from {}, so its names work only on machines that use its invitation. You can ask for the link under Settings.",
+                format_parent_name(&name)
+            );
         }
         Ok(result)
     })
@@ -474,6 +501,27 @@ pub(crate) fn parse_invitation(
     Ok((line, invitation))
 }
 
+/// Uses the names of an invitation's page, without asking to join.
+fn follow_page(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let (line, Invitation { name, page, .. }) = parse_invitation(form)?;
+    form.command.add_arguments(&["join", &line]).add_flag("only-follow", true);
+
+    accept_with_action(move |client, form| {
+        if form.is_checked("start") {
+            start_daemon(client)?;
+        }
+        client.confirm_name_takeover(&name, false)?;
+        let trusted = client.trust_and_start_fetch(&line, false)?.trusted;
+        // Home shows a page that has not arrived.
+        form.back = if trusted.is_here() {
+            build_url("page", &[("id", &page.to_string())])
+        } else {
+            String::new()
+        };
+        Ok(describe_trusted_page(&trusted))
+    })
+}
+
 /// Signs the request to join, and leaves the other steps to [`JoinWorkers`](crate::server::joins::JoinWorkers).
 fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
     let (line, invitation) = parse_invitation(form)?;
@@ -501,11 +549,17 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
                 let person = options.name.clone().or(form.signing_key_name()).unwrap_or_default();
                 let own = client.machines(Some(&id), options.key.as_deref()).unwrap_or_default();
                 if own.is_empty() && !client.namesakes(page, &person).is_empty() {
+                    client.remember_return(
+                        page,
+                        &page_name,
+                        ReturnQuestion::Namesake(person.clone()),
+                    )?;
                     form.back = build_url("namesake", &[("id", &id), ("name", &person)]);
                     return Ok("One question is left before your request is sent.".to_owned());
                 }
                 if own.iter().any(|list| !list.machines.is_empty() && list.this_machine().is_none())
                 {
+                    client.remember_return(page, &page_name, ReturnQuestion::OldMachine)?;
                     form.back = build_url("returning", &[("id", &id)]);
                 }
                 client.request_to_join(&joined.trusted, &options)?
@@ -514,9 +568,17 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
         let Some(request) = request else {
             return Ok(format!("You are already in {}.", display_page_name(&page_name)));
         };
+        client.forget_return(page);
         client.save_planned_loan(page, request.key, loan)?;
         client.save_join_reminder(&page_name, page, request.key, Some(request.petition));
         form.accepted_invitation = Some((page, line));
+        // A service of the system cannot read her key, so the watcher finishes the admission once the console is closed.
+        if client.uses_system_service()?
+            && !client.watches_at_login()
+            && let Err(refusal) = autostart::enable_start_at_login(client)
+        {
+            client.warn_with_remedy(Advice::quoting(refusal.message));
+        }
         Ok(format!("You asked to join {}.", display_page_name(&page_name)))
     })
 }
@@ -524,6 +586,7 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
 /// Stops working on a request to join. A page that has not arrived is no longer trusted.
 fn cancel_join(client: &mut Client, page: Id) -> Result<String, FormRefusal> {
     client.forget_reminders(page);
+    client.forget_return(page);
     Ok(match joins::untrust_if_missing(client, page)? {
         true => "You cancelled the request.",
         false => "You dismissed the request.\nThis machine still uses the club's names. You can end that in the club's settings.",

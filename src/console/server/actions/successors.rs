@@ -16,28 +16,9 @@ use crate::{
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
     match form.get("act") {
         "renew" => renew_club(form),
-        "carry-over" => {
-            let old = parse_page_id(form, "page")?;
-            let new = parse_page_id(form, "successor")?;
-            form.command.add_arguments(&["page", "carry-over", &old.short(), &new.short()]);
 
-            accept_with_action(move |client, _| {
-                let carried = client.carry_over(old, new)?;
-                client.show_carried_over(&carried);
-                Ok("This machine's services and agents now belong to the page in use.".to_owned())
-            })
-        }
         "switch-page" | "rejoin-page" => switch_to_successor(form),
-        "ask-parent" => {
-            let page = form.page_field()?;
-            form.command.add_arguments(&["page", "ask-parent", &page]);
-            "inbox".clone_into(&mut form.back);
 
-            accept_with_action(move |client, form| {
-                client.request_parent_link_update(&page, form.signing_key_name().as_deref())?;
-                Ok("You asked for the new link.".to_owned())
-            })
-        }
         "fetch-successor" => {
             let old = parse_page_id(form, "page")?;
             let new = parse_page_id(form, "successor")?;

@@ -76,11 +76,14 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
             accept_with_action(move |client, form| {
                 let petition =
                     client.refuse_petition(&id, &reason, form.signing_key_name().as_deref())?;
-                Ok(outcome::describe_refused_request(
-                    client,
-                    &petition.page_id.to_string(),
-                    petition.id,
-                ))
+                let vote = outcome::describe_rejected_admission(client, &petition);
+                Ok(vote.unwrap_or_else(|| {
+                    outcome::describe_refused_request(
+                        client,
+                        &petition.page_id.to_string(),
+                        petition.id,
+                    )
+                }))
             })
         }
         "withdraw-request" => {

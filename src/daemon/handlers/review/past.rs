@@ -305,7 +305,9 @@ pub(super) fn list_voted_proposals(
     let mut pages = Vec::new();
     for (page, keys) in pages_with_participants(node, viewers) {
         let tail = LogTail::read(node, &page.page().id())?;
-        let ids = find_voted_proposal_ids(&page, &tail, &keys);
+        let mut ids = find_voted_proposal_ids(&page, &tail, &keys);
+        let has_more = ids.len() > REVIEW_OWN_VOTES_MAX;
+        ids.truncate(REVIEW_OWN_VOTES_MAX);
         if ids.is_empty() {
             continue;
         }
@@ -339,7 +341,7 @@ pub(super) fn list_voted_proposals(
             more: 0,
         };
         let list = add_change_details(api, &page, list)?;
-        pages.push(VotedProposals { page_id: page.page().id(), changes: reviews, list });
+        pages.push(VotedProposals { page_id: page.page().id(), changes: reviews, list, has_more });
     }
     Ok(pages)
 }
@@ -380,7 +382,7 @@ fn find_voted_proposal_ids(page: &Governance, tail: &LogTail, keys: &[PublicKey]
     }
     let mut ids: Vec<(Id, u64)> = newest.into_iter().collect();
     ids.sort_unstable_by_key(|(id, sequence)| (Reverse(*sequence), *id));
-    ids.into_iter().take(REVIEW_OWN_VOTES_MAX).map(|(id, _)| id).collect()
+    ids.into_iter().map(|(id, _)| id).collect()
 }
 
 /// About `count` final changes below a height. A seal is never split between two parts.

@@ -21,7 +21,7 @@ pub(crate) const VIEW: FeatureView = FeatureView {
 /// The link to the view, in a console that can sign.
 pub(super) fn render_view_link(console: &Console<'_>) -> Html {
     let has_keys = console.keys.is_some_and(|keys| !keys.is_empty());
-    html! { @if has_keys { p .small { a href=(VIEW.path) { "Use your phone" } } } }
+    html! { @if has_keys { a href=(VIEW.path) { "Use your phone" } } }
 }
 
 fn render_view(console: &mut Console<'_>, _: &FormFields) -> Result<ConsoleView> {

@@ -39,8 +39,10 @@ pub(crate) fn look_up_served_name(
 /// The sites and services of the served pages, without aliases. A long list is cut.
 pub(crate) fn list_served_names(view: &View, settings: &PublicSettings) -> Vec<WebName> {
     let ids = served_page_ids(view, settings);
-    let mut names =
-        super::list_web_names_in_pages(view, ids.iter().filter_map(|id| view.page(id)).collect());
+    let mut names = djdns_web::dns::listing::list_web_names_in_pages(
+        view,
+        ids.iter().filter_map(|id| view.page(id)).collect(),
+    );
     names
         .retain(|found| is_served(&ids, found) && Name::from_host(&found.name.to_host()).is_some());
     names

@@ -13,6 +13,7 @@ use djdns_page::{
 };
 use djdns_web::{
     WebDestination,
+    dns::listing::{WEB_NAMES_LISTED_MAX, list_web_names},
     dns::look_up_web_name,
     origin::{Tlsa, TlsaOrigin},
 };

@@ -24,6 +24,9 @@ pub(crate) trait GatewayBackend: Send + Sync + 'static {
     /// Where a name leads now.
     fn look_up_name(&self, name: &Name) -> WebLookupResult;
 
+    /// Why a name does not exist.
+    fn explain_absence(&self, name: &Name) -> NameAbsence;
+
     /// Fetches a missing page, as a DNS query does (N2). Returns whether it has arrived.
     async fn fetch_page(&self, page: Id, name: Name) -> bool;
 
@@ -103,4 +106,14 @@ pub(crate) struct SiteFailure {
     pub status: StatusCode,
     pub reason: String,
     pub advice: String,
+}
+
+/// Why a name does not exist.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum NameAbsence {
+    NoPage,
+    /// Its page is here.
+    NotInPage,
+    /// Its page is here, and the members vote on the name.
+    Proposed,
 }

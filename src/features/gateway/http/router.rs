@@ -24,7 +24,7 @@ use hyper::{
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
-    backend::{GatewayBackend, SiteFailure},
+    backend::{GatewayBackend, NameAbsence, SiteFailure},
     cache::{self, SiteFileCache},
     files, introduction,
     isolation::{self, AllowedDestinations},
@@ -115,7 +115,7 @@ impl GatewayRouter {
         };
         let found = match self.look_up_name(&name).await {
             WebLookupResult::Found(found) => found,
-            other => return unserved_name_page(&name, &other),
+            other => return unserved_name_page(&*self.backend, &name, &other),
         };
         let is_service = matches!(found.destination, WebDestination::Service(_));
         let proxied = (is_service && is_proxied(request.headers()))
@@ -377,7 +377,11 @@ fn service_worker_refusal() -> Response<Body> {
 }
 
 /// The page for a name that leads nowhere.
-fn unserved_name_page(name: &Name, lookup: &WebLookupResult) -> Response<Body> {
+fn unserved_name_page(
+    backend: &dyn GatewayBackend,
+    name: &Name,
+    lookup: &WebLookupResult,
+) -> Response<Body> {
     let (status, state, notice) = match lookup {
         WebLookupResult::PageMissing { name: page, .. } => {
             (StatusCode::GATEWAY_TIMEOUT, "is not here yet", GatewayNotice::PageMissing(page))
@@ -385,7 +389,17 @@ fn unserved_name_page(name: &Name, lookup: &WebLookupResult) -> Response<Body> {
         WebLookupResult::NotAWebName => {
             (StatusCode::NOT_FOUND, "has no site", GatewayNotice::NotAWebName(name))
         }
-        _ => (StatusCode::NOT_FOUND, "does not exist", GatewayNotice::NoSuchName),
+        _ => match backend.explain_absence(name) {
+            NameAbsence::NoPage => {
+                (StatusCode::NOT_FOUND, "does not exist", GatewayNotice::NoSuchName)
+            }
+            NameAbsence::NotInPage => {
+                (StatusCode::NOT_FOUND, "does not exist", GatewayNotice::NotInPage)
+            }
+            NameAbsence::Proposed => {
+                (StatusCode::NOT_FOUND, "waits for votes", GatewayNotice::OnlyProposed)
+            }
+        },
     };
     error_page(status, &format!("{} {state}", name.to_host()), &notice.to_string())
 }

@@ -50,6 +50,8 @@ pub struct AddOptions {
     pub dry_run: bool,
     /// Consents to replacing listed tracks.
     pub yes: bool,
+    /// Whether a new album that has the songs of a listed album needs consent.
+    pub(crate) asks_about_twins: bool,
 }
 
 /// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
@@ -90,6 +92,9 @@ pub fn add_music(
             client.show_note(format!("{} already lists all of this music", listing.name));
         }
         return Ok(None);
+    }
+    if options.asks_about_twins {
+        confirm_twins(client, &albums, &listed)?;
     }
     confirm_replacements(client, &albums, options)?;
     plan.change_names(client, &listing.build_name_edits(changes)).map(Some)
@@ -227,6 +232,35 @@ fn report_related_albums(
 fn format_first_ids<'i>(ids: impl IntoIterator<Item = &'i Id>) -> Option<String> {
     let ids: Vec<String> = ids.into_iter().map(Id::short).collect();
     (!ids.is_empty()).then(|| format_first_names(ids.iter().map(String::as_str)))
+}
+
+/// Gets consent to a new album whose files were probably tagged again to correct a listed album.
+fn confirm_twins(client: &Client, albums: &[MergedAlbum], listed: &[ListedAlbum]) -> Result<()> {
+    let songs = |album: &ListedAlbum| -> BTreeSet<(String, u32)> {
+        album
+            .items
+            .iter()
+            .map(|item| (normalize_title(&item.track.title), item.track.duration))
+            .collect()
+    };
+    let listed: Vec<_> = listed.iter().map(|album| (album, songs(album))).collect();
+    let mut lines = Vec::new();
+    for new in albums.iter().map(|merged| &merged.album).filter(|album| album.owners.is_empty()) {
+        let own = songs(new);
+        let twin = listed
+            .iter()
+            .find(|(_, other)| 2 * own.intersection(other).count() > own.len().max(other.len()));
+        lines.extend(twin.map(|(twin, _)| {
+            format!("“{}” has the songs of “{}”, which is listed already", new.title, twin.title)
+        }));
+    }
+    if lines.is_empty() {
+        return Ok(());
+    }
+
+    let facts = lines.join("\n")
+        + "\nTo correct a title, open that album under Music, and choose “Correct the title, or remove songs”";
+    client.require_consent(&Risk::new(facts, "Add it as a second album?"), false)
 }
 
 /// Names the tracks that are replaced, and gets consent.

@@ -95,7 +95,9 @@
   document.addEventListener('click', (event) => {
     const button = event.target.closest('[data-play]');
     if (!button) return;
-    if (songsOf(button).some(isCurrent)) return toggle();
+        // Without scripts, a song's link leads to its file.
+        event.preventDefault();
+        if (songsOf(button).some(isCurrent)) return toggle();
     const buttons = [...button.closest('[data-queue]')?.querySelectorAll('[data-play]') ?? [button]];
     queue = buttons.flatMap(songsOf);
     start(buttons.slice(0, buttons.indexOf(button)).flatMap(songsOf).length);

@@ -16,6 +16,7 @@ use crate::{
     ServiceTarget,
     limits::SERVICE_RECENT_DISCONNECT_WINDOW,
     node::{shared_services, sole_owner_presence},
+    probe::ProgramState,
 };
 
 /// The machine of a service. `None` if its page is not stored here, or its key is invalid. May block.
@@ -50,7 +51,16 @@ pub fn find_service_machine(api: Api<'_>, target: &ServiceTarget) -> Option<Serv
         call_failed: peers.dial_failed_at(&key).map(|time| now.since(time)),
         are_members: node.is_hosted(&page) && page.seating().includes_node(&key),
     };
-    Some(ServiceMachine { owner, state: sighting.state() })
+    let program = api
+        .daemon
+        .filter(|_| sighting.is_connected)
+        .and_then(|daemon| super::program_state::last_known_state(daemon, target));
+    let state = match program {
+        Some(ProgramState::NotListening) => MachineState::Closed { is_shared: true },
+        Some(ProgramState::NotShared) => MachineState::Closed { is_shared: false },
+        Some(ProgramState::Running) | None => sighting.state(),
+    };
+    Some(ServiceMachine { owner, state })
 }
 
 /// The only member who has named the machine. Otherwise the member who set the service's name.

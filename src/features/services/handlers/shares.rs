@@ -3,7 +3,6 @@
 use djdns_api::features::services::{share::Share, visit::ServiceFault};
 use djdns_governance::operation::Register;
 use djdns_node::Node;
-use djdns_os::tcp_owner;
 use djdns_page::{name::Name, record::RecordType};
 use djdns_web::{WebDestination, WebLookupResult, WebName};
 
@@ -19,11 +18,7 @@ pub(crate) fn report_share(node: &Node, share: Share) -> ShareReport {
         }) => name == share.name && page == share.page && record.node == key,
         _ => false,
     };
-    let is_listening = if share.proxy.is_some() {
-        !last_fault(node, &share).is_some_and(|fault| fault.is_connection_failure())
-    } else {
-        tcp_owner::loopback_listeners(share.port).next().is_some()
-    };
+    let is_listening = shared_services(node).visits.is_listening(&share);
     ShareReport {
         page_name: node.page(&share.page).map(|page| page.page().name().clone()),
         node: key,

@@ -51,6 +51,14 @@ impl ServiceHost for Host {
         Err(StreamRefusal::NotShared)
     }
 
+    fn probe(
+        &self,
+        _: PublicKey,
+        _: StreamRequest,
+    ) -> BoxFuture<'static, Result<ProgramState, StreamRefusal>> {
+        Box::pin(async { Err(StreamRefusal::NotShared) })
+    }
+
     fn connect(
         &self,
         visitor: PublicKey,

@@ -41,6 +41,7 @@ use crate::{
     },
     origins,
     origins::StreamPurpose,
+    probe,
 };
 
 /// An accepted connection.
@@ -163,6 +164,11 @@ async fn serve_stream(
         Ok(Some((StreamPurpose::Connection, request))) => host.connect(visitor.key, request).await,
         Ok(Some((StreamPurpose::Origins, request))) => {
             let response = origins::encode_response(host.allowed_origins(visitor.key, &request));
+            let _ = timeout(SERVICE_REQUEST_TIMEOUT, send.write_all(&response)).await;
+            return;
+        }
+        Ok(Some((StreamPurpose::State, request))) => {
+            let response = probe::encode_response(host.probe(visitor.key, request).await);
             let _ = timeout(SERVICE_REQUEST_TIMEOUT, send.write_all(&response)).await;
             return;
         }

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use djdns_api::features::services::{share::Share, visit::ServiceFault};
 use djdns_base::{time::Tick, util::mutex::lock};
+use djdns_os::tcp_owner;
 use djdns_page::name::Name;
 use tokio::sync::Notify;
 
@@ -28,6 +29,18 @@ struct LastVisit {
 }
 
 impl LastVisits {
+    /// Whether a program listens on the port of a share. For a URL: whether no connection is known to have failed. May block.
+    pub(crate) fn is_listening(&self, share: &Share) -> bool {
+        if share.proxy.is_none() {
+            return tcp_owner::loopback_listeners(share.port).next().is_some();
+        }
+        !self
+            .for_share(share)
+            .as_ref()
+            .and_then(Visit::fault)
+            .is_some_and(ServiceFault::is_connection_failure)
+    }
+
     pub(crate) fn for_share(&self, share: &Share) -> Option<Visit> {
         let last = lock(&self.last);
         last.get(&share.name).filter(|last| last.share == *share).map(|last| last.visit.clone())

@@ -273,6 +273,11 @@ impl<'c> SitePartReader<'c> {
     }
 }
 
+/// The address of the preview of each version.
+pub(crate) fn list_site_previews(client: &mut Client, name: &Name) -> Result<Vec<(Id, String)>> {
+    client.call(calls::ListSitePreviews { name: name.clone() })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

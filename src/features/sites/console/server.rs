@@ -1,9 +1,11 @@
-//! The console's action that publishes a site, and the download of a site as a ZIP archive.
+//! The console's actions that publish a site and restore a version, and the download of a site as a ZIP archive.
 
+use djdns_api::text::display_domain;
 use djdns_base::id::Id;
 use djdns_client::{Client, ClientError, Result, parse};
 use djdns_console::{
     FormFields,
+    response::build_download_response,
     server::{
         actions::{record_fields, records, uploads},
         outcome,
@@ -15,16 +17,12 @@ use djdns_console::{
 };
 use djdns_page::{entry::RecordSet, name::Name, record::RecordType};
 use http_body_util::Full;
-use hyper::{
-    Response,
-    body::Bytes,
-    header::{self, HeaderValue},
-};
+use hyper::{Response, body::Bytes};
 
 use crate::client::{
     PublishOptions,
     get::{find_site_version, zip_site},
-    locate_site, publish_site,
+    locate_site, publish_site, restore_site_version,
 };
 
 /// The archive of the version that the query names.
@@ -34,28 +32,37 @@ pub(crate) fn serve_zip_download(
 ) -> Result<Response<Full<Bytes>>> {
     let name = parse::parse_name(query.get("name")).map_err(ClientError::invalid)?;
     let version = find_site_version(client, &name, Some(query.get("version")))?;
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-.".contains(letter);
-    let host = name.to_host().replace(|letter| !is_plain(letter), "_");
+    let host = name
+        .to_host()
+        .replace(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter), "_");
     let top = format!("{}-{}", host.trim_start_matches('.'), version.record.root.short());
     let (archive, copy) = zip_site(client, version.record, &top)?;
     let state = if copy.missing.is_empty() { "" } else { "-incomplete" };
-    let attachment = format!("attachment; filename=\"{top}{state}.zip\"");
-    let mut response = Response::new(Full::new(Bytes::from(archive)));
-    let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/zip"));
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    let attachment = HeaderValue::from_str(&attachment).map_err(ClientError::invalid)?;
-    headers.insert(header::CONTENT_DISPOSITION, attachment);
-    Ok(response)
+    Ok(build_download_response(&format!("{top}{state}.zip"), "application/zip", archive))
 }
 
-/// Parses the form that publishes an uploaded folder.
-pub(crate) fn parse_publish_form(form: &mut FormSubmission<'_>) -> FormParseResult {
-    if form.get("act") != "publish-site" {
-        return Ok(None);
+pub(crate) fn parse_form(form: &mut FormSubmission<'_>) -> FormParseResult {
+    match form.get("act") {
+        "publish-site" => publish_upload(form),
+        "restore-site" => restore_version(form),
+        _ => Ok(None),
     }
+}
 
+fn restore_version(form: &mut FormSubmission<'_>) -> FormParseResult {
+    let name = form.domain_name_field()?;
+    let version = form.required_field("version")?;
+    form.stays_in_view = true;
+    accept_with_action(move |client, form| {
+        let page = locate_site(client, &name)?.page.to_string();
+        Ok(match restore_site_version(client, &name, &version, &form.propose_options())? {
+            Some(proposal) => outcome::describe_new_proposal(client, &page, proposal.id),
+            None => format!("{} now has the files of that version.", display_domain(&name)),
+        })
+    })
+}
+
+fn publish_upload(form: &mut FormSubmission<'_>) -> FormParseResult {
     let page = form.page_field()?;
     let folder = uploads::uploaded_folder_path(form)?;
 

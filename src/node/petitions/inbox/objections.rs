@@ -22,8 +22,8 @@ use djdns_governance::{
 use djdns_sync::petition_stages::PetitionStage;
 
 use super::{
-    find_admitting_operation, mark_proposed_for_authors, refusal_error, require_row,
-    require_stored_page, with_inbox, write_row,
+    check_founder_decides, find_admitting_operation, mark_proposed_for_authors, refusal_error,
+    require_row, require_stored_page, with_inbox, write_row,
 };
 use crate::{Node, petitions::taken_up};
 
@@ -98,6 +98,7 @@ pub fn record_objection(node: &Node, refusal: &Refusal, now: Timestamp) -> Resul
         let before = require_row(inbox, &id)?.clone();
         if !refusal.withdraws(&before.petition) {
             refusal.judge(page.page()).map_err(refusal_error)?;
+            check_founder_decides(&page, &before.petition, refusal)?;
         }
 
         let fate = before.fate(now.0);
