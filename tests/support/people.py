@@ -17,12 +17,13 @@
     lab.main()
 
 Every method waits until its target is visible. With `keyboard=True` the same methods use only Tab, Enter and Space.
-`faults` and `violations` need axe-core, which axe.py installs.
+`faults` and `violations` need axe-core, which axe.py installs. `go`, `click` and `sees` fail if the view has words for a terminal.
 """
 
 import base64
 import os
 import pathlib
+import re
 import subprocess
 import time
 
@@ -69,6 +70,24 @@ PRESSED = """
 """
 IS_IDLE = "return document.readyState === 'complete' && !document.querySelector('[aria-busy=true]')"
 
+# The text of a view, also in closed folds. It leaves out the folds for commands and details, what is to be copied, and people's own words.
+OWN_WORDS = """
+    const view = document.querySelector("main")?.cloneNode(true);
+    if (!view || !document.getElementById("live")) return "";
+    view.querySelectorAll("details").forEach(fold => /^(Command|Details)/.test(fold.firstElementChild.textContent) && fold.remove());
+    view.querySelectorAll(".copy-box, blockquote, textarea, noscript").forEach(part => part.remove());
+    view.querySelectorAll(":not(bdi, code, a, strong, time)").forEach(block => block.append("\\n"));
+    return view.textContent.replace(/“[^”]*”/g, "“”");
+"""
+TERMINAL_WORDS = re.compile("|".join((
+    r"(?<![\w-])--[a-z]",
+    r"\bdjdns (set|add|delete|page|propose|request|host|vote|delegate|status|serve|share|site|track|key|repair|machines|people|join|inbox)\b",
+    r"\b[0-9a-f]{32,}\b|did:key:|z6Mk\w{20}",
+    r"\b(SITE|SERVICE)\b(?! records)|\bset \S+ (A|AAAA|CNAME|TXT|MX)\b|\._owners",
+    r"xn--",
+    r"\w\.\.(?!\.)(\s|$)",
+)))
+
 
 class Chromium(browsers.Chromium):
     """Also collects script errors and violations of the content policy."""
@@ -96,6 +115,8 @@ class Person:
 
     def __init__(self, home, width=1280, theme="light", keyboard=False, scripts=True):
         self.home, self.name, self.keyboard, self.clicks = home, home.name, keyboard, 0
+        # Texts that a test has put into a page on purpose, and that look like words for a terminal.
+        self.quoted = []
         self.browser = Chromium(home)
         self.look(width, theme)
         self.browser.command("Emulation.setScriptExecutionDisabled", value=not scripts)
@@ -127,7 +148,17 @@ class Person:
 
     def go(self, path=""):
         """Types an address below the console's, such as `page?id=ourclub`. Returns a `browsers.Page`."""
-        return self.browser.open(self.console + path)
+        page = self.browser.open(self.console + path)
+        self.check_words()
+        return page
+
+    def check_words(self):
+        """Fails if the view has options, commands, long ids, raw records or encoded names outside the folds Command and Details."""
+        text = self.until("the view's words", f"return [(() => {{ {OWN_WORDS} }})()]")[0]
+        for quoted in self.quoted:
+            text = text.replace(quoted, "")
+        lines = [line for line in text.splitlines() if TERMINAL_WORDS.search(line)]
+        assert not lines, f"{self.name} sees words for a terminal: {lines}"
 
     def js(self, body, *args):
         return self.browser.js(body, *args)
@@ -158,6 +189,7 @@ class Person:
         """Waits until all texts are visible, without reloading. Line breaks count as spaces."""
         body = "const text = document.body.innerText.replace(/\\s+/g, ' '); return args.every(part => text.includes(part))"
         self.until(f"the text {texts}", body, *texts, seconds=seconds)
+        self.check_words()
 
     def no_longer_sees(self, text):
         self.until(f"{text!r} to disappear", "return !document.body.innerText.includes(args[0])", text)
@@ -214,6 +246,7 @@ class Person:
         if self.keyboard:
             self.press(" " if self.js("return document.activeElement.matches('[type=checkbox], [type=radio]')") else "Enter")
         self.until("the page to load", IS_IDLE)
+        self.check_words()
 
     def type(self, label, text, near=None):
         """Replaces the text of a field. Reaching the field counts as a click, unless the field has the focus already."""
@@ -333,3 +366,12 @@ class Person:
         path.write_bytes(base64.b64decode(self.browser.command("Page.captureScreenshot")["data"]))
         self.look()
         return path
+
+
+def look_at(person, name):
+    """Checks the view narrow and dark, and wide and light, and takes a screenshot of each."""
+    for width, theme in ((390, "dark"), (1280, "light")):
+        person.look(width, theme)
+        person.screenshot(name)
+        faults = person.faults()
+        assert not faults, f"{name} at {width} px: {faults}"

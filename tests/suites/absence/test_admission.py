@@ -31,6 +31,8 @@ class FiftyPeople(lab.Test):
             home.run("key", "new", name)
             home.run("join", self.invitation, "--as", name)
         lab.wait_for(lambda: len(self.ann.json("admit", "big")["waiting"]) == 50, "fifty requests", pause=1)
+        for home in self.homes:
+            home.stop()
 
         self.assertIn("djdns admit big --all", says(self.ann, "inbox", "--as", "ann"))
         admitted = self.ann.json("admit", "big", "--all", "--as", "ann")
@@ -63,7 +65,7 @@ class FiftyPeople(lab.Test):
 
     def test_the_admissions_continue_by_themselves(self):
         for home in self.homes:
-            watch(self, home)
+            home.start()
         for count in range(10, 56, 5):
             lab.wait_for(lambda count=count: len(roster(self.ann, "big")) >= count, f"{count} members", pause=1)
         lab.wait_for(lambda: has_all_machines(self.ann, "big"), "every machine", pause=1)
@@ -91,7 +93,7 @@ class Finishing(lab.Test):
     def test_a_founder_who_was_alone_invites_a_friend(self):
         self.assertNotIn("host", says(self.fay, "join", self.max.run("invite"), "--name", "fay"))
         lab.wait_for(lambda: "this has enough votes" in says(self.max, "admit", "mylab", "fay"), "the request", pause=0.5)
-        lab.wait_for(lambda: "you were admitted to mylab" in says(self.fay, "status"), "the admission", FIRST_SEAL, pause=1)
+        lab.wait_for(lambda: len(roster(self.max, "mylab")) == 2, "the admission", FIRST_SEAL, pause=1)
 
         lab.wait_for(lambda: has_all_machines(self.max, "mylab"), "fay's machine")
         self.assertIn("You were admitted as a member.", notices := says(self.fay, "watch", "--once", "--no-desktop"))
@@ -113,7 +115,7 @@ class Finishing(lab.Test):
         una.sees("vic asks to join")
         una.click("vic", selector="button[value=admit]")
 
-        lab.wait_for(lambda: "you were admitted to herlab" in says(homes[1], "status"), "the admission", FIRST_SEAL, pause=1)
+        lab.wait_for(lambda: len(roster(homes[0], "herlab")) == 2, "the admission", FIRST_SEAL, pause=1)
         lab.wait_for(lambda: has_all_machines(homes[0], "herlab"), "vic's machine")
 
     def test_a_person_is_admitted_by_her_key(self):

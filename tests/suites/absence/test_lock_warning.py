@@ -87,7 +87,8 @@ class LockWarning(lab.Test):
         ben = Person(self.club["ben"])
         self.addCleanup(ben.leave)
         ben.go("inbox")
-        ben.click("What to do", near="can no longer be changed")
+        ben.point_at("Renew the club", near="can no longer be changed")
+        ben.click("Details", near="can no longer be changed")
         ben.sees("djdns page renew ourclub --only-active")
 
     def test_a_change_of_a_name_can_still_pass(self):

@@ -57,7 +57,6 @@ class SilentDelegates(Story):
         self.assertEqual(ann.faults(), [])
 
         ann.click("Renew the club")
-        ann.click("Renew the club…")
         ann.click("Keep only the members whose own machines", selector="label")
         ann.click("Found the new page")
 

@@ -165,6 +165,7 @@ class Machines(lab.Test):
         ann.click("Remove the machine")
         ann.sees("You removed linux-pc from your machines in ourclub.", "Your key is not revoked")
         ann.click("Replace my key")
+        ann.click("Yes, go on")
         ann.sees("You proposed to replace your key in ourclub.")
         self.opens(self.ann, 403)
 

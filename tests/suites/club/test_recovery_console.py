@@ -78,6 +78,7 @@ class Recovery(lab.Test):
         (old,) = self.seats("cleo")
         self.cleo.click("Recovery code")
         self.cleo.click("Replace my key")
+        self.cleo.click("Yes, go on")
         self.cleo.sees("You proposed to replace your key in ourclub", "begins with z6Mk")
         self.vote(*self.homes[:2])
         self.cleo.go()

@@ -30,6 +30,7 @@ class Questions(lab.Test):
         cleo.go("key")
         cleo.click("laptop was stolen")
         cleo.click("Replace my key")
+        cleo.click("Yes, go on")
         cleo.sees("You proposed to replace your key in ourclub")
 
         cleo.go("key")

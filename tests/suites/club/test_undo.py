@@ -105,7 +105,7 @@ class Undo(lab.Test):
     def test_the_download_is_a_zip_archive(self):
         ben, downloads = self.person, self.ben.folder / "downloads"
         ben.browser.command("Page.setDownloadBehavior", behavior="allow", downloadPath=str(downloads))
-        ben.click("Get the files")
+        ben.click("Versions")
         ben.sees("The current version by ann", "An earlier version by ann")
         self.look()
         ben.click("Download", near="An earlier version")

@@ -77,7 +77,7 @@ class Words(lab.Test):
         self.assertIn("ben is admitted", self.says(self.ann, "admit ourclub --all"))
         lab.wait_for(lambda: len(self.ben.json("page", "participants", "ourclub")) == 3, "the admissions at ben's")
         self.look_around(self.ann)
-        self.says(self.ben, "page list", "you were admitted to ourclub\n")
+        self.says(self.ben, "page list", "ourclub")
         # Cleo hosts first, so that her name is known everywhere.
         lab.wait_for(lambda: self.cleo.execute("djdns", "host", "ourclub", check=False).returncode == 0, "cleo's machine")
         self.says(self.ben, "status", "ourclub  3 members, no names yet", "ann still has the deciding vote", "cleo")

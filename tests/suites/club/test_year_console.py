@@ -164,7 +164,7 @@ class Console:
         downloads = home.folder / "downloads"
         with visit(home, f"why?name={name}") as person:
             person.browser.command("Page.setDownloadBehavior", behavior="allow", downloadPath=str(downloads))
-            person.click("Get the files")
+            person.click("Versions")
             person.click("Download")
             (path,) = lab.wait_for(lambda: list(downloads.glob("*.zip")), "the download")
         with zipfile.ZipFile(path) as archive:

@@ -76,8 +76,8 @@ class Lived(Views):
         self.assertLess(ann.js(BOTTOM, ".waiting > .row"), FIRST_SCREEN)
         ann.screenshot("everyday-home")
         # The whole tile opens the site, except for its second link.
-        ann.click("Get the files")
-        ann.sees("Files of www.ourclub")
+        ann.click("Versions")
+        ann.sees("Versions of www.ourclub")
 
     def test_views_have_plain_words(self):
         self.assert_plain(self.ann)
@@ -93,7 +93,8 @@ class Lived(Views):
     def test_a_warning_says_what_to_do(self):
         ann = self.ann
         ann.go()
-        ann.click("What to do", near=SILENT)
+        ann.point_at("Stop sharing it", near=SILENT)
+        ann.click("Details", near=SILENT)
         ann.sees("Start the program")
         self.assertEqual(ann.faults(), [])
         # Two proposals conflict, which asks nothing of a voter.

@@ -183,7 +183,7 @@ class Frame(lab.Test):
         self.assertNotRegex(outcome, r"djdns|[0-9a-f]{8}")
         ann.click("Command", selector="#outcome summary")
         ann.click("Copy", selector="#outcome button")
-        self.assertRegex(ann.clipboard(), r"^djdns (set|add) .* 192\.0\.2\.78 --page ourclub")
+        self.assertRegex(ann.clipboard(), r"^djdns (set|add) .* 192\.0\.2\.78 --page=\w+ --as=ann$")
         self.assertEqual(ann.faults(), [])
 
     def test_why_explains_in_words(self):

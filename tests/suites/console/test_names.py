@@ -48,7 +48,8 @@ class Names(lab.Test):
 
     def test_each_kind_has_a_form(self):
         self.add("Alias", {"Name": "Küche", "Points to": "nas"})
-        self.ann.sees("küche (xn--kche-0ra.ourclub) Alias nas.ourclub")
+        self.ann.sees("küche.ourclub Alias nas.ourclub")
+        self.ann.quoted.append("--help")
         self.add("Text", {"Name": "note", "Text": 'Fünf <b>"Freunde"</b>; --help'})
         self.ann.sees('Text Fünf <b>"Freunde"</b>; --help')
         self.add("Mail", {"Name": "mail", "Mail server": "mx.example.org"})

@@ -1,6 +1,7 @@
 """Portal mode: who can start it and what ends it. And what `status` says about networks that forge answers."""
 
 import json
+import re
 import shutil
 import subprocess
 import time
@@ -89,20 +90,24 @@ class PortalMode(lab.Test):
         self.addCleanup(process.kill)
         laptop.ask("www.bind.org")
         laptop.wait_for_status(HINT)
-        self.assertRegex(laptop.browse(console, *cookies).text, r'(?s)may have a login page.*value="portal-on"')
+
+        def button(view, notice):
+            return "act=remedy&step=" + re.search(rf'(?s){notice}.*?name="step" value="(\w+)"', view.text)[1]
+
+        turn_on = button(laptop.browse(console, *cookies), "may have a login page")
 
         # The daemon's own address only shows.
         shown = laptop.browse("http://127.0.0.1:8053/").text
         self.assertIn("may have a login page", shown)
-        self.assertNotIn("portal-on", shown)
-        laptop.browse("http://127.0.0.1:8053/do", "--data", "act=portal-on")
+        self.assertNotIn('value="remedy"', shown)
+        laptop.browse("http://127.0.0.1:8053/do", "--data", turn_on)
         foreign = ("--header", "Origin: http://login.hotel.net", "--header", "Sec-Fetch-Site: cross-site")
-        self.assertEqual(laptop.browse(f"{console}do", *cookies, *foreign, "--data", "act=portal-on").status, 403)
+        self.assertEqual(laptop.browse(f"{console}do", *cookies, *foreign, "--data", turn_on).status, 403)
         self.assertFalse(is_on())
 
-        self.assertRegex(laptop.browse(f"{console}do", *cookies, "--data", "act=portal-on").text, r'(?s)Portal mode is on.*value="portal-off"')
+        turn_off = button(laptop.browse(f"{console}do", *cookies, "--referer", console, "--data", turn_on), "Portal mode is on")
         self.assertEqual(laptop.browse("http://www.bind.org/").text, "Accept the terms")
-        laptop.browse(f"{console}do", *cookies, "--data", "act=portal-off")
+        laptop.browse(f"{console}do", *cookies, "--data", turn_off)
         self.assertFalse(is_on())
 
 
