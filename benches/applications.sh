@@ -78,8 +78,7 @@ for kind in ${WHAT:-url port}; do
     [[ $kind = port || $("$djdns" share --help) = *URL* ]] || fail "this version shares only ports: set WHAT=port"
     eventually own "$sharing" share "$target" --at "$kind.bench" --no-propose --json
     key=$(grep -o 'did:key:[[:alnum:]]*' "$scratch/said" | head -n 1)
-    # The `set` of version 0.9 refuses this type, and an import takes it.
-    { own "$visiting" page export bench; echo "$kind.bench. SERVICE $key"; } | own "$visiting" -q names bench import - > /dev/null
+    own "$visiting" -q set "$kind.bench" SERVICE "$key" > /dev/null
     host=$kind.bench.localhost:8052
     eventually curl -fs "http://$host/"
     [ "$(cat "$scratch/said")" = "$body" ] || fail "djdns serves other bytes"

@@ -324,7 +324,13 @@ impl RequestCommand {
             }
             (Some(page), RequestSubcommand::Apply { file, whole: true, message }) => {
                 let options = RequestOptions { key: author.key, message: message.words };
-                match request_zone(context, &page, &file, &zone::read(&file)?, &options)? {
+                match request_zone(
+                    context,
+                    &page,
+                    &file,
+                    &zone::read_for_request(&file)?,
+                    &options,
+                )? {
                     Some(report) => show_sent(context, &report),
                     None if context.json => output::print_json(&()),
                     None => {
@@ -336,7 +342,7 @@ impl RequestCommand {
                 }
             }
             (Some(page), RequestSubcommand::Apply { file, whole: false, message }) => {
-                let change = RequestedChange::Zone { text: zone::read(&file)?, file };
+                let change = RequestedChange::Zone { text: zone::read_for_request(&file)?, file };
                 send(context, &page, change, author, message)
             }
             (

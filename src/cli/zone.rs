@@ -2,10 +2,14 @@
 
 use std::path::Path;
 
-use djdns_client::{Result, pages::zone::FILE_SIZE_LIMIT};
+use djdns_base::limits::MIB;
+use djdns_client::{Result, input::InputLimit, pages::zone::FILE_SIZE_LIMIT};
 
 use super::input;
 use crate::input::open_input;
+
+/// Bytes of the zone file of a request (choice: four million names).
+const REQUEST_FILE_BYTES_MAX: u64 = 128 * MIB as u64;
 
 /// Reads a zone file or a bundle; `-` is standard input.
 ///
@@ -13,6 +17,16 @@ use crate::input::open_input;
 /// When it cannot be read, or is too large.
 pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
     input::read(file, FILE_SIZE_LIMIT)
+}
+
+/// [`read`] for a request, which changes only a few names of the file.
+pub(crate) fn read_for_request(file: &Path) -> Result<Vec<u8>> {
+    let limit = InputLimit {
+        bytes: REQUEST_FILE_BYTES_MAX.min(FILE_SIZE_LIMIT.bytes),
+        of: "the zone file of a request",
+        remedy: "Leave out the names that do not change, and do without --whole",
+    };
+    input::read(file, limit)
 }
 
 /// Reads a file if its first bytes are right; otherwise stops there and returns `None`.

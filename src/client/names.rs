@@ -89,12 +89,10 @@ impl Client {
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
         let parent = self.parent_page_id(name)?;
         let claim = calls::ClaimName { name: name.clone(), parent: Some(parent.clone()) };
-        let is_settled = |claimed: &ClaimedName| match claimed.name == *name {
-            true => claimed.state == ClaimState::Granted,
-            false => name.is_at_or_below(&claimed.name),
-        };
+        let is_settled =
+            |claimed: ClaimedName| claimed.name != *name || claimed.state == ClaimState::Granted;
         // The node finishes or refuses such a claim without an identity key.
-        if self.claimed_names()?.iter().any(is_settled) {
+        if self.find_covering_claim(name)?.is_some_and(is_settled) {
             return Ok(Claim {
                 claimed: self.send_claim_request(claim)?,
                 proposal: None,
@@ -233,8 +231,14 @@ impl Client {
         Ok(None)
     }
 
+    fn find_covering_claim(&mut self, name: &Name) -> Result<Option<ClaimedName>> {
+        self.call(calls::FindClaim { name: name.clone() })?
+            .map(ClaimedName::from_report)
+            .transpose()
+    }
+
     fn claimed_name(&mut self, name: &Name) -> Result<ClaimedName> {
-        let found = self.claimed_names()?.into_iter().find(|claimed| claimed.name == *name);
+        let found = self.find_covering_claim(name)?.filter(|claimed| claimed.name == *name);
         found.ok_or_else(|| ActionError::NotClaimed { name: name.clone() }.into())
     }
 

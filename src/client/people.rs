@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use djdns_api::{
+    control::calls,
     error::action::ActionError,
     report::PageSummary,
     text::{display_domain_ascii, shell_word::quote_page_name},
@@ -17,7 +18,6 @@ use super::{
     attendance::is_users_page,
     key_prefix,
     keys::{people::AddressBook, ring::Keyring, spelling::find_chosen_spelling},
-    participant,
     propose::batch::format_first_names,
     signing,
 };
@@ -70,13 +70,12 @@ impl Client {
     fn list_own_pages(&mut self) -> Result<Vec<PageSummary>> {
         let mut clubs = super::pages::lookup::list_current_pages(self)?;
         clubs.retain(|page| is_users_page(page) && page.damaged.is_none());
-        let mut own: Vec<PageSummary> = Vec::new();
-        for club in &clubs {
-            if !participant::own_participant_keys(self, &club.page_id.to_string())?.is_empty() {
-                own.push(club.clone());
-            }
+        let keys =
+            Keyring::open(self)?.load_all()?.0.iter().map(|key| key.file.public().raw()).collect();
+        let own = self.call(calls::ListPagesOfKeys { keys })?;
+        if clubs.iter().any(|club| own.contains(&club.page_id)) {
+            clubs.retain(|club| own.contains(&club.page_id));
         }
-        let mut clubs = if own.is_empty() { clubs } else { own };
         // A club that was founded again has left an older page of its name.
         let linked: Vec<Name> =
             clubs.iter().filter(|club| club.linked).map(|club| club.name.clone()).collect();

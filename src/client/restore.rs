@@ -33,7 +33,7 @@ use djdns_page::name::Name;
 use djdns_store::{
     StoreError,
     backup::{Part, RestoreError, RestoreSession, SavedFile, hand_over},
-    content::{ContentError, ContentStore},
+    content::{ContentError, ContentStore, StagedFileBatch},
 };
 use zeroize::Zeroizing;
 
@@ -226,6 +226,8 @@ struct RestoreDestination {
     dir: PathBuf,
     restoring: RestoreSession,
     content: ContentStore,
+    /// Music files that are synced together.
+    staged: StagedFileBatch,
 }
 
 impl PartialRestore<'_> {
@@ -319,19 +321,17 @@ impl PartialRestore<'_> {
 
     fn restore_music_file(&mut self, music: &Id, member: &mut ArchiveEntry<'_>) -> Result<()> {
         let dir = self.open_destination()?.dir.clone();
-        let failed = |error: ContentError| match error {
-            ContentError::DiskFull => disk_full_error(&dir),
-            error => ClientError::refused(error),
-        };
+        let failed = |error| content_write_error(&dir, error);
         let mut incoming = self.open_destination()?.content.add(random::bytes()).map_err(failed)?;
         self.copy_entry(member, &mut |bytes| incoming.write(bytes).map_err(failed))?;
-        let content = &self.open_destination()?.content;
-        let digested = content.finish(incoming, clock::now()).map_err(failed)?;
+        let RestoreDestination { content, staged, .. } = self.open_destination()?;
+        let digested = content.stage(staged, incoming, clock::now()).map_err(failed)?;
         if digested.content == *music {
             self.contents.music += 1;
             self.contents.music_bytes += member.size;
             return Ok(());
         }
+        content.commit(staged, clock::now()).map_err(failed)?;
         content.forget(&digested.content).map_err(failed)?;
         self.damaged_music += 1;
         Ok(())
@@ -350,7 +350,7 @@ impl PartialRestore<'_> {
     }
 
     /// The data directory, which is locked when the first file for it comes.
-    fn open_destination(&mut self) -> Result<&RestoreDestination> {
+    fn open_destination(&mut self) -> Result<&mut RestoreDestination> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
             let restoring = RestoreSession::begin_over(
@@ -364,9 +364,14 @@ impl PartialRestore<'_> {
             })?;
             let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
             let content = content.map_err(ClientError::refused)?;
-            self.destination = Some(RestoreDestination { dir, restoring, content });
+            self.destination = Some(RestoreDestination {
+                dir,
+                restoring,
+                content,
+                staged: StagedFileBatch::default(),
+            });
         }
-        self.destination.as_ref().ok_or(ClientError::UnexpectedResponse)
+        self.destination.as_mut().ok_or(ClientError::UnexpectedResponse)
     }
 
     /// Adds the keys, and the files beside them, to the key directory of `client`.
@@ -382,7 +387,8 @@ impl PartialRestore<'_> {
 
     /// Puts everything in its place, after the whole backup was checked.
     fn commit(mut self) -> Result<(PathBuf, BackupContents)> {
-        self.open_destination()?;
+        let RestoreDestination { dir, content, staged, .. } = self.open_destination()?;
+        content.commit(staged, clock::now()).map_err(|error| content_write_error(dir, error))?;
         match SudoUser::for_restore(self.client)? {
             Some(user) => user.with_own_files(self.client, |client| self.add_user_data(client))?,
             None => self.add_user_data(self.client)?,
@@ -420,6 +426,13 @@ fn store_write_error(dir: &Path, error: StoreError) -> ClientError {
     match error {
         StoreError::DiskFull { .. } => disk_full_error(dir),
         error => anyhow::Error::from(error).into(),
+    }
+}
+
+fn content_write_error(dir: &Path, error: ContentError) -> ClientError {
+    match error {
+        ContentError::DiskFull => disk_full_error(dir),
+        error => ClientError::refused(error),
     }
 }
 

@@ -8,11 +8,13 @@ use djdns_page::{codec, codec::tagged, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{
+    blocks::{BlockRange, PROOF_BYTES_MAX},
     pieces::Pieces,
     tree::{Tree, count},
 };
 use crate::limits::{
-    CONTENT_INVENTORY_MAX, CONTENT_PIECE_BYTES, CONTENT_PIECES_MAX, CONTENT_RUN_MAX,
+    CONTENT_BLOCK_BYTES, CONTENT_INVENTORY_MAX, CONTENT_PIECE_BYTES, CONTENT_PIECES_MAX,
+    CONTENT_RUN_MAX,
 };
 
 /// Pieces of the content with this root, one after the other.
@@ -23,6 +25,15 @@ pub struct PieceOf {
     pub piece: u32,
     /// At most [`CONTENT_RUN_MAX`]; the node may send fewer.
     pub count: u32,
+}
+
+/// Some blocks of the content with this root. Their proof follows them, unless they are a whole piece.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BlocksOf {
+    pub root: Id,
+    pub range: BlockRange,
+    /// Whether the asker can wait, and take the piece from another node that is fetching it now.
+    pub can_wait: bool,
 }
 
 /// A question what a node has of the content with this root.
@@ -51,6 +62,8 @@ tagged! {
         15 => Piece(PieceOf),
 /// Which contents of a page the node has whole: an [`Inventory`].
         16 => Inventory(InventoryOf),
+/// Some blocks of a piece: a [`PieceAnswer`]. A node of 0.9 does not know it.
+        48 => Blocks(BlocksOf),
     }
 }
 
@@ -81,7 +94,9 @@ pub enum PieceAnswer {
     Absent,
     /// The node sends too much already. Milliseconds until it may send this.
     Later(u32),
-    /// The bytes of the pieces, at least of the first.
+    /// The node is sending this piece to another node, which can pass it on.
+    Elsewhere,
+    /// The bytes of the pieces, at least of the first. Or the blocks with their proof.
     Bytes(Vec<u8>),
 }
 
@@ -99,6 +114,7 @@ impl Request {
                 roots.0.len().is_multiple_of(8) && roots.0.len() / 8 <= CONTENT_INVENTORY_MAX
             }
             Request::Piece(pieces) => (1..=CONTENT_RUN_MAX).contains(&pieces.count),
+            Request::Blocks(blocks) => blocks.range.is_valid(),
             Request::Holding(_) => true,
         };
         fits.then_some(request)
@@ -111,6 +127,9 @@ impl Request {
             Request::Holding(_) => CONTENT_PIECES_MAX / 8 + 64,
             Request::Piece(pieces) => CONTENT_PIECE_BYTES * pieces.count as usize + 1,
             Request::Inventory(_) => CONTENT_INVENTORY_MAX / 8 + 64,
+            Request::Blocks(blocks) => {
+                CONTENT_BLOCK_BYTES * blocks.range.count as usize + PROOF_BYTES_MAX + 1
+            }
         }
     }
 }
@@ -153,6 +172,7 @@ impl PieceAnswer {
             PieceAnswer::Absent => (Vec::new(), 0),
             PieceAnswer::Later(wait) => (wait.to_be_bytes().to_vec(), 1),
             PieceAnswer::Bytes(bytes) => (bytes, 2),
+            PieceAnswer::Elsewhere => (Vec::new(), 3),
         };
         bytes.push(kind);
         bytes
@@ -164,6 +184,7 @@ impl PieceAnswer {
             0 if bytes.is_empty() => Some(PieceAnswer::Absent),
             1 => bytes.try_into().ok().map(|wait| PieceAnswer::Later(u32::from_be_bytes(wait))),
             2 if !bytes.is_empty() => Some(PieceAnswer::Bytes(bytes)),
+            3 if bytes.is_empty() => Some(PieceAnswer::Elsewhere),
             _ => None,
         }
     }
@@ -180,6 +201,11 @@ mod tests {
         for request in [
             Request::Holding(HoldingOf { root, hashes: true }),
             Request::Piece(PieceOf { root, piece: 7, count: 1 }),
+            Request::Blocks(BlocksOf {
+                root,
+                range: BlockRange { piece: 7, first: 60, count: 4 },
+                can_wait: true,
+            }),
             Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 16].into()) }),
         ] {
             let bytes = request.encode();
@@ -189,6 +215,15 @@ mod tests {
         }
         let uneven = Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 9].into()) });
         assert_eq!(Request::decode(&uneven.encode()), None);
+        for (first, count) in [(0, 0), (60, 5), (u32::MAX, 2)] {
+            let range = BlockRange { piece: 0, first, count };
+            assert_eq!(
+                Request::decode(
+                    &Request::Blocks(BlocksOf { root, range, can_wait: false }).encode()
+                ),
+                None
+            );
+        }
         let other = djdns_sync::message::Request::Genesis(root);
         assert_eq!(Request::decode(&other.encode()), None);
     }
@@ -211,9 +246,12 @@ mod tests {
 
     #[test]
     fn answers_about_a_piece_are_distinguished() {
-        for answer in
-            [PieceAnswer::Absent, PieceAnswer::Later(900), PieceAnswer::Bytes(vec![1, 0, 1, 2])]
-        {
+        for answer in [
+            PieceAnswer::Absent,
+            PieceAnswer::Elsewhere,
+            PieceAnswer::Later(900),
+            PieceAnswer::Bytes(vec![1, 0, 1, 2]),
+        ] {
             assert_eq!(PieceAnswer::decode(answer.clone().encode()), Some(answer));
         }
         for malformed in [vec![], vec![2], vec![0, 1], vec![0, 0], vec![7, 3]] {

@@ -140,7 +140,7 @@ fn hash_piece(bytes: &[u8], single: bool, content: Option<&mut ContentHasher>) -
 }
 
 /// The hash of each block. Continues the hash of the whole content as well, if that is given.
-fn hash_blocks(bytes: &[u8], content: Option<&mut ContentHasher>) -> Vec<Id> {
+pub(crate) fn hash_blocks(bytes: &[u8], content: Option<&mut ContentHasher>) -> Vec<Id> {
     let engine = HashEngine::fastest();
     match content {
         Some(content) if !engine.has_lanes() => {
@@ -167,12 +167,21 @@ fn root_from_pieces(pieces: &[Id]) -> Id {
     padded_merkle_root(pieces.to_vec(), empty)
 }
 
+/// The leaves below the hash of each piece, with those that fill the tree.
+pub(crate) fn leaf_row_width(size: u64) -> usize {
+    length(size, 0).div_ceil(CONTENT_BLOCK_BYTES).next_power_of_two()
+}
+
+pub(crate) fn hash_pair(left: &Id, right: &Id) -> Id {
+    Id::hash(&[left.as_bytes(), right.as_bytes()])
+}
+
 /// The hash above a row, which `filler` completes to a power of two.
 fn padded_merkle_root(mut row: Vec<Id>, mut filler: Id) -> Id {
-    let both = |left: &Id, right: &Id| Id::hash(&[left.as_bytes(), right.as_bytes()]);
     while row.len() > 1 {
-        row = row.chunks(2).map(|pair| both(&pair[0], pair.get(1).unwrap_or(&filler))).collect();
-        filler = both(&filler, &filler);
+        row =
+            row.chunks(2).map(|pair| hash_pair(&pair[0], pair.get(1).unwrap_or(&filler))).collect();
+        filler = hash_pair(&filler, &filler);
     }
     row.first().copied().unwrap_or_default()
 }

@@ -30,7 +30,7 @@ use protocol::{ParsedLine, ResponseBuilder, ServerAction};
 use serde_json::Value;
 pub use tools::Toolbox;
 
-use crate::limits::{MCP_CALLS_MAX, MCP_LINE_BYTES_MAX};
+use crate::limits::{MCP_CALLS_MAX, MCP_LINE_BYTES_MAX, MCP_SKIPPED_BYTES_MAX};
 
 /// Serves requests until the input ends, and then finishes the calls that are running.
 ///
@@ -144,12 +144,18 @@ fn register_call(
     Ok(calls.entry(id).or_default().clone())
 }
 
-/// Reads a line. A line that is too long is cut after one byte more than the limit, and its rest is skipped.
+/// Reads a line. A line that is too long is cut after one byte more than the limit, and its rest is skipped. An endless line is an error.
 fn read_line(input: &mut dyn BufRead) -> io::Result<Option<Vec<u8>>> {
     let mut line = Vec::new();
     (&mut *input).take(MCP_LINE_BYTES_MAX as u64 + 1).read_until(b'\n', &mut line)?;
     if line.len() > MCP_LINE_BYTES_MAX && line.last() != Some(&b'\n') {
-        input.skip_until(b'\n')?;
+        let mut rest = input.take(MCP_SKIPPED_BYTES_MAX);
+        rest.skip_until(b'\n')?;
+        if rest.limit() == 0 {
+            let message =
+                format!("a message does not end. It may have at most {MCP_LINE_BYTES_MAX} bytes");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
     }
     Ok(Some(line).filter(|line| !line.is_empty()))
 }

@@ -4,6 +4,8 @@ use djdns_base::limits::MIB;
 
 /// Bytes of one message from an assistant (choice: more than a model writes).
 pub(crate) const MCP_LINE_BYTES_MAX: usize = 4 * MIB;
+/// Further bytes of a longer line that are skipped, before the input counts as endless (choice: a fraction of a second).
+pub(crate) const MCP_SKIPPED_BYTES_MAX: u64 = 64 * MIB as u64;
 /// Messages in one batch (choice: its responses are kept until all are ready).
 pub(crate) const MCP_BATCH_MAX: usize = 100;
 /// Calls of tools that run at a time (choice).

@@ -19,6 +19,7 @@ use djdns_base::{
     util::{mutex::lock, rate_limiter::RateLimiter},
 };
 use djdns_os::{runtime, runtime::spawn_blocking};
+use djdns_sync::request_kind::RequestKind;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},
@@ -462,6 +463,11 @@ impl PeerConnection {
             Some(Ok(request)) => request,
         };
         self.trace_message("request", &request);
+        if RequestKind::is_for_file_bytes(&request) {
+            // Files leave in the order of their requests, and after votes. Streams of equal priority would all end together.
+            let position = i32::try_from(exchange.send.id().index()).unwrap_or(i32::MAX);
+            let _ = exchange.send.set_priority(-1 - position);
+        }
         let given_up = exchange.send.stopped();
         let work = self.run_request_handler(shared, head.answer_bytes_max as usize, request);
         let (status, answer) = tokio::select! {

@@ -329,7 +329,7 @@ async fn dial_addresses(
 }
 
 async fn dial_address(
-    shared: &NetworkState,
+    shared: &Arc<NetworkState>,
     address: SocketAddr,
     later: Duration,
 ) -> Result<(SocketAddr, Connection), ConnectError> {
@@ -359,7 +359,10 @@ async fn dial_address(
     match ended {
         Ok(Ok(connection)) => Ok((address, connection)),
         Ok(Err(error)) => Err(to_connect_error(address, &error, time)),
-        Err(_) => Err(ConnectError::TimedOut { address, time }),
+        Err(_) => {
+            shared.test_packet_size(address, None);
+            Err(ConnectError::TimedOut { address, time })
+        }
     }
 }
 

@@ -18,14 +18,14 @@ use std::{
     collections::BTreeSet,
     net::{IpAddr, SocketAddr, UdpSocket},
     pin::pin,
-    sync::{Arc, atomic::AtomicU64},
+    sync::{Arc, Mutex, atomic::AtomicU64},
     time::Duration,
 };
 
 use djdns_base::{
     features::FeatureList,
     key::{PublicKey, SecretKey},
-    time::MonotonicClock,
+    time::{MonotonicClock, Tick},
     util::extensions::Extensions,
 };
 use djdns_beacon::limits::INTRODUCTION_PORT_MIN;
@@ -60,6 +60,7 @@ pub mod hooks;
 mod keep_alive;
 pub mod limits;
 mod news;
+mod packet_size;
 mod punch;
 mod refused;
 pub mod relay;
@@ -212,6 +213,8 @@ pub struct NetworkState {
     long_answers: Arc<Semaphore>,
     /// When the last slow reader was disconnected, in milliseconds of the clock.
     let_go_at: AtomicU64,
+    /// The last address to which only small packets have passed, and when that was found.
+    narrow_path: Mutex<Option<(IpAddr, Tick)>>,
 }
 
 /// A socket that accepts and opens connections.
@@ -266,6 +269,7 @@ impl Network {
             worked_on: Arc::new(Semaphore::new(NETWORK_WORKED_ON_MAX)),
             long_answers: Arc::new(Semaphore::new(NETWORK_LONG_ANSWERS_MAX)),
             let_go_at: AtomicU64::new(0),
+            narrow_path: Mutex::default(),
         });
         runtime::spawn(table::dispatch_events(handler, news));
         for listening in &shared.sockets {
@@ -337,7 +341,10 @@ impl Network {
         let bytes_max = request.len() + answer_bytes_max;
         let answer =
             transfer::run_with_min_rate(&live.connection, time_limit, bytes_max, asking).await;
-        answer.unwrap_or(Err(AskError::TimedOut(time_limit)))
+        answer.unwrap_or_else(|| {
+            self.0.test_packet_size(self.0.peer_address(&live), Some(*to));
+            Err(AskError::TimedOut(time_limit))
+        })
     }
 
     /// Whether a node is connected, and reads masked messages (N21).

@@ -30,6 +30,7 @@ use tokio::{
 };
 
 use super::{
+    packet_size::{self, ResponseCounts},
     refused::{RefusedDestination, RefusedSends},
     unmap_ipv4_address,
 };
@@ -38,7 +39,7 @@ use super::{
 pub(super) const SEARCH_PROBE: &[u8] = b"\0djdns/1?";
 pub(super) const SEARCH_RESPONSE: &[u8] = b"\0djdns/1!";
 
-/// A socket for quinn that takes out the responses of DHT nodes, responds to the probes of port searches, and notes the
+/// A socket for quinn that takes out the responses of DHT nodes, responds to the probes of port searches and packet sizes, and notes the
 /// sends that the system refuses.
 #[derive(Debug)]
 pub(super) struct SharedSocket {
@@ -47,6 +48,8 @@ pub(super) struct SharedSocket {
     awaited: Mutex<HashMap<SocketAddr, oneshot::Sender<Vec<u8>>>>,
     /// The IP addresses whose probes get a response, once for each search.
     probers: Mutex<Vec<Ipv4Addr>>,
+    /// The addresses that are getting probes of two sizes.
+    probed: Mutex<HashMap<SocketAddr, ResponseCounts>>,
     /// Bytes of the datagrams for and from quinn.
     received: AtomicU64,
     sent: AtomicU64,
@@ -64,6 +67,7 @@ impl SharedSocket {
             quic: quic_socket::wrap(socket)?,
             awaited: Mutex::default(),
             probers: Mutex::default(),
+            probed: Mutex::default(),
             received: 0.into(),
             sent: 0.into(),
             suspects: Mutex::default(),
@@ -104,6 +108,28 @@ impl SharedSocket {
         if let Some(at) = probers.iter().position(|known| *known == ip) {
             probers.swap_remove(at);
         }
+    }
+
+    /// Begins to count the responses of an address to probes. False if they are being counted.
+    pub(crate) fn begin_probes(&self, to: SocketAddr) -> bool {
+        let mut probed = lock(&self.probed);
+        !probed.contains_key(&to) && probed.insert(to, [0, 0]).is_none()
+    }
+
+    pub(crate) fn count_probe_responses(&self, from: SocketAddr) -> ResponseCounts {
+        lock(&self.probed).get(&from).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn end_probes(&self, to: SocketAddr) {
+        lock(&self.probed).remove(&to);
+    }
+
+    /// Sends a datagram beside QUIC. A send that fails counts as lost.
+    pub(crate) fn send_datagram(&self, to: SocketAddr, datagram: &[u8]) {
+        let _ = match unmap_ipv4_address(to) {
+            SocketAddr::V4(to) => udp::send_to_v4(&self.quic.raw(), datagram, to),
+            to => self.quic.raw().send_to(datagram, &to.into()).map(drop),
+        };
     }
 
     /// Sends one octet that passes at most `ttl - 1` routers.
@@ -207,6 +233,16 @@ impl AsyncUdpSocket for SharedSocket {
             {
                 // A lost response is like a probe that has missed.
                 let _ = udp::send_to_v4(&self.quic.raw(), SEARCH_RESPONSE, from);
+                meta.len = 0;
+            }
+            if let Some(response) = packet_size::respond_to_probe(datagram) {
+                self.send_datagram(meta.addr, &response);
+                meta.len = 0;
+            }
+            if let Some(size) = packet_size::parse_response(datagram) {
+                lock(&self.probed)
+                    .entry(unmap_ipv4_address(meta.addr))
+                    .and_modify(|counts| counts[size] += 1);
                 meta.len = 0;
             }
             self.received.fetch_add(meta.len as u64, Ordering::Relaxed);

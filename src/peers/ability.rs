@@ -19,6 +19,8 @@ use super::{PeersContext, lock};
 pub enum RequestFamily {
     /// Requests for content (C3).
     Content,
+    /// Requests for some blocks of a piece (C3).
+    Blocks,
     /// Requests for the files that a node has promised to keep (C2).
     Claims,
     /// Introductions of nodes behind routers (N9).
@@ -68,20 +70,20 @@ impl PeerCapabilities {
         ability.is_none_or(|ability| *ability != Some(false))
     }
 
-    /// Sends a request, if the peer may understand its family. `None` if there is no answer.
+    /// Sends a request, if the peer may understand its family.
     async fn request_if_supported(
         &self,
         peer: &PublicKey,
         family: RequestFamily,
         request: impl Future<Output = Result<Vec<u8>, AskError>>,
-    ) -> Option<Vec<u8>> {
+    ) -> Result<Vec<u8>, AskError> {
         let ability = self.support_for(peer, family);
         let mut known = ability.lock().await;
         match *known {
-            Some(false) => None,
+            Some(false) => Err(AskError::NotUnderstood),
             Some(true) => {
                 drop(known);
-                request.await.ok()
+                request.await
             }
             None => {
                 let answer = request.await;
@@ -90,7 +92,7 @@ impl PeerCapabilities {
                     Err(AskError::NotUnderstood) => Some(false),
                     Err(_) => None,
                 };
-                answer.ok()
+                answer
             }
         }
     }
@@ -126,6 +128,7 @@ impl PeersContext {
             &|_| {},
         )
         .await
+        .ok()
     }
 
     /// [`PeersContext::request_if_supported`] that reports each part of the answer.
@@ -137,7 +140,7 @@ impl PeersContext {
         answer_bytes_max: usize,
         time_limit: Duration,
         on_progress: ProgressCallback<'_>,
-    ) -> Option<Vec<u8>> {
+    ) -> Result<Vec<u8>, AskError> {
         let asking = async {
             let network = self.network().ok_or(AskError::NotConnected)?;
             let answer = network
@@ -175,12 +178,12 @@ mod tests {
         let peer = peer();
         let refused = ready(Err(AskError::NotUnderstood));
         assert_eq!(
-            abilities.request_if_supported(&peer, RequestFamily::Meeting, refused).await,
+            abilities.request_if_supported(&peer, RequestFamily::Meeting, refused).await.ok(),
             None
         );
         assert!(!abilities.may_support(&peer, RequestFamily::Meeting));
         assert_eq!(
-            abilities.request_if_supported(&peer, RequestFamily::Meeting, pending()).await,
+            abilities.request_if_supported(&peer, RequestFamily::Meeting, pending()).await.ok(),
             None
         );
         assert!(
@@ -208,11 +211,14 @@ mod tests {
         ));
         assert!(is_pending(second.as_mut()));
         drop(first);
-        assert_eq!(second.await, Some(vec![7]));
+        assert_eq!(second.await.ok(), Some(vec![7]));
         let _pending =
             Box::pin(abilities.request_if_supported(&peer, RequestFamily::Content, pending()));
         assert_eq!(
-            abilities.request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![8]))).await,
+            abilities
+                .request_if_supported(&peer, RequestFamily::Content, ready(Ok(vec![8])))
+                .await
+                .ok(),
             Some(vec![8])
         );
     }

@@ -1,14 +1,18 @@
 //! Moves content between this node and its peers (C3).
 //!
-//! [`djdns_content::fetch`] decides which peer sends which piece. Each content has a task of its own, which asks, checks
-//! and stores. Unfinished contents are served as well, as far as they are here.
+//! [`scheduling`] requests the bytes of all songs and sites, [`arrivals`] verifies them, and [`serving`] answers peers. This file
+//! fetches a file of the content store: it gets the file's tree, and stores its pieces. [`download`] has the readers of such a transfer.
 
+pub mod arrivals;
 pub mod download;
+pub mod scheduling;
+mod serving;
 
 use std::{
     collections::BTreeMap,
+    num::NonZeroUsize,
     sync::{
-        Arc, Mutex, OnceLock,
+        Arc, Mutex, OnceLock, Weak,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -22,32 +26,40 @@ use djdns_base::{
     time::{Tick, to_millis},
 };
 use djdns_content::{
-    claims,
-    claims::{ClaimsResponse, FileClaim},
-    fetch::{Fetch, Outcome, PieceRequest},
+    first_copies::FirstCopies,
     limits::*,
-    message::{HeldPieces, HoldingOf, Inventory, InventoryOf, PieceAnswer, PieceOf, Request},
+    message::{HoldingOf, Request},
     pieces::Pieces,
-    tree::{Tree, count, length},
+    scheduler::Urgency,
+    tree::{Tree, length},
     uploads::Uploads,
 };
 use djdns_os::{clock, runtime::spawn_blocking};
-use djdns_page::{codec, entry::Rdata, rdata::Track};
-use djdns_store::content::{ContentStore, DamagedContent, Partial, Pin};
+use djdns_page::rdata::Track;
+use djdns_store::content::{Partial, Pin};
 use futures_util::{StreamExt, stream};
+use lru::LruCache;
 use tokio::{
-    sync::{Notify, Semaphore, watch},
-    task::JoinSet,
+    sync::{Notify, watch},
     time::{sleep, timeout},
 };
 
-use super::{PeersContext, PeersService, ability::RequestFamily, hooks, lock};
+use self::{
+    arrivals::{PieceSink, SinkOutcome},
+    scheduling::{PieceDownload, SCHEDULER_INTERVAL},
+};
+use super::{PeersContext, PeersService, ability::RequestFamily, lock};
 use crate::limits::*;
+
+/// Pieces whose blocks are hashed and kept for peers (choice: 8 MiB, for as many slow peers).
+const HASHED_PIECES_MAX: NonZeroUsize = NonZeroUsize::new(8).unwrap();
 
 /// Contents that are being fetched, and what is sent and received.
 pub struct ContentTransfers {
     running: Mutex<BTreeMap<Id, Arc<ContentTransfer>>>,
-    places: Arc<Semaphore>,
+    work: Mutex<scheduling::ScheduledWork>,
+    first_copies: Mutex<FirstCopies>,
+    hashed_pieces: Mutex<LruCache<(Id, u32), Arc<serving::HashedPiece>>>,
     uploads: Mutex<Uploads>,
     /// Bytes per second that all fetches together may receive; 0 without a limit.
     download: AtomicU64,
@@ -75,13 +87,12 @@ pub struct TransferCounters {
 pub struct ContentTransfer {
     pub track: Track,
     pin: Pin,
-    partial: OnceLock<Partial>,
-    plan: Mutex<Option<Fetch>>,
+    partial: OnceLock<Arc<Partial>>,
+    /// Set once the tree is known. The transfer's task owns it.
+    download: OnceLock<Weak<PieceDownload>>,
     state: watch::Sender<ContentFetchStatus>,
     /// Peers that sent false pieces, and how many.
-    liars: Mutex<BTreeMap<PublicKey, u32>>,
-    /// Wakes the task when a reader has moved.
-    moved: Notify,
+    liars: Mutex<Vec<(PublicKey, u32)>>,
     cancelled: Notify,
     activity: Mutex<download::TransferActivity>,
 }
@@ -103,7 +114,9 @@ impl Default for ContentTransfers {
     fn default() -> ContentTransfers {
         ContentTransfers {
             running: Mutex::default(),
-            places: Arc::new(Semaphore::new(CONTENT_FETCHES_MAX)),
+            work: Mutex::default(),
+            first_copies: Mutex::default(),
+            hashed_pieces: Mutex::new(LruCache::new(HASHED_PIECES_MAX)),
             uploads: Mutex::default(),
             download: AtomicU64::new(0),
             next_download: Mutex::default(),
@@ -122,7 +135,7 @@ impl ContentTransfers {
     }
 
     /// The time until this many more bytes may be requested.
-    pub fn download_throttle_delay(&self, bytes: u64, now: Tick) -> Duration {
+    fn download_throttle_delay(&self, bytes: u64, now: Tick) -> Duration {
         let Some(spacing) = (bytes * 1000).checked_div(self.download.load(Ordering::Relaxed))
         else {
             return Duration::ZERO;
@@ -142,37 +155,54 @@ impl ContentTransfer {
 
     /// The peers that sent false pieces, and how many.
     pub fn liars(&self) -> Vec<(PublicKey, u32)> {
-        lock(&self.liars).iter().map(|(peer, count)| (*peer, *count)).collect()
+        lock(&self.liars).clone()
     }
 
-    /// Reads bytes from this place on, at most to the end of their piece, once they are here. The pieces from there on
-    /// are fetched first.
+    /// Reads bytes from this place on, at most to the end of their piece, once any are here. `urgent` bytes are fetched before all others.
     ///
     /// # Errors
     /// Why they will not come.
-    pub async fn read(self: &Arc<ContentTransfer>, at: u64, most: usize) -> Result<Bytes, String> {
+    async fn read(&self, at: u64, most: usize, urgent: usize) -> Result<Bytes, String> {
         let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
         let within = (at % CONTENT_PIECE_BYTES as u64) as usize;
         let length = length(self.track.size, piece).saturating_sub(within).min(most);
         let mut progress = self.progress();
-        let is_here = || self.partial.get().is_some_and(|partial| partial.pieces().has(piece));
-        while !is_here() {
-            if let Some(plan) = &mut *lock(&self.plan) {
-                plan.read_from(piece);
+        let mut want = None;
+
+        let partial = loop {
+            let download = self.running_download();
+            let mut changes = download.as_deref().map(PieceDownload::changes);
+            if let Some(bytes) = download
+                .as_ref()
+                .and_then(|download| download.read_blocks(at..at + length as u64, 1))
+            {
+                return Ok(bytes);
             }
-            self.moved.notify_one();
+            if let Some(partial) = self.partial.get().filter(|partial| partial.pieces().has(piece))
+            {
+                break partial.clone();
+            }
             if let ContentFetchStatus::Failed(why) = &*progress.borrow_and_update() {
                 return Err(why.clone());
             }
-            progress.changed().await.map_err(|_| "the fetch has ended".to_owned())?;
-        }
-        let transfer = self.clone();
+
+            let end = self.track.size.min(at + urgent as u64);
+            want = want.or_else(|| Some(download?.want(at..end, Urgency::Waiting)));
+            tokio::select! {
+                changed = progress.changed() => changed.map_err(|_| "the fetch has ended".to_owned())?,
+                Some(()) = async { changes.as_mut()?.changed().await.ok() } => {}
+            }
+        };
+
         let read = spawn_blocking(move || {
             let mut bytes = vec![0; length];
-            let partial = transfer.partial.get()?;
             partial.read_at(&mut bytes, at).ok().map(|()| Bytes::from(bytes))
         });
         read.await.ok().flatten().ok_or_else(|| "the file cannot be read".to_owned())
+    }
+
+    fn running_download(&self) -> Option<Arc<PieceDownload>> {
+        self.download.get()?.upgrade()
     }
 
     /// The pieces that are here, once a peer has the content.
@@ -208,6 +238,28 @@ impl PeersService {
     }
 }
 
+/// A peer, and the pieces that it has said it has.
+type KnownHolder = (PublicKey, Option<Pieces>);
+
+/// Stores the pieces of a transfer, and reports a disk that refuses them.
+struct PartialSink {
+    partial: Arc<Partial>,
+    status: watch::Sender<ContentFetchStatus>,
+}
+
+impl PieceSink for PartialSink {
+    fn put(&self, piece: u32, bytes: &[u8]) -> SinkOutcome {
+        match self.partial.put(piece, bytes) {
+            Ok(true) => SinkOutcome::Stored,
+            Ok(false) => SinkOutcome::False,
+            Err(error) => {
+                self.status.send_replace(ContentFetchStatus::Waiting(error.to_string()));
+                SinkOutcome::Dropped
+            }
+        }
+    }
+}
+
 impl PeersContext {
     /// Fetches a content.
     async fn run_content_fetch(
@@ -216,7 +268,7 @@ impl PeersContext {
     ) -> Result<(), String> {
         let begun = clock::monotonic_now();
         let listing = self.find_listing_pages(transfer.track.content).await;
-        let tree = self.obtain_hash_tree(transfer, &listing).await?;
+        let (tree, holder) = self.obtain_hash_tree(transfer, &listing).await?;
         transfer.record_source_seen();
         let shared = self.clone();
         let fetching = transfer.clone();
@@ -230,48 +282,9 @@ impl PeersContext {
             partial.map_err(|error| error.to_string())
         });
         let partial = opened.await.map_err(|error| error.to_string())??;
-        *lock(&transfer.plan) = Some(Fetch::new(partial.pieces()));
-        let partial = transfer.partial.get_or_init(|| partial);
-        transfer.set_status(ContentFetchStatus::Fetching(partial.pieces().held()));
-        let mut asked_at = None;
-        let mut saved_at = begun;
-        let mut tasks: JoinSet<()> = JoinSet::new();
-        let mut requests: JoinSet<()> = JoinSet::new();
-        let mut place = None;
-        while !partial.pieces().is_whole() {
-            let now = clock::monotonic_now();
-            if asked_at.is_none_or(|at| now >= at + CONTENT_ASKED_EVERY) {
-                asked_at = Some(now);
-                self.request_piece_availability(transfer, &listing, &mut tasks);
-            }
-            if now >= saved_at + CONTENT_SAVED_EVERY {
-                saved_at = now;
-                let fetching = transfer.clone();
-                tasks.spawn(async move {
-                    let _ = spawn_blocking(move || fetching.partial.get().map(Partial::save)).await;
-                });
-            }
+        let partial = transfer.partial.get_or_init(|| Arc::new(partial));
+        self.fetch_missing_pieces(transfer, partial, holder, begun).await;
 
-            place = place.or_else(|| self.transfers.places.try_acquire().ok());
-            for ask in transfer.next_requests(place.is_some(), now) {
-                let shared = self.clone();
-                let fetching = transfer.clone();
-                requests.spawn(async move { shared.fetch_piece(&fetching, ask, begun).await });
-            }
-            // A download without a source must not delay other downloads.
-            place = place.filter(|_| !requests.is_empty());
-
-            // A reader, the end of a request or a new peer change what is requested next.
-            tokio::select! {
-                _ = tasks.join_next(), if !tasks.is_empty() => {}
-                _ = requests.join_next(), if !requests.is_empty() => {}
-                () = transfer.moved.notified() => {}
-                () = sleep(Duration::from_millis(200)) => {}
-            }
-        }
-        tasks.shutdown().await;
-        requests.shutdown().await;
-        drop(place);
         let shared = self.clone();
         let fetching = transfer.clone();
         let finished = spawn_blocking(move || {
@@ -304,16 +317,72 @@ impl PeersContext {
         }
     }
 
+    /// Returns when all pieces are stored.
+    async fn fetch_missing_pieces(
+        self: &Arc<Self>,
+        transfer: &ContentTransfer,
+        partial: &Arc<Partial>,
+        holder: Option<KnownHolder>,
+        begun: Tick,
+    ) {
+        let sink =
+            Box::new(PartialSink { partial: partial.clone(), status: transfer.state.clone() });
+        let download = PieceDownload::start(
+            self,
+            transfer.track.content,
+            partial.tree.clone(),
+            partial.pieces(),
+            sink,
+        );
+        let download = Arc::new(download);
+        transfer.download.get_or_init(|| Arc::downgrade(&download));
+        if let Some((peer, pieces)) = holder {
+            download.record_holding(peer, pieces);
+        }
+        let urgency =
+            if transfer.pin == Pin::Copy { Urgency::Background } else { Urgency::Requested };
+        let _want = download.want(0..transfer.track.size, urgency);
+
+        let mut changes = download.changes();
+        let mut reported = None;
+        let mut saved_at = begun;
+        loop {
+            let (now, pieces, prospects) =
+                (clock::monotonic_now(), partial.pieces(), download.prospects());
+            transfer.record_prospects(prospects);
+            *lock(&transfer.liars) = download.liars();
+            if reported == Some(0) && pieces.held() > 0 {
+                self.transfers
+                    .counts
+                    .retrieval
+                    .store(to_millis(now.since(begun)), Ordering::Relaxed);
+            }
+            if reported.replace(pieces.held()) != reported {
+                transfer.set_status(ContentFetchStatus::Fetching(pieces.held()));
+            }
+            if pieces.is_whole() {
+                return;
+            }
+
+            if now >= saved_at + CONTENT_SAVED_EVERY {
+                saved_at = now;
+                let partial = partial.clone();
+                let _ = spawn_blocking(move || partial.save()).await;
+            }
+            let _ = timeout(SCHEDULER_INTERVAL, changes.changed()).await;
+        }
+    }
+
     /// The tree of a content: from an interrupted fetch, or else from a peer.
     async fn obtain_hash_tree(
         self: &Arc<Self>,
         transfer: &ContentTransfer,
         listing: &[Id],
-    ) -> Result<Tree, String> {
+    ) -> Result<(Tree, Option<KnownHolder>), String> {
         let Track { root, size, content, .. } = &transfer.track;
         let known = self.node.content().ok().and_then(|store| store.unfinished(content));
         if let Some(tree) = known.filter(|tree| tree.root() == *root && tree.size() == *size) {
-            return Ok(tree);
+            return Ok((tree, None));
         }
         loop {
             let mut sources = self.transfers.sources.subscribe();
@@ -322,18 +391,18 @@ impl PeersContext {
             // understand it.
             let ask = |peer: PublicKey| {
                 let shared = self.clone();
-                let request = Request::Holding(HoldingOf { root: *root, hashes: true });
-                self.runtime
-                    .spawn(async move { shared.send_content_request(&peer, &request).await })
+                let question = HoldingOf { root: *root, hashes: true };
+                self.runtime.spawn(async move {
+                    Some((peer, shared.request_holding(&peer, question).await?))
+                })
             };
             let mut answers =
                 stream::iter(peers.clone()).map(ask).buffer_unordered(CONTENT_TREE_PEERS_MAX);
             while let Some(answer) = answers.next().await {
-                let answer = answer.ok().flatten();
-                let holding =
-                    answer.and_then(|bytes| codec::decode::<HeldPieces>(&bytes, bytes.len()).ok());
-                if let Some(tree) = holding.and_then(|holding| holding.tree(root, *size)) {
-                    return Ok(tree);
+                if let Ok(Some((peer, holding))) = answer
+                    && let Some(tree) = holding.tree(root, *size)
+                {
+                    return Ok((tree, Some((peer, holding.pieces()))));
                 }
             }
             transfer.set_status(ContentFetchStatus::Waiting(
@@ -341,134 +410,9 @@ impl PeersContext {
             ));
             lock(&transfer.activity).is_absent = true;
             // A new peer may have it.
-            sleep(CONTENT_FAST).await;
+            sleep(SCHEDULER_INTERVAL).await;
             let _ = timeout(CONTENT_ASKED_EVERY, sources.changed()).await;
         }
-    }
-
-    /// Asks the peers what they have of a content.
-    fn request_piece_availability(
-        self: &Arc<Self>,
-        transfer: &Arc<ContentTransfer>,
-        listing: &[Id],
-        tasks: &mut JoinSet<()>,
-    ) {
-        let peers = self.content_peers(listing);
-        if let Some(plan) = &mut *lock(&transfer.plan) {
-            let left: Vec<PublicKey> =
-                plan.peers().filter(|peer| !peers.contains(peer)).copied().collect();
-            left.iter().for_each(|peer| plan.peer_left(peer));
-        }
-        for peer in peers {
-            let shared = self.clone();
-            let fetching = transfer.clone();
-            tasks.spawn(async move {
-                let root = fetching.track.root;
-                let request = Request::Holding(HoldingOf { root, hashes: false });
-                let answer = shared.send_content_request(&peer, &request).await;
-                let holding =
-                    answer.and_then(|bytes| codec::decode::<HeldPieces>(&bytes, bytes.len()).ok());
-                let whole = count(fetching.track.size);
-                let pieces = holding.and_then(|holding| holding.pieces());
-                if let Some(pieces) = pieces.filter(|pieces| pieces.count() == whole)
-                    && let Some(plan) = &mut *lock(&fetching.plan)
-                {
-                    plan.peer_has(peer, pieces);
-                }
-            });
-        }
-    }
-
-    async fn fetch_piece(
-        self: Arc<Self>,
-        transfer: &Arc<ContentTransfer>,
-        ask: PieceRequest,
-        begun: Tick,
-    ) {
-        let wait = self
-            .transfers
-            .download_throttle_delay(CONTENT_PIECE_BYTES as u64, clock::monotonic_now());
-        // Even a sleep without length lasts until the timer's next millisecond.
-        if !wait.is_zero() {
-            sleep(wait).await;
-        }
-        let request = Request::Piece(PieceOf {
-            root: transfer.track.root,
-            piece: ask.piece,
-            count: ask.count,
-        });
-        // On a slow line a piece takes longer than a reader waits without news.
-        let on_progress = |_| lock(&transfer.activity).advanced_at = clock::monotonic_now();
-        let answer = self
-            .request_if_supported_with_progress(
-                &ask.peer,
-                RequestFamily::Content,
-                request.encode(),
-                request.answer_bytes_max(),
-                CONTENT_PATIENCE,
-                &on_progress,
-            )
-            .await;
-        let outcome = match answer.and_then(PieceAnswer::decode) {
-            None => Outcome::Failed,
-            Some(PieceAnswer::Absent) => Outcome::Absent,
-            Some(PieceAnswer::Later(wait)) => Outcome::Later(wait.into()),
-            Some(PieceAnswer::Bytes(bytes)) => {
-                self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-                let fetching = transfer.clone();
-                let stored = spawn_blocking(move || {
-                    let partial = fetching.partial.get()?;
-                    let parts = bytes.chunks(CONTENT_PIECE_BYTES).take(ask.count as usize);
-                    let mut stored = 0;
-                    for (piece, bytes) in (ask.piece..).zip(parts) {
-                        match partial.put(piece, bytes) {
-                            Ok(true) => stored += 1,
-                            Ok(false) => return Some(Ok(Outcome::False(stored))),
-                            Err(error) => return Some(Err(error)),
-                        }
-                    }
-                    Some(Ok(Outcome::Stored(stored)))
-                });
-                match stored.await {
-                    Ok(Some(Ok(outcome))) => {
-                        if let Outcome::False(stored) = outcome {
-                            self.record_corrupt_piece(transfer, &ask.peer, ask.piece + stored);
-                        }
-                        outcome
-                    }
-                    Ok(Some(Err(error))) => {
-                        transfer.set_status(ContentFetchStatus::Waiting(error.to_string()));
-                        // The disk may have space again later.
-                        sleep(CONTENT_REST).await;
-                        Outcome::Dropped
-                    }
-                    _ => Outcome::Dropped,
-                }
-            }
-        };
-        let now = clock::monotonic_now();
-        let held = lock(&transfer.plan).as_mut().map(|plan| {
-            plan.ended(ask, outcome, now.0);
-            plan.have().held()
-        });
-        if let Outcome::Stored(stored) | Outcome::False(stored) = outcome {
-            if stored > 0 {
-                lock(&transfer.activity).advanced_at = now;
-            }
-            if held == Some(stored) {
-                self.transfers
-                    .counts
-                    .retrieval
-                    .store(to_millis(now.since(begun)), Ordering::Relaxed);
-            }
-            transfer.set_status(ContentFetchStatus::Fetching(held.unwrap_or_default()));
-        }
-    }
-
-    fn record_corrupt_piece(&self, transfer: &ContentTransfer, peer: &PublicKey, piece: u32) {
-        *lock(&transfer.liars).entry(*peer).or_default() += 1;
-        let content = transfer.track.content.short();
-        tracing::warn!(%peer, %content, piece, "a peer sent an invalid piece of content");
     }
 
     pub async fn send_content_request(
@@ -479,115 +423,5 @@ impl PeersContext {
         let bytes = request.encode();
         let most = request.answer_bytes_max();
         self.request_if_supported(peer, RequestFamily::Content, bytes, most, CONTENT_PATIENCE).await
-    }
-
-    /// Answers a request for content. `None` if it is malformed.
-    pub(super) fn answer_content_request(
-        &self,
-        peer: &PublicKey,
-        request: &[u8],
-    ) -> Option<Vec<u8>> {
-        if let Some(files) = claims::decode_request(request) {
-            return Some(codec::encode(&self.build_claims_response(&files)));
-        }
-
-        Some(match Request::decode(request)? {
-            Request::Holding(HoldingOf { root, hashes }) => codec::encode(
-                &self.local_piece_availability(&root, hashes).unwrap_or_else(HeldPieces::none),
-            ),
-            Request::Piece(wanted) => self.answer_piece_request(peer, wanted).encode(),
-            Request::Inventory(files) => codec::encode(&self.build_inventory_response(&files)),
-        })
-    }
-
-    fn build_claims_response(&self, files: &InventoryOf) -> ClaimsResponse {
-        let offer = hooks::content_offer(&self.node, &files.page);
-        let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
-        let stored = offer.add_declined_claims(stored);
-
-        let (heads, _) = files.roots.0.as_chunks::<8>();
-        let claim = |head: &[u8; 8]| stored.get(head).copied().unwrap_or(FileClaim::Absent) as u8;
-        ClaimsResponse {
-            copies: u32::try_from(offer.copies).unwrap_or(u32::MAX),
-            room: offer.room.min(CONTENT_BYTES_MAX),
-            claims: Rdata(heads.iter().map(claim).collect()),
-        }
-    }
-
-    /// Which of these files this node has whole, also in its cache.
-    fn build_inventory_response(&self, files: &InventoryOf) -> Inventory {
-        let offer = hooks::content_offer(&self.node, &files.page);
-        let stored = self.node.content().map_or_default(ContentStore::claims_for_peers);
-
-        let (heads, _) = files.roots.0.as_chunks::<8>();
-        let mut held = Pieces::none(heads.len() as u32);
-        for (position, head) in (0..).zip(heads) {
-            if stored.contains_key(head) {
-                held.insert(position);
-            }
-        }
-        Inventory { keeps: offer.copies > 0 && !offer.is_full, held: Rdata(held.bits().into()) }
-    }
-
-    fn local_piece_availability(&self, root: &Id, hashes: bool) -> Option<HeldPieces> {
-        if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
-            return Some(HeldPieces::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
-        }
-        if let Some(size) =
-            hooks::features(&self.node).find_map(|feature| feature.piece_size(&self.node, root))
-        {
-            let tree = Tree::new(size.into(), vec![*root])?;
-            return Some(HeldPieces::of(&tree, &Pieces::all(1), hashes));
-        }
-        let transfer = self.find_transfer_by_root(root)?;
-        let partial = transfer.partial.get()?;
-        Some(HeldPieces::of(&partial.tree, &partial.pieces(), hashes))
-    }
-
-    fn answer_piece_request(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
-        let PieceOf { root, piece, count } = wanted;
-        let size = hooks::features(&self.node)
-            .find_map(|feature| feature.piece_size(&self.node, &root))
-            .filter(|_| piece == 0);
-        let bytes = size.map_or(CONTENT_PIECE_BYTES * count as usize, |size| size as usize);
-        if let Err(wait) = lock(&self.transfers.uploads).take(peer, bytes, clock::ticks()) {
-            return PieceAnswer::Later(wait);
-        }
-        let whole = match self
-            .node
-            .content()
-            .map(|store| store.read_verified_pieces(&root, piece, count))
-        {
-            Ok(Ok(bytes)) => bytes,
-            Ok(Err(DamagedContent)) => {
-                // The check of the copies fetches the damaged pieces again.
-                self.transfers.copies.notify_one();
-                None
-            }
-            Err(_) => None,
-        };
-        let bytes = whole
-            .or_else(|| {
-                let size = size?;
-                hooks::features(&self.node)
-                    .find_map(|feature| feature.read_piece(&self.node, root, size))
-            })
-            .or_else(|| {
-                let arriving = self.find_transfer_by_root(&root)?;
-                let partial = arriving.partial.get()?;
-                let parts = (piece..piece + count).map_while(|piece| partial.piece(piece));
-                Some(parts.collect::<Vec<_>>().concat()).filter(|bytes| !bytes.is_empty())
-            });
-        let sent = bytes.as_ref().map_or(0, Vec::len) as u64;
-        self.transfers.counts.uploaded.fetch_add(sent, Ordering::Relaxed);
-        bytes.map_or(PieceAnswer::Absent, PieceAnswer::Bytes)
-    }
-
-    /// The content with this root, if it is being fetched.
-    fn find_transfer_by_root(&self, root: &Id) -> Option<Arc<ContentTransfer>> {
-        lock(&self.transfers.running)
-            .values()
-            .find(|transfer| transfer.track.root == *root)
-            .cloned()
     }
 }

@@ -91,7 +91,8 @@ impl EngineRequest {
                 ASK_PATIENCE,
                 on_progress,
             )
-            .await?;
+            .await
+            .ok()?;
 
         (!response.is_empty()).then_some(EngineJob::SmallPage(self.ask, response))
     }

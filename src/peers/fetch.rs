@@ -239,6 +239,7 @@ impl PeersService {
             _ if self.shared.refused_send_problem(|_| true).is_some() => {
                 FetchProgress::SendsRefused
             }
+            _ if self.shared.narrow_path_problem().is_some() => FetchProgress::PacketsTooLarge,
             _ if self.is_ipv6_only_without_peers() => FetchProgress::NoIpv4,
             _ => FetchProgress::NoSource {
                 connected: self.stats().connected,

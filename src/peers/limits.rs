@@ -3,15 +3,10 @@
 use std::time::Duration;
 
 use djdns_base::limits::MIB;
-use djdns_content::limits::CONTENT_PATIENCE;
 use djdns_sync::limits::WANTS_MAX;
 
 /// Interval at which peers are asked what they have of a content that is being fetched (choice).
 pub const CONTENT_ASKED_EVERY: Duration = Duration::from_secs(5);
-/// How long a command waits while nothing of its content arrives (choice: as long as a request).
-pub(crate) const CONTENT_SILENCE: Duration = CONTENT_PATIENCE;
-/// Contents that are fetched at a time; the others wait (choice).
-pub const CONTENT_FETCHES_MAX: usize = 8;
 /// Interval at which it is noted which pieces of a content are here (choice: so much is fetched again after a crash).
 pub(crate) const CONTENT_SAVED_EVERY: Duration = Duration::from_secs(1);
 /// Peers that are asked for the tree of a content at a time (choice: a few may be silent).

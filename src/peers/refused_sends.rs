@@ -1,9 +1,9 @@
-//! The problems of a node whose system refuses to send.
+//! The problems of a node whose system refuses to send, or whose network drops large packets.
 //!
 //! Each report first repeats the send, so the problem ends as soon as sends work. A blocked remote address is no refusal while other
 //! sends reach the internet.
 //!
-//! Packets that are dropped silently, and errors of DNS-SD, cannot be noticed here.
+//! Other packets that are dropped silently, and errors of DNS-SD, cannot be noticed here.
 
 use std::net::SocketAddr;
 
@@ -22,6 +22,10 @@ impl PeersContext {
         Some(PeerProblem::SendsRefused { to, is_on_link, cause })
     }
 
+    pub(super) fn narrow_path_problem(&self) -> Option<PeerProblem> {
+        Some(PeerProblem::PacketsTooLarge { to: self.network()?.find_narrow_path()? })
+    }
+
     /// The problem if the system refuses the broadcasts of discovery.
     pub(super) fn refused_broadcast_problem(&self) -> Option<PeerProblem> {
         let cause = lock(&self.discovery).as_ref()?.last_broadcast_refusal()?.cause;
@@ -30,7 +34,9 @@ impl PeersContext {
 
     /// Why nodes are not reached. A refusal comes first, because another node cannot respond to what was never sent.
     pub(super) fn connectivity_problems(&self) -> Vec<PeerProblem> {
-        if let Some(problem) = self.refused_send_problem(|_| true) {
+        if let Some(problem) =
+            self.refused_send_problem(|_| true).or_else(|| self.narrow_path_problem())
+        {
             return vec![problem];
         }
 

@@ -51,7 +51,7 @@ impl RequestKind {
 
         Some(match tag {
             1..=13 | 46 => RequestKind::Sync,
-            14..=16 | 43 => RequestKind::Content,
+            14..=16 | 43 | 48 => RequestKind::Content,
             17 | 18 => RequestKind::Introduction,
             19 => RequestKind::DhtNodes,
             20 | 47 => RequestKind::Membership,
@@ -69,6 +69,11 @@ impl RequestKind {
             44 | 45 => RequestKind::Ladder,
             _ => return None,
         })
+    }
+
+    /// Whether an encoded request is for the bytes of a file, which all other traffic may overtake.
+    pub fn is_for_file_bytes(request: &[u8]) -> bool {
+        matches!(request, [PAIR_HEADER, 15 | 48, ..])
     }
 
     /// Whether an encoded request is of this kind.

@@ -62,6 +62,8 @@ pub enum FetchProgress {
     NoIpv4,
     /// This machine's system refuses to send to other nodes.
     SendsRefused,
+    /// The way to a node drops large packets.
+    PacketsTooLarge,
 }
 
 /// Why this machine cannot change the page of a claimed name, or a name in it (U1).

@@ -46,6 +46,10 @@ pub enum PeerProblem {
     ///
     /// Remedy: Allow djdns to send UDP in the firewall or VPN. On macOS, also allow it the local network.
     SendsRefused { to: IpAddr, is_on_link: bool, cause: String },
+    /// The way to another node drops packets of the size that QUIC needs.
+    ///
+    /// Remedy: Raise the MTU of the VPN or the router to at least 1280, or sync over https with `djdns connect https://DOMAIN`.
+    PacketsTooLarge { to: IpAddr },
     /// This machine's system refuses the broadcasts that find nodes on the local network.
     ///
     /// Remedy: Allow them in the firewall, or set `peers.lan` to `false`.

@@ -561,7 +561,9 @@ fn help_for_setting(problem: &SettingProblem) -> ProblemHelp {
 fn help_for_peers(problem: &PeerProblem) -> ProblemHelp {
     use PeerProblem::*;
     match problem {
-        NoIpv4 | CutOff { .. } | PageCutOff { .. } => open(RemedyPlace::Connecting),
+        NoIpv4 | PacketsTooLarge { .. } | CutOff { .. } | PageCutOff { .. } => {
+            open(RemedyPlace::Connecting)
+        }
         HostAddressOutdated { page } => Steps(vec![RemedyStep::Host { page: page.to_string() }]),
         NodeOff { .. } => WAITING,
         OwnKeyUsedTwice { .. }

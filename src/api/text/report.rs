@@ -80,7 +80,10 @@ impl Display for JoinProgress {
                 "{cause}. Names below {name} do not resolve until then. `djdns page forget {name} --untrust` \
                  withdraws the trust"
             ),
-            Wanted { progress: FetchProgress::SendsRefused, unreached: Some(problem) } => {
+            Wanted {
+                progress: FetchProgress::SendsRefused | FetchProgress::PacketsTooLarge,
+                unreached: Some(problem),
+            } => {
                 write!(f, "{problem}")
             }
             Wanted { progress, unreached: None } => write!(f, "{progress}"),

@@ -254,22 +254,13 @@ impl Client {
 
     /// The pages in which a key takes part, among the pages that the user chose to keep.
     pub fn list_clubs_of_key(&mut self, key: &PublicKey) -> Result<Vec<Id>> {
-        let mut clubs = Vec::new();
-        for page in lookup::list_current_pages(self)? {
-            if !page.demonstration
+        let own = self.call(calls::ListPagesOfKeys { keys: vec![key.raw()] })?;
+        let mut pages = lookup::list_current_pages(self)?;
+        pages.retain(|page| {
+            !page.demonstration
                 && page.kept.is_some_and(StorageReason::is_users_choice)
-                && signing::fetch_draft_unchecked(
-                    self,
-                    &page.page_id.to_string(),
-                    key,
-                    Vec::new(),
-                    0,
-                )?
-                .takes_part
-            {
-                clubs.push(page.page_id);
-            }
-        }
-        Ok(clubs)
+                && own.contains(&page.page_id)
+        });
+        Ok(pages.into_iter().map(|page| page.page_id).collect())
     }
 }

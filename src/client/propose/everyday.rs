@@ -1,6 +1,6 @@
 //! Changes whole names as a hosts file has them: the page follows from the name, and the type from the value.
 
-use std::net::IpAddr;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use djdns_api::{
     plan::PageToChange,
@@ -123,8 +123,12 @@ impl Client {
             plan.added_types = records.iter().map(|(rtype, _)| *rtype).collect();
         }
 
+        let mut checked_types = BTreeSet::new();
         for (rtype, data) in records.iter().filter(|_| verb != EditAction::Delete) {
-            typed::check_record_can_answer(self, &plan, owner, *rtype, data)?;
+            // The check asks the node, and only addresses come in numbers.
+            if checked_types.insert(*rtype) {
+                typed::check_record_can_answer(self, &plan, owner, *rtype, data)?;
+            }
             typed::check_link_and_beacons(self, &plan, owner, *rtype, data)?;
         }
         plan.propose_or_request(self, owner, &|sets| apply_edit_action(sets, verb, &records, *ttl))

@@ -43,6 +43,9 @@ pub(super) fn register(handlers: &mut Handlers) {
         all.sort_by_cached_key(|claim| claim.name.to_string());
         Ok(all)
     });
+    handlers.add(|cx, calls::FindClaim { name }| {
+        Ok(cx.node.name_key_covering(&name)?.map(|key| report_claim(cx.node, &key)))
+    });
     handlers.add(|cx, calls::ReleaseName { name }| release_name(cx.node, &name));
     handlers
         .add(|cx, calls::FollowName { name, scope }| set_address_following(cx.api, &name, scope));

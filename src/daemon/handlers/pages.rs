@@ -12,6 +12,15 @@ use super::{Api, attestations, forget, history, proofs, registry::Handlers};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListPages| Ok(cx.api.page_rows()));
+    handlers.add(|cx, calls::ListPagesOfKeys { keys }| {
+        let keys: Vec<PublicKey> =
+            keys.into_iter().filter_map(|key| PublicKey::admit(key).ok()).collect();
+        let pages = cx.node.pages();
+        let own = pages
+            .iter()
+            .filter(|page| keys.iter().any(|key| page.page().roster().power(key).is_some()));
+        Ok(own.map(|page| page.page().id()).collect())
+    });
     handlers.add(|cx, calls::ReadPage { page }| {
         Ok(cx.api.page_details(&cx.api.select_or_fetch_page(&page)?, usize::MAX))
     });

@@ -300,12 +300,31 @@ impl SiteFiles for OpenSite {
         OpenSite::open_stored_part(self, part).await
     }
 
-    fn fetched_part_count(&self) -> usize {
-        OpenSite::fetched_part_count(self)
+    async fn read_stored(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+        max: usize,
+    ) -> Result<Option<Bytes>, SiteFailure> {
+        self.read_stored_range(file, offset, max).await.map_err(to_site_failure)
     }
 
-    async fn read(&self, file: &SiteFile, offset: u64, max: usize) -> Result<Bytes, SiteFailure> {
-        OpenSite::read_file_range(self, file, offset, max).await.map_err(to_site_failure)
+    async fn fetch(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+        max: usize,
+        has_begun: bool,
+    ) -> Result<Bytes, SiteFailure> {
+        self.fetch_range(file, offset, max, has_begun).await.map_err(to_site_failure)
+    }
+
+    fn read_ahead(
+        &self,
+        part: SitePart,
+        range: &std::ops::Range<usize>,
+    ) -> Option<djdns_sites::daemon::PartReadAhead> {
+        OpenSite::read_ahead(self, part, range)
     }
 }
 

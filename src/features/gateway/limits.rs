@@ -23,8 +23,6 @@ pub(crate) const WEB_LINGER_TIME: Duration = Duration::from_secs(30);
 /// How often the gateway checks that the visitor of a server is still there (choice: two checks and the sharing node's
 /// `SERVICE_LINGER` take less than 30 s).
 pub(crate) const WEB_VISITOR_CHECK_INTERVAL: Duration = Duration::from_secs(4);
-/// The longest wait for a site's index, and for a file while no part of its site arrives (choice: a visitor should see an explanation by then).
-pub(crate) const WEB_FETCH_TIMEOUT: Duration = Duration::from_secs(15);
 /// Verified parts of files that are kept in memory (choice: the files of a large site, on a machine with 512 MB).
 pub(crate) const WEB_CACHE_BYTES: usize = 64 * 1024 * KIB;
 /// Longer responses are sent from their files (choice: about here, copying begins to cost more than opening a file).

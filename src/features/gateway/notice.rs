@@ -30,8 +30,6 @@ pub(crate) enum GatewayNotice<'a> {
     Misdirected,
     /// The advice while the daemon starts.
     Starting,
-    /// The advice while no peer has sent a site.
-    SiteAbsent,
     /// The advice for a visitor of the public gateway who does not get a service.
     ServiceAtGateway(ServiceError, &'a PublicSettings),
     /// How to see the TLSA record of this name.

@@ -86,9 +86,6 @@ impl Display for GatewayNotice<'_> {
                  was made for another name.",
             ),
             Starting => f.write_str("`djdns status` shows its state."),
-            SiteAbsent => f.write_str(
-                "A node that has the site must be online. `djdns status` shows who is online.",
-            ),
             ServiceAtGateway(ServiceError::NoPass, settings) => write!(
                 f,
                 "A member gets a pass with `djdns gateway pass {}`, and scans its code with this device.",

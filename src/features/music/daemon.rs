@@ -15,7 +15,7 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
 use djdns_config::{content::USUAL, door::HttpListen};
-use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_content::limits::{CONTENT_PATIENCE, CONTENT_PIECE_BYTES};
 use djdns_daemon::handle::DaemonHandle;
 use djdns_dns::Access;
 use djdns_http::{Http, RunningServer};
@@ -39,7 +39,6 @@ use super::{
     listening::PlayerFile,
 };
 use crate::{
-    limits::CONTENT_SOURCE_PATIENCE,
     node::{
         find_proposed_file, is_player_password_unconfirmed, load_shelf, player_password,
         read_player_file, shelf_for_pages, write_player_file,
@@ -103,7 +102,7 @@ impl Source for NodeContentSource {
             }
             let peers = self.daemon.peers().ok_or("peers are off")?;
             let time_limit = match self.arriving.get() {
-                Some(_) => CONTENT_SOURCE_PATIENCE,
+                Some(_) => CONTENT_PATIENCE,
                 None if is_audio(&self.track.media_type) => SONG_FETCH_TIMEOUT,
                 // A browser has six connections, and absent covers must not occupy them.
                 None => Duration::ZERO,

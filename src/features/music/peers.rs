@@ -52,6 +52,9 @@ use crate::{
 /// The peers that are asked for their claims at a time (choice: the hosts of a large club).
 const CONCURRENT_QUERIES_MAX: usize = 16;
 
+/// The copies that are fetched at a time (choice: small files need several to fill a line).
+const CONCURRENT_COPIES_MAX: usize = 4;
+
 /// The content of a page that the peers had when they were asked last.
 #[derive(Default)]
 struct PeerInventoryCache {
@@ -220,8 +223,7 @@ async fn fetch_copies(
     files.truncate(COPIES_PER_CHECK);
 
     let mut has_fetched = false;
-    // The other places stay free for players.
-    for batch in files.chunks(CONTENT_FETCHES_MAX / 2) {
+    for batch in files.chunks(CONCURRENT_COPIES_MAX) {
         if is_copy_plan_outdated(peers, revision) {
             break;
         }

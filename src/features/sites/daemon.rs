@@ -8,31 +8,33 @@ mod verified;
 use std::{
     collections::HashMap,
     hash::Hash,
-    sync::{
-        Arc, Mutex,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
+    ops::Range,
+    sync::{Arc, Mutex},
 };
 
 use bytes::Bytes;
 use djdns_api::features::sites::{MissingPart, SiteError, SiteRefusal};
 use djdns_base::{id::Id, util::mutex::lock};
+use djdns_content::{limits::CONTENT_BLOCK_BYTES, scheduler::Urgency};
 use djdns_daemon::handle::DaemonHandle;
 use djdns_node::Node;
 use djdns_os::runtime::{Spawner, spawn_blocking};
 use djdns_page::rdata::SiteRecord;
-use djdns_peers::handle::PeersHandle;
+use djdns_peers::{content::scheduling::WantGuard, handle::PeersHandle};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 
 use super::{
     Manifest, SiteFile, SiteIndex, SitePart, built_in,
-    limits::{SITE_CACHED_BYTES_MAX, SITE_FETCHES_PER_SITE, SITE_OPEN_BYTES_MAX},
+    limits::{SITE_CACHED_BYTES_MAX, SITE_OPEN_BYTES_MAX, SITE_PARTS_AHEAD},
 };
 use crate::{
     node::{read_site_part, site_store, write_fetched_site_part},
-    peers::fetch_site_part,
+    peers::{PartFetch, PartRead},
 };
+
+/// Bytes for which a response waits once it has begun (choice: a video plays on while a page loads).
+const STREAMED_BYTES_MIN: usize = 4 * CONTENT_BLOCK_BYTES;
 
 /// The sites of a daemon.
 pub struct SiteManager {
@@ -52,7 +54,6 @@ pub struct OpenSite {
     root: Id,
     index: SiteIndex,
     contents: contents::LazyRulesAndHosts,
-    fetched_parts: AtomicUsize,
 }
 
 impl SiteManager {
@@ -68,7 +69,7 @@ impl SiteManager {
                 peers: peers.clone(),
                 cached: Mutex::new(SizedLruCache::new(SITE_CACHED_BYTES_MAX)),
                 verified: verified::VerifiedFiles::new(),
-                fetches: fetches::PartFetchCoordinator::new(),
+                fetches: fetches::RunningFetches::default(),
             }),
             open: Mutex::new(SizedLruCache::new(SITE_OPEN_BYTES_MAX)),
             proposed: Mutex::default(),
@@ -99,7 +100,7 @@ impl SiteManager {
         let manifest = self.fetch_manifest(&record).await?;
         let parts = self.parts.clone();
         let get = move |part: SitePart| parts.clone().get_or_fetch(record.root, part);
-        let listed = stream::iter(manifest.index.clone()).map(get).buffered(SITE_FETCHES_PER_SITE);
+        let listed = stream::iter(manifest.index.clone()).map(get).buffered(SITE_PARTS_AHEAD);
         let listed: Vec<Bytes> = listed.try_collect().await?;
         let index = spawn_blocking(move || {
             let listed: Vec<&[u8]> = listed.iter().map(|bytes| &bytes[..]).collect();
@@ -111,7 +112,6 @@ impl SiteManager {
             root: record.root,
             index,
             contents: Default::default(),
-            fetched_parts: AtomicUsize::new(0),
         })
     }
 
@@ -155,40 +155,99 @@ impl OpenSite {
         self.parts.verified.open(part, path).await
     }
 
-    /// How many reads have got their part from a peer.
-    pub fn fetched_part_count(&self) -> usize {
-        self.fetched_parts.load(Relaxed)
-    }
-
-    /// Reads at most `max` bytes of a file, and at most to the end of a part. Empty at the end of the file.
-    pub async fn read_file_range(
+    /// Reads at most `max` bytes of a file, and at most to the end of a part. `None` if that part has to be fetched.
+    pub async fn read_stored_range(
         &self,
         file: &SiteFile,
         offset: u64,
         max: usize,
+    ) -> Result<Option<Bytes>, SiteError> {
+        let Some((part, range)) = self.locate_checked_range(file, offset, max) else {
+            return Ok(Some(Bytes::new()));
+        };
+        let Some(bytes) = self.parts.get_local(part).await else { return Ok(None) };
+
+        // A slice would keep the whole part in the caller's cache.
+        let bytes =
+            if range.len() == bytes.len() { bytes } else { Bytes::copy_from_slice(&bytes[range]) };
+        check_and_cut(file, bytes, offset, max).map(Some)
+    }
+
+    /// The same from peers. Of a large file it returns the first bytes that arrive. `has_begun`: a visitor has got earlier bytes.
+    pub async fn fetch_range(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+        max: usize,
+        has_begun: bool,
     ) -> Result<Bytes, SiteError> {
-        let Some((part, range)) = self.index.locate_offset(file, offset) else {
+        let Some((part, range)) = self.locate_checked_range(file, offset, max) else {
             return Ok(Bytes::new());
         };
-        let bytes = match self.parts.get_local(part).await {
-            Some(bytes) => bytes,
-            None => {
-                let bytes = Box::pin(self.parts.clone().fetch(self.root, part)).await?;
-                self.fetched_parts.fetch_add(1, Relaxed);
-                bytes
-            }
+        let least = match file.is_large() {
+            true => range.len().min(if has_begun { STREAMED_BYTES_MIN } else { 1 }),
+            false => range.len(),
         };
-        if !file.is_large() {
-            // Voters compared the hashes in the index, so other bytes are never served.
-            let whole = &bytes[range.end - file.size as usize..range.end];
-            if Id::hash(&[whole]) != file.hash {
-                return Err(SiteRefusal::File.into());
-            }
-        }
-        let range = range.start..range.end.min(range.start.saturating_add(max));
-        // A slice would keep the whole part in the caller's cache.
-        Ok(if range.len() == bytes.len() { bytes } else { Bytes::copy_from_slice(&bytes[range]) })
+
+        let bytes = self
+            .parts
+            .fetch(
+                self.root,
+                part,
+                &PartRead { range, least, urgency: Urgency::Waiting, has_begun },
+            )
+            .await?;
+        let bytes =
+            if bytes.len() == part.size as usize { bytes } else { Bytes::copy_from_slice(&bytes) };
+        check_and_cut(file, bytes, offset, max)
     }
+
+    /// Fetches a range of a missing part after all bytes for which a person waits, until the result is dropped.
+    pub fn read_ahead(&self, part: SitePart, range: &Range<usize>) -> Option<PartReadAhead> {
+        if site_store(&self.parts.node).has(&part) || built_in::find_part(&part).is_some() {
+            return None;
+        }
+        let fetch = self.parts.join_or_start_fetch(self.root, part).ok()?;
+        Some(PartReadAhead { _want: fetch.want(range, Urgency::Ahead), _fetch: fetch })
+    }
+
+    /// The bytes that are needed for a read. A small file is checked as a whole.
+    fn locate_checked_range(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+        max: usize,
+    ) -> Option<(SitePart, Range<usize>)> {
+        let (part, range) = self.index.locate_offset(file, offset)?;
+        Some(match file.is_large() {
+            true => (part, range.start..range.end.min(range.start.saturating_add(max))),
+            false => (part, range.end - file.size as usize..range.end),
+        })
+    }
+}
+
+/// Turns the bytes of [`OpenSite::locate_checked_range`] into those of the read.
+fn check_and_cut(
+    file: &SiteFile,
+    bytes: Bytes,
+    offset: u64,
+    max: usize,
+) -> Result<Bytes, SiteError> {
+    if file.is_large() {
+        return Ok(bytes);
+    }
+    // Voters compared the hashes in the index, so other bytes are never served.
+    if Id::hash(&[&bytes]) != file.hash {
+        return Err(SiteRefusal::File.into());
+    }
+    let start = offset as usize;
+    Ok(bytes.slice(start..bytes.len().min(start.saturating_add(max))))
+}
+
+/// Keeps a part on its way to a reader.
+pub struct PartReadAhead {
+    _want: WantGuard,
+    _fetch: Arc<PartFetch>,
 }
 
 /// Gets verified parts from memory, from the disk or from peers.
@@ -197,7 +256,7 @@ struct PartLoader {
     peers: Arc<PeersHandle>,
     cached: Mutex<SizedLruCache<SitePart, Bytes>>,
     verified: verified::VerifiedFiles,
-    fetches: Arc<fetches::PartFetchCoordinator>,
+    fetches: fetches::RunningFetches,
 }
 
 impl PartLoader {
@@ -205,7 +264,7 @@ impl PartLoader {
     async fn get_or_fetch(self: Arc<Self>, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
         match self.get_local(part).await {
             Some(bytes) => Ok(bytes),
-            None => Box::pin(self.fetch(site, part)).await,
+            None => Box::pin(self.fetch_whole(site, part, Urgency::Waiting)).await,
         }
     }
 
@@ -213,6 +272,11 @@ impl PartLoader {
     async fn get_local(&self, part: SitePart) -> Option<Bytes> {
         if let Some(bytes) = lock(&self.cached).get(&part) {
             return Some(bytes);
+        }
+        if self.fetches.find(&part).is_some_and(|fetch| !fetch.is_whole())
+            && !site_store(&self.node).has(&part)
+        {
+            return None;
         }
         let bytes = self.read_from_disk(part).await?;
         self.add_to_cache(part, &bytes);
@@ -233,44 +297,69 @@ impl PartLoader {
         spawn_blocking(read).await.ok().flatten().map(Bytes::from)
     }
 
-    /// Fetches a part and stores it if it fits, or joins the running fetch.
-    async fn fetch(self: Arc<Self>, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
-        let parts = self.clone();
-        let download = Box::pin(async move { parts.download(site, part).await });
-        let bytes = self.fetches.clone().join_or_start(site, part, download).await?;
-        self.add_to_cache(part, &bytes);
+    async fn fetch_whole(
+        self: &Arc<Self>,
+        site: Id,
+        part: SitePart,
+        urgency: Urgency,
+    ) -> Result<Bytes, SiteError> {
+        let size = part.size as usize;
+        self.fetch(site, part, &PartRead { range: 0..size, least: size, urgency, has_begun: false })
+            .await
+    }
+
+    /// Fetches bytes of a part. The part is stored once it is whole, if it fits.
+    async fn fetch(
+        self: &Arc<Self>,
+        site: Id,
+        part: SitePart,
+        read: &PartRead,
+    ) -> Result<Bytes, SiteError> {
+        if let Some(bytes) = built_in::find_part(&part).map(Bytes::from_static) {
+            // Peers need a stored copy only if a club has published the same files.
+            if site_store(&self.node).is_retained(&part.root) {
+                let (parts, copy) = (self.clone(), bytes.clone());
+                let _ = spawn_blocking(move || parts.store(part, &copy)).await;
+            }
+            return Ok(bytes.slice(read.range.clone()));
+        }
+        // Another fetch may have ended since the caller looked.
+        if site_store(&self.node).has(&part)
+            && let Some(bytes) = self.get_local(part).await
+        {
+            return Ok(bytes.slice(read.range.clone()));
+        }
+
+        let fetch = self.join_or_start_fetch(site, part)?;
+        let bytes = fetch.read(read).await.map_err(SiteError::Unavailable)?;
+        self.fetches.complete_later(part, &fetch);
         Ok(bytes)
     }
 
-    async fn download(&self, site: Id, part: SitePart) -> Result<Bytes, SiteError> {
-        // Another fetch may have ended since the caller looked.
-        if let Some(bytes) = self.read_from_disk(part).await {
-            return Ok(bytes);
-        }
-
-        let bytes = match built_in::find_part(&part) {
-            // Peers need a stored copy only if a club has published the same files.
-            Some(bytes) if !site_store(&self.node).is_retained(&part.root) => {
-                return Ok(Bytes::from_static(bytes));
-            }
-            Some(bytes) => Bytes::from_static(bytes),
-            None => {
-                let peers =
-                    self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
-                Bytes::from(
-                    fetch_site_part(peers, site, part).await.map_err(SiteError::Unavailable)?,
-                )
-            }
+    fn join_or_start_fetch(
+        self: &Arc<Self>,
+        site: Id,
+        part: SitePart,
+    ) -> Result<Arc<PartFetch>, SiteError> {
+        let peers = self.peers.get().ok_or(SiteError::Unavailable(MissingPart::PeersOff))?;
+        let start = || {
+            let parts = Arc::downgrade(self);
+            let store = move |bytes: &Bytes| {
+                if let Some(parts) = parts.upgrade() {
+                    parts.store(part, bytes);
+                }
+            };
+            PartFetch::start(peers, site, part, Box::new(store))
         };
+        Ok(self.fetches.join_or_start(part, start).ok_or(SiteRefusal::Manifest)?)
+    }
 
-        let node = self.node.clone();
-        let copy = bytes.clone();
-        if let Ok(Err(error)) =
-            spawn_blocking(move || write_fetched_site_part(&node, part, &copy)).await
-        {
+    /// Keeps the verified bytes of a part. May block.
+    fn store(&self, part: SitePart, bytes: &Bytes) {
+        if let Err(error) = write_fetched_site_part(&self.node, part, bytes) {
             tracing::debug!("a part of a site is served without being stored: {error}");
         }
-        Ok(bytes)
+        self.add_to_cache(part, bytes);
     }
 }
 

@@ -33,23 +33,17 @@ pub(crate) const SITE_HISTORY_STEPS_MAX: usize = 32;
 pub(crate) const SITE_COPY_FAILURES_MAX: usize = 3;
 /// Versions of sites that a node keeps track of (choice: a list of less than a megabyte).
 pub(crate) const SITE_VERSIONS_MAX: usize = 4096;
-/// Parts of one site that are fetched at a time (choice: fills 100 Mbit/s at a round trip of 80 ms).
-pub(crate) const SITE_FETCHES_PER_SITE: usize = 4;
-/// Parts that are fetched at a time for all sites (choice: three sites at full speed).
-pub(crate) const SITE_FETCHES_MAX: usize = 24;
-/// Fetches that belong to one version (choice: they fill a connection's window, and leave most fetches to other sites).
-pub const SITE_FETCHES_PER_VERSION_MAX: usize = 8;
+/// Parts that a host wants at a time, and that are read ahead for a download (choice: about the largest window of a peer).
+pub const SITE_PARTS_AHEAD: usize = 16;
+/// Parts that are completed without a reader (choice: 32 MiB of memory at most).
+pub(crate) const SITE_LINGERING_PARTS_MAX: usize = 64;
 /// How long a fetch continues without a caller (choice: on a slow line it outlasts the reload of the gateway's error page).
 pub(crate) const SITE_FETCH_LINGER: Duration = Duration::from_secs(20);
 /// How long a visitor waits for a peer that has a part (choice: two rounds of calls to hosts).
 pub(crate) const SITE_SOURCE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long after a part its sender gets the next request without being asked what it has (choice: a few round trips).
-pub(crate) const SITE_SOURCE_REUSE_WINDOW: Duration = Duration::from_millis(500);
-/// The pause before peers are asked again for a part that none of them had (choice: a host may be fetching it too).
-pub(crate) const SITE_SOURCE_RETRY_DELAY: Duration = Duration::from_secs(1);
-/// Peers that are asked for a part at a time (choice: a few may be silent).
-pub(crate) const SITE_CONCURRENT_SOURCES_MAX: usize = 8;
-/// Versions that a host fetches at a time (choice: most of [`SITE_FETCHES_MAX`] stays free for visitors).
+/// How long a visitor waits for the first bytes from such a peer (choice: she should see an explanation by then).
+pub(crate) const SITE_SILENCE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Versions that a host fetches at a time (choice: an absent version delays no other).
 pub(crate) const SITE_CONCURRENT_VERSIONS_MAX: usize = 2;
 /// How long a report about proposals waits for missing indexes (choice: a list of proposals stays quick).
 pub(crate) const SITE_REVIEW_TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,62 +1,153 @@
-//! Fetches the parts of sites from peers (W1). A part is a content of one piece, so it is requested as in C3.
+//! Fetches one part of a site from peers (W1). A part is a content of one piece, so the scheduler of C3 requests it.
 
 use std::{
     collections::BTreeSet,
-    sync::{Arc, Mutex, atomic::Ordering},
-    time::Duration,
+    ops::Range,
+    sync::{Arc, Mutex, OnceLock},
 };
 
+use bytes::Bytes;
 use djdns_api::features::sites::MissingPart;
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_base::{id::Id, time::Tick, util::mutex::lock};
 use djdns_content::{
-    limits::*,
-    message::{HeldPieces, HoldingOf, PieceAnswer, PieceOf, Request},
+    limits::CONTENT_PATIENCE,
+    pieces::Pieces,
+    scheduler::{Prospects, Urgency},
+    tree::Tree,
 };
-use djdns_os::{
-    clock,
-    runtime::{AbortOnDropTask, spawn_blocking},
+use djdns_os::clock;
+use djdns_peers::{
+    PeersContext, PeersService,
+    content::{
+        arrivals::{PieceSink, SinkOutcome},
+        scheduling::{PieceDownload, SCHEDULER_INTERVAL, WantGuard},
+    },
 };
-use djdns_page::codec;
-use djdns_peers::{PeersContext, PeersService};
-use futures_util::{
-    StreamExt,
-    stream::{self, FuturesUnordered},
-};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::{
     SitePart,
-    limits::{
-        SITE_CONCURRENT_SOURCES_MAX, SITE_SOURCE_RETRY_DELAY, SITE_SOURCE_REUSE_WINDOW,
-        SITE_SOURCE_TIMEOUT,
-    },
+    limits::{SITE_SILENCE_TIMEOUT, SITE_SOURCE_TIMEOUT},
 };
-use crate::node::listed_sites;
 
-/// The state that the fetches of parts share.
+/// The sites for which hosts are being called, by the roots of their manifests.
 #[derive(Default)]
-pub(crate) struct PartSources {
-    /// The peer that sent the last part, and when.
-    last: Mutex<Option<(PublicKey, Tick)>>,
-    /// The sites for which hosts are being called, by the roots of their manifests.
-    sought: Mutex<BTreeSet<Id>>,
+struct SoughtSites(Mutex<BTreeSet<Id>>);
+
+/// Takes the verified bytes of a whole part. May block.
+pub(crate) type StorePartFn = Box<dyn Fn(&Bytes) + Send + Sync>;
+
+/// A part that is being fetched, as far as its readers want it.
+pub(crate) struct PartFetch {
+    peers: Arc<PeersContext>,
+    /// The root of the site's manifest.
+    site: Id,
+    download: PieceDownload,
+    whole: Arc<OnceLock<Bytes>>,
 }
 
-/// Fetches and verifies a part of the site whose manifest has the root `site`. Works on any runtime.
-///
-/// # Errors
-/// Why no peer sent it within [`SITE_SOURCE_TIMEOUT`].
-pub(crate) async fn fetch_site_part(
-    peers: &PeersService,
-    site: Id,
+/// What a reader wants of a part.
+pub(crate) struct PartRead {
+    pub range: Range<usize>,
+    /// The read ends as soon as so many bytes at the beginning of the range are here.
+    pub least: usize,
+    pub urgency: Urgency,
+    /// Whether a visitor has got bytes of this response, so that she can no longer get an explanation.
+    pub has_begun: bool,
+}
+
+struct PartSink {
     part: SitePart,
-) -> Result<Vec<u8>, MissingPart> {
-    let mut fetch = AbortOnDropTask(peers.shared.runtime.spawn(search_site_part(
-        peers.shared.clone(),
-        site,
-        part,
-    )));
-    (&mut fetch.0).await.unwrap_or(Err(MissingPart::Stopping))
+    whole: Arc<OnceLock<Bytes>>,
+    store: StorePartFn,
+}
+
+impl PieceSink for PartSink {
+    fn put(&self, _piece: u32, bytes: &[u8]) -> SinkOutcome {
+        if !self.part.matches_bytes(bytes) {
+            return SinkOutcome::False;
+        }
+        let bytes = Bytes::copy_from_slice(bytes);
+        (self.store)(&bytes);
+        self.whole.get_or_init(|| bytes);
+        SinkOutcome::Stored
+    }
+}
+
+impl PartFetch {
+    /// `None` if the part has no bytes, or more than a piece.
+    pub(crate) fn start(
+        peers: &PeersService,
+        site: Id,
+        part: SitePart,
+        store: StorePartFn,
+    ) -> Option<PartFetch> {
+        let tree = Tree::new(part.size.into(), vec![part.root])?;
+        let whole = Arc::new(OnceLock::new());
+        let sink = Box::new(PartSink { part, whole: whole.clone(), store });
+        let download = PieceDownload::start(&peers.shared, site, tree, Pieces::none(1), sink);
+        Some(PartFetch { peers: peers.shared.clone(), site, download, whole })
+    }
+
+    pub(crate) fn is_whole(&self) -> bool {
+        self.whole.get().is_some()
+    }
+
+    pub(crate) fn want(&self, range: &Range<usize>, urgency: Urgency) -> WantGuard {
+        self.download.want(range.start as u64..range.end as u64, urgency)
+    }
+
+    /// Waits for verified bytes. Works on any runtime.
+    pub(crate) async fn read(&self, read: &PartRead) -> Result<Bytes, MissingPart> {
+        let PartRead { range, least, urgency, has_begun } = read;
+        let mut changes = self.download.changes();
+        let mut want = None;
+        let since = clock::monotonic_now();
+        let mut patience = ReadPatience { since, source_at: since, has_begun: *has_begun };
+
+        loop {
+            let blocks = self.download.read_blocks(range.start as u64..range.end as u64, *least);
+            if let Some(bytes) = blocks.or_else(|| Some(self.whole.get()?.slice(range.clone()))) {
+                return Ok(bytes);
+            }
+            want.get_or_insert_with(|| self.want(&(range.start..range.start + least), *urgency));
+
+            if timeout(SCHEDULER_INTERVAL, changes.changed()).await.is_err() {
+                let prospects = self.download.prospects();
+                patience.check(prospects, clock::monotonic_now())?;
+                if !prospects.has_source {
+                    dial_site_hosts(&self.peers, self.site);
+                }
+            }
+        }
+    }
+}
+
+/// Decides when a reader gives up. A visitor soon gets an explanation for an absent site, but a download outlasts a gap in its line.
+struct ReadPatience {
+    since: Tick,
+    source_at: Tick,
+    has_begun: bool,
+}
+
+impl ReadPatience {
+    fn check(&mut self, prospects: Prospects, now: Tick) -> Result<(), MissingPart> {
+        if prospects.has_source {
+            self.source_at = now;
+        }
+        let has_advanced = self.has_begun || prospects.advanced_at > self.since;
+        let is_interrupted =
+            self.has_begun || has_advanced && prospects.source_left_at > self.since;
+
+        if now.since(self.source_at)
+            >= if is_interrupted { CONTENT_PATIENCE } else { SITE_SOURCE_TIMEOUT }
+        {
+            return Err(MissingPart::NoSource { connected: prospects.peers });
+        }
+        let silence = now.since(prospects.advanced_at.max(self.since));
+        let silence_max = if has_advanced { CONTENT_PATIENCE } else { SITE_SILENCE_TIMEOUT };
+        if silence < silence_max { Ok(()) } else { Err(MissingPart::Late) }
+    }
 }
 
 /// Waits until a node connects.
@@ -64,148 +155,44 @@ pub(crate) async fn wait_for_new_peer(peers: &PeersService) {
     peers.shared.introductions.wait_for_next_connection().await;
 }
 
-async fn search_site_part(
-    peers: Arc<PeersContext>,
-    site: Id,
-    part: SitePart,
-) -> Result<Vec<u8>, MissingPart> {
-    let wait = peers.transfers.download_throttle_delay(part.size.into(), clock::monotonic_now());
-    if !wait.is_zero() {
-        sleep(wait).await;
-    }
-
-    // A response may trickle for long, so a further attempt joins it from time to time.
-    let excluded = Mutex::default();
-    let node = peers.node.clone();
-    let versions = spawn_blocking(move || listed_sites(&node)).await.unwrap_or_default();
-    let versions = versions.iter().filter(|version| version.record.root == site);
-    let listing: Vec<Id> = versions.map(|version| version.page).collect();
-    let mut attempts = FuturesUnordered::new();
-    attempts.push(try_peers_for_part(&peers, site, &listing, part, &excluded));
-    loop {
-        match timeout(CONTENT_PATIENCE, attempts.next()).await {
-            Ok(Some(result)) if result.is_ok() || attempts.is_empty() => return result,
-            Ok(_) => {}
-            Err(_) => attempts.push(try_peers_for_part(&peers, site, &listing, part, &excluded)),
-        }
-    }
-}
-
-/// Fetches a part from one peer after the other. `excluded` has the peers that are sending it, or have sent false bytes.
-async fn try_peers_for_part(
-    shared: &Arc<PeersContext>,
-    site: Id,
-    listing: &[Id],
-    part: SitePart,
-    excluded: &Mutex<BTreeSet<PublicKey>>,
-) -> Result<Vec<u8>, MissingPart> {
-    let last = lock(&shared.extensions.get_or_default::<PartSources>().last)
-        .filter(|(_, at)| clock::monotonic_now().since(*at) < SITE_SOURCE_REUSE_WINDOW);
-    if let Some((peer, _)) = last
-        && shared.may_request_content(&peer, listing)
-        && let Some(bytes) = fetch_part_from_peer(shared, peer, part, excluded).await
-    {
-        return Ok(bytes);
-    }
-    let begun = clock::monotonic_now();
-    loop {
-        let mut sources = shared.transfers.sources.subscribe();
-        let mut peers = shared.content_peers(listing);
-        let connected = peers.len();
-        peers.retain(|peer| !lock(excluded).contains(peer));
-        if let Some(bytes) = fetch_part_from_any_peer(shared, peers, part, excluded).await {
-            return Ok(bytes);
-        }
-        if clock::monotonic_now().since(begun) >= SITE_SOURCE_TIMEOUT {
-            return Err(MissingPart::NoSource { connected });
-        }
-        dial_site_hosts(shared, site);
-        // A new peer may have it, or a peer may be fetching it too.
-        let _ = timeout(SITE_SOURCE_RETRY_DELAY, sources.changed()).await;
-    }
-}
-
-/// Asks peers whether they have a part, and fetches it from the first peer that does.
-async fn fetch_part_from_any_peer(
-    context: &Arc<PeersContext>,
-    peers: Vec<PublicKey>,
-    part: SitePart,
-    excluded: &Mutex<BTreeSet<PublicKey>>,
-) -> Option<Vec<u8>> {
-    // Each request has a task, so that a peer can say that it does not understand it.
-    let ask = |peer: PublicKey| {
-        let shared = context.clone();
-        context.runtime.spawn(async move {
-            let request = Request::Holding(HoldingOf { root: part.root, hashes: false });
-            let bytes = shared.send_content_request(&peer, &request).await?;
-            let holding: HeldPieces = codec::decode(&bytes, bytes.len()).ok()?;
-            (holding.size == u64::from(part.size) && holding.pieces()?.has(0)).then_some(peer)
-        })
-    };
-    let mut responses = stream::iter(peers).map(ask).buffer_unordered(SITE_CONCURRENT_SOURCES_MAX);
-    let begun = clock::monotonic_now();
-    while let Ok(Some(response)) =
-        timeout(CONTENT_LATE.saturating_sub(clock::monotonic_now().since(begun)), responses.next())
-            .await
-    {
-        if let Ok(Some(peer)) = response
-            && let Some(bytes) = fetch_part_from_peer(context, peer, part, excluded).await
-        {
-            return Some(bytes);
-        }
-    }
-    None
-}
-
-/// Requests a part from one peer, which is excluded meanwhile. A peer that sends false bytes stays excluded.
-async fn fetch_part_from_peer(
-    peers: &PeersContext,
-    peer: PublicKey,
-    part: SitePart,
-    excluded: &Mutex<BTreeSet<PublicKey>>,
-) -> Option<Vec<u8>> {
-    if !lock(excluded).insert(peer) {
-        return None;
-    }
-    let Some(bytes) = request_part(peers, &peer, part).await else {
-        lock(excluded).remove(&peer);
-        return None;
-    };
-
-    peers.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-    let verified =
-        spawn_blocking(move || part.matches_bytes(&bytes).then_some(bytes)).await.ok()?;
-    *lock(&peers.extensions.get_or_default::<PartSources>().last) =
-        verified.is_some().then(|| (peer, clock::monotonic_now()));
-    if verified.is_none() {
-        tracing::warn!(%peer, part = %part.root.short(), "a peer sent an invalid part of a site");
-    }
-    verified
-}
-
-/// The unverified bytes of a part. A busy peer is asked again.
-async fn request_part(peers: &PeersContext, peer: &PublicKey, part: SitePart) -> Option<Vec<u8>> {
-    let request = Request::Piece(PieceOf { root: part.root, piece: 0, count: 1 });
-    let begun = clock::monotonic_now();
-    loop {
-        match PieceAnswer::decode(peers.send_content_request(peer, &request).await?)? {
-            PieceAnswer::Bytes(bytes) => return Some(bytes),
-            PieceAnswer::Later(wait) if clock::monotonic_now().since(begun) < CONTENT_PATIENCE => {
-                sleep(Duration::from_millis(wait.into()).clamp(CONTENT_FAST, CONTENT_REST)).await;
-            }
-            _ => return None,
-        }
-    }
-}
-
 /// Connects to nodes that may have a site for a while, unless that is being done.
 fn dial_site_hosts(peers: &Arc<PeersContext>, site: Id) {
-    if lock(&peers.extensions.get_or_default::<PartSources>().sought).insert(site) {
+    if lock(&peers.extensions.get_or_default::<SoughtSites>().0).insert(site) {
         let shared = peers.clone();
         peers.runtime.spawn(async move {
             let _ = timeout(SITE_SOURCE_TIMEOUT, shared.dial_holders_while_stalled(site, || None))
                 .await;
-            lock(&shared.extensions.get_or_default::<PartSources>().sought).remove(&site);
+            lock(&shared.extensions.get_or_default::<SoughtSites>().0).remove(&site);
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The second in which a read gives up, if a source sends until one second, and leaves in another.
+    fn last_second(has_begun: bool, sends_until: u64, leaves_at: u64) -> u64 {
+        let mut patience = ReadPatience { since: Tick::START, source_at: Tick::START, has_begun };
+        let gives_up = |second: &u64| {
+            let has_source = *second < leaves_at;
+            let advanced_at = Tick(sends_until.min(*second) * 1000);
+            let source_left_at = Tick(if has_source { 0 } else { leaves_at * 1000 });
+            patience
+                .check(
+                    Prospects { has_source, advanced_at, source_left_at, peers: 1 },
+                    Tick(second * 1000),
+                )
+                .is_err()
+        };
+        (1..).find(gives_up).unwrap()
+    }
+
+    #[test]
+    fn only_a_download_that_has_begun_waits_long() {
+        assert_eq!(last_second(false, 0, 0), 10, "no peer has it");
+        assert_eq!(last_second(false, 0, 999), 15, "the peer is silent");
+        assert_eq!(last_second(false, 300, 316), 360, "a slow line, and then a gap");
+        assert_eq!(last_second(true, 0, 0), 60);
     }
 }

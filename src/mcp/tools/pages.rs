@@ -232,11 +232,21 @@ fn light_copy_to_json(LightCopyReport { summary: copy, .. }: &LightCopyReport) -
     })
 }
 
+/// The first rows, as far as their JSON has at most `bytes_max`. The first row is always among them, so that a reader gets on.
+fn take_rows_within(rows: impl Iterator<Item = Value>, bytes_max: usize) -> Vec<Value> {
+    let mut bytes = 0;
+    let fitting = rows.take(MCP_ROWS_MAX).enumerate().take_while(|(position, row)| {
+        bytes += row.to_string().len() + 1;
+        *position == 0 || bytes <= bytes_max
+    });
+    fitting.map(|(_, row)| row).collect()
+}
+
 fn list_pages(call: &mut ToolCall) -> Result<Value> {
     let pages = call.client.pages()?;
     let copies = call.client.light_copy_reports(None)?;
     let all = pages.iter().map(page_to_json).chain(copies.iter().map(light_copy_to_json));
-    let shown: Vec<Value> = all.skip(call.offset_argument()).take(MCP_ROWS_MAX).collect();
+    let shown = take_rows_within(all.skip(call.offset_argument()), MCP_RESULT_BYTES_MAX);
     Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))
 }
 
@@ -315,7 +325,7 @@ fn list_proposals(call: &mut ToolCall) -> Result<Value> {
         }
         None => call.client.list_proposals_from_offset(&page, all, offset)?,
     };
-    let more = list.more + list.proposals.len().saturating_sub(MCP_ROWS_MAX);
+    let (listed_proposals, listed_batches) = (list.more + list.proposals.len(), list.batches.len());
     list.proposals.truncate(MCP_ROWS_MAX);
     let people = KeyNames::load_with_key_suffixes(&mut call.client);
     list.batches.truncate(MCP_ROWS_MAX);
@@ -335,11 +345,19 @@ fn list_proposals(call: &mut ToolCall) -> Result<Value> {
             },
         })
     });
+    let batches = take_rows_within(batches, MCP_RESULT_BYTES_MAX / 2);
+    let proposals =
+        list.proposals.iter().map(|proposal| proposal_to_json(proposal, &reviews, &people));
+    let proposals = take_rows_within(
+        proposals,
+        MCP_RESULT_BYTES_MAX.saturating_sub(json!(batches).to_string().len()),
+    );
     Ok(json!({
         "page": list.page,
-        "batches": batches.collect::<Vec<_>>(),
-        "proposals": list.proposals.iter().map(|open_proposal| proposal_to_json(open_proposal, &reviews, &people)).collect::<Vec<_>>(),
-        "more": more,
+        "more": listed_proposals - proposals.len(),
+        "more_batches": listed_batches - batches.len(),
+        "batches": batches,
+        "proposals": proposals,
     }))
 }
 

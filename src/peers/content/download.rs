@@ -2,8 +2,7 @@
 //!
 //! A download takes these steps:
 //!
-//! 1. A player, a command, a task or a host takes a `DownloadHandle`. Its transfer counts against the limit of transfers only while it
-//!    requests pieces.
+//! 1. A player, a command, a task or a host takes a `DownloadHandle`. The scheduler fetches what a player reads before the rest.
 //! 2. `node::space` lists the stored contents and parts of sites, and `content::budget` selects the ones to delete. The configured limits
 //!    of music and sites use the same function.
 //! 3. `sites::retention` and `music::node::copies` compute the priorities from the pages. Priorities are never stored.
@@ -17,15 +16,18 @@ use std::{
 
 use bytes::Bytes;
 use djdns_base::{time::Tick, util::mutex::lock};
-use djdns_content::limits::CONTENT_PIECE_BYTES;
+use djdns_content::{
+    limits::{CONTENT_BLOCK_BYTES, CONTENT_PATIENCE, CONTENT_PIECE_BYTES},
+    scheduler::{Prospects, Urgency},
+};
 use djdns_os::clock;
 use tokio::{
     sync::{Notify, watch},
     time::sleep,
 };
 
-use super::{ContentFetchStatus, ContentTransfer, PieceRequest, Pin, Track};
-use crate::{PeersContext, PeersService, limits::CONTENT_SILENCE};
+use super::{ContentFetchStatus, ContentTransfer, Pin, Track, scheduling::WantGuard};
+use crate::{PeersContext, PeersService};
 
 /// How long a transfer goes on without a reader. A player that seeks opens another connection (choice).
 const NO_READER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,13 +36,19 @@ const AVAILABILITY_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which a reader checks its transfer (choice: a bar that moves).
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
+/// Bytes at a player's position that go before all others (choice: a song plays on while a page loads).
+const URGENT_BYTES: usize = 4 * CONTENT_BLOCK_BYTES;
+/// Bytes after a player's position that go before other downloads (choice: more than a window).
+const AHEAD_BYTES: u64 = 8 * CONTENT_PIECE_BYTES as u64;
+
 /// When a transfer last gave reason to wait for it.
 #[derive(Clone, Copy, Default)]
 pub(super) struct TransferActivity {
     /// When a peer last had the content.
     source_at: Tick,
-    /// When bytes of a piece last arrived, or the transfer last waited for a place.
-    pub advanced_at: Tick,
+    /// When bytes last arrived from such a peer, and when one last left.
+    advanced_at: Tick,
+    source_left_at: Tick,
     /// Whether all connected peers have said that they lack the content.
     pub is_absent: bool,
 }
@@ -48,10 +56,16 @@ pub(super) struct TransferActivity {
 impl TransferActivity {
     /// Whether a reader gives up that has waited `since`, and waits `time_limit` for a source.
     fn has_stalled(self, since: Tick, time_limit: Duration, now: Tick) -> bool {
-        let for_source =
-            if self.is_absent { time_limit } else { time_limit.max(AVAILABILITY_TIMEOUT) };
+        let for_source = match self.is_absent {
+            // The line may come back.
+            _ if self.advanced_at.min(self.source_left_at) > since => {
+                time_limit.max(CONTENT_PATIENCE)
+            }
+            true => time_limit,
+            false => time_limit.max(AVAILABILITY_TIMEOUT),
+        };
         now.since(self.source_at.max(since)) > for_source
-            || now.since(self.advanced_at.max(since)) > time_limit.max(CONTENT_SILENCE)
+            || now.since(self.advanced_at.max(since)) > time_limit.max(CONTENT_PATIENCE)
     }
 }
 
@@ -68,15 +82,32 @@ pub enum DownloadError {
 pub struct DownloadHandle {
     pub transfer: Arc<ContentTransfer>,
     progress: watch::Receiver<ContentFetchStatus>,
+    /// The piece that was read last, and the want for what follows it.
+    ahead: Mutex<Option<(u64, Option<WantGuard>)>>,
 }
 
 impl DownloadHandle {
-    /// [`ContentTransfer::read`], which waits at most `time_limit` for a source.
+    /// Reads bytes from this place on, at most to the end of their piece. Waits at most `time_limit` for a source.
     pub async fn read(&self, at: u64, most: usize, time_limit: Duration) -> Result<Bytes, String> {
-        tokio::select! {
-            read = self.transfer.read(at, most) => read,
-            Err(error) = self.wait_until_stored(time_limit) => Err(error.to_string()),
+        // The first block goes alone, so that a song starts soon.
+        let urgent = if lock(&self.ahead).is_some() { URGENT_BYTES } else { 1 };
+        let bytes = tokio::select! {
+            read = self.transfer.read(at, most, urgent) => read?,
+            Err(error) = self.wait_until_stored(time_limit) => return Err(error.to_string()),
+        };
+
+        let mut ahead = lock(&self.ahead);
+        let piece = at / CONTENT_PIECE_BYTES as u64;
+        if ahead.as_ref().is_none_or(|(last, _)| *last != piece) {
+            let rest = at..self.transfer.track.size.min(at + AHEAD_BYTES);
+            *ahead = Some((
+                piece,
+                self.transfer
+                    .running_download()
+                    .map(|download| download.want(rest, Urgency::Ahead)),
+            ));
         }
+        Ok(bytes)
     }
 
     /// Waits until the content is stored.
@@ -149,12 +180,11 @@ impl ContentTransfer {
             track,
             pin,
             partial: OnceLock::new(),
-            plan: Mutex::default(),
+            download: OnceLock::new(),
             state: watch::Sender::new(ContentFetchStatus::Waiting(
                 "no peer has responded yet".to_owned(),
             )),
             liars: Mutex::default(),
-            moved: Notify::new(),
             cancelled: Notify::new(),
             activity: Mutex::default(),
         }
@@ -166,17 +196,13 @@ impl ContentTransfer {
         activity.is_absent = false;
     }
 
-    /// The pieces to request now.
-    pub(super) fn next_requests(&self, has_place: bool, now: Tick) -> Vec<PieceRequest> {
-        let Some(plan) = &mut *lock(&self.plan) else { return Vec::new() };
-        if plan.peers().next().is_some() {
+    pub(super) fn record_prospects(&self, prospects: Prospects) {
+        if prospects.has_source {
             self.record_source_seen();
         }
-        if !has_place {
-            lock(&self.activity).advanced_at = now;
-            return Vec::new();
-        }
-        plan.next(now.0)
+        let mut activity = lock(&self.activity);
+        (activity.advanced_at, activity.source_left_at) =
+            (prospects.advanced_at, prospects.source_left_at);
     }
 }
 
@@ -197,7 +223,11 @@ impl PeersContext {
             }
             transfer
         });
-        DownloadHandle { transfer: transfer.clone(), progress: transfer.progress() }
+        DownloadHandle {
+            transfer: transfer.clone(),
+            progress: transfer.progress(),
+            ahead: Mutex::default(),
+        }
     }
 
     async fn drive_transfer(self: Arc<Self>, transfer: Arc<ContentTransfer>) {

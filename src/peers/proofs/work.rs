@@ -362,6 +362,7 @@ impl PagePeers<'_> {
                     &on_progress,
                 )
                 .await
+                .ok()
         };
 
         let (sender, receiver) = mpsc::sync_channel(1);

@@ -1,42 +1,14 @@
 """Machines on slow lines that block UDP, and the web servers and proxies through which they sync."""
 
-import collections
-import fcntl
-import multiprocessing
-import os
-import random
-import select
-import struct
 import subprocess
-import time
 
 import homes
 import lab
+import lines
 
 ROUND_TRIP = 0.05
 PASSWORD = "hunter2secret"
 QUIET = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-# From linux/if_tun.h.
-TUNSETIFF = 0x400454CA
-IFF_TUN_NO_PI = 0x1001
-
-
-def tun(name):
-    device = os.open("/dev/net/tun", os.O_RDWR)
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN_NO_PI))
-    return device
-
-
-def carry(ends, loss):
-    """Delays and loses packets, so that no netem is needed."""
-    queue = collections.deque()
-    while True:
-        for device in select.select(ends, [], [], max(queue[0][0] - time.monotonic(), 0) if queue else None)[0]:
-            packet = os.read(device, 2048)
-            if random.random() >= loss:
-                queue.append((time.monotonic() + ROUND_TRIP / 2, sum(ends) - device, packet))
-        while queue and queue[0][0] <= time.monotonic():
-            os.write(*queue.popleft()[1:])
 
 
 class Machine(lab.Home):
@@ -65,12 +37,7 @@ class Laptop(Machine):
 
     def __init__(self, name, servers, rule, loss=0.01):
         super().__init__(name, servers)
-        inside = self.namespaces[-1]
-        ends = [tun(name), tun("line")]
-        homes.shell(f"""ip link del to-{inside}; ip link set line netns {inside}
-                        ip link set {name} txqueuelen 10000 up; ip route add {self.ipv4} dev {name}""")
-        homes.shell(f"ip address add {self.ipv4} dev line; ip link set line txqueuelen 10000 up; ip route add default dev line", inside)
-        multiprocessing.get_context("fork").Process(target=carry, args=(ends, loss), daemon=True).start()
+        lines.Line(self, lines.Quality(round_trip=ROUND_TRIP, loss=loss))
         self.allow(rule)
 
     def allow(self, rule):

@@ -13,6 +13,8 @@ declare_calls! {
     ClaimName { name: Name, parent: Option<String> } -> ClaimReport;
     /// All claimed names.
     ListClaims -> Vec<ClaimReport>;
+    /// The deepest claimed name at or above a name.
+    FindClaim { name: Name } -> Option<ClaimReport>;
     /// Deletes a name key. Replies with the name as it was before.
     ReleaseName { name: Name } -> ClaimReport;
     /// Lets a name follow this machine's addresses. `None` stops that.

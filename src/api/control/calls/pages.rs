@@ -1,5 +1,7 @@
 //! The calls that read, add, follow and remove pages.
 
+use std::collections::BTreeSet;
+
 use djdns_base::{
     id::Id,
     key::{RawKey, Signature},
@@ -24,6 +26,8 @@ use crate::{
 declare_calls! {
     /// All stored pages.
     ListPages -> Vec<PageSummary>;
+    /// The pages in which one of these keys takes part.
+    ListPagesOfKeys { keys: Vec<RawKey> } -> BTreeSet<Id>;
 
     /// One page and its participants.
     ReadPage { page: String } -> PageReport;

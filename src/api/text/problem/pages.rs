@@ -108,6 +108,7 @@ impl FetchProgress {
             FetchProgress::SendsRefused => {
                 advice!("this machine is not allowed to send to other machines")
             }
+            FetchProgress::PacketsTooLarge => advice!("the network passes only small packets"),
             FetchProgress::NoIpv4 => PeerProblem::NoIpv4.advice(&DisplayNames::unnamed()),
             FetchProgress::NoSource { connected, is_in_dht } => {
                 let fact = match connected {

@@ -95,6 +95,11 @@ impl PeerProblem {
                 "this machine's system refuses to send to {to}: {cause}";
                 "{}", send_permission_hint(Platform::CURRENT, *is_on_link)
             ),
+            PacketsTooLarge { to } => advice!(
+                "the network between this machine and {to} passes only small packets, so djdns cannot connect";
+                "Raise the MTU of the VPN or the router to at least 1280\n\
+                 If the other machine has a web address, run `djdns connect https://DOMAIN`"
+            ),
             BroadcastsRefused { cause } => advice!(
                 "this machine's system refuses to send the broadcasts that find machines on the local network: {cause}";
                 "{}\n\

@@ -1,6 +1,6 @@
 //! The gateway's interface to the daemon: lookups in the pages, the files of sites, and connections to services.
 
-use std::{net::Ipv6Addr, sync::Arc};
+use std::{net::Ipv6Addr, ops::Range, sync::Arc};
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -9,7 +9,7 @@ use djdns_page::{
     name::Name,
     rdata::{ServiceRecord, SiteRecord},
 };
-use djdns_sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules};
+use djdns_sites::{SiteFile, SiteIndex, SitePart, daemon::PartReadAhead, rules::SiteRules};
 use djdns_web::{
     WebLookupResult, WebName,
     http::{AsyncStream, body::Body},
@@ -92,11 +92,25 @@ pub(crate) trait SiteFiles: Send + Sync {
     /// The verified file of a part, if it is on disk.
     async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File>;
 
-    /// How many reads have got their part from a peer.
-    fn fetched_part_count(&self) -> usize;
+    /// At most `max` verified bytes of a file, up to the end of the part that has `offset`. `None` if that part has to be fetched.
+    async fn read_stored(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+        max: usize,
+    ) -> Result<Option<Bytes>, SiteFailure>;
 
-    /// At most `max` verified bytes of a file, up to the end of the part that has `offset`.
-    async fn read(&self, file: &SiteFile, offset: u64, max: usize) -> Result<Bytes, SiteFailure>;
+    /// The same from peers. Of a large file it returns the first bytes that arrive. `has_begun`: the visitor has got earlier bytes.
+    async fn fetch(
+        &self,
+        file: &SiteFile,
+        offset: u64,
+        max: usize,
+        has_begun: bool,
+    ) -> Result<Bytes, SiteFailure>;
+
+    /// Fetches a range of a part until the result is dropped. `None` if the part is here.
+    fn read_ahead(&self, part: SitePart, range: &Range<usize>) -> Option<PartReadAhead>;
 }
 
 /// Why a site or a file cannot be served.

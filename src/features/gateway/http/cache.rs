@@ -5,16 +5,11 @@ use std::sync::Mutex;
 use bytes::Bytes;
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_sites::SiteFile;
-use futures_util::future::BoxFuture;
 use hyper::StatusCode;
 use lru::LruCache;
-use tokio::time::timeout;
 
 use super::backend::{SiteFailure, SiteFiles};
-use crate::{
-    limits::{WEB_CACHE_BYTES, WEB_FETCH_TIMEOUT},
-    notice::GatewayNotice,
-};
+use crate::limits::WEB_CACHE_BYTES;
 
 /// About how much memory an entry takes besides its bytes.
 const ENTRY_OVERHEAD_BYTES: usize = 192;
@@ -44,14 +39,16 @@ impl SiteFileCache {
     }
 
     /// The bytes of a file from `from` to before `end`, or to the end of the part that has `from`.
+    ///
+    /// `None` for a missing part of a large file, whose bytes are passed on as they arrive.
     pub(crate) async fn read(
         &self,
         site: &dyn SiteFiles,
         file: &SiteFile,
         (from, end): (u64, u64),
-    ) -> Result<Bytes, SiteFailure> {
+    ) -> Result<Option<Bytes>, SiteFailure> {
         let Some((part, rest)) = site.index().locate_offset(file, from) else {
-            return Ok(Bytes::new());
+            return Ok(Some(Bytes::new()));
         };
         // A large file has whole parts. A small file lies within one part.
         let skipped = if file.is_large() { rest.start } else { from as usize };
@@ -63,11 +60,11 @@ impl SiteFileCache {
         };
         let cached = lock(&self.0).recent.get(&key).cloned();
         let block = match cached {
-            Some(block) => block,
+            Some(block) => Some(block),
             None => Box::pin(self.load_block(site, file, from - skipped as u64, key)).await?,
         };
         let wanted = usize::try_from(end - from).unwrap_or(usize::MAX);
-        Ok(block.slice(skipped..skipped + wanted.min(rest.len())))
+        Ok(block.map(|block| block.slice(skipped..skipped + wanted.min(rest.len()))))
     }
 
     async fn load_block(
@@ -76,9 +73,12 @@ impl SiteFileCache {
         file: &SiteFile,
         start: u64,
         key: FileBlockKey,
-    ) -> Result<Bytes, SiteFailure> {
-        let read = site.read(file, start, key.length);
-        let block = read_with_idle_timeout(read, || site.fetched_part_count()).await?;
+    ) -> Result<Option<Bytes>, SiteFailure> {
+        let block = match site.read_stored(file, start, key.length).await? {
+            Some(block) => block,
+            None if file.is_large() => return Ok(None),
+            None => site.fetch(file, start, key.length, false).await?,
+        };
         if block.len() != key.length {
             return Err(SiteFailure {
                 status: StatusCode::BAD_GATEWAY,
@@ -88,7 +88,7 @@ impl SiteFileCache {
         }
         // Such a file would displace all other files, and then its own beginning.
         if file.size > WEB_CACHE_BYTES as u64 {
-            return Ok(block);
+            return Ok(Some(block));
         }
         let mut blocks = lock(&self.0);
         if blocks.recent.put(key, block.clone()).is_none() {
@@ -99,56 +99,6 @@ impl SiteFileCache {
         {
             blocks.bytes -= oldest.length + ENTRY_OVERHEAD_BYTES;
         }
-        Ok(block)
-    }
-}
-
-/// Waits for a read until no part of its site has arrived for [`WEB_FETCH_TIMEOUT`]. The fetches of an album wait for each other.
-async fn read_with_idle_timeout(
-    mut read: BoxFuture<'_, Result<Bytes, SiteFailure>>,
-    fetched_parts: impl Fn() -> usize,
-) -> Result<Bytes, SiteFailure> {
-    loop {
-        let before = fetched_parts();
-        match timeout(WEB_FETCH_TIMEOUT, &mut read).await {
-            Ok(result) => return result,
-            Err(_) if fetched_parts() == before => return Err(timeout_failure()),
-            Err(_) => {}
-        }
-    }
-}
-
-/// The failure after [`WEB_FETCH_TIMEOUT`].
-pub(super) fn timeout_failure() -> SiteFailure {
-    SiteFailure {
-        status: StatusCode::GATEWAY_TIMEOUT,
-        reason: "no peer has sent these files yet".to_owned(),
-        advice: GatewayNotice::SiteAbsent.to_string(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cell::Cell;
-
-    use tokio::time::sleep;
-
-    use super::*;
-
-    fn slow_read() -> BoxFuture<'static, Result<Bytes, SiteFailure>> {
-        Box::pin(async {
-            sleep(10 * WEB_FETCH_TIMEOUT).await;
-            Ok(Bytes::new())
-        })
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_read_waits_only_while_parts_arrive() {
-        let parts = Cell::new(0);
-        let rising = || parts.replace(parts.get() + 1);
-        assert!(read_with_idle_timeout(slow_read(), rising).await.is_ok());
-
-        let failure = read_with_idle_timeout(slow_read(), || 7).await.unwrap_err();
-        assert_eq!(failure.status, StatusCode::GATEWAY_TIMEOUT);
+        Ok(Some(block))
     }
 }

@@ -22,20 +22,17 @@ use hyper::{
     body::Frame,
     header::{self, HeaderValue},
 };
-use tokio::time::timeout;
 
 use super::{
     backend::{SiteFailure, SiteFiles},
-    cache,
     cache::SiteFileCache,
     pages::error_page,
     public_site::PublicSiteExtension,
-    read_ahead,
     read_ahead::ReadAhead,
     rewritten_page::RewrittenPage,
     send_file::SendfileQueue,
 };
-use crate::limits::{WEB_COPIED_BYTES_MAX, WEB_FETCH_TIMEOUT};
+use crate::limits::WEB_COPIED_BYTES_MAX;
 
 /// Capacity for the headers of a response, including the headers that `isolation` adds.
 const HEADER_CAPACITY: usize = 16;
@@ -52,9 +49,7 @@ pub(super) async fn serve_file(
     };
     let rules = match site.cached_rules() {
         Some(rules) => rules,
-        None => timeout(WEB_FETCH_TIMEOUT, site.load_rules())
-            .await
-            .map_err(|_| cache::timeout_failure())??,
+        None => site.load_rules().await?,
     };
     let code = |status: u16| StatusCode::from_u16(status).unwrap_or(StatusCode::NOT_FOUND);
     let index = site.index();
@@ -133,7 +128,7 @@ pub(super) async fn serve_file(
             .get::<SendfileQueue>()
             .filter(|_| end - from > WEB_COPIED_BYTES_MAX && rewritten.is_none())
             .cloned();
-        let ahead = ReadAhead::new(&*site);
+        let ahead = ReadAhead::default();
         let reader = FileBodyReader { site, cache: cache.clone(), queue, file, from, end, ahead };
         let body = reader.into_body().await?;
         *response.body_mut() = match rewritten {
@@ -176,7 +171,7 @@ impl FileBodyChunk {
 impl FileBodyReader {
     /// Reads the first part now, while a failure can still become an error page. Later parts are read as the client takes them.
     async fn into_body(mut self) -> Result<Body, SiteFailure> {
-        let first = match self.next_part().await? {
+        let first = match self.read_part(false).await? {
             FileBodyChunk::Read(bytes) if self.from == self.end => return Ok(from_bytes(bytes)),
             first => first,
         };
@@ -184,29 +179,17 @@ impl FileBodyReader {
             let chunk = match first {
                 Some(first) => first,
                 None if reader.from == reader.end => return Ok::<_, BodyError>(None),
-                None => reader.next_part().await?,
+                None => reader.read_part(true).await?,
             };
             Ok(Some((chunk.into_frame(), (reader, None))))
         });
         Ok(StreamBody::new(parts).boxed_unsync())
     }
 
-    async fn next_part(&mut self) -> Result<FileBodyChunk, SiteFailure> {
-        if !self.file.is_large() {
-            return self.read_part().await;
+    async fn read_part(&mut self, has_begun: bool) -> Result<FileBodyChunk, SiteFailure> {
+        if self.ahead.is_active() {
+            self.ahead.advance(&*self.site, &self.file, self.from..self.end);
         }
-
-        let bytes =
-            self.site.index().locate_offset(&self.file, self.from).map_or(0, |(part, _)| part.size);
-        let (chunk, is_quick) =
-            read_ahead::read_and_check_speed(Box::pin(self.read_part()), bytes).await;
-        if is_quick && chunk.is_ok() {
-            self.ahead.prefetch_next_parts(&self.site, self.file, self.from..self.end);
-        }
-        chunk
-    }
-
-    async fn read_part(&mut self) -> Result<FileBodyChunk, SiteFailure> {
         if let Some(queue) = &self.queue
             && let Some((part, rest)) = self.site.index().locate_offset(&self.file, self.from)
             && let Some(stored) = self.site.open_stored_part(part).await
@@ -224,7 +207,14 @@ impl FileBodyReader {
             ));
         }
 
-        let bytes = self.cache.read(&*self.site, &self.file, (self.from, self.end)).await?;
+        let bytes = match self.cache.read(&*self.site, &self.file, (self.from, self.end)).await? {
+            Some(bytes) => bytes,
+            None => {
+                self.ahead.advance(&*self.site, &self.file, self.from..self.end);
+                let max = usize::try_from(self.end - self.from).unwrap_or(usize::MAX);
+                self.site.fetch(&self.file, self.from, max, has_begun).await?
+            }
+        };
         self.from += bytes.len() as u64;
         Ok(FileBodyChunk::Read(bytes))
     }

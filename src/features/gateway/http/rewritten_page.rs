@@ -58,7 +58,10 @@ impl RewrittenPage {
         let mut read = 0;
         let mut size = 0;
         while read < file.size {
-            let part = cache.read(site, &file, (read, file.size)).await?;
+            let part = match cache.read(site, &file, (read, file.size)).await? {
+                Some(part) => part,
+                None => site.fetch(&file, read, usize::MAX, read > 0).await?,
+            };
             if part.is_empty() {
                 break;
             }

@@ -25,7 +25,7 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use super::{
     backend::{GatewayBackend, NameAbsence, SiteFailure},
-    cache::{self, SiteFileCache},
+    cache::SiteFileCache,
     files, introduction,
     isolation::{self, AllowedDestinations},
     owners::{self, HostOwners},
@@ -35,7 +35,7 @@ use super::{
     shared_cookies,
     visitor::{RequestRoute, Visitor},
 };
-use crate::{limits::WEB_FETCH_TIMEOUT, notice::GatewayNotice};
+use crate::notice::GatewayNotice;
 
 /// How the hosts of a connection name sites.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -275,10 +275,9 @@ impl GatewayRouter {
         if let Some(refusal) = reject_wrong_method(request) {
             return refusal;
         }
-        let served = match timeout(WEB_FETCH_TIMEOUT, self.backend.open_site(record)).await {
-            Ok(Ok(site)) => files::serve_file(request, site, &self.cache).await,
-            Ok(Err(failure)) => Err(failure),
-            Err(_) => Err(cache::timeout_failure()),
+        let served = match self.backend.open_site(record).await {
+            Ok(site) => files::serve_file(request, site, &self.cache).await,
+            Err(failure) => Err(failure),
         };
         let mut response = served.unwrap_or_else(|failure| site_failure_page(&failure));
         match request.extensions().get::<PublicSiteExtension>() {

@@ -116,7 +116,12 @@ impl OpenSite {
     async fn read_file_prefix(&self, file: &SiteFile, max: usize) -> Result<Vec<u8>, SiteError> {
         let mut bytes = Vec::new();
         loop {
-            let more = self.read_file_range(file, bytes.len() as u64, max - bytes.len()).await?;
+            let (offset, rest) = (bytes.len() as u64, max - bytes.len());
+            let more = match self.read_stored_range(file, offset, rest).await? {
+                Some(more) => more,
+                None if rest == 0 => return Ok(bytes),
+                None => Box::pin(self.fetch_range(file, offset, rest, offset > 0)).await?,
+            };
             if more.is_empty() {
                 return Ok(bytes);
             }

@@ -13,7 +13,11 @@ use djdns_api::{
     features::sites::{MissingPart, SiteError},
     problem::{Problem, ProblemKind, Remedy},
 };
-use djdns_base::util::{backoff::Backoff, mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{backoff::Backoff, mutex::lock},
+};
+use djdns_content::scheduler::Urgency;
 use djdns_music::limits::*;
 use djdns_os::{
     clock,
@@ -31,7 +35,7 @@ use super::SiteManager;
 use crate::{
     SitePart,
     limits::{
-        SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX, SITE_FETCHES_PER_SITE,
+        SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX, SITE_PARTS_AHEAD,
         SITE_RETRY_DELAY_MAX, SITE_VERSIONS_MAX,
     },
     node::{
@@ -198,7 +202,10 @@ async fn fetch_version(sites: &SiteManager, record: SiteRecord) -> Result<(), Si
         let store = site_store(&node);
         store.mark_version_needed(&record, &manifest);
         let all = [&first].into_iter().chain(manifest.parts());
-        all.filter(|part| !store.has(part)).copied().collect::<Vec<SitePart>>()
+        let mut missing: Vec<SitePart> = all.filter(|part| !store.has(part)).copied().collect();
+        // Each host has its own order, so that the hosts get different parts from the author, and exchange them.
+        missing.sort_by_cached_key(|part| Id::hash(&[&node.key().raw().0, part.root.as_bytes()]));
+        missing
     });
     let missing = missing.await.map_err(|_| SiteError::shutting_down())?;
     if missing.is_empty() {
@@ -206,13 +213,13 @@ async fn fetch_version(sites: &SiteManager, record: SiteRecord) -> Result<(), Si
     }
     sites.open_version(&record).await?;
     let fetch = |part: SitePart| async move {
-        sites.parts.clone().fetch(record.root, part).await?;
+        sites.parts.fetch_whole(record.root, part, Urgency::Shared).await?;
         match site_store(&sites.parts.node).has(&part) {
             true => Ok(()),
             false => Err(SiteError::Unavailable(MissingPart::NoSpace)),
         }
     };
-    let mut results = stream::iter(missing).map(fetch).buffer_unordered(SITE_FETCHES_PER_SITE);
+    let mut results = stream::iter(missing).map(fetch).buffer_unordered(SITE_PARTS_AHEAD);
     while let Some(result) = results.next().await {
         result?;
     }
