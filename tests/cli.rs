@@ -1,4 +1,5 @@
-//! Every `console` block of README.md, the docs and `tests/cli/*.md` prints what it shows.
+//! Every `console` block of README.md, the docs and `tests/cli/*.md` prints what it shows. What a command prints with `--json`
+//! also has to fit the manual's page of JSON.
 //!
 //! The blocks of a document run in order, with a data directory and keys of its own. `sh` is there for commands
 //! that need the output of another. `~/clock` says by how many seconds their clock is ahead, so that no story
@@ -22,15 +23,13 @@ use rustix::process::Signal;
 mod cli {
     pub mod differences;
     pub mod links;
+    pub mod recorded_json;
     pub mod reference;
 }
 mod support;
 
-use cli::differences::Differences;
-use support::{
-    clock::Clock,
-    daemon::{Home, program},
-};
+use cli::{differences::Differences, recorded_json};
+use support::{clock::Clock, daemon::Home};
 
 /// The documents that have a `console` block. `DJDNS_STORIES` chooses some, as in `music.md,undo.md`.
 fn documents() -> VecDeque<PathBuf> {
@@ -54,13 +53,6 @@ fn documents() -> VecDeque<PathBuf> {
     documents
 }
 
-/// The PATH of a shell that finds djdns.
-fn path() -> String {
-    let program = program();
-    let folder = program.parent().expect("a program is in a directory").display();
-    format!("{folder}:{}", std::env::var("PATH").unwrap_or_default())
-}
-
 fn run(document: &Path, differences: &Differences) {
     let home = Home::new();
     let Some(document) = differences.apply(document, &home) else { return };
@@ -72,8 +64,9 @@ fn run(document: &Path, differences: &Differences) {
     fs::create_dir(at("home")).expect("a home is made");
     let clock = Clock::new(at("home").join("clock"), 0);
     let cases = trycmd::TestCases::new();
-    cases.register_bin("djdns", program());
-    cases.register_bin("sh", Path::new("/bin/sh")).env("PATH", path());
+    let path = format!("{}:{}", at("bin").display(), std::env::var("PATH").unwrap_or_default());
+    cases.register_bin("djdns", recorded_json::write_recorder(&at("bin")));
+    cases.register_bin("sh", Path::new("/bin/sh")).env("PATH", path);
     let folders =
         [("DJDNS_KEYS", at("keys")), ("XDG_CONFIG_HOME", at("config")), ("HOME", at("home"))];
     for (name, folder) in folders {
@@ -84,6 +77,7 @@ fn run(document: &Path, differences: &Differences) {
     }
     cases.env("DJDNS_DATA_DIR", data_dir.display().to_string());
     cases.env("COLUMNS", "100").env("NO_COLOR", "1").case(document).run();
+    recorded_json::check_records(&at("bin"));
 }
 
 #[test]

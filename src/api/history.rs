@@ -3,6 +3,7 @@
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{ballot::Choice, presence::Presence};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -92,7 +93,7 @@ pub struct SealEffect {
 }
 
 /// The signatures under a seal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SealSignatures {
     /// The participants that the signing nodes stand for.
     pub signers: Vec<PublicKey>,

@@ -2,12 +2,13 @@
 
 use djdns_base::{id::Id, time::Timestamp, util::serde_text};
 use djdns_sync::light_copy::Staleness;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::report::{FollowReport, PageSummary};
 
 /// A light copy.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct LightCopyReport {
     /// Its `entries` are the stored entries. Participants and proposals are unknown, and 0.
     pub summary: PageSummary,
@@ -16,7 +17,7 @@ pub struct LightCopyReport {
 }
 
 /// The facts that only a light copy reports.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct LightCopyDetails {
     pub seal: Id,
     pub sealed: Timestamp,
@@ -30,6 +31,7 @@ pub struct LightCopyDetails {
     pub chosen: bool,
     /// Why its answers may be out of date (T6).
     #[serde(serialize_with = "serde_text::optional")]
+    #[schemars(with = "Option<String>")]
     pub stale: Option<Staleness>,
     /// Connected peers that have the whole page.
     pub peers: usize,

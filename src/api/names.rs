@@ -4,10 +4,11 @@ use std::net::IpAddr;
 
 use djdns_base::{id::Id, key::RawKey};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Which addresses of this machine a name follows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Scope {
     /// The addresses at which the internet sees this machine.
@@ -33,7 +34,7 @@ pub struct ClaimReport {
 }
 
 /// Whether a claimed name resolves to its page.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ClaimState {
     /// The page above links the page.

@@ -7,6 +7,7 @@ use djdns_page::{
     record::RecordType,
 };
 use djdns_sync::Pace;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::problem::{FetchProgress, PeerProblem};
@@ -43,7 +44,7 @@ pub struct AwaitedSeal {
 }
 
 /// The outcome of the import of a bundle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ImportOutcome {
     /// The page was not on this machine, and was added.

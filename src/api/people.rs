@@ -6,6 +6,7 @@ use djdns_governance::{
     owners::owned_name_for_record,
 };
 use djdns_page::name::Owner;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -39,7 +40,7 @@ pub struct BatchOutcomeCounts {
 }
 
 /// Why a proposal has failed, or is further from its goal than its author expects. "The cause" is [`ProposalWithSetback::cause`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProposalSetback {
     /// The cause has changed the participants or rules, and more votes are missing than before.

@@ -108,6 +108,8 @@ pub struct Petition {
 pub struct RequestPart {
     pub id: Id,
     pub owner: Owner,
+    /// The proposal that has taken up this petition.
+    pub proposal: Option<Id>,
     /// The state of the proposal that has taken up this petition, if this node knows it.
     pub proposal_state: Option<ProposalState>,
 }
@@ -115,7 +117,7 @@ pub struct RequestPart {
 impl RequestPart {
     /// A part without a proposal.
     pub fn new(id: Id, owner: Owner) -> RequestPart {
-        RequestPart { id, owner, proposal_state: None }
+        RequestPart { id, owner, proposal: None, proposal_state: None }
     }
 
     pub fn is_granted(&self) -> bool {
@@ -214,8 +216,8 @@ impl PetitionState {
     }
 }
 
-/// A petition, and the statement of its author.
-pub type SignedPetition = (Petition, Rdata);
+/// A request, and its author's statement of each part.
+pub type SignedRequest = (Petition, Vec<Rdata>);
 
 impl Petition {
     #[doc(hidden)]

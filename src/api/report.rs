@@ -21,6 +21,7 @@ use djdns_governance::founding;
 use djdns_page::{genesis::Parameters, name::Name};
 use djdns_store::Notice;
 use djdns_sync::{FollowPolicy, Pace};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 use self::peers::Alongside;
@@ -37,7 +38,7 @@ use crate::{
 };
 
 /// A number of items on a page.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PageCount {
     /// The page's name for commands. Where the name leads to another page, this is the first digits of the page's id.
     pub page: String,
@@ -45,10 +46,11 @@ pub struct PageCount {
 }
 
 /// A row of `djdns page list`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct PageSummary {
     /// `?.` if the log is too damaged to contain the name.
     #[serde(serialize_with = "serialize_page_name")]
+    #[schemars(with = "Name")]
     pub name: Name,
     pub page_id: Id,
     pub height: u64,
@@ -63,12 +65,14 @@ pub struct PageSummary {
     pub forked: Option<u64>,
     /// Damage to its log. The page then answers no queries, and the numbers are meaningless.
     #[serde(serialize_with = "serde_text::optional")]
+    #[schemars(with = "Option<String>")]
     pub damaged: Option<PageDamage>,
     pub demonstration: bool,
     /// Whether its content may be outdated (T6).
     pub stale: bool,
     /// The seal that the operator chose and that is missing here (T4).
     #[serde(serialize_with = "serde_text::optional")]
+    #[schemars(with = "Option<String>")]
     pub awaited: Option<AwaitedSeal>,
     /// Its state compared with peers, if a daemon runs and peers follow the page.
     pub alongside: Option<Alongside>,
@@ -126,7 +130,7 @@ fn serialize_page_name<S: Serializer>(name: &Name, serializer: S) -> Result<S::O
 }
 
 /// Why a page is stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum StorageReason {
     /// It is part of the program.
@@ -164,7 +168,7 @@ impl StorageReason {
 pub const UNKNOWN_NAME: &str = "?";
 
 /// The answer to `djdns page show` and `djdns page participants`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct PageReport {
     #[serde(flatten)]
     pub summary: PageSummary,
@@ -177,6 +181,7 @@ pub struct PageReport {
     #[serde(rename = "fresh")]
     pub is_fresh: bool,
     #[serde(serialize_with = "serde_text::one")]
+    #[schemars(with = "String")]
     pub freshness: PageFreshness,
     pub state_root: Id,
     pub created: Timestamp,
@@ -192,6 +197,7 @@ pub struct PageReport {
     #[serde(rename = "hosted")]
     pub hosted_power: u64,
     #[serde(serialize_with = "serialize_parameters")]
+    #[schemars(with = "Vec<(String, u32)>")]
     pub parameters: Parameters,
     /// How this copy follows the others (N8).
     pub following: FollowReport,
@@ -229,19 +235,20 @@ fn serialize_parameters<S: Serializer>(
 }
 
 /// The seal that the operator chose at a height (T4).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SealChoice {
     pub height: u64,
     pub seal: Id,
 }
 
 /// How a page is followed (N8).
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FollowReport {
     /// `None` if the page is not stored yet.
     pub name: Option<Name>,
     pub page_id: Id,
     #[serde(flatten, with = "pace_fields")]
+    #[schemars(with = "pace_fields::Fields")]
     pub pace: Pace,
     /// Limits for the size of the page in bytes and for bytes per second. `None`: no limit.
     pub bytes_max: Option<u64>,
@@ -269,14 +276,15 @@ mod pace_fields {
     use djdns_sync::Pace;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    #[derive(Serialize, Deserialize)]
-    struct Fields {
+    #[derive(Serialize, Deserialize, schemars::JsonSchema)]
+    pub(super) struct Fields {
         pace: Kind,
         every_seconds: Option<u64>,
     }
 
-    #[derive(Serialize, Deserialize)]
+    #[derive(Serialize, Deserialize, schemars::JsonSchema)]
     #[serde(rename_all = "lowercase")]
+    #[schemars(inline)]
     enum Kind {
         Live,
         Every,
@@ -305,7 +313,7 @@ mod pace_fields {
 }
 
 /// A member of a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
     #[serde(deserialize_with = "prevalidated::key")]
     pub key: PublicKey,
@@ -327,6 +335,7 @@ pub struct Member {
     pub last_met: Option<Timestamp>,
     /// Who votes while the member is away, with shares in basis points. A presence may name an invalid key, which is `None`.
     #[serde(rename = "away", serialize_with = "serialize_delegates")]
+    #[schemars(with = "Vec<(String, u16)>")]
     pub delegates: Vec<(Option<PublicKey>, u16)>,
     /// When the absence ends, in seal time.
     #[serde(rename = "until")]
@@ -356,7 +365,7 @@ fn serialize_delegates<S: Serializer>(
 }
 
 /// The answer to `djdns page carry`: the result of importing a bundle.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ImportReport {
     #[serde(flatten)]
     pub page: PageSummary,
@@ -369,7 +378,7 @@ pub struct ImportReport {
 }
 
 /// The answer to `djdns page choose`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ForkChoiceReport {
     #[serde(flatten)]
     pub page: PageSummary,
@@ -380,7 +389,7 @@ pub struct ForkChoiceReport {
 }
 
 /// The answer to `djdns page forget`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ForgetReport {
     /// Whether it is a demonstration page, which no bundle can restore (P6).
     pub demonstration: bool,
@@ -396,10 +405,11 @@ pub struct ForgetReport {
 }
 
 /// The answer to `djdns page verify`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct VerifyReport {
     /// The unacknowledged end that was removed from the log when it was opened.
     #[serde(serialize_with = "serde_text::optional")]
+    #[schemars(with = "Option<String>")]
     pub cut: Option<Notice>,
     pub page_id: Id,
     pub name: Name,
@@ -420,17 +430,19 @@ pub struct VerifyReport {
     pub log_bytes: u64,
     /// For a forked page, the problem of its two valid histories (T4).
     #[serde(serialize_with = "serde_text::optional")]
+    #[schemars(with = "Option<String>")]
     pub forked: Option<Box<Problem>>,
 }
 
 /// This node's beacon (D1).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BeaconReport {
     pub key: PublicKey,
     pub short: String,
     /// `None` if no address is known.
     pub long: Option<String>,
     #[serde(with = "serde_text::addresses")]
+    #[schemars(with = "Vec<String>")]
     pub addresses: Vec<SocketAddr>,
     /// When the long form expires.
     pub expires: Option<Timestamp>,

@@ -2,6 +2,7 @@
 
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The trusted pages with the pages below them, and the followed trees.
@@ -34,7 +35,7 @@ pub struct TreeRow {
 }
 
 /// How the page of a link is stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum PageStorageState {
     Whole,

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The data that the user has asked to delete, besides the program and its set-up.
@@ -13,7 +14,7 @@ pub struct DeletionScope {
 }
 
 /// Everything of djdns on this machine, in the order of its removal.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct Installation {
     pub items: Vec<InstalledItem>,
     /// The clubs in which the user is a member, with their ids.
@@ -23,7 +24,7 @@ pub struct Installation {
 }
 
 /// A part of an [`Installation`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct InstalledItem {
     pub kind: InstalledItemKind,
     pub path: Option<PathBuf>,
@@ -31,7 +32,7 @@ pub struct InstalledItem {
     pub obstacle: Option<RemovalObstacle>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum InstalledItemKind {
     /// The changes of `system enable`.
@@ -50,7 +51,7 @@ pub enum InstalledItemKind {
     Program,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemovalObstacle {
     NeedsRoot,
@@ -63,7 +64,7 @@ pub enum RemovalObstacle {
 }
 
 /// The result of removing an [`Installation`].
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct UninstallReport {
     pub removed: Vec<InstalledItem>,
     /// The items that the user keeps, or has to remove.

@@ -45,12 +45,14 @@ pub enum Kind {
     Card = 15,
     /// A message of an agent to another one, sealed on its way (A2). It belongs to no page.
     Message = 16,
+    /// A petition that is one of more than 16 in a request (G13). A node of 0.9 would take it for a whole request.
+    LargePart = 17,
 }
 
 impl Kind {
     /// All kinds, in the order of their tags.
     #[doc(hidden)]
-    pub const ALL: [Kind; 16] = [
+    pub const ALL: [Kind; 17] = [
         Kind::Genesis,
         Kind::Operation,
         Kind::Ballot,
@@ -67,6 +69,7 @@ impl Kind {
         Kind::Objection,
         Kind::Card,
         Kind::Message,
+        Kind::LargePart,
     ];
 
     /// The kind with this wire tag, or `None`.
@@ -95,12 +98,14 @@ impl Kind {
             Kind::Objection => "objection",
             Kind::Card => "card",
             Kind::Message => "message",
+            Kind::LargePart => "large-part",
         }
     }
 }
 
 /// A SHA-256 hash that names something: a page, a statement, a seal, a version, a state root.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, schemars::JsonSchema)]
+#[schemars(with = "String", description = "64 hexadecimal digits.")]
 pub struct Id([u8; 32]);
 
 impl Ord for Id {

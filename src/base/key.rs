@@ -42,7 +42,8 @@ pub enum SignerRefusal {
 }
 
 /// An Ed25519 public key: a valid point that is not of small order.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, schemars::JsonSchema)]
+#[schemars(with = "String", description = "A key, as `did:key:z6Mk…`.")]
 pub struct PublicKey([u8; 32]);
 
 impl Ord for PublicKey {

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     draft::PageSelector,
@@ -12,6 +13,7 @@ use djdns_client::{
     AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState, PublicKey,
     QuestionKind, Result, Risk, key_prefix,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -33,6 +35,7 @@ use super::{
 #[command(
     after_help = "EXAMPLE\n  djdns admit ourclub\n  djdns admit ourclub ben cleo\n  djdns admit ourclub --done"
 )]
+#[command(add = prints::<AdmitJson>())]
 pub(crate) struct AdmitCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -60,8 +63,8 @@ pub(crate) struct AdmitCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct AdmitJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AdmitJson {
     admitted: Vec<ApplicantJson>,
     /// The batch of the new proposals, if there are several.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -71,8 +74,8 @@ struct AdmitJson {
     founding: &'static str,
 }
 
-#[derive(Serialize)]
-struct ApplicantJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ApplicantJson {
     name: String,
     key: String,
     operation: Option<String>,

@@ -1,5 +1,6 @@
 //! `djdns attestations`: which seal of a page other nodes confirm as the newest (T6).
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     draft::PageSelector,
@@ -29,6 +30,7 @@ use super::{
 /// The names of a stale page still resolve, but are cached only briefly and with a warning for the client (EDE 3).
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns attestations ff.ct")]
+#[command(add = prints::<FieldReport>())]
 pub(crate) struct AttestationsCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]

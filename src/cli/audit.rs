@@ -2,7 +2,9 @@
 
 use std::{ops::Range, path::PathBuf};
 
+use crate::json::contract::prints;
 use clap::{Args, ValueEnum};
+use djdns_api::report::history::AuditRow;
 use djdns_api::{draft::PageSelector, history::HistoryRow};
 use djdns_base::{
     time,
@@ -40,6 +42,7 @@ use crate::{
     after_help = "EXAMPLE\n  djdns audit ff.ct --format csv --from 2026-11-01 > november.csv\n  \
                   djdns audit ff.ct --check november.csv"
 )]
+#[command(add = prints::<Vec<AuditRow>>())]
 pub(crate) struct AuditCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]

@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_client::{Result, notices::settings::NoticeSettings};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{beginning, context::CommandContext, output, watch::NoticeTargetArgs};
@@ -19,6 +21,7 @@ use super::{beginning, context::CommandContext, output, watch::NoticeTargetArgs}
 #[command(
     after_help = "EXAMPLE\n  djdns autostart\n  djdns autostart --url https://ntfy.sh/ann-k3v9q2x7m4\n  djdns autostart --url off"
 )]
+#[command(add = prints::<AutostartJson>())]
 pub(crate) struct AutostartCommand {
     #[command(flatten)]
     targets: NoticeTargetArgs,
@@ -28,8 +31,8 @@ pub(crate) struct AutostartCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct AutostartJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AutostartJson {
     /// The files that start djdns at login.
     entries: Vec<PathBuf>,
     #[serde(flatten)]

@@ -6,11 +6,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_client::{
     BackupContents, BackupOptions, ClientError, Result, limits::BACKUP_CHUNK_BYTES,
 };
 use djdns_os::{file_system, stdio};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -38,6 +40,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns backup ~/djdns.backup\n  djdns backup --keys - | gpg -c > djdns.backup.gpg"
 )]
+#[command(add = prints::<BackupContentsReport>())]
 pub(crate) struct BackupCommand {
     /// The new file, which only you can read; `-` is standard output
     #[arg(value_name = "FILE")]
@@ -57,7 +60,7 @@ pub(crate) struct BackupCommand {
 }
 
 /// The contents of a backup, as both commands show them.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct BackupContentsReport {
     pub file: String,
     pub pages: usize,

@@ -1,9 +1,13 @@
 //! `djdns beacon`: this node's address as a code for other nodes (D1).
 
+use crate::json::contract::prints;
+use crate::json::proposals::ProposalJson;
 use clap::{Args, Subcommand};
+use djdns_api::report::BeaconReport;
 use djdns_api::{draft::PageSelector, report::peers::PEERS_OFF_MESSAGE};
 use djdns_base::time;
 use djdns_client::{ClientError, DecodedBeacon, Result};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -28,6 +32,7 @@ use super::{
     args_conflicts_with_subcommands = true,
     after_help = "EXAMPLE\n  djdns beacon\n  djdns beacon --qr"
 )]
+#[command(add = prints::<BeaconReport>())]
 pub(crate) struct BeaconCommand {
     /// Show the long form, with signed addresses
     #[arg(long)]
@@ -46,6 +51,7 @@ enum BeaconSubcommand {
     /// The exit code is 1 if the text is not a beacon, was changed, or has expired. The node itself is
     /// not contacted.
     #[command(after_help = "EXAMPLE\n  djdns beacon decode DMCT:0.5428:31415:a3f2c8b9")]
+    #[command(add = prints::<DecodedBeaconJson>())]
     Decode {
         /// The beacon, in either form
         code: String,
@@ -56,6 +62,7 @@ enum BeaconSubcommand {
     /// for 60 days, and the daemon cannot renew it, because it has no identity key. `djdns status`
     /// reminds you 14 days before it expires.
     #[command(after_help = "EXAMPLE\n  djdns beacon publish ff.ct --owner home --as alice")]
+    #[command(add = prints::<ProposalJson>())]
     Publish {
         /// The page: its name, or the first digits of its id
         #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -69,8 +76,8 @@ enum BeaconSubcommand {
 }
 
 /// The JSON output of `beacon decode`.
-#[derive(Serialize)]
-struct DecodedBeaconJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct DecodedBeaconJson {
     /// `short` or `long`.
     form: &'static str,
     short: String,

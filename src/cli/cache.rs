@@ -1,8 +1,10 @@
 //! `djdns cache flush`: empties the daemon's cache of forwarded answers.
 
+use crate::json::contract::prints;
 use clap::{Args, Subcommand};
 use djdns_base::util::plural::format_count;
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
@@ -23,12 +25,13 @@ enum CacheSubcommand {
     /// resolver responds. Page names are never cached. Browsers and systemd-resolved (`resolvectl flush-caches`) have
     /// their own caches.
     #[command(after_help = "EXAMPLE\n  djdns cache flush")]
+    #[command(add = prints::<FlushJson>())]
     Flush,
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct FlushJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FlushJson {
     /// The number of removed answers.
     removed: u64,
 }

@@ -1,8 +1,10 @@
 //! `djdns clock confirm`: confirms this machine's clock after a large jump.
 
+use crate::json::contract::prints;
 use clap::{Args, Subcommand};
 use djdns_base::time::date;
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
@@ -24,12 +26,13 @@ enum ClockSubcommand {
     ///
     /// Check the date first: `djdns status` shows it. Peers do not accept a seal with a future date until that date.
     #[command(after_help = "EXAMPLE\n  djdns clock confirm")]
+    #[command(add = prints::<ClockConfirmJson>())]
     Confirm,
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct ClockConfirmJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClockConfirmJson {
     /// The confirmed time.
     time: u64,
 }

@@ -9,12 +9,38 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::json::contract::prints;
 use clap::{Args, Subcommand};
+use djdns_client::EffectiveConfig;
 use djdns_client::{ConfigCheck, Result, Setting, session::read_env_var};
 use djdns_config::variables;
 use djdns_os::platform::Platform;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::{context::CommandContext, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ConfigCheckJson {
+    /// The file that was checked, if one exists.
+    file: Option<String>,
+    in_order: bool,
+    note: Option<String>,
+    /// The variables that set something.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    variables: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ConfigExampleJson {
+    /// The file, in TOML.
+    text: &'static str,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ReloadJson {
+    requested: bool,
+}
 
 /// Show and change settings, such as upstreams and blocked names.
 ///
@@ -31,6 +57,7 @@ pub(crate) struct ConfigCommand {
 enum ConfigSubcommand {
     /// Print the value of a setting.
     #[command(after_help = "EXAMPLE\n  djdns config get upstreams")]
+    #[command(add = prints::<Vec<Setting>>())]
     Get {
         /// Its name, as `djdns config show` lists it
         setting: String,
@@ -44,6 +71,7 @@ enum ConfigSubcommand {
         override_usage = "djdns config set [OPTIONS] <SETTING> <VALUE>...",
         after_help = "EXAMPLE\n  djdns config set upstreams 192.0.2.53 198.51.100.53\n  djdns config set dnssec true\n  djdns config set overrides.ads.example 0.0.0.0"
     )]
+    #[command(add = prints::<edit::ConfigEditJson>())]
     Set {
         /// The setting and its values
         #[arg(required = true, value_name = "SETTING")]
@@ -51,6 +79,7 @@ enum ConfigSubcommand {
     },
     /// Give settings their defaults again.
     #[command(after_help = "EXAMPLE\n  djdns config unset upstreams")]
+    #[command(add = prints::<edit::ConfigEditJson>())]
     Unset {
         /// Their names
         #[arg(required = true, value_name = "SETTING")]
@@ -63,6 +92,7 @@ enum ConfigSubcommand {
     /// The files that it names are read as well: the certificate with its key, and the secret for zone
     /// transfers. Nothing is changed, and a running daemon is not affected.
     #[command(after_help = "EXAMPLE\n  djdns config check /etc/djdns/djdns.toml")]
+    #[command(add = prints::<ConfigCheckJson>())]
     Check {
         /// The file [default: the file that djdns reads]
         file: Option<PathBuf>,
@@ -71,6 +101,7 @@ enum ConfigSubcommand {
     ///
     /// These are the settings that `djdns serve` would start with, without arguments.
     #[command(after_help = "EXAMPLE\n  djdns config show --json")]
+    #[command(add = prints::<EffectiveConfig>())]
     Show,
     /// Print an example file that explains every setting.
     ///
@@ -80,12 +111,14 @@ enum ConfigSubcommand {
         Platform::MacOs => "EXAMPLE\n  djdns config example\n  mkdir -p ~/'Library/Application Support/djdns'\n  djdns config example > ~/'Library/Application Support/djdns/djdns.toml'",
         Platform::Windows => "EXAMPLE\n  djdns config example\n  mkdir -Force $env:LOCALAPPDATA\\djdns\n  djdns config example > $env:LOCALAPPDATA\\djdns\\djdns.toml",
     })]
+    #[command(add = prints::<ConfigExampleJson>())]
     Example,
     /// Make the running daemon read its configuration again.
     ///
     /// No query is lost. Some settings, such as addresses, need a restart. `djdns logs` shows what has changed. If the
     /// file has an error, the previous configuration stays in force, and `djdns status` says why.
     #[command(after_help = "EXAMPLE\n  djdns config reload")]
+    #[command(add = prints::<ReloadJson>())]
     Reload,
 }
 
@@ -97,6 +130,9 @@ impl ConfigCommand {
             ConfigSubcommand::Set { words } => edit::set(context, &words),
             ConfigSubcommand::Unset { settings } => edit::unset(context, &settings),
             ConfigSubcommand::Show => show(context),
+            ConfigSubcommand::Example if context.json => {
+                output::print_json(&ConfigExampleJson { text: djdns_config::EXAMPLE })
+            }
             ConfigSubcommand::Example => output::print(djdns_config::EXAMPLE),
             ConfigSubcommand::Reload => reload(context),
         }
@@ -111,11 +147,12 @@ fn check(context: &CommandContext, file: Option<&Path>) -> Result<()> {
         variables::list_set_variables(&read_env_var).into_iter().map(|(name, _)| name).collect();
 
     if context.json {
-        let mut report = serde_json::json!({ "file": file, "in_order": true, "note": note });
-        if !names.is_empty() {
-            report["variables"] = names.into();
-        }
-        return output::print_json(&report);
+        return output::print_json(&ConfigCheckJson {
+            file,
+            in_order: true,
+            note,
+            variables: names,
+        });
     }
 
     let mut text = match file {
@@ -144,7 +181,7 @@ fn warn_of_misspelt_variables(context: &CommandContext) {
 fn reload(context: &mut CommandContext) -> Result<()> {
     context.reload_config()?;
     match context.json {
-        true => output::print_json(&serde_json::json!({ "requested": true })),
+        true => output::print_json(&ReloadJson { requested: true }),
         false => output::print(
             "the daemon reads its configuration again. `djdns logs` shows the result\n",
         ),

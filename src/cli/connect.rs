@@ -1,6 +1,8 @@
 //! `djdns connect`: connects the running daemon to a peer.
 
+use crate::json::contract::prints;
 use clap::Args;
+use djdns_api::report::peers::ConnectReport;
 use djdns_api::{report::peers::DialledAddress, text::peers::display_host};
 use djdns_client::Result;
 use djdns_sync::introduction::is_relayed;
@@ -19,6 +21,7 @@ use super::{context::CommandContext, output};
 #[command(
     after_help = "EXAMPLE\n  djdns connect 192.0.2.7:31415\n  djdns connect DMCT:0.5428:31415:a3f2c8b9"
 )]
+#[command(add = prints::<ConnectReport>())]
 pub(crate) struct ConnectCommand {
     /// The node: its beacon, address, name, key or web address
     #[arg(value_name = "CODE|ADDR|NAME")]

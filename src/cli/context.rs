@@ -27,6 +27,8 @@ pub struct CommandContext {
     pub style: TerminalStyle,
     /// The newest log lines, kept if this process is a daemon.
     pub recent: LogBuffer,
+    /// Whether `--exit-code` has found a difference.
+    pub(crate) has_differences: bool,
     client: Client,
 }
 
@@ -54,7 +56,15 @@ impl CommandContext {
         let json = global.json;
         let quiet = global.quiet;
         let style = TerminalStyle::for_stdout();
-        CommandContext { json, details: global.details, quiet, style, recent, client }
+        CommandContext {
+            json,
+            details: global.details,
+            quiet,
+            style,
+            recent,
+            has_differences: false,
+            client,
+        }
     }
 
     /// From now on the command asks nothing, and acts as it does in a script.

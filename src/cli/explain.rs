@@ -1,5 +1,7 @@
 //! `djdns explain`: why a name is answered as it is, and what is still missing.
 
+use crate::json::contract::prints;
+use crate::json::lookup::ExplanationJson;
 use clap::Args;
 use djdns_api::{
     excerpt::{ExcerptQuery, ExcerptSubject},
@@ -39,6 +41,7 @@ use crate::{
 /// makes its IPv6 addresses.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
+#[command(add = prints::<ExplanationJson>())]
 pub(crate) struct ExplainCommand {
     /// The domain name, a URL, or an IP address
     #[arg(value_parser = djdns_client::parse::parse_name_or_url)]

@@ -2,6 +2,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
+use crate::json::contract::prints;
 use clap::{ArgGroup, Args};
 use djdns_api::{
     links::ParentPage,
@@ -14,11 +15,12 @@ use djdns_api::{
 use djdns_base::util::plural::format_count;
 use djdns_client::{
     AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
-    Result, ZoneFile, founding::FoundingSpec, links::LinkSubmission, pages::lookup, participant,
+    Result, founding::FoundingSpec, links::LinkSubmission, pages::lookup, participant,
     presence::parse_person_name, propose::hosts::SuffixPolicy,
 };
 use djdns_os::clock;
 use djdns_page::outside_use::OutsideUse;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -54,6 +56,7 @@ use super::{
     group(ArgGroup::new("founders").required(true).args(["friends", "alone"])),
     after_help = "EXAMPLE\n  djdns found ourclub --friends 4 --name ann\n  djdns found mylab --alone --zone mylab.zone\n  djdns found ff.ct --friends 2 --request-link"
 )]
+#[command(add = prints::<FoundJson>())]
 pub(crate) struct FoundCommand {
     /// The page's name, which ends all of your group's names
     #[arg(value_name = "NAME", value_parser = parse_page_name)]
@@ -92,8 +95,8 @@ pub(crate) struct FoundCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct FoundJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FoundJson {
     page: String,
     page_id: String,
     key: String,
@@ -120,7 +123,7 @@ impl FoundCommand {
         context.confirm_founded_name(&self.page, self.yes || self.replace)?;
 
         let zone = match &self.zone {
-            Some(file) => Some(ZoneFile::new(file, zone::read(file)?)),
+            Some(file) => Some(zone::read(context, file)?),
             None => None,
         };
         let name = beginning::ask_user_name(context, self.name)?;

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use crate::json::contract::ContractJson;
+use crate::json::contract::prints;
 use clap::{Command, builder::StyledStr};
 use djdns_base::features::FeatureList;
 use djdns_client::Result;
@@ -95,14 +97,20 @@ pub const SHORT_HELP_COMMANDS: [&str; 19] = [
 ];
 
 /// List all commands, the global options and the exit codes.
+///
+/// With --json, it lists the JSON Schema of what each command prints.
 #[derive(clap::Args)]
 #[command(after_help = "EXAMPLE\n  djdns commands")]
+#[command(add = prints::<ContractJson>())]
 pub(crate) struct ListCommandsCommand {}
 
 impl ListCommandsCommand {
     #[expect(clippy::unused_self, reason = "all commands run in the same way")]
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let command = super::build_command(context.feature_list());
+        if context.json {
+            return crate::output::print_json(&crate::json::contract::describe_commands(&command));
+        }
         let help = with_grouped_help(context.feature_list(), command).render_help();
         context.print_paged(&help.to_string())
     }

@@ -5,6 +5,9 @@ use std::{
     io::{self, IsTerminal},
 };
 
+use crate::json::contract::prints;
+use crate::json::petitions::PetitionJson;
+use crate::proposals::single::SingleListing;
 use clap::Args;
 use djdns_api::{
     item::VotableItem,
@@ -30,6 +33,7 @@ use djdns_client::{
     timeline,
     timeline::seen,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -64,16 +68,16 @@ mod unseen;
 ///
 /// On a terminal the command shows one item at a time, and asks you to approve, reject or skip it; `q` quits. Approving
 /// a request proposes it with your vote. Your passphrase is needed only when you decide. With --json, or if the output
-/// is a pipe, the command only lists. You can also decide with `djdns vote PAGE PROPOSAL`, `djdns admit PAGE NAME`
-/// and `djdns propose PAGE --from-request ID`.
+/// is a pipe, the command only lists. You can also decide with `djdns vote ID` and `djdns admit PAGE NAME`.
 ///
 /// Lines that begin with `-` name pages in which no machine seals for you, pages that you were removed from, and
 /// pages that list you as a member but that only peers have. Before you fetch such a page, compare its id
 /// with the other members: anyone can found a page with any name and any keys.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns inbox --as alice\n  djdns inbox 1f2e3d4c")]
+#[command(add = prints::<retry::ReportWithSetbacks<InboxWithNoticesJson>>().or::<SingleListing>("for a proposal").or::<PetitionJson>("for a request"))]
 pub(crate) struct InboxCommand {
-    /// Show only this proposal: its id, or its first six or more digits
+    /// Show only this proposal or request: its id, or its first six or more digits
     #[arg(value_name = "ID", value_parser = parse_proposal_id)]
     id: Option<String>,
     #[command(flatten)]
@@ -88,8 +92,8 @@ fn parse_proposal_id(text: &str) -> Result<String, String> {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct InboxWithNoticesJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct InboxWithNoticesJson<'a> {
     #[serde(flatten)]
     inbox: InboxJson<'a>,
     #[serde(skip_serializing_if = "Vec::is_empty")]

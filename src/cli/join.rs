@@ -1,5 +1,6 @@
 //! `djdns join`: accepts an invitation to a page.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::text::{display_domain, shell_word::quote_page_name};
 use djdns_base::util::plural::to_strings;
@@ -8,6 +9,7 @@ use djdns_client::{
     ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
     pages::join, presence::parse_person_name, seats::planned::LoanChoice,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -41,6 +43,7 @@ mod returning;
 #[command(
     after_help = "EXAMPLE\n  djdns join DJDNS:OURCLUB/AAAA… --name ben\n  djdns join DJDNS:OURCLUB/AAAA… --recover\n  djdns join DJDNS:OURCLUB/AAAA… --only-follow"
 )]
+#[command(add = prints::<JoinJson>().or::<FinishedJson>("without an invitation"))]
 pub(crate) struct JoinCommand {
     /// The invitation. Without it, the command asks for it, and takes a line that a mail program has wrapped
     #[arg(value_name = "LINE")]
@@ -72,8 +75,8 @@ pub(crate) struct JoinCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct JoinJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct JoinJson {
     page: String,
     page_id: String,
     /// `held`, or as `page join` reports it.
@@ -170,8 +173,8 @@ impl JoinCommand {
 }
 
 /// The JSON output of `--finish`.
-#[derive(Serialize)]
-struct FinishedJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FinishedJson {
     /// The pages that this machine now seals for the user, or in which her seat is now lent.
     finished: Vec<String>,
     /// The pages for which she has to run `djdns host`.

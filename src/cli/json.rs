@@ -2,10 +2,11 @@
 //!
 //! Scripts rely on the fields. JSON always has whole keys and ids, and names with their final dot.
 
+pub mod contract;
 pub(crate) mod history;
 pub(crate) mod inbox;
-pub(super) mod lookup;
-pub(super) mod peers;
+pub(crate) mod lookup;
+pub(crate) mod peers;
 pub(crate) mod petitions;
 pub mod proposals;
-pub(super) mod status;
+pub(crate) mod status;

@@ -6,11 +6,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::json::contract::prints;
+use crate::json::contract::prints_no_json;
 use clap::{Args, Subcommand};
 use djdns_client::{
     ClientError, Identity, Passphrase, QuestionKind, Result,
     keys::{retired::review::TheftAnswers, ring::Keyring},
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -44,6 +47,7 @@ enum KeySubcommand {
     /// The key file is secret. Keep a copy in another safe place: a lost key can be replaced only by a
     /// vote of the other members.
     #[command(after_help = "EXAMPLE\n  djdns key new alice")]
+    #[command(add = prints::<KeyJson>())]
     New {
         /// A name for the key on this machine: letters, digits, `.`, `_`, `-`
         name: String,
@@ -56,9 +60,11 @@ enum KeySubcommand {
     /// Key files that are damaged, or that other users can read, are left out with a warning. The exit
     /// code is 1 if there are key files but none can be used.
     #[command(after_help = "EXAMPLE\n  djdns key list --json")]
+    #[command(add = prints::<Vec<KeyJson>>())]
     List,
     /// Show the public key and the file of an identity key.
     #[command(after_help = "EXAMPLE\n  djdns key show frank")]
+    #[command(add = prints::<KeyJson>())]
     Show {
         /// The key's name [default: your only key]
         name: Option<String>,
@@ -69,6 +75,7 @@ enum KeySubcommand {
     /// themselves on their pages. Anyone can choose any name, so such a name works only after you confirm it
     /// here. Without arguments, lists the names that you have given.
     #[command(after_help = "EXAMPLE\n  djdns key name ben did:key:z6Mk…\n  djdns key name")]
+    #[command(add = prints::<(String, String)>().or::<Vec<(String, String)>>("without a name"))]
     Name {
         /// The name: letters, digits, `.`, `_`, `-`
         name: Option<String>,
@@ -84,6 +91,7 @@ enum KeySubcommand {
     /// The code is your key in one line. With the code and any invitation, `djdns join --recover` makes you a member
     /// again on a new machine, without a vote. Anyone who has the code can vote as you, even if the key has a passphrase.
     #[command(after_help = "EXAMPLE\n  djdns key code")]
+    #[command(add = prints::<recovery::RecoveryCodeJson>())]
     Code {
         /// The key's name [default: your only key that is a member]
         name: Option<String>,
@@ -100,6 +108,7 @@ enum KeySubcommand {
     /// Once a change is final, your next djdns command switches to the new key. Your other machines stay listed, and need the
     /// new recovery code to vote. On a terminal, the command asks which machines you still have.
     #[command(after_help = "EXAMPLE\n  djdns key replace")]
+    #[command(add = prints::<recovery::KeyReplacementJson>().or::<recovery::ResumedReplacementJson>("with --resume"))]
     Replace {
         /// The name of the key to replace [default: your only key that is a member]
         name: Option<String>,
@@ -118,6 +127,7 @@ enum KeySubcommand {
     },
     /// Import a key file that `key export` wrote.
     #[command(after_help = "EXAMPLE\n  djdns key import alice /media/stick/alice.key")]
+    #[command(add = prints::<KeyJson>())]
     Import {
         /// A name for the key on this machine
         name: String,
@@ -131,6 +141,7 @@ enum KeySubcommand {
     ///
     /// With this file another person can sign as you, unless it is encrypted with a good passphrase.
     #[command(after_help = "EXAMPLE\n  djdns key export alice -o /media/stick/alice.key")]
+    #[command(add = prints_no_json("the key file"))]
     Export {
         /// The key's name
         name: String,
@@ -141,8 +152,8 @@ enum KeySubcommand {
 }
 
 /// A key in JSON output.
-#[derive(Serialize)]
-struct KeyJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct KeyJson {
     name: String,
     key: String,
     encrypted: bool,

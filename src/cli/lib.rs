@@ -3,7 +3,7 @@
 //! It decides nothing about pages, and sends no call itself. Features add their own commands.
 //!
 //! Scripts may rely on the names of commands, on JSON fields and on exit codes: 0 done; 1 refused or
-//! failed, with the reason on standard error; 2 usage; 3 not found; 4 not reachable. Each command has
+//! failed, with the reason on standard error; 2 usage; 3 not found; 4 not reachable; 5 differs. Each command has
 //! a file of its name. A command parses its arguments, calls [`djdns_client`], and prints the result.
 
 #![warn(clippy::unwrap_used, unreachable_pub)]
@@ -14,6 +14,7 @@ use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use djdns_api::text::truncate_with_length;
 use djdns_base::features::FeatureList;
+use djdns_client::{ClientError, ErrorKind};
 use djdns_config::directories::DEFAULT_PATHS;
 use djdns_daemon::log_buffer::LogBuffer;
 
@@ -82,6 +83,7 @@ mod status;
 mod subpage;
 pub mod table;
 mod terminal;
+mod unchanged;
 mod undo;
 mod uninstall;
 mod vote;
@@ -91,6 +93,7 @@ mod wrap;
 mod zone;
 
 use context::CommandContext;
+use json::contract::FailureJson;
 use output::TerminalStyle;
 
 /// A DNS server for names that people decide by vote.
@@ -129,7 +132,7 @@ EXAMPLE
   djdns serve --dns 127.0.0.1:5300
   djdns resolve brickwindows.ff.ct A --trace
 
-Exit codes: 0 done; 1 refused or failed; 2 usage; 3 not found; 4 not reachable.";
+Exit codes: 0 done; 1 refused or failed; 2 usage; 3 not found; 4 not reachable; 5 differs (--exit-code).";
 
 /// Options that every command takes, before or after its name.
 #[derive(Args, Clone, Default)]
@@ -140,7 +143,7 @@ pub struct GlobalOptions {
     #[arg(help = format!("Configuration file [default: {} or {}, if it exists]", DEFAULT_PATHS.own_file, DEFAULT_PATHS.system_file))]
     #[arg(long, global = true, value_name = "F", help_heading = "Global options")]
     config: Option<PathBuf>,
-    /// Print one JSON value with stable field names; times are seconds since 1970 (UTC)
+    /// Print the result or the failure as one JSON value with stable field names; times are seconds since 1970 (UTC)
     #[arg(long, global = true, help_heading = "Global options")]
     pub json: bool,
     /// Also show keys, ids, records and vote power
@@ -270,10 +273,16 @@ fn open_after_double_click(features: FeatureList) -> ExitCode {
 
 fn run(features: FeatureList, arguments: Vec<OsString>) -> ExitCode {
     let has_yes = arguments.iter().any(|argument| argument == "--yes");
+    let has_json = arguments.iter().take_while(|word| *word != "--").any(|word| word == "--json");
     let (cli, name) = match parse_arguments(features, arguments) {
         Ok(parsed) => parsed,
         Err(error) => {
             print_usage(&error);
+            if has_json && error.use_stderr() {
+                let message = error.to_string();
+                let message = message.trim_start_matches("error: ").trim_end();
+                output::print_json_failure(&FailureJson::from(&ClientError::invalid(message)));
+            }
             return ExitCode::from(error.exit_code() as u8);
         }
     };
@@ -316,11 +325,11 @@ fn run(features: FeatureList, arguments: Vec<OsString>) -> ExitCode {
     if merges && !matches!(cli.command, Command::Inbox(_) | Command::Open(_) | Command::Watch(_)) {
         context.collect_omissions();
     }
-    if let Err(error) = cli.command.run(&mut context) {
-        context.warn_of_omissions();
-        return output::report_error(&error);
-    }
-    if let Err(error) = context.require_whole_job() {
+    let result = cli.command.run(&mut context).inspect_err(|_| context.warn_of_omissions());
+    if let Err(error) = result.and_then(|()| context.require_whole_job()) {
+        if context.json && error.kind() != ErrorKind::Cancelled {
+            output::print_json_failure(&FailureJson::from(&error));
+        }
         return output::report_error(&error);
     }
     context.set_restart_offer(None);
@@ -336,7 +345,7 @@ fn run(features: FeatureList, arguments: Vec<OsString>) -> ExitCode {
     if checks_links {
         context.refresh_weak_link_seals(!has_yes);
     }
-    ExitCode::SUCCESS
+    if context.has_differences { ExitCode::from(5) } else { ExitCode::SUCCESS }
 }
 
 /// Returns the arguments, and the command's name for the lock of the data directory, which other commands report.

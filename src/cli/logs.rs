@@ -1,6 +1,8 @@
 //! `djdns logs`: the newest log lines of the running daemon.
 
+use crate::json::contract::prints;
 use clap::Args;
+use djdns_api::report::running::LogPart;
 use djdns_api::report::running::{LogLine, LogSeverity};
 use djdns_client::Result;
 
@@ -18,6 +20,7 @@ use super::{
 /// the configuration has `query-log = true`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns logs --lines 20\n  djdns logs --follow")]
+#[command(add = prints::<LogPart>().or::<LogLine>("with --follow, on each line"))]
 pub(crate) struct LogsCommand {
     /// Wait for new lines and print them, until Ctrl-C
     #[arg(short, long)]

@@ -2,6 +2,7 @@
 
 use std::env;
 
+use crate::json::contract::prints;
 use clap::{Args, Subcommand, ValueEnum};
 use djdns_api::text::{
     copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name,
@@ -17,6 +18,7 @@ use djdns_client::{
 };
 use djdns_governance::machines::is_same_name;
 use djdns_os::clock;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -35,6 +37,7 @@ use crate::table::TextTable;
 #[command(
     after_help = "EXAMPLE\n  djdns machines\n  djdns machines add --name kitchen\n  djdns machines remove mac --lost"
 )]
+#[command(add = prints::<Vec<ClubJson>>())]
 pub(crate) struct MachinesCommand {
     #[command(subcommand)]
     action: Option<MachinesSubcommand>,
@@ -62,6 +65,7 @@ enum MachinesSubcommand {
     ///
     /// Your key has to be on this machine. No vote is needed.
     #[command(after_help = "EXAMPLE\n  djdns machines add --name kitchen")]
+    #[command(add = prints::<Vec<ClubJson>>())]
     Add {
         /// Only this club [default: all your clubs]
         #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
@@ -74,6 +78,7 @@ enum MachinesSubcommand {
     ///
     /// This does not revoke your key. If the machine is lost or stolen, replace the key too.
     #[command(after_help = "EXAMPLE\n  djdns machines remove mac --lost")]
+    #[command(add = prints::<Vec<ClubJson>>())]
     Remove {
         /// The machine, as `djdns machines` lists it
         #[arg(value_name = "NAME")]
@@ -88,23 +93,32 @@ enum MachinesSubcommand {
 }
 
 /// The JSON output of all three commands is a list of these.
-#[derive(Serialize)]
-struct ClubJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClubJson<'a> {
     page: String,
     page_id: String,
     participant: String,
     machines: Vec<MachineJson<'a>>,
     /// The machines of all members.
-    club_machines: Vec<serde_json::Value>,
+    club_machines: Vec<ClubMachineJson>,
 }
 
-#[derive(Serialize)]
-struct MachineJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MachineJson<'a> {
     name: &'a str,
     node: String,
     this_machine: bool,
     seals: bool,
     added: Option<u64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClubMachineJson {
+    participant: String,
+    name: String,
+    node: String,
+    online: Option<bool>,
+    address: Option<std::net::IpAddr>,
 }
 
 impl OldMachineAnswer {
@@ -185,14 +199,12 @@ impl MachinesCommand {
 
 impl<'a> ClubJson<'a> {
     fn new(list: &'a MemberMachines, all: &[(String, MemberMachineStatus)]) -> ClubJson<'a> {
-        let report = |(_, status): &(String, MemberMachineStatus)| {
-            serde_json::json!({
-                "participant": status.member.to_string(),
-                "name": status.machine.name,
-                "node": status.machine.node.to_string(),
-                "online": status.is_on,
-                "address": status.address,
-            })
+        let report = |(_, status): &(String, MemberMachineStatus)| ClubMachineJson {
+            participant: status.member.to_string(),
+            name: status.machine.name.clone(),
+            node: status.machine.node.to_string(),
+            online: status.is_on,
+            address: status.address,
         };
         let machine = |machine: &'a MemberMachine| MachineJson {
             name: &machine.name,

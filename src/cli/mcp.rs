@@ -5,6 +5,7 @@ use std::{
     sync::Mutex,
 };
 
+use crate::json::contract::prints_no_json;
 use clap::Args;
 use djdns_client::{ClientError, Result, signing};
 use djdns_mcp::Toolbox;
@@ -20,6 +21,7 @@ use super::context::CommandContext;
 /// it did not start, only of the agent that you name with --from.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns mcp")]
+#[command(add = prints_no_json("the messages of MCP"))]
 pub(crate) struct McpCommand {
     /// Let the assistant propose changes of names with this key, without a vote
     #[arg(long, value_name = "KEY")]

@@ -15,6 +15,7 @@ use djdns_client::{
     propose::members::ProposedMembers,
 };
 use djdns_governance::operation::NewParticipant;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -32,8 +33,8 @@ const LIST_FILE_BYTES_MAX: u64 = 1 << 20;
 const LINE_CHARS_MAX: usize = 400;
 
 /// The JSON output.
-#[derive(Serialize)]
-struct MemberProposalsJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MemberProposalsJson {
     page: String,
     batch: Option<String>,
     /// One operation for each person.

@@ -2,19 +2,28 @@
 
 use std::env;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_client::{ClientError, Result};
 use djdns_console::assets::ICON;
 use djdns_os::{desktop, menu, platform::Platform};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::{context::CommandContext, open::OpenCommand, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MenuJson {
+    /// The file of the entry, if there is one now.
+    entry: Option<std::path::PathBuf>,
+}
 
 /// Add djdns to the menu of programs.
 ///
 /// The entry opens the console. The install scripts add it, and `djdns uninstall` removes it. Only on Linux and Windows.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns menu\n  djdns menu --off")]
+#[command(add = prints::<MenuJson>())]
 pub(crate) struct MenuCommand {
     /// Remove the entry
     #[arg(long)]
@@ -45,7 +54,7 @@ impl MenuCommand {
             context.show_note("the menu of programs has no entry that this program has added");
         }
         if context.json {
-            return output::print_json(&json!({ "entry": menu::entry(&program) }));
+            return output::print_json(&MenuJson { entry: menu::entry(&program) });
         }
         Ok(())
     }

@@ -2,20 +2,28 @@
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
+use crate::propose::batch::ProposedBatchJson;
 use clap::{Args, Subcommand};
 use djdns_api::text::display_domain;
+use djdns_base::id::Id;
 use djdns_client::{
     ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
+    petition::zone::require_current_copy,
     propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
 };
 use djdns_page::name::Name;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::{
     args,
     context::CommandContext,
     guesses, output,
-    propose::{ProposerArgs, batch},
+    propose::{
+        ProposerArgs,
+        batch::{self, DryRunArgs},
+    },
     sentences,
     table::{TextTable, text_cell},
     zone,
@@ -29,6 +37,7 @@ const NAMES_PER_PAGE_MAX: usize = 2000;
 /// The list also shows what waits for votes, and which names lead nowhere. `djdns page export` prints a zone file.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick")]
+#[command(add = prints::<Vec<NameListJson>>())]
 pub(crate) struct NamesCommand {
     /// Only this page: its name, or the first digits of its id [default: all your pages]
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -49,6 +58,7 @@ enum NamesSubcommand {
     #[command(
         after_help = "EXAMPLE\n  djdns names rename shop.brickwindows.ff.ct store.ff.ct --as alice"
     )]
+    #[command(add = prints::<ProposedBatchJson>())]
     Rename {
         /// The whole name
         #[arg(value_parser = args::parse_name)]
@@ -61,7 +71,7 @@ enum NamesSubcommand {
     /// Add the names of a hosts file, or make a page match a zone file, with one vote.
     ///
     /// With a zone file, the names that the file lacks are deleted. Sites, services, music and links stay. Its SOA record or
-    /// $ORIGIN chooses the page, or has to agree with the page that you name.
+    /// $ORIGIN chooses the page, or has to agree with the page that you name. $INCLUDE reads files in or below the zone file's folder.
     ///
     /// A hosts file only adds records. So do the local names of Pi-hole, dnsmasq and Unbound. dnsmasq's `address=` and Unbound's
     /// `redirect` zones also give a wildcard. Loopback, link-local IPv6 and blocking addresses are ignored. The command cannot
@@ -73,12 +83,12 @@ enum NamesSubcommand {
     ///
     /// If anything is left out, also for lack of free slots, the command proposes the rest, names what is missing, and exits with 1.
     #[command(after_help = "EXAMPLE\n  djdns names ff.ct import ff.ct.zone --dry-run --as alice")]
+    #[command(add = prints::<ProposedBatchJson>())]
     Import {
         /// The file; `-` is standard input
         file: PathBuf,
-        /// Show the differences and propose nothing
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        dry_run: DryRunArgs,
         /// Consent to deleting names, and to undoing the work of other members. Do not ask about an ending
         #[arg(long)]
         yes: bool,
@@ -91,6 +101,40 @@ enum NamesSubcommand {
         #[command(flatten)]
         casting: ProposerArgs,
     },
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NameListJson {
+    page: Name,
+    page_id: Id,
+    names: Vec<ListedNameJson>,
+    /// The number of names that are not listed. `djdns page export` has all.
+    more: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ListedNameJson {
+    name: String,
+    records: Vec<ListedRecordJson>,
+    /// The number of records that are not listed.
+    more: usize,
+    #[serde(rename = "final")]
+    is_final: bool,
+    /// The open proposals that would change it.
+    proposals: Vec<Id>,
+    /// Why it leads nowhere, as a sentence.
+    fault: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ListedRecordJson {
+    #[serde(rename = "type")]
+    rtype: String,
+    ttl: u32,
+    /// As in a zone file.
+    data: String,
+    /// The data as people read it.
+    leads_to: String,
 }
 
 impl NamesCommand {
@@ -118,42 +162,29 @@ impl NamesCommand {
                 batch::show(context, &proposed, false)
             }
             Some(NamesSubcommand::Import { file, dry_run, yes, prune, ending, casting }) => {
-                let text = zone::read(&file)?;
+                let text = zone::read(context, &file)?.text;
                 let page = context.choose_page_for_file(self.page, &text)?;
+                if dry_run.exit_code {
+                    require_current_copy(context, &page)?;
+                }
                 let options = ApplyOptions {
                     propose: ProposeOptions { list_changes, ..casting.options() },
-                    dry_run,
+                    dry_run: dry_run.is_set(),
                     yes,
                 };
-                import_file(
-                    context,
-                    &page,
-                    &FileImport {
-                        file: &file,
-                        text: &text,
-                        prune,
-                        ending: SuffixPolicy::from_options(ending, yes),
-                    },
-                    &options,
-                )
-                .map_err(|error| advise_request(error, "apply ZONE-FILE"))
+                let ending = SuffixPolicy::from_options(ending, yes);
+                let proposed = FileImport { file: &file, text: &text, prune, ending }
+                    .apply(context, &page, &options);
+                let proposed =
+                    proposed.map_err(|error| advise_request(error, "apply ZONE-FILE"))?;
+                if dry_run.is_set() {
+                    dry_run.show(context, &proposed)
+                } else {
+                    batch::show(context, &proposed, false)
+                }
             }
         }
     }
-}
-
-/// Proposes the differences to a file, or prints them in a dry run.
-fn import_file(
-    context: &mut CommandContext,
-    page: &str,
-    import: &FileImport<'_>,
-    options: &ApplyOptions,
-) -> Result<()> {
-    let proposed = import.apply(context, page, options)?;
-    if options.dry_run && !context.json {
-        batch::show_differences(context, &proposed)?;
-    }
-    batch::show(context, &proposed, options.dry_run)
 }
 
 /// Tells a user without a vote which request makes the same change.
@@ -180,8 +211,8 @@ fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Resul
         let NameList { page: origin, names, more, page_id } = context.names(&page, &options)?;
 
         if context.json {
-            let names: Vec<Value> = names.iter().map(name_to_json).collect();
-            reports.push(json!({ "page": origin.to_string(), "page_id": page_id, "names": names, "more": more }));
+            let names = names.iter().map(ListedNameJson::from).collect();
+            reports.push(NameListJson { page: origin, page_id, names, more });
         } else if names.is_empty() && find.is_empty() {
             context.show_note(format!(
                 "{0} has no names yet. To add a name: `djdns set NAME.{0} ADDRESS`",
@@ -199,20 +230,23 @@ fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Resul
     if context.json { output::print_json(&reports) } else { context.print_paged(&out) }
 }
 
-fn name_to_json(name: &ListedName) -> Value {
-    let records: Vec<Value> = name
-        .records
-        .iter()
-        .map(|record| json!({ "type": record.rtype.to_string(), "leads_to": record.description.value }))
-        .collect();
-    json!({
-        "name": name.name.to_string(),
-        "records": records,
-        "more": name.more,
-        "final": name.is_final,
-        "proposals": name.proposals.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        "fault": name.fault,
-    })
+impl From<&ListedName> for ListedNameJson {
+    fn from(name: &ListedName) -> ListedNameJson {
+        let records = name.records.iter().map(|record| ListedRecordJson {
+            rtype: record.rtype.to_string(),
+            ttl: record.ttl,
+            data: record.data.clone(),
+            leads_to: record.description.value.clone(),
+        });
+        ListedNameJson {
+            name: name.name.to_string(),
+            records: records.collect(),
+            more: name.more,
+            is_final: name.is_final,
+            proposals: name.proposals.clone(),
+            fault: name.fault.clone(),
+        }
+    }
 }
 
 fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) -> Result<String> {

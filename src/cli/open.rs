@@ -2,6 +2,7 @@
 
 use std::{net::Ipv4Addr, sync::Arc};
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::problem::BindFailure;
 use djdns_client::{ClientError, Result, parse};
@@ -9,9 +10,18 @@ use djdns_console::server::ConsoleSite;
 use djdns_http::{Admits, Http, RunningServer};
 use djdns_os::{browser, browser::LocalhostSupport, clock, process::start_browser};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::{context::CommandContext, hooks::CliFeature, output};
 use crate::limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OpenJson {
+    /// The site. `null` for the console, whose address works only once.
+    name: Option<Name>,
+    url: String,
+}
 
 /// Open the console, a site or a service in a browser.
 ///
@@ -24,6 +34,7 @@ use crate::limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME};
 /// command ends with Ctrl-C, or half an hour after the browser's last request.
 #[derive(Args, Default)]
 #[command(after_help = "EXAMPLE\n  djdns open --print")]
+#[command(add = prints::<OpenJson>())]
 pub(crate) struct OpenCommand {
     /// The name of a site or a service, such as www.ourclub
     #[arg(value_parser = parse::parse_name_or_url)]
@@ -56,9 +67,7 @@ impl OpenCommand {
                 context.warn(web.lines(&name.to_host()));
             }
             if context.json {
-                return output::print_json(
-                    &serde_json::json!({ "name": name.to_string(), "url": url }),
-                );
+                return output::print_json(&OpenJson { name: Some(name.clone()), url });
             }
             return self.open_site(context, name, &url);
         }
@@ -75,7 +84,11 @@ impl OpenCommand {
         let serving = serving
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
         let address = format!("http://{}/{}", serving.address(), site.login_path());
-        self.open_or_print_url(context, &address)?;
+        if context.json {
+            output::print_json(&OpenJson { name: None, url: address })?;
+        } else {
+            self.open_or_print_url(context, &address)?;
+        }
         context.show_note("the console is open until you press Ctrl-C");
         while site.idle_time() < CONSOLE_IDLE {
             clock::pause(CONSOLE_IDLE.saturating_sub(site.idle_time()));

@@ -6,7 +6,10 @@
 use std::{
     io::{self, ErrorKind, IsTerminal, Write},
     process::{ExitCode, Stdio},
-    sync::LazyLock,
+    sync::{
+        LazyLock,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use clap::builder::StyledStr;
@@ -17,6 +20,7 @@ use djdns_daemon::{log_buffer::LogBuffer, log_output::LogOutput};
 use djdns_node::flow;
 use djdns_os::{permissions, platform::Platform, process, stdio, terminal::TerminalOutput};
 use indicatif::{ProgressBar, ProgressStyle};
+use schemars::JsonSchema;
 use serde::Serialize;
 use tracing_subscriber::{filter::Targets, prelude::*};
 
@@ -135,8 +139,12 @@ pub(super) fn print_wrapped(text: &str) -> Result<()> {
     print(&fit_to_terminal(text, &io::stdout()))
 }
 
+/// Whether the command has printed a result, which a failure must not follow.
+static HAS_PRINTED: AtomicBool = AtomicBool::new(false);
+
 /// Prints bytes as they are; as [`print`].
 pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
+    HAS_PRINTED.fetch_or(!bytes.is_empty(), Ordering::Relaxed);
     let mut out = io::stdout().lock();
     out.write_all(bytes).and_then(|()| out.flush()).map_err(|error| {
         match stdio::is_reader_gone(&error) {
@@ -156,8 +164,8 @@ pub fn make_output_private() {
     let _ = permissions::set_mode(&file, permissions::mode(&metadata) & 0o700);
 }
 
-/// Prints one JSON value on a line.
-pub fn print_json<T: Serialize>(value: &T) -> Result<()> {
+/// Prints one JSON value on a line. Its command has to declare the type, as [`contract`](super::json::contract) says.
+pub fn print_json<T: Serialize + JsonSchema>(value: &T) -> Result<()> {
     let text = json::to_string(value).map_err(|error| {
         ClientError::refused(format!("cannot write the answer as JSON: {error}"))
     })?;
@@ -256,16 +264,31 @@ pub(crate) fn exit_code(error: &ClientError) -> u8 {
 
 /// Writes an error message with the program's name.
 fn print_error(message: &str) {
-    // A message may repeat a huge argument. Paths and invitations are shorter than WORD_BYTES_MAX.
+    // A closed standard error cannot be reported anywhere.
+    let _ = writeln!(
+        io::stderr(),
+        "{}",
+        format_for_stderr(&format!("djdns: {}", shorten_long_words(message)))
+    );
+}
+
+/// Prints the JSON of a failure, unless the command has printed a result.
+pub(crate) fn print_json_failure(failure: &(impl Serialize + JsonSchema)) {
+    if !HAS_PRINTED.load(Ordering::Relaxed) {
+        // The exit code and standard error report the failure too.
+        let _ = print_json(failure);
+    }
+}
+
+/// A message may repeat a huge argument. Paths and invitations are shorter than [`WORD_BYTES_MAX`].
+pub(crate) fn shorten_long_words(message: &str) -> String {
     let cut = |word: &str| match word.len() > WORD_BYTES_MAX {
         true => {
             truncate_with_length(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..]
         }
         false => word.to_owned(),
     };
-    let message: String = message.split_inclusive([' ', '\n']).map(cut).collect();
-    // A closed standard error cannot be reported anywhere.
-    let _ = writeln!(io::stderr(), "{}", format_for_stderr(&format!("djdns: {message}")));
+    message.split_inclusive([' ', '\n']).map(cut).collect()
 }
 
 /// The longest word that an error message shows in full (choice: PATH_MAX).

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use crate::json::contract::prints;
+use crate::json::peers::PeersJson;
 use clap::Args;
 use djdns_api::{
     peers::PeerList,
@@ -44,6 +46,7 @@ use super::{
 /// Peers that sent provably false data are listed last. This node does not connect to them again.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns peers --json")]
+#[command(add = prints::<PeersJson>())]
 pub(crate) struct PeersCommand {}
 
 impl PeersCommand {

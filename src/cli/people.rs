@@ -6,6 +6,10 @@ pub(super) mod lending;
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
+use crate::members::MemberProposalsJson;
+use crate::page::invite::InviteJson;
+use crate::seats::PruningJson;
 use clap::{Args, Subcommand};
 use djdns_api::{
     change::OperationSubject,
@@ -17,6 +21,7 @@ use djdns_client::{
     ProposalState, ProposeOptions, Result, SignOptions, participant, signing::KeyNames,
 };
 use djdns_os::clock;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -37,6 +42,7 @@ use super::{
 /// decide on each request to join.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns invite\n  djdns invite ourclub")]
+#[command(add = prints::<InviteJson>())]
 pub(crate) struct InviteCommand {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
@@ -60,6 +66,7 @@ impl InviteCommand {
 #[command(
     after_help = "EXAMPLE\n  djdns people\n  djdns people remove dan\n  djdns people ourclub leave"
 )]
+#[command(add = prints::<PeopleJson>())]
 pub(crate) struct PeopleCommand {
     /// The club [default: your only club]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
@@ -72,12 +79,14 @@ pub(crate) struct PeopleCommand {
 enum PeopleSubcommand {
     /// List the members, and who is about to come or go. This is the default.
     #[command(after_help = "EXAMPLE\n  djdns people list")]
+    #[command(add = prints::<PeopleJson>())]
     List,
     /// Show who carries the lent votes, and how yours was cast.
     ///
     /// Lists up to 20 members who carry the most, and names circles of loans, and delegates who are silent or have left. To lend
     /// your vote, see `djdns delegate`.
     #[command(after_help = "EXAMPLE\n  djdns people lending")]
+    #[command(add = prints::<lending::LendingJson>())]
     Lending {
         #[command(flatten)]
         author: SignerArgs,
@@ -86,6 +95,7 @@ enum PeopleSubcommand {
     ///
     /// Gateways, passes and secrets are listed only on the machine that has granted them.
     #[command(after_help = "EXAMPLE\n  djdns people show dan")]
+    #[command(add = prints::<grants::MemberGrantsJson>())]
     Show {
         /// The name of a present or former member, or a key
         name: String,
@@ -99,6 +109,7 @@ enum PeopleSubcommand {
     #[command(
         after_help = "EXAMPLE\n  djdns people remove dan\n  djdns people remove dan eve --keep-grants\n  djdns people remove --file absent.txt"
     )]
+    #[command(add = prints::<ProposalJson>().or::<MemberProposalsJson>("for several people"))]
     Remove {
         /// The members' names, or the first letters of their keys
         #[arg(value_name = "NAME", required_unless_present = "file")]
@@ -124,6 +135,7 @@ enum PeopleSubcommand {
     /// votes for her. On a terminal the command names them and asks first. The removals become one batch, as large
     /// as your free slots allow, and of at most 2,000 members. Removals that are proposed already get your vote.
     #[command(after_help = "EXAMPLE\n  djdns people prune")]
+    #[command(add = prints::<PruningJson>())]
     Prune {
         /// Leave the members their names, services and agents
         #[arg(long)]
@@ -136,6 +148,7 @@ enum PeopleSubcommand {
     /// What this machine has granted ends at once, and the rest is proposed. Where it is unsure whose a grant is, the
     /// command asks.
     #[command(after_help = "EXAMPLE\n  djdns people end dan\n  djdns people end dan nas.ourclub")]
+    #[command(add = prints::<Vec<grants::RevokedGrantJson>>())]
     End {
         /// The former member's name or key
         name: String,
@@ -149,6 +162,7 @@ enum PeopleSubcommand {
     ///
     /// The club stays on this machine, and its names still work.
     #[command(after_help = "EXAMPLE\n  djdns people leave")]
+    #[command(add = prints::<ProposalJson>())]
     Leave {
         /// Do not ask if votes or seats are lent to you
         #[arg(long)]
@@ -219,8 +233,8 @@ impl PeopleCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct PeopleJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PeopleJson<'a> {
     page: String,
     page_id: String,
     members: Vec<PersonJson<'a>>,
@@ -232,8 +246,8 @@ struct PeopleJson<'a> {
     requests: Vec<PersonJson<'a>>,
 }
 
-#[derive(Serialize)]
-struct PersonJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PersonJson<'a> {
     name: &'a str,
     key: String,
     is_own: bool,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     limits::PORTAL_DURATION_DEFAULT,
@@ -11,6 +12,7 @@ use djdns_api::{
 use djdns_base::time;
 use djdns_client::Result;
 use djdns_os::clock;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
@@ -25,6 +27,7 @@ use super::{context::CommandContext, output};
 /// restarts. Its answers have no AD flag and are not cached. `djdns status` shows whether it is on.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns portal\n  djdns portal 15m\n  djdns portal --off")]
+#[command(add = prints::<PortalJson>())]
 pub(crate) struct PortalCommand {
     /// How long portal mode lasts, such as 90s or 10m. At most 30m [default: 5m]
     #[arg(value_name = "DURATION", value_parser = parse_duration)]
@@ -35,8 +38,8 @@ pub(crate) struct PortalCommand {
 }
 
 /// The JSON output.
-#[derive(Default, Serialize)]
-struct PortalJson {
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct PortalJson {
     on: bool,
     resolvers: Vec<String>,
     until: Option<u64>,

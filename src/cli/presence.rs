@@ -1,5 +1,6 @@
 //! `djdns host`, `unhost` and `delegate`: a participant's sealing node and lent votes (G6).
 
+use crate::json::contract::prints;
 use clap::{ArgGroup, Args};
 use djdns_api::{
     draft::PageSelector,
@@ -12,6 +13,7 @@ use djdns_client::{
 };
 use djdns_governance::limits::BASIS_POINTS;
 use djdns_os::clock;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -36,6 +38,7 @@ use super::{
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns host ff.ct --as alice\n  \
                         djdns host ff.ct --node did:key:z6Mk… --as alice")]
+#[command(add = prints::<PresenceJson>())]
 pub(crate) struct HostCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -60,6 +63,7 @@ pub(crate) struct HostCommand {
 /// nodes of enough other members sign.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unhost ff.ct --as alice")]
+#[command(add = prints::<PresenceJson>())]
 pub(crate) struct UnhostCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -91,6 +95,7 @@ pub(crate) struct UnhostCommand {
     after_help = "EXAMPLE\n  djdns delegate ff.ct --to bob=60 --to carol=40 --until 2027-01-15 --as \
                   alice\n  djdns delegate ourclub --to bob --seat\n  djdns delegate ff.ct --back --as alice"
 )]
+#[command(add = prints::<PresenceJson>())]
 pub(crate) struct DelegateCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -121,8 +126,8 @@ pub(crate) struct DelegateCommand {
 }
 
 /// The JSON output of all three commands.
-#[derive(Serialize)]
-struct PresenceJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PresenceJson {
     page: String,
     id: String,
     participant: String,

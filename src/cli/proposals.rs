@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use crate::json::contract::prints;
+use crate::json::petitions::PetitionJson;
+use crate::proposals::single::SingleListing;
 use clap::Args;
 use djdns_api::{
     change::{DiffLine, OperationSubject},
@@ -29,6 +32,7 @@ use djdns_client::{
 use djdns_governance::petition::citation::RequestCitation;
 use djdns_os::clock;
 use djdns_page::{change::ChangeKind, name::Owner};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -58,6 +62,7 @@ use cards::TerminalCardRenderer;
 /// power, the weight of each member's vote.
 #[derive(Args)]
 #[command(after_help = STATES_HELP)]
+#[command(add = prints::<ProposalsJson>().or::<SingleListing>("for a proposal").or::<PetitionJson>("for a request"))]
 pub(crate) struct ProposalsCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -99,8 +104,8 @@ STATES
   dropped     impossible since the members or parameters changed";
 
 /// The JSON output of `proposals`.
-#[derive(Serialize)]
-struct ProposalsJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ProposalsJson<'a> {
     page: String,
     batches: Vec<BatchJson>,
     /// Operations outside batches; with `--batch`, those of the batch.

@@ -5,6 +5,9 @@ use std::{
     path::PathBuf,
 };
 
+use crate::json::contract::prints;
+use crate::members::MemberProposalsJson;
+use crate::propose::batch::ProposedBatchJson;
 use clap::{Args, Subcommand};
 use djdns_api::{
     change::{DiffLine, SiteChange},
@@ -52,6 +55,7 @@ pub mod batch;
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice\n  \
                   djdns propose ff.ct --from-request 4c5d6e --as alice")]
+#[command(add = prints::<ProposalJson>().or::<ProposedBatchJson>("for a request with several names"))]
 pub(crate) struct ProposeCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -107,6 +111,7 @@ enum ProposeSubcommand {
     ///
     /// To go back to an earlier state of the whole page, use `djdns page export PAGE --height N` and `djdns names import`.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct revert f578aa93 --as alice")]
+    #[command(add = prints::<ProposedBatchJson>())]
     Revert {
         /// The proposal or batch, as `djdns page history` shows it: its id, or its first six or more digits
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
@@ -121,6 +126,7 @@ enum SingleOperationSubcommand {
     #[command(
         after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice\n  djdns propose ct link friends DJDNS:FRIENDS.CT/AAAA…"
     )]
+    #[command(add = prints::<ProposalJson>())]
     Link(SubpageArgs),
     /// Add, remove or replace a member, or change the power of one.
     #[command(after_help = "EXAMPLE\n  djdns propose ff.ct participant power bob=3 --as alice")]
@@ -136,6 +142,7 @@ enum SingleOperationSubcommand {
     #[command(
         after_help = "EXAMPLE\n  djdns propose ff.ct params track1_bp=4000 soft_ttl_max=1h --as alice"
     )]
+    #[command(add = prints::<ProposalJson>())]
     Params {
         /// Parameters and their new values
         #[arg(value_name = "KEY=VALUE", required = true, value_parser = args::parse_assignment)]
@@ -143,12 +150,14 @@ enum SingleOperationSubcommand {
     },
     /// Replace the subpage that is linked at a label.
     #[command(after_help = "EXAMPLE\n  djdns propose ct relink friends 5f0c1d --as alice")]
+    #[command(add = prints::<ProposalJson>())]
     Relink(SubpageArgs),
     /// Remove the link to a subpage.
     ///
     /// This needs 70 % of the votes, and takes effect when it is final. The subpage's names then resolve only on
     /// machines that trust the subpage itself.
     #[command(after_help = "EXAMPLE\n  djdns propose ct unlink music --as alice")]
+    #[command(add = prints::<ProposalJson>())]
     Unlink {
         /// One label, directly below the page
         label: String,
@@ -165,6 +174,7 @@ enum ParticipantSubcommand {
                           djdns propose <PAGE> participant add [OPTIONS] --file <FILE>",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant add z6Mk…=2 --acceptance accept:…"
     )]
+    #[command(add = prints::<ProposalJson>().or::<MemberProposalsJson>("with --file"))]
     Add {
         /// The new member's key, and her power, the weight of her vote [default: 1]
         #[arg(value_name = "KEY[=POWER]", value_parser = args::parse_key_and_power, required_unless_present = "file")]
@@ -181,6 +191,7 @@ enum ParticipantSubcommand {
         override_usage = "djdns propose <PAGE> participant remove [OPTIONS] <KEY>...",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant remove bob --as alice"
     )]
+    #[command(add = prints::<ProposalJson>().or::<MemberProposalsJson>("for several keys"))]
     Remove {
         /// The members. Several become one batch
         #[arg(value_name = "KEY", required = true)]
@@ -197,6 +208,7 @@ enum ParticipantSubcommand {
         override_usage = "djdns propose <PAGE> participant power [OPTIONS] <KEY=POWER>",
         after_help = "EXAMPLE\n  djdns propose ff.ct participant power bob=3 --as alice"
     )]
+    #[command(add = prints::<ProposalJson>())]
     Power {
         /// The member and her new power
         #[arg(value_name = "KEY=POWER", value_parser = args::parse_key_with_power)]
@@ -208,6 +220,7 @@ enum ParticipantSubcommand {
         after_help = "EXAMPLE\n  djdns propose ff.ct participant replace z6Mk…old z6Mk…new \
                       --acceptance accept:…"
     )]
+    #[command(add = prints::<ProposalJson>())]
     Replace {
         /// The member's current key
         old: String,
@@ -220,6 +233,14 @@ enum ParticipantSubcommand {
 }
 
 impl ProposeCommand {
+    pub(crate) fn from_request(
+        page: PageSelector,
+        id: String,
+        casting: ProposerArgs,
+    ) -> ProposeCommand {
+        ProposeCommand { page, what: None, from_request: Some(id), casting }
+    }
+
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let ProposeCommand { page, what, from_request, casting } = self;
         let options = ProposeOptions { list_changes: !context.json, ..casting.options() };

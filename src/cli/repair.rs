@@ -6,10 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{grants::StoredAccess, text::grants::describe_stored_access};
 use djdns_client::{ClientError, Result, repair::RepairReport};
 use djdns_store::files::NODE_KEY;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{context::CommandContext, output};
@@ -22,6 +24,7 @@ use super::{context::CommandContext, output};
 #[command(
     after_help = "EXAMPLE\n  djdns repair\n  djdns repair --from ~/djdns.backup\n  djdns repair --reopen share:films.ourclub"
 )]
+#[command(add = prints::<RepairJson>())]
 pub(crate) struct RepairCommand {
     /// Take the lost files from this backup; `-` is standard input. Their shares and secrets stay closed until you confirm them
     #[arg(long, value_name = "BACKUP", group = "action")]
@@ -41,8 +44,8 @@ pub(crate) struct RepairCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct RepairJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RepairJson {
     /// The files that were taken from the backup.
     taken: Vec<String>,
     /// The files that are still lost or missing.

@@ -4,6 +4,8 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
+use crate::json::contract::prints;
+use crate::propose::batch::ProposedBatchJson;
 use clap::{Args, Subcommand};
 use djdns_api::{
     draft::PageSelector,
@@ -13,7 +15,10 @@ use djdns_api::{
 use djdns_base::id::Id;
 use djdns_client::{
     Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
-    petition::{RequestedChange, parse_page_id, zone::request_zone},
+    petition::{
+        RequestedChange, parse_page_id,
+        zone::{preview_request, request_zone},
+    },
     signing::KeyNames,
 };
 use djdns_page::{change::ChangeKind, name::Name, record::RecordType};
@@ -23,8 +28,10 @@ use super::{
     context::CommandContext,
     json::petitions::PetitionJson,
     output::{self, TextColor},
+    propose::batch::DryRunArgs,
     requests,
     subpage::SubpageArgs,
+    unchanged::{NOTHING_TO_SET, show_unchanged},
     zone,
 };
 
@@ -77,6 +84,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> set [OPTIONS] <OWNER> <TYPE> <RDATA>...",
         after_help = "EXAMPLE\n  djdns request ff.ct set friend A 192.0.2.7 --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>().or::<()>("if nothing has to change"))]
     Set {
         #[command(flatten)]
         record: RecordArgs,
@@ -88,6 +96,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> add [OPTIONS] <OWNER> <TYPE> <RDATA>...",
         after_help = "EXAMPLE\n  djdns request ff.ct add shop A 192.0.2.8 --and 'set www.shop CNAME shop' --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>().or::<()>("if nothing has to change"))]
     Add {
         #[command(flatten)]
         record: RecordArgs,
@@ -96,20 +105,25 @@ enum RequestSubcommand {
     },
     /// Request the records of a zone file.
     ///
-    /// Each name in the file gets exactly the records of the file. Other names stay as they are. Up to 16 names may change.
+    /// Each name in the file gets exactly the records of the file. Other names stay as they are. Up to 16 names may change, and
+    /// with --whole 255. $INCLUDE reads files in or below the zone file's folder.
     ///
     /// With --whole, a job keeps a page in line with a zone file in git, and needs no member's key. The job fails
-    /// while the file has a change that the members have rejected.
+    /// while the file has a change that the members have rejected. With --whole or in a dry run, the command first waits until this
+    /// machine's copy of the page is in sync with a peer, and otherwise exits with 4.
     #[command(
         override_usage = "djdns request <PAGE> apply [OPTIONS] <FILE>",
         after_help = "EXAMPLE\n  djdns request ff.ct apply shop.zone --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>().or::<ProposedBatchJson>("in a dry run").or::<()>("if nothing has to change"))]
     Apply {
         /// The zone file (RFC 1035), with names relative to the page; `-` is standard input
         file: PathBuf,
         /// The file is the whole zone: also delete the names that it lacks, replace your earlier request, and own no name
         #[arg(long, conflicts_with_all = ["and", "page-id"])]
         whole: bool,
+        #[command(flatten)]
+        dry_run: DryRunArgs,
         #[command(flatten)]
         message: RequestMessageArgs,
     },
@@ -118,6 +132,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> delete [OPTIONS] <OWNER> [TYPE] [RDATA]...",
         after_help = "EXAMPLE\n  djdns request ff.ct delete shop.brickwindows CNAME --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>().or::<()>("if nothing has to change"))]
     Delete {
         /// The name, relative to the page; `@` is the page itself
         owner: String,
@@ -135,6 +150,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> link [OPTIONS] <LABEL> <PAGE-ID>",
         after_help = "EXAMPLE\n  djdns request ct link friends DJDNS:FRIENDS.CT/AAAA… --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>())]
     Link {
         #[command(flatten)]
         subpage: SubpageArgs,
@@ -146,6 +162,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> relink [OPTIONS] <LABEL> <PAGE-ID>",
         after_help = "EXAMPLE\n  djdns request ct relink friends 5f0c1d --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>())]
     Relink {
         #[command(flatten)]
         subpage: SubpageArgs,
@@ -157,6 +174,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> unlink [OPTIONS] <LABEL>",
         after_help = "EXAMPLE\n  djdns request ct unlink music --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>())]
     Unlink {
         /// One label, directly below the page
         label: String,
@@ -170,6 +188,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> hand-over [OPTIONS] <NAME> <KEY>",
         after_help = "EXAMPLE\n  djdns request ff.ct hand-over friend z6Mk… --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>())]
     HandOver {
         /// The name, relative to the page
         name: String,
@@ -184,6 +203,7 @@ enum RequestSubcommand {
         override_usage = "djdns request <PAGE> give-up [OPTIONS] <NAME>",
         after_help = "EXAMPLE\n  djdns request ff.ct give-up friend --as zoe"
     )]
+    #[command(add = prints::<PetitionJson>())]
     GiveUp {
         /// The name, relative to the page
         name: String,
@@ -198,6 +218,7 @@ enum RequestSubcommand {
         override_usage = "djdns request status [OPTIONS] [ID]",
         after_help = "EXAMPLE\n  djdns request status 4c5d6e --json"
     )]
+    #[command(add = prints::<Vec<PetitionJson>>().or::<PetitionJson>("with an id"))]
     Status {
         /// The request: its id, or its first six or more digits [default: all requests made on this machine]
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
@@ -211,6 +232,7 @@ enum RequestSubcommand {
         override_usage = "djdns request withdraw [OPTIONS] <ID>",
         after_help = "EXAMPLE\n  djdns request withdraw 4c5d6e"
     )]
+    #[command(add = prints::<PetitionJson>())]
     Withdraw {
         /// The request: its id, or its first six or more digits
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
@@ -322,15 +344,22 @@ impl RequestCommand {
                 let change = RequestedChange::Change(Change::Add(record.into_record()?));
                 send(context, &page, change, author, message)
             }
-            (Some(page), RequestSubcommand::Apply { file, whole: true, message }) => {
+            (Some(page), RequestSubcommand::Apply { file, whole, dry_run, message })
+                if dry_run.is_set() =>
+            {
+                if !message.and.is_empty() || message.page_id.is_some() {
+                    return Err(ClientError::invalid(
+                        "a dry run takes neither --and nor --page-id",
+                    ));
+                }
+                let zone = zone::read_for_request(context, &file)?;
+                let preview = preview_request(context, &page, &zone, whole, author.key)?;
+                dry_run.show(context, &preview)
+            }
+            (Some(page), RequestSubcommand::Apply { file, whole: true, message, .. }) => {
+                let text = zone::read_for_request(context, &file)?.text;
                 let options = RequestOptions { key: author.key, message: message.words };
-                match request_zone(
-                    context,
-                    &page,
-                    &file,
-                    &zone::read_for_request(&file)?,
-                    &options,
-                )? {
+                match request_zone(context, &page, &file, &text, &options)? {
                     Some(report) => show_sent(context, &report),
                     None if context.json => output::print_json(&()),
                     None => {
@@ -341,8 +370,11 @@ impl RequestCommand {
                     }
                 }
             }
-            (Some(page), RequestSubcommand::Apply { file, whole: false, message }) => {
-                let change = RequestedChange::Zone { text: zone::read_for_request(&file)?, file };
+            (Some(page), RequestSubcommand::Apply { file, whole: false, message, .. }) => {
+                let change = RequestedChange::Zone {
+                    text: zone::read_for_request(context, &file)?.text,
+                    file,
+                };
                 send(context, &page, change, author, message)
             }
             (
@@ -407,8 +439,10 @@ fn send(
     }
     let page = message.page_id.map_or_else(|| page.to_owned(), |id| id.to_string());
     let changes: Vec<RequestedChange> = [change].into_iter().chain(message.and).collect();
-    let report = context.request_changes(&page, &changes, &options)?;
-    show_sent(context, &report)
+    match context.request_changes(&page, &changes, &options) {
+        Err(ClientError::Unchanged { name }) => show_unchanged(context, &name, NOTHING_TO_SET),
+        report => show_sent(context, &report?),
+    }
 }
 
 pub(super) fn show_sent(context: &mut CommandContext, report: &Petition) -> Result<()> {
@@ -463,7 +497,7 @@ fn show_own_requests(context: &mut CommandContext) -> Result<()> {
     context.print_paged(&text)
 }
 
-fn show(context: &mut CommandContext, report: &Petition) -> Result<()> {
+pub(crate) fn show(context: &mut CommandContext, report: &Petition) -> Result<()> {
     if context.json {
         return output::print_json(&PetitionJson::from(report));
     }

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use crate::json::contract::prints;
 use clap::{ArgGroup, Args};
 use djdns_api::{
     draft::PageSelector,
@@ -18,7 +19,9 @@ use djdns_client::{
     Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
     moderation::RequestFilter, propose::entry, review::ReviewsById, signing, signing::KeyNames,
 };
+use djdns_governance::petition::request::PARTS_MAX;
 use djdns_os::clock;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::decide::BulkDecision;
@@ -50,6 +53,7 @@ mod decide;
     group = ArgGroup::new("decision").conflicts_with_all(["all", "follow"]),
     after_help = "EXAMPLE\n  djdns requests ff.ct --follow\n  djdns requests ff.ct --only new --approve --yes --as alice"
 )]
+#[command(add = prints::<RequestsJson>().or::<decide::BulkDecisionJson>("with --approve or --refuse").or::<MarkedRequestJson>("with --follow, on each line"))]
 pub(crate) struct RequestsCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -95,15 +99,15 @@ pub(crate) struct RequestsCommand {
 }
 
 /// The JSON output of `requests`.
-#[derive(Serialize)]
-struct RequestsJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RequestsJson<'a> {
     page: String,
     petitions: Vec<MarkedRequestJson<'a>>,
 }
 
 /// A request in JSON, with what a moderator sorts it by.
-#[derive(Serialize)]
-struct MarkedRequestJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MarkedRequestJson<'a> {
     #[serde(flatten)]
     report: PetitionJson<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -334,6 +338,9 @@ fn describe_outcome(petition: &Petition, known: &KeyNames) -> Option<String> {
         (PetitionState::OnItsWay, ..) => {
             Some("no node of the page has responded yet. The daemon keeps trying".to_owned())
         }
+        (PetitionState::NotTaken, ..) if petition.parts.len() > PARTS_MAX => Some(format!(
+            "only a member's machine with version 0.10 or later takes more than {PARTS_MAX} names. The daemon keeps trying"
+        )),
         (PetitionState::Expired, ..) => {
             Some("no participant decided in time. Send the request again".to_owned())
         }

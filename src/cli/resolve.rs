@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     failure::Failure,
@@ -30,6 +31,7 @@ use super::{
 /// record that makes changes final, with its number (height), and what proves the page.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns resolve brickwindows.ff.ct AAAA --trace")]
+#[command(add = prints::<json::lookup::LookupJson>())]
 pub(crate) struct ResolveCommand {
     /// The domain name, or an IP address for its reverse name
     #[arg(value_parser = args::parse_name)]

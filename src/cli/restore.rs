@@ -5,8 +5,10 @@ use std::{
     path::PathBuf,
 };
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_client::{ClientError, RestoreOptions, Result, keys::code};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::backup::BackupContentsReport;
@@ -29,6 +31,7 @@ use crate::{context::CommandContext, output};
 #[command(
     after_help = "EXAMPLE\n  djdns restore ~/djdns.backup\n  gpg -d djdns.backup.gpg | djdns restore -"
 )]
+#[command(add = prints::<RestoreJson>())]
 pub(crate) struct RestoreCommand {
     /// The file that `djdns backup` wrote; `-` is standard input
     #[arg(value_name = "FILE")]
@@ -43,8 +46,8 @@ pub(crate) struct RestoreCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct RestoreJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RestoreJson {
     #[serde(flatten)]
     contents: BackupContentsReport,
     data_dir: String,
@@ -54,8 +57,8 @@ struct RestoreJson {
 }
 
 /// A participant who has to choose the new node.
-#[derive(Debug, Serialize)]
-struct HostingChangeJson {
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct HostingChangeJson {
     page: String,
     participant: String,
     #[serde(skip)]

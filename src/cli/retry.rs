@@ -1,9 +1,14 @@
 //! `djdns retry`: proposes a failed proposal again. Also such proposals in the JSON of other commands.
 
+use crate::json::contract::prints;
+use crate::json::proposals::ProposalJson;
+use crate::members::MemberProposalsJson;
+use crate::propose::batch::ProposedBatchJson;
 use clap::Args;
 use djdns_api::people::{ProposalSetback, ProposalWithSetback};
 use djdns_base::util::plural::to_strings;
 use djdns_client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -22,6 +27,7 @@ use super::{
 /// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
+#[command(add = prints::<ProposalJson>().or::<ProposedBatchJson>("for a batch").or::<MemberProposalsJson>("for several people"))]
 pub(crate) struct RetryCommand {
     /// The proposal: the first six or more digits of its id [default: your only failed proposal]
     #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
@@ -37,9 +43,8 @@ pub(crate) struct RetryCommand {
 impl RetryCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let mut failed = context.list_setbacks(self.author.as_deref())?;
-        failed.retain(|own| {
-            own.can_retry() && self.id.as_ref().is_none_or(|id| own.has_id_prefix(id))
-        });
+        let id = self.id.as_ref().map(|id| context.resolve_request_id(id));
+        failed.retain(|own| own.can_retry() && id.as_ref().is_none_or(|id| own.has_id_prefix(id)));
         let own = match (&failed[..], &self.id) {
             ([own], _) => own,
             ([], None) => return Err(ClientError::not_found("you have no failed proposal")),
@@ -71,7 +76,8 @@ impl RetryCommand {
 }
 
 /// A report in JSON, with the user's setbacks as a further field.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "{T}", description = "")]
 pub(crate) struct ReportWithSetbacks<T> {
     #[serde(flatten)]
     report: T,
@@ -89,8 +95,8 @@ impl<T> ReportWithSetbacks<T> {
 }
 
 /// A setback in JSON output.
-#[derive(Serialize)]
-struct SetbackJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SetbackJson {
     page_id: String,
     id: String,
     reason: ProposalSetback,

@@ -13,8 +13,16 @@ use djdns_client::{
     signing,
     signing::KeyNames,
 };
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::{context::CommandContext, members, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PruningJson {
+    proposed: usize,
+    members: Vec<String>,
+}
 
 /// Offers a user at a terminal to lend the seat with the vote, and puts the reply into `options`.
 pub(super) fn offer_seat_loan(
@@ -140,8 +148,7 @@ pub(super) fn prune_vanished_members(
     let summary = propose_removing_vanished(context, page, pruning.as_ref(), options)?;
     if context.json {
         let members = pruning.map_or_default(|pruning| pruning.members);
-        let report =
-            serde_json::json!({ "proposed": members.len(), "members": to_strings(&members) });
+        let report = PruningJson { proposed: members.len(), members: to_strings(&members) };
         return output::print_json(&report);
     }
 

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use crate::json::contract::prints_no_json;
 use clap::Args;
 use djdns_api::{files::SERVICE_DATA_DIR, text::shell_word::shell_quote};
 use djdns_client::{
@@ -55,6 +56,7 @@ use super::{GlobalOptions, beginning, context::CommandContext, hooks::SystemServ
 /// lists the ports.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns serve --dns 127.0.0.1:5300 --peer 192.0.2.7:31415")]
+#[command(add = prints_no_json("its addresses, as text"))]
 pub(crate) struct ServeCommand {
     /// Address for DNS; may be repeated [default: the configuration, or else port 53 of localhost]
     #[arg(long, value_name = "ADDR", value_parser = errors::address)]

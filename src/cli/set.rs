@@ -1,5 +1,9 @@
 //! `djdns set`, `add` and `delete`: change the records of a name.
 
+use crate::json::contract::prints;
+use crate::json::petitions::PetitionJson;
+use crate::json::proposals::ProposalJson;
+use crate::propose::batch::ProposedBatchJson;
 use clap::Args;
 use djdns_api::{
     draft::PageSelector,
@@ -10,7 +14,7 @@ use djdns_api::{
     },
 };
 use djdns_client::{
-    ProposeOptions, Result, SetOptions, Submitted, participant,
+    ClientError, ProposeOptions, Result, SetOptions, Submitted, participant,
     propose::{everyday::EditAction, plan::EditPlan},
 };
 use djdns_page::name::Owner;
@@ -20,6 +24,7 @@ use super::{
     context::CommandContext,
     propose::{self, ProposerArgs},
     request,
+    unchanged::{NOTHING_TO_DELETE, NOTHING_TO_SET, show_unchanged},
 };
 
 mod removal;
@@ -30,6 +35,7 @@ mod removal;
 /// group's page it is a request. At a reverse name, such as 10.2.0.192.in-addr.arpa, a name makes a PTR record.
 ///
 /// The change includes your open changes of that name, and takes their place. A name that this machine has claimed changes at once.
+/// If the name has the value already, the command changes nothing, and succeeds.
 ///
 /// One argument after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. An escape such as \; counts
 /// in both forms, but a backslash before a letter stays. Outside quotes, two backslashes or one before three digits are refused.
@@ -37,6 +43,7 @@ mod removal;
 #[command(
     after_help = "EXAMPLE\n  djdns set nas.ff.ct 192.168.1.20 --as alice\n  djdns set photos.ff.ct nas.ff.ct --as alice\n  djdns set ff.ct MX 10 mail.example.org --as alice\n  djdns set www 192.0.2.80 --page ff.ct --as alice"
 )]
+#[command(add = prints::<ProposalJson>().or::<PetitionJson>("without a vote").or::<()>("if nothing has to change"))]
 pub(crate) struct SetCommand {
     #[command(flatten)]
     change: NameValueArgs,
@@ -47,6 +54,7 @@ pub(crate) struct SetCommand {
 #[command(
     after_help = "EXAMPLE\n  djdns add nas.ff.ct 2001:db8::20 --as alice\n\nTo add a person, see `djdns invite`. To add a site, see `djdns site publish`."
 )]
+#[command(add = prints::<ProposalJson>().or::<PetitionJson>("without a vote").or::<()>("if nothing has to change"))]
 pub(crate) struct AddCommand {
     #[command(flatten)]
     change: NameValueArgs,
@@ -77,10 +85,13 @@ struct NameValueArgs {
 }
 
 /// Delete a name, or one of its addresses.
+///
+/// If there is nothing to delete, the command says so, and succeeds.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns delete shop.brickwindows.ff.ct --as alice\n  djdns delete brickwindows.ff.ct 192.0.2.42 --as alice"
 )]
+#[command(add = prints::<ProposalJson>().or::<ProposedBatchJson>("with --below").or::<PetitionJson>("without a vote").or::<()>("if nothing has to change"))]
 pub(crate) struct DeleteCommand {
     #[command(flatten)]
     target: NameArgs,
@@ -117,18 +128,19 @@ impl DeleteCommand {
         }
 
         let options = SetOptions { propose: casting.options(), ttl: None };
-        let submitted = context.edit_records(&page, &owner, EditAction::Delete, &value, &options);
 
-        // A second name is read as the target of an alias.
+        // A second name is read as the target of an alias. If that is a mistake, the command must not succeed.
         let ending = format!(".{}", display_domain(&page.name));
-        if submitted.is_err()
-            && value.first().is_some_and(|word| display_domain(word).ends_with(&ending))
-        {
+        let may_be_mistake =
+            value.first().is_some_and(|word| display_domain(word).ends_with(&ending));
+        let action = if may_be_mistake { EditAction::Delete } else { EditAction::DeleteIfPresent };
+        let submitted = context.edit_records(&page, &owner, action, &value, &options);
+        if submitted.is_err() && may_be_mistake {
             context.show_hint(
                 "`djdns delete` takes one name, and then its values. Run it once for each name",
             );
         }
-        print_submitted(context, &page.selector, submitted?)
+        print_submitted(context, &page.selector, submitted, NOTHING_TO_DELETE)
     }
 }
 
@@ -166,14 +178,22 @@ impl NameValueArgs {
     fn submit(self, context: &mut CommandContext, action: EditAction) -> Result<()> {
         let options = SetOptions { propose: self.casting.options(), ttl: self.ttl };
         let (page, owner) = self.target.find(context, &options.propose)?;
-        let submitted = context.edit_records(&page, &owner, action, &self.value, &options)?;
-        print_submitted(context, &page.selector, submitted)
+        let submitted = context.edit_records(&page, &owner, action, &self.value, &options);
+        print_submitted(context, &page.selector, submitted, NOTHING_TO_SET)
     }
 }
 
-fn print_submitted(context: &mut CommandContext, page: &str, submitted: Submitted) -> Result<()> {
+/// `if_unchanged` says of the name that the goal holds already.
+fn print_submitted(
+    context: &mut CommandContext,
+    page: &str,
+    submitted: Result<Submitted>,
+    if_unchanged: &str,
+) -> Result<()> {
     match submitted {
-        Submitted::Proposal(proposal) => propose::print_proposal(context, page, &proposal),
-        Submitted::Petition(petition) => request::show_sent(context, &petition),
+        Ok(Submitted::Proposal(proposal)) => propose::print_proposal(context, page, &proposal),
+        Ok(Submitted::Petition(petition)) => request::show_sent(context, &petition),
+        Err(ClientError::Unchanged { name }) => show_unchanged(context, &name, if_unchanged),
+        Err(error) => Err(error),
     }
 }

@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::json::contract::prints_no_json;
 use clap::{Args, Command, builder::Resettable};
 use clap_complete::{Shell, env::Shells};
 use djdns_client::{ClientError, Result};
@@ -18,6 +19,7 @@ use super::{build_command, complete, context::CommandContext, output};
 /// their names and members, and the ids of open proposals.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns completions bash > djdns.bash && . ./djdns.bash")]
+#[command(add = prints_no_json("the script"))]
 pub(crate) struct CompletionsCommand {
     /// The shell
     shell: Shell,
@@ -30,6 +32,7 @@ pub(crate) struct CompletionsCommand {
 #[command(
     after_help = "EXAMPLE\n  djdns man | man -l -\n  djdns man --dir ~/.local/share/man/man1"
 )]
+#[command(add = prints_no_json("the manual page"))]
 pub(crate) struct ManCommand {
     /// Write djdns.1, djdns-page.1 and so on into this directory. This replaces only manual pages of djdns
     #[arg(long, value_name = "DIR")]

@@ -1,10 +1,14 @@
 //! `djdns simulate`: runs many nodes in one process, in virtual time, with random faults.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::limits::TEXT_FILE_BYTES_MAX;
 use djdns_base::util::text_file;
 use djdns_client::{ClientError, Result, input::InputLimit, session::read_env_var};
 use djdns_config::paths;
+use djdns_simulation::Outcome;
+use djdns_simulation::laptops::LaptopSimReport;
+use djdns_simulation::scale::Report;
 use djdns_simulation::{
     Crowd,
     laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
@@ -13,6 +17,7 @@ use djdns_simulation::{
     scale::{NODES_MAX, NODES_MIN},
     scenario::{EMBEDDED, Scenario},
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -46,6 +51,7 @@ mod measure;
 #[command(
     after_help = "EXAMPLE\n  djdns simulate in-step --seed 7\n  djdns simulate --list\n  djdns simulate --nodes 100\n  djdns simulate --laptops 5 --seeds 100"
 )]
+#[command(add = prints::<Vec<Outcome>>().or::<Vec<ScenarioRow>>("for the list of scenarios").or::<Vec<LifeOutcome>>("for whole lives of clubs").or::<Vec<LaptopSimReport>>("for laptops").or::<Vec<Report>>("for many nodes"))]
 pub(crate) struct SimulateCommand {
     /// Name of a scenario, or a TOML file [default: list the scenarios]
     #[arg(value_name = "SCENARIO")]
@@ -80,8 +86,8 @@ pub(crate) struct SimulateCommand {
 }
 
 /// A scenario in a list.
-#[derive(Serialize)]
-struct ScenarioRow {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ScenarioRow {
     name: String,
     about: String,
 }
@@ -143,7 +149,7 @@ impl SimulateCommand {
     }
 }
 
-fn check_outcome(outcome: &djdns_simulation::Outcome) -> Result<()> {
+fn check_outcome(outcome: &Outcome) -> Result<()> {
     let Some(failure) = &outcome.failure else { return Ok(()) };
     Err(ClientError::refused(format!("{failure}. To repeat it: {}", outcome.again)))
 }
@@ -194,10 +200,9 @@ fn list_scenarios(context: &mut CommandContext) -> Result<()> {
     context.print_paged(&table.render(context.style))
 }
 
-fn format_outcome(outcome: &djdns_simulation::Outcome) -> String {
-    let djdns_simulation::Outcome { scenario, seed, seconds, events, messages, seals, .. } =
-        outcome;
-    let djdns_simulation::Outcome { changes, questions, answered, lied, .. } = outcome;
+fn format_outcome(outcome: &Outcome) -> String {
+    let Outcome { scenario, seed, seconds, events, messages, seals, .. } = outcome;
+    let Outcome { changes, questions, answered, lied, .. } = outcome;
     let word = if outcome.ok { "ok" } else { "failed" };
     format!(
         "{scenario}, seed {seed}: {word}; {seconds} s, {events} events, {messages} messages, {seals} \

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::json::contract::prints;
 use clap::Args;
+use djdns_api::report::running::Stats;
 use djdns_api::report::running::{
     ContentStats, ForwardingCounts, MirrorStats, PeerStats, Queries, Stats as Report, Times,
     UpstreamReport,
@@ -23,6 +25,7 @@ use super::{
 /// numbers at /metrics on the HTTP port.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns stats --json")]
+#[command(add = prints::<Stats>())]
 pub(crate) struct StatsCommand {}
 
 impl StatsCommand {

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use crate::json::contract::prints;
+use crate::retry::ReportWithSetbacks;
 use clap::Args;
 use djdns_api::{
     light::LightCopyReport,
@@ -61,6 +63,7 @@ mod check;
 /// --check it is 0 only if the daemon answers DNS. With --json, each row under `waiting` is a single change, and not a batch.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns status --details\n  djdns status --json")]
+#[command(add = prints::<ReportWithSetbacks<json::status::StatusJson>>().or::<check::StatusCheckJson>("with --check"))]
 pub(crate) struct StatusCommand {
     /// Only send a DNS query to each of the daemon's addresses, and fail unless all answer. For health checks
     #[arg(long)]

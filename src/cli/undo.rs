@@ -2,21 +2,37 @@
 
 use std::io::{self, IsTerminal};
 
+use crate::json::contract::prints;
+use crate::json::petitions::PetitionJson;
 use clap::Args;
 use djdns_api::{draft::PageSelector, sentence::ChangeReview};
 use djdns_client::{
-    ClientError, Id, Result, Risk,
+    ClientError, Id, Petition, Result, Risk,
+    proposal::NamedItem,
     signing::KeyNames,
     undo::{UndoPlan, UndoRequest},
 };
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::{
     args::{self, SignerArgs},
     context::CommandContext,
     output::{self, TerminalStyle},
     proposals::cards::TerminalCardRenderer,
+    request,
 };
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UndoJson {
+    page_id: String,
+    proposal: Id,
+    step: &'static str,
+    /// False in a dry run.
+    done: bool,
+    /// The proposals that revert it.
+    proposed: Vec<String>,
+}
 
 /// Take back your proposal, or propose to revert a change.
 ///
@@ -24,7 +40,8 @@ use super::{
 /// vote becomes no. If the proposal has passed, the opposite is proposed, which needs votes like any change. A site or a batch
 /// of names is undone as a whole.
 ///
-/// With the id of a proposal, it takes back that open proposal of yours, or proposes to revert that change of any member.
+/// With the id of a proposal, it takes back that open proposal of yours, or proposes to revert that change of any member. The id of a
+/// request stands for its proposal, and a request that still waits is withdrawn.
 ///
 /// Without an id it is about your latest proposal. Proposals that you have taken back or undone are skipped, so the next
 /// `djdns undo` is about the proposal before. But a revert with an id or a reason counts as your latest proposal.
@@ -32,6 +49,7 @@ use super::{
 #[command(
     after_help = "EXAMPLE\n  djdns undo --dry-run\n  djdns undo 1f2e3d4c --reason 'that address is not theirs'"
 )]
+#[command(add = prints::<UndoJson>().or::<PetitionJson>("for a request that waits"))]
 pub(crate) struct UndoCommand {
     /// The club, or the id of a proposal [default: the club of your latest proposal]
     #[arg(value_name = "CLUB", value_parser = args::parse_page_selector)]
@@ -53,9 +71,30 @@ pub(crate) struct UndoCommand {
 }
 
 impl UndoCommand {
+    fn take_back_request(self, context: &mut CommandContext, request: &Petition) -> Result<()> {
+        if self.dry_run {
+            return request::show(context, request);
+        }
+
+        let risk = Risk::new(
+            format!("this withdraws the request to {}", request.describe_goal()),
+            "Withdraw it?",
+        );
+        context.require_consent(&risk, self.yes)?;
+        let withdrawn =
+            context.withdraw_request(&request.id.to_string(), self.author.key.as_deref())?;
+        request::show(context, &withdrawn)
+    }
+
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
-        let place = match &self.page {
-            Some(page) => context.named_proposal(page, self.id.as_deref())?,
+        let named = self
+            .page
+            .as_ref()
+            .map(|page| context.named_proposal(page, self.id.as_deref()))
+            .transpose()?;
+        let place = match named.flatten() {
+            Some(NamedItem::Request(request)) => return self.take_back_request(context, &request),
+            Some(NamedItem::Proposal(place)) => Some(place),
             None => None,
         };
         let request = UndoRequest {
@@ -100,13 +139,13 @@ impl UndoCommand {
             proposals = undone.proposals.iter().map(Id::to_string).collect();
         }
         if context.json {
-            return output::print_json(&json!({
-                "page_id": page,
-                "proposal": id.to_string(),
-                "step": step,
-                "done": !self.dry_run,
-                "proposed": proposals,
-            }));
+            return output::print_json(&UndoJson {
+                page_id: page,
+                proposal: id,
+                step,
+                done: !self.dry_run,
+                proposed: proposals,
+            });
         }
         // As `djdns propose` prints them: a person at a terminal needs no id.
         proposals.retain(|_| context.details || context.quiet || !io::stdout().is_terminal());

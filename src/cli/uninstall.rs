@@ -2,7 +2,9 @@
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
 use clap::Args;
+use djdns_api::uninstall::UninstallReport;
 use djdns_api::{
     text::{
         shell_word::shell_quote,
@@ -22,6 +24,7 @@ use super::{context::CommandContext, output};
 /// Leave each club first, with `djdns people leave`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns uninstall --dry-run")]
+#[command(add = prints::<UninstallReport>().or::<Installation>("with --dry-run"))]
 pub(crate) struct UninstallCommand {
     /// Also delete the settings and the data: this machine's copies of clubs, sites and music
     #[arg(long)]

@@ -2,17 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use crate::json::contract::prints;
+use crate::json::petitions::PetitionJson;
+use crate::propose::batch::ProposedBatchJson;
 use clap::{ArgGroup, Args};
 use djdns_api::{
     draft::PageSelector,
-    text::{review::standing, truncate_with_length},
+    text::{review::standing, shell_word::quote_page_name, truncate_with_length},
     vote::{NameScope, TallyOverview},
 };
 use djdns_client::{
-    ClientError, ErrorKind, Result, SignOptions, Tally, input::InputLimit, signing::KeyNames,
-    vote::VoteMode,
+    ClientError, ErrorKind, Petition, PetitionState, Result, SignOptions, Tally, input::InputLimit,
+    proposal::NamedItem, signing::KeyNames, vote::VoteMode,
 };
 use djdns_governance::ballot::Choice;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -22,6 +26,8 @@ use super::{
     json::proposals::{BatchJson, ProposalJson},
     output,
     proposals::{self, ProposalDisplayData, ProposalsCommand},
+    propose::{ProposeCommand, ProposerArgs},
+    request,
 };
 use crate::limits::VOTE_INPUT_BYTES_MAX;
 
@@ -31,6 +37,8 @@ use crate::limits::VOTE_INPUT_BYTES_MAX;
 /// shows the ids of open proposals. The id of a batch votes on all changes in it. If a batch has lost one of its changes, an
 /// approval counts for the rest, and the command exits with 1. It counts for nothing if the rest removes a name, or may be half
 /// of a rename. If a correction has replaced the batch, --withdraw also takes back your vote on the correction.
+///
+/// The id of a request works too. While it waits, approving proposes it with your vote, and --reject refuses it with your reason.
 ///
 /// The page can be left out. If the change is final already, --reject and --withdraw print the command that proposes to undo
 /// it, with your reason.
@@ -49,6 +57,7 @@ use crate::limits::VOTE_INPUT_BYTES_MAX;
     after_help = "EXAMPLE\n  djdns vote ff.ct 1f2e3d4c 5b6a7988 --as bob\n  \
                   djdns vote 1f2e3d4c --reject --reason 'that address is not theirs'"
 )]
+#[command(add = prints::<ProposalJson>().or::<BatchJson>("for a batch").or::<MultiVoteJson>("for several ids").or::<ProposedBatchJson>("if it approves a request with several names").or::<PetitionJson>("if it refuses or withdraws a request"))]
 pub(crate) struct VoteCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -106,10 +115,17 @@ impl VoteCommand {
         let mut voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting);
         if !is_searched
             && voted.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
-            && let Ok(Some(place)) = context.named_proposal(&self.page, None)
+            && let Ok(Some(NamedItem::Proposal(place))) = context.named_proposal(&self.page, None)
         {
             prefixes.push(std::mem::replace(&mut self.page, place.selector));
             voted = context.vote_and_describe(&self.page, &prefixes, choice, &options, voting);
+        }
+
+        if voted.is_err() {
+            let waiting = take_waiting_requests(context, &mut prefixes);
+            if !waiting.is_empty() {
+                return decide_requests(context, &waiting, &prefixes, choice, options);
+            }
         }
 
         let voted = voted?;
@@ -133,17 +149,61 @@ impl VoteCommand {
 
 /// The page in which a word is a proposal. `None` if the word is meant as a page.
 fn page_of_proposal(context: &mut CommandContext, word: &str) -> Result<Option<String>> {
-    match context.named_proposal(word, None) {
-        Ok(place) => Ok(place.map(|place| place.selector)),
-        Err(error) if error.kind() == ErrorKind::NotFound => Err(error),
-        // For a request, the vote names the command that decides it.
-        Err(error) => context.resolve_club(None).map(Some).map_err(|_| error),
-    }
+    Ok(context.named_proposal(word, None)?.map(|item| match item {
+        NamedItem::Proposal(place) => place.selector,
+        NamedItem::Request(request) => request.page_id.to_string(),
+    }))
+}
+
+/// Removes the ids of requests that no member has decided, and returns these requests.
+fn take_waiting_requests(
+    context: &mut CommandContext,
+    prefixes: &mut Vec<String>,
+) -> Vec<Petition> {
+    let mut waiting = Vec::new();
+    prefixes.retain(|prefix| {
+        let found =
+            context.petition(prefix).ok().filter(|request| request.state == PetitionState::Waiting);
+        found.map(|request| waiting.push(request)).is_none()
+    });
+    waiting
+}
+
+/// A vote on a request that waits decides it. `others` are the ids of proposals in the same command.
+fn decide_requests(
+    context: &mut CommandContext,
+    waiting: &[Petition],
+    others: &[String],
+    choice: Choice,
+    options: SignOptions,
+) -> Result<()> {
+    let ([request], []) = (waiting, others) else {
+        let page = quote_page_name(&waiting[0].page);
+        return Err(ClientError::invalid(format!(
+            "`{}` is a request that waits, and has to be the only id
+To decide several: `djdns requests {page} ID... --approve`",
+            waiting[0].id.short()
+        )));
+    };
+
+    let (page, id) = (request.page_id.to_string(), request.id.to_string());
+    let SignOptions { key, reason } = options;
+    let decided = match choice {
+        Choice::Approve => {
+            let casting = ProposerArgs { author: SignerArgs { key }, no_vote: false, reason };
+            return ProposeCommand::from_request(page, id, casting).run(context);
+        }
+        Choice::Reject => {
+            context.refuse_petition(&id, &reason.unwrap_or_default(), key.as_deref())?
+        }
+        Choice::Withdraw => context.withdraw_request(&id, key.as_deref())?,
+    };
+    request::show(context, &decided)
 }
 
 /// The JSON output of `vote` on several operations.
-#[derive(Serialize)]
-struct MultiVoteJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MultiVoteJson<'a> {
     operations: Vec<ProposalJson<'a>>,
     batches: Vec<BatchJson>,
 }

@@ -6,6 +6,7 @@ use std::{
     path::PathBuf,
 };
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::text::news::Notice;
 use djdns_client::{
@@ -23,7 +24,7 @@ use super::{args, context::CommandContext, output};
 ///
 /// You get a notice on the desktop when a vote waits, when a person asks to join, when your proposal is decided or about
 /// to expire, when your request is answered, when you are admitted or removed, when your club gets or loses its link, when a name is taken from you, and when
-/// your machine is needed to make a change final. Each notice is sent once, and many notices at once become one summary.
+/// your machine is needed to make a change final. Each notice is sent once, and many notices at once become one summary, except with --json.
 /// You are also told when a vote is lent to you, when your lent vote may not be cast, and before absent members lock a club.
 /// Without a key, the notices are for all members of the clubs on this machine. On Linux, a click opens the console.
 ///
@@ -37,6 +38,7 @@ use super::{args, context::CommandContext, output};
     after_help = "EXAMPLE\n  djdns watch\n  djdns watch --url https://ntfy.sh/ourclub-k3v9q2x7m4\n  \
                   djdns watch --approve-owners ff.ct --as alice"
 )]
+#[command(add = prints::<Notice>().on_each_line())]
 pub(crate) struct WatchCommand {
     #[command(flatten)]
     targets: NoticeTargetArgs,

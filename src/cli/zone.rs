@@ -3,7 +3,11 @@
 use std::path::Path;
 
 use djdns_base::limits::MIB;
-use djdns_client::{Result, input::InputLimit, pages::zone::FILE_SIZE_LIMIT};
+use djdns_client::{
+    Client, Result,
+    input::InputLimit,
+    pages::zone::{FILE_SIZE_LIMIT, ZoneFile},
+};
 
 use super::input;
 use crate::input::open_input;
@@ -11,22 +15,27 @@ use crate::input::open_input;
 /// Bytes of the zone file of a request (choice: four million names).
 const REQUEST_FILE_BYTES_MAX: u64 = 128 * MIB as u64;
 
-/// Reads a zone file or a bundle; `-` is standard input.
+/// Reads a zone file with the files that it includes; `-` is standard input.
 ///
 /// # Errors
 /// When it cannot be read, or is too large.
-pub(crate) fn read(file: &Path) -> Result<Vec<u8>> {
-    input::read(file, FILE_SIZE_LIMIT)
+pub(crate) fn read(client: &Client, file: &Path) -> Result<ZoneFile> {
+    read_up_to(client, file, FILE_SIZE_LIMIT)
 }
 
 /// [`read`] for a request, which changes only a few names of the file.
-pub(crate) fn read_for_request(file: &Path) -> Result<Vec<u8>> {
+pub(crate) fn read_for_request(client: &Client, file: &Path) -> Result<ZoneFile> {
     let limit = InputLimit {
         bytes: REQUEST_FILE_BYTES_MAX.min(FILE_SIZE_LIMIT.bytes),
         of: "the zone file of a request",
         remedy: "Leave out the names that do not change, and do without --whole",
     };
-    input::read(file, limit)
+    read_up_to(client, file, limit)
+}
+
+fn read_up_to(client: &Client, file: &Path, limit: InputLimit<'_>) -> Result<ZoneFile> {
+    let zone = ZoneFile::new(file, input::read(file, limit)?);
+    if file.as_os_str() == "-" { Ok(zone) } else { client.join_included_files(zone) }
 }
 
 /// Reads a file if its first bytes are right; otherwise stops there and returns `None`.

@@ -23,6 +23,7 @@ use djdns_daemon::{
 };
 use djdns_os::clock;
 use djdns_store::files::PORTS;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -42,7 +43,7 @@ pub struct ConfigCheck {
 }
 
 /// The settings that a daemon would start with.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct EffectiveConfig {
     /// All settings, including defaults.
@@ -52,7 +53,7 @@ pub struct EffectiveConfig {
 }
 
 /// A setting and its source.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Setting {
     /// Its name in the configuration file, such as `peers.listen`.

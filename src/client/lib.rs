@@ -54,7 +54,7 @@ mod people;
 pub mod petition;
 mod portal;
 pub mod presence;
-mod proposal;
+pub mod proposal;
 pub mod propose;
 mod question;
 mod remarks;

@@ -91,6 +91,8 @@ pub struct ListedRecord {
     pub rtype: RecordType,
     /// The data as in a zone file. Songs without an album are listed as one record without data.
     pub data: String,
+    /// The time to live in seconds.
+    pub ttl: u32,
     #[doc(hidden)]
     pub description: RecordDescription,
 }
@@ -209,6 +211,7 @@ impl Client {
                 name.records.push(ListedRecord {
                     rtype,
                     data: format_rdata(rtype, &record.data.0),
+                    ttl: record.ttl,
                     description,
                 });
             }
@@ -237,6 +240,7 @@ impl Client {
             name.records.push(ListedRecord {
                 rtype: RecordType::TRACK,
                 data: String::new(),
+                ttl: 0,
                 description,
             });
         }

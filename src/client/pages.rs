@@ -31,3 +31,4 @@ mod takeover;
 mod tree;
 pub(crate) mod watch;
 pub mod zone;
+mod zone_includes;

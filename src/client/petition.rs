@@ -37,8 +37,8 @@ use djdns_page::{
 use djdns_peers::limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE};
 
 use super::{
-    Change, Client, ClientError, Petition, PetitionList, PetitionState, ProposeOptions, Result,
-    demo_names, dht_entry, parse,
+    Change, Client, ClientError, Petition, PetitionList, ProposeOptions, Result, demo_names,
+    dht_entry, parse,
     propose::{
         entry::EntryRecordSets,
         plan::{EditPlan, RequestEdit},
@@ -195,23 +195,18 @@ impl Client {
         draft: &RequestDraft,
         petitions: &[SignedPetition],
     ) -> Result<Petition> {
-        let mut report = Err(ClientError::UnexpectedResponse);
-        for petition in petitions {
-            let signed = Rdata(petition.bytes().into());
-            report = Ok(self.call(calls::SendPetition { petition: signed })?);
-        }
+        let parts = petitions.iter().map(|petition| Rdata(petition.bytes().into())).collect();
+        let report = self.call(calls::SendRequest { parts })?;
 
         if draft.is_demonstration {
             let page = display_domain(&draft.name);
             self.show_hint(format!(
                 "`{page}` is a page of the demonstration, so this request stays on this machine"
             ));
-        } else if report.as_ref().is_ok_and(|petition| petition.origin == PetitionOrigin::Sent)
-            && !self.daemon_runs()?
-        {
+        } else if report.origin == PetitionOrigin::Sent && !self.daemon_runs()? {
             self.warn(PlanError::NotSent);
         }
-        report
+        Ok(report)
     }
 
     /// Fetches a page for requests, as a light copy, and waits up to a minute for it. The page is not trusted for its name.
@@ -258,7 +253,7 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Petition> {
         check_reason(reason)?;
-        let mut report = self.petition(id)?;
+        let report = self.petition(id)?;
         if report.joins_as.is_some() {
             self.check_may_admit(&report.page_id.to_string(), &key.public())?;
         }
@@ -266,23 +261,19 @@ impl Client {
             return Ok(rejected);
         }
 
-        let is_waiting = report.state == PetitionState::Waiting && report.parts.len() > 1;
-        let mut results = Vec::new();
-        for part in std::mem::take(&mut report.parts) {
-            let participant = key.public().raw();
-            let words = reason.to_owned();
-            let refusing = RefusalBody { participant, petition: part.id, words };
+        let mut refusals = Vec::new();
+        for part in &report.parts {
+            let refusing = RefusalBody {
+                participant: key.public().raw(),
+                petition: part.id,
+                words: reason.to_owned(),
+            };
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
                 ClientError::refused(format!("the request cannot be refused: {refusal}"))
             })?;
-            match self.call(calls::RefusePetition { refusal: Rdata(refusal.bytes().into()) }) {
-                // A host keeps a verdict for each part, and some parts may have one already.
-                Err(error) if !is_waiting => return Err(error),
-                result => results.push(result),
-            }
+            refusals.push(Rdata(refusal.bytes().into()));
         }
-        let last = results.into_iter().max_by_key(Result::is_ok);
-        let refused = last.unwrap_or(Err(ClientError::UnexpectedResponse))?;
+        let refused = self.call(calls::RefuseRequest { refusals })?;
         // The node may notice the proposal only now.
         Ok(self.reject_admission(&refused, reason, key)?.unwrap_or(refused))
     }
@@ -299,7 +290,7 @@ impl Client {
 
     /// Finds a petition by its id, or the first six or more digits.
     pub fn petition(&mut self, id: &str) -> Result<Petition> {
-        Ok(self.fetch_verified_petition(id)?.0)
+        Ok(self.fetch_verified_parts(id)?.0)
     }
 
     /// Finds a request by the id of any part, and verifies the signatures of all parts.
@@ -310,16 +301,7 @@ impl Client {
         &mut self,
         id: &str,
     ) -> Result<(Petition, Vec<SignedPetition>)> {
-        let (report, named) = self.fetch_verified_petition(id)?;
-        let mut parts = Vec::new();
-        for part in &report.parts {
-            let is_named = part.id == named.id();
-            parts.push(if is_named {
-                named.clone()
-            } else {
-                self.fetch_verified_petition(&part.id.to_string())?.1
-            });
-        }
+        let (report, parts) = self.fetch_verified_parts(id)?;
         let mut requests = request::group_petitions(parts, |part| part).into_iter();
         match (requests.next(), requests.next()) {
             (Some(request), None) if request.is_whole => Ok((report, request.parts)),
@@ -330,21 +312,24 @@ impl Client {
         }
     }
 
-    /// Finds a petition, and verifies its author's signature.
+    /// Finds a request, and verifies its author's signature of its first part.
     pub(super) fn fetch_verified_petition(
         &mut self,
         id: &str,
     ) -> Result<(Petition, SignedPetition)> {
+        let (report, parts) = self.fetch_verified_parts(id)?;
+        Ok((report, parts.into_iter().next().ok_or(ClientError::UnexpectedResponse)?))
+    }
+
+    fn fetch_verified_parts(&mut self, id: &str) -> Result<(Petition, Vec<SignedPetition>)> {
         let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
-        let (petition, signed) = self.call(calls::FindPetition { prefix: prefix.clone() })?;
-        let signed = SignedPetition::admit(&signed.0).map_err(|refusal| {
-            ClientError::refused(format!(
-                "the request {} is not valid: \
-                 {refusal}",
-                petition.id
-            ))
+        let (report, parts) = self.call(calls::FindPetition { prefix })?;
+        let parts: Result<Vec<SignedPetition>, _> =
+            parts.iter().map(|part| SignedPetition::admit(&part.0)).collect();
+        let parts = parts.map_err(|refusal| {
+            ClientError::refused(format!("the request {} is not valid: {refusal}", report.id))
         })?;
-        Ok((petition, signed))
+        Ok((report, parts))
     }
 }
 

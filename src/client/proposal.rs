@@ -3,12 +3,17 @@
 use djdns_api::{
     control::calls,
     error::page::PageError,
-    text::review::standing,
     timeline::{ProposalCard, ProposalPlace},
 };
 use djdns_base::id::Id;
 
-use super::{Client, ClientError, ErrorKind, Proposal, ProposalList, Result, parse};
+use super::{Client, ClientError, ErrorKind, Petition, Proposal, ProposalList, Result, parse};
+
+/// What a typed id stands for. A request that a member has approved stands for its proposal.
+pub enum NamedItem {
+    Proposal(ProposalPlace),
+    Request(Box<Petition>),
+}
 
 impl Client {
     /// Lists the open proposals of a page. With `all`, also the proposals that have ended.
@@ -49,11 +54,7 @@ impl Client {
     /// The proposal that the arguments `PAGE [ID]` name. Without `id`, digits that name no page mean a proposal.
     ///
     /// `None` if only a page is meant, which may be missing.
-    pub fn named_proposal(
-        &mut self,
-        page: &str,
-        id: Option<&str>,
-    ) -> Result<Option<ProposalPlace>> {
+    pub fn named_proposal(&mut self, page: &str, id: Option<&str>) -> Result<Option<NamedItem>> {
         if let Some(id) = id {
             return self.locate_proposal(Some(page), id).map(Some);
         }
@@ -77,19 +78,50 @@ impl Client {
         }
     }
 
-    /// The proposal or batch whose id begins with these digits, in any state. Without a page, in the user's pages.
-    pub fn locate_proposal(&mut self, page: Option<&str>, id: &str) -> Result<ProposalPlace> {
+    /// The proposal, batch or request whose id begins with these digits, in any state. Without a page, in the user's pages.
+    pub fn locate_proposal(&mut self, page: Option<&str>, id: &str) -> Result<NamedItem> {
         let digits = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
         let found =
             self.call(calls::timeline::LocateProposal { page: page.map(str::to_owned), digits });
 
-        // The card of a request ends in an id too.
         if found.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound)
-            && let Ok(petition) = self.petition(id)
+            && let Ok(request) = self.petition(id)
         {
-            return Err(ClientError::refused(standing::request_instead(&petition)));
+            return Ok(match self.locate_proposal_of(&request) {
+                Some(place) => NamedItem::Proposal(place),
+                None => NamedItem::Request(Box::new(request)),
+            });
         }
-        found
+        found.map(NamedItem::Proposal)
+    }
+
+    /// The id of the proposal or batch that was made from a request. Any other id is returned as it is.
+    pub fn resolve_request_id(&mut self, id: &str) -> String {
+        let place = self.petition(id).ok().and_then(|request| self.locate_proposal_of(&request));
+        place.map_or_else(|| id.to_owned(), |place| place.id.to_string())
+    }
+
+    /// The batch of a request's proposals, or its proposal. `None` also if a batch has its names among those of other requests.
+    fn locate_proposal_of(&mut self, request: &Petition) -> Option<ProposalPlace> {
+        let page = request.page_id.to_string();
+        let operation = request.proposal?;
+        let locate = |client: &mut Client, id: Id| {
+            client
+                .call(calls::timeline::LocateProposal {
+                    page: Some(page.clone()),
+                    digits: id.to_string(),
+                })
+                .ok()
+        };
+
+        // The card of an operation is that of its batch, also once the batch is final.
+        let cards = self
+            .call(calls::timeline::ReadEventCards { page: page.clone(), events: vec![operation] });
+        let whole = locate(self, cards.ok()?.cards.first().map_or(operation, |(_, card)| card.id))?;
+        if self.proposal_card(&whole).ok()?.change.requests.listed.len() <= 1 {
+            return Some(whole);
+        }
+        locate(self, operation).filter(|_| request.parts.len() == 1)
     }
 
     /// A proposal or batch with its votes, in any state.

@@ -20,6 +20,7 @@ use djdns_base::{
 use djdns_daemon::limits::CONTROL_PART_BYTES;
 use djdns_node::limits::TREE_LINKS_MAX;
 use djdns_page::{bundle, codec, genesis::Genesis};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Client, ClientError, Result};
@@ -31,7 +32,7 @@ const ATTESTATIONS_RECORD_KIND: u8 = 0x30;
 const PROBLEMS_MAX: usize = 10;
 
 /// The result of an import.
-#[derive(Default, Serialize)]
+#[derive(Default, Serialize, JsonSchema)]
 pub struct TreeImportReport {
     pub pages: Vec<ImportReport>,
     /// The pages that no taken page links to. The file may be older than their parents here.

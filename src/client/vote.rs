@@ -1,6 +1,6 @@
 //! Casts ballots.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use djdns_api::{
     change::ChangeTense,
@@ -212,18 +212,36 @@ impl Client {
             prefixes.push(parse::parse_id_prefix(id.as_ref()).map_err(ClientError::invalid)?);
         }
 
-        match self.call(calls::vote::PrepareBallot {
-            page: vote.page.to_owned(),
-            voter: vote.key.public().raw(),
-            prefixes,
-        })? {
-            Ok(ballot) => Ok(*ballot),
-            Err(NotVotableReason::Petition(petition)) => {
-                Err(vote_on_petition_error(&petition).into())
-            }
-            Err(NotVotableReason::Closed { id, state }) => {
-                let VoteSpec { page, choice, reason, .. } = *vote;
-                Err(ClientError::refused(standing::closed(id, state, page, choice, reason)))
+        loop {
+            let prepared = self.call(calls::vote::PrepareBallot {
+                page: vote.page.to_owned(),
+                voter: vote.key.public().raw(),
+                prefixes: prefixes.clone(),
+            })?;
+            let request = match prepared {
+                Ok(ballot) => return Ok(*ballot),
+                Err(NotVotableReason::Petition(request)) => request,
+                Err(NotVotableReason::Closed { id, state }) => {
+                    let VoteSpec { page, choice, reason, .. } = *vote;
+                    return Err(ClientError::refused(standing::closed(
+                        id, state, page, choice, reason,
+                    )));
+                }
+            };
+
+            // The id of an approved request stands for its proposals.
+            let proposals: BTreeSet<Id> =
+                request.parts.iter().filter_map(|part| part.proposal).collect();
+            let is_named =
+                |prefix: &String| request.parts.iter().any(|part| part.id.has_hex_prefix(prefix));
+            let place = prefixes.iter().position(is_named).filter(|_| !proposals.is_empty());
+            let place = place.ok_or_else(|| vote_on_petition_error(&request))?;
+
+            let whole = self.resolve_request_id(&prefixes[place]);
+            if prefixes.swap_remove(place) == whole {
+                prefixes.extend(proposals.iter().map(Id::to_string));
+            } else {
+                prefixes.push(whole);
             }
         }
     }

@@ -5,7 +5,7 @@
 use djdns_api::{
     change::ChangeTense,
     excerpt::{HistoryCursor, HistoryQuery},
-    history::{HistoryRow, HistoryRowContents},
+    history::{HistoryRow, HistoryRowContents, HistoryRows},
     lookup::NameExplanation,
     report::{PageSummary, history::RowKind},
     review::{FinalChange, Timeline},
@@ -14,7 +14,10 @@ use djdns_api::{
     timeline::UnseenChanges,
 };
 use djdns_base::id::Id;
-use djdns_client::{Result, timeline, timeline::seen};
+use djdns_client::{
+    ClientError, HistoryOptions, Result, pages::history::HistoryPager, timeline, timeline::seen,
+};
+use djdns_page::name::Owner;
 use maud::{Html, html};
 
 use super::{
@@ -34,6 +37,8 @@ use super::{
 
 /// Changes or events in one view (choice: some screens).
 const ENTRIES_SHOWN: usize = 30;
+/// Events in the history of one name (choice: a change every week for years).
+const NAME_EVENTS_SHOWN: usize = 500;
 /// The changes that are listed with a seal among all events (choice: a few lines).
 const CHANGES_PER_SEAL_SHOWN: usize = 10;
 /// The history of a page with more names and participants is updated rarely (choice: a log of about a megabyte).
@@ -118,7 +123,7 @@ pub(crate) fn render_history_section(
     seats: &[OwnKey],
     query: &FormFields,
 ) -> Result<Html> {
-    if !query.get("events").is_empty() || !query.get("from").is_empty() {
+    if ["events", "from", "name"].iter().any(|field| !query.get(field).is_empty()) {
         return render_event_log(console, page, query);
     }
     let below = query.get("below").parse().ok();
@@ -211,19 +216,35 @@ fn render_event_log(
     };
     let of =
         HistoryQuery { from: position(query.get("events")), count: ENTRIES_SHOWN, diff: false };
-    let part = console.client.fetch_history_chunk(&page.page_id.to_string(), of)?;
+    let (id, name) = (page.page_id.to_string(), query.get("name"));
+    let (part, title) = if name.is_empty() {
+        (console.client.fetch_history_chunk(&id, of)?, "All events".to_owned())
+    } else {
+        let owner = Owner::parse(name, &page.name).map_err(ClientError::refused)?;
+        let title = format!(
+            "Changes of {}",
+            respell(&display_domain_ascii(owner.at(&page.name).map_err(ClientError::refused)?))
+        );
+        let options = HistoryOptions { diff: false, limit: Some(NAME_EVENTS_SHOWN) };
+        let rows = HistoryPager::new(&id, &options)
+            .with_name(Some(owner))
+            .fetch_remaining(console.client)?;
+        (HistoryRows { rows, next: None }, title)
+    };
     let ids = part.rows.iter().flat_map(|event| {
         event.described(CHANGES_PER_SEAL_SHOWN).chain(is_ballot(event).then_some(event.id))
     });
     let reviews = console.client.fetch_reviews(&page.page_id.to_string(), ids)?;
     let body = html! {
         ul .rows .history { @for event in &part.rows { (event_row(console, event, &reviews)) } }
+        @if part.rows.is_empty() { p .dim { "The history on this machine has no change of this name." } }
+        @if part.rows.len() == NAME_EVENTS_SHOWN { p .dim { "Earlier changes are under “Final changes”." } }
         @if let Some(HistoryCursor { log, end, sent }) = part.next {
             a .button .secondary href=(history_url(page, &[("events", &format!("{log}-{end}-{sent}"))])) { "Earlier events" }
         }
     };
     Ok(html! {
-        (card("All events", html! { a href=(history_url(page, &[])) { "Final changes" } }, body))
+        (card(&title, html! { a href=(history_url(page, &[])) { "Final changes" } }, body))
         (equivalent_command(&["page", "history", &display_domain_ascii(&page.name), "--diff"]))
     })
 }

@@ -1,4 +1,5 @@
-//! The hash trees of songs and sites, and the rules for fetching and serving their pieces (C1, C3).
+//! The hash trees of songs and sites, the rules for serving their pieces, and the one scheduler that decides what is fetched from which
+//! peer (C1, C3).
 //!
 //! It does not know what a file means or where it is kept, and uses no runtime.
 //!

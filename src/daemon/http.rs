@@ -382,27 +382,27 @@ fn page_metrics(pages: &[PageStats]) -> Vec<Family> {
 
 /// The number of problems. Every series always exists, so that an alert ends when its problem does.
 fn problem_count_metric(problems: &[Problem]) -> Family {
-    const SEVERITIES: [(Severity, &str); 3] =
-        [(Severity::Error, "error"), (Severity::Warning, "warning"), (Severity::Info, "info")];
-    const AREAS: [(ProblemArea, &str); 7] = [
-        (ProblemArea::Sealing, "sealing"),
-        (ProblemArea::Freshness, "freshness"),
-        (ProblemArea::Storage, "storage"),
-        (ProblemArea::General, "general"),
-        (ProblemArea::Upstreams, "upstreams"),
-        (ProblemArea::Peers, "peers"),
-        (ProblemArea::Daemon, "daemon"),
+    const SEVERITIES: [Severity; 3] = [Severity::Error, Severity::Warning, Severity::Info];
+    const AREAS: [ProblemArea; 7] = [
+        ProblemArea::Sealing,
+        ProblemArea::Freshness,
+        ProblemArea::Storage,
+        ProblemArea::General,
+        ProblemArea::Upstreams,
+        ProblemArea::Peers,
+        ProblemArea::Daemon,
     ];
 
     let mut family = Family::gauge("djdns_problems", "Current problems, by severity and area.");
-    for (severity, severity_label) in SEVERITIES {
-        for (area, area_label) in AREAS {
-            let matching = problems
+    for severity in SEVERITIES {
+        for area in AREAS {
+            let count = problems
                 .iter()
-                .filter(|problem| problem.severity == severity && problem.area() == area);
-            let labels =
-                vec![("severity", severity_label.to_owned()), ("area", area_label.to_owned())];
-            family = family.with(labels, matching.count() as f64);
+                .filter(|problem| problem.severity == severity && problem.area() == area)
+                .count();
+            let (severity, area) = (severity.as_str().to_owned(), area.as_str().to_owned());
+            let labels = vec![("severity", severity), ("area", area)];
+            family = family.with(labels, count as f64);
         }
     }
 

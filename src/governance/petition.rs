@@ -93,16 +93,22 @@ struct SignedMessage<T> {
 
 /// A body that is signed by the author it names.
 trait SignedBody: Serialize + for<'de> Deserialize<'de> {
-    const KIND: Kind;
+    /// The kinds of its envelope, the usual one first.
+    const KINDS: &[Kind];
     /// The size limit, without the envelope.
     const BYTES_MAX: usize;
+    fn kind(&self) -> Kind;
     fn author(&self) -> RawKey;
     fn message_text(&self) -> &str;
 }
 
 impl SignedBody for PetitionBody {
-    const KIND: Kind = Kind::Petition;
+    const KINDS: &[Kind] = &[Kind::Petition, Kind::LargePart];
     const BYTES_MAX: usize = PETITION_BYTES_MAX;
+
+    fn kind(&self) -> Kind {
+        if self.large_request_size().is_some() { Kind::LargePart } else { Kind::Petition }
+    }
 
     fn author(&self) -> RawKey {
         self.author
@@ -114,8 +120,12 @@ impl SignedBody for PetitionBody {
 }
 
 impl SignedBody for RefusalBody {
-    const KIND: Kind = Kind::Refusal;
+    const KINDS: &[Kind] = &[Kind::Refusal];
     const BYTES_MAX: usize = REFUSAL_BYTES_MAX;
+
+    fn kind(&self) -> Kind {
+        Kind::Refusal
+    }
 
     fn author(&self) -> RawKey {
         self.participant
@@ -130,15 +140,15 @@ impl<T: SignedBody> SignedMessage<T> {
     /// Reads and checks everything but the signature.
     fn parse_unverified(bytes: &[u8]) -> Result<(SignedMessage<T>, Envelope), PetitionRefusal> {
         let envelope = Envelope::decode(bytes, T::BYTES_MAX + ENVELOPE_BYTES)?;
-        if envelope.kind != T::KIND as u8 {
-            return Err(PetitionRefusal::OtherKind { found: envelope.kind, expected: T::KIND });
-        }
+        let Some(kind) = T::KINDS.iter().find(|kind| **kind as u8 == envelope.kind) else {
+            return Err(PetitionRefusal::OtherKind { found: envelope.kind, expected: T::KINDS[0] });
+        };
         let body: T = codec::decode(&envelope.body.0, T::BYTES_MAX)?;
         if body.message_text().len() > REASON_BYTES_MAX {
             return Err(PetitionRefusal::WordsTooLong(body.message_text().len()));
         }
         let author = PublicKey::admit(body.author())?;
-        let id = envelope.id(T::KIND);
+        let id = envelope.id(*kind);
         let signed = SignedMessage { id, page: envelope.page, author, body, bytes: bytes.to_vec() };
         Ok((signed, envelope))
     }
@@ -153,7 +163,7 @@ macro_rules! signed_methods {
             /// # Errors
             /// The errors that [`Self::admit`] would return for the result.
             pub fn sign(page: &Id, body: &$body, key: &SecretKey) -> Result<Self, PetitionRefusal> {
-                Self::admit(&envelope::sign($body::KIND, page, codec::encode(body), key))
+                Self::admit(&envelope::sign(body.kind(), page, codec::encode(body), key))
             }
 
             /// Reads the bytes: one strict encoding, within limits, signed by the author that it names.
@@ -162,7 +172,11 @@ macro_rules! signed_methods {
             /// The first [`PetitionRefusal`] found.
             pub fn admit(bytes: &[u8]) -> Result<Self, PetitionRefusal> {
                 let (signed, envelope) = SignedMessage::<$body>::parse_unverified(bytes)?;
-                envelope.verify($body::KIND, &signed.author)?;
+                let expected = signed.body.kind();
+                if envelope.kind != expected as u8 {
+                    return Err(PetitionRefusal::OtherKind { found: envelope.kind, expected });
+                }
+                envelope.verify(expected, &signed.author)?;
                 Ok(Self(Arc::new(signed)))
             }
 

@@ -67,6 +67,7 @@ pub mod relay;
 mod reset;
 mod search;
 mod shared_socket;
+mod size_probe;
 mod slow_readers;
 mod sockets;
 pub mod stream;

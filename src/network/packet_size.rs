@@ -13,11 +13,10 @@ use djdns_os::runtime;
 use djdns_sync::introduction::ConnectionPath;
 use tokio::time::sleep;
 
-use super::{Network, NetworkState, fault::CloseCode, shared_socket::SharedSocket};
+use super::{
+    Network, NetworkState, fault::CloseCode, shared_socket::SharedSocket, size_probe::PROBE,
+};
 
-/// The beginning of a probe. Its last octet stands for its size, and the response repeats it.
-const PROBE: &[u8] = b"\0djdns/1<";
-const RESPONSE: &[u8] = b"\0djdns/1>";
 /// The least datagram that QUIC needs (RFC 9000 section 14).
 const LARGE_BYTES: usize = 1200;
 /// Probes of each size (choice: with 10 % loss, all large probes fail once in half a million tests).
@@ -27,22 +26,6 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a finding is reported (choice: longer than the pause between two calls of a node that is needed).
 const FINDING_LIFE: Duration = Duration::from_secs(600);
-
-/// The responses of one address to small and to large probes.
-pub(super) type ResponseCounts = [u32; 2];
-
-/// The response to a datagram that is a probe. It is never longer than the probe.
-pub(super) fn respond_to_probe(datagram: &[u8]) -> Option<Vec<u8>> {
-    Some([RESPONSE, &[*datagram.strip_prefix(PROBE)?.last()?]].concat())
-}
-
-/// The place in [`ResponseCounts`] of a datagram that is a response.
-pub(super) fn parse_response(datagram: &[u8]) -> Option<usize> {
-    match datagram.strip_prefix(RESPONSE)? {
-        [size @ (0 | 1)] => Some(usize::from(*size)),
-        _ => None,
-    }
-}
 
 /// Whether small probes get responses, and large probes none. A node that is off gets one probe.
 async fn passes_only_small_packets(socket: &SharedSocket, to: SocketAddr) -> bool {

@@ -30,8 +30,8 @@ use tokio::{
 };
 
 use super::{
-    packet_size::{self, ResponseCounts},
     refused::{RefusedDestination, RefusedSends},
+    size_probe::{self, ResponseCounts},
     unmap_ipv4_address,
 };
 
@@ -235,11 +235,11 @@ impl AsyncUdpSocket for SharedSocket {
                 let _ = udp::send_to_v4(&self.quic.raw(), SEARCH_RESPONSE, from);
                 meta.len = 0;
             }
-            if let Some(response) = packet_size::respond_to_probe(datagram) {
+            if let Some(response) = size_probe::respond_to_probe(datagram) {
                 self.send_datagram(meta.addr, &response);
                 meta.len = 0;
             }
-            if let Some(size) = packet_size::parse_response(datagram) {
+            if let Some(size) = size_probe::parse_response(datagram) {
                 lock(&self.probed)
                     .entry(unmap_ipv4_address(meta.addr))
                     .and_modify(|counts| counts[size] += 1);

@@ -40,12 +40,14 @@ pub enum NameRefusal {
 }
 
 /// An absolute domain name in lower-case wire form, the root's zero octet included.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, schemars::JsonSchema)]
+#[schemars(with = "String", description = "A whole name, with its final dot.")]
 pub struct Name(Box<[u8]>);
 
 /// An owner name relative to its page: labels in lower-case wire form, no final zero octet.
 /// The page's apex is the empty owner.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, schemars::JsonSchema)]
+#[schemars(with = "String", description = "A name relative to its page. `@` is the page itself.")]
 pub struct Owner(Box<[u8]>);
 
 impl Name {

@@ -3,8 +3,8 @@
 //! Reading skips and counts the records that a page generates (the SOA and NS at its apex, P8) or
 //! does not use (DNSSEC). Writing a page and reading it again gives the same entries.
 //!
-//! A file may use `$GENERATE`, and every record type that BIND 9.18 knows by name. `$INCLUDE` and the special types of some providers,
-//! such as ALIAS, are not supported. The exports of Windows DNS and of DNS providers are accepted.
+//! A file may use `$GENERATE`, and every record type that BIND 9.18 knows by name. [`join_includes`] joins the files of `$INCLUDE`. The special
+//! types of some providers, such as ALIAS, are not supported. The exports of Windows DNS and of DNS providers are accepted.
 //!
 //! Records outside the zone are skipped, and a TTL of more than a week is lowered to a week. If a file begins with an SOA record without
 //! an owner, that record and the indented records after it belong to the apex.
@@ -26,6 +26,7 @@ use crate::limits::ENTRY_BYTES_MAX;
 
 mod foreign;
 mod generate;
+mod include;
 mod order;
 mod origin;
 mod read;
@@ -33,6 +34,7 @@ mod records;
 mod write;
 
 pub use foreign::{Neighbours, refused_alone, server, servers_of};
+pub use include::{Include, Place, find_includes, join_includes, mentions_include};
 pub use order::compare_owners as canonical;
 pub use origin::DeclaredOrigin;
 pub use write::write;
@@ -62,13 +64,16 @@ pub struct ZoneContents {
 
 /// The place and reason of a refusal. No record of the file is used then.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line}, column {column}: {fault}")]
+#[error("{place}, column {}: {fault}", place.column)]
 pub struct ZoneError {
-    /// Counted from 1.
-    pub line: usize,
-    /// Characters, counted from 1.
-    pub column: usize,
+    pub place: Box<Place>,
     pub fault: ZoneFault,
+}
+
+impl ZoneError {
+    fn at(text: &[u8], at: usize, fault: ZoneFault) -> ZoneError {
+        ZoneError { place: Box::new(Place::find(text, at)), fault }
+    }
 }
 
 /// Why a zone file was refused.
@@ -110,9 +115,11 @@ pub enum ZoneFault {
     Ttl(String),
     #[error("{0} takes exactly one value")]
     DirectiveValue(String),
-    #[error("$INCLUDE is not supported: replace it with the records of the included file")]
+    #[error("$INCLUDE works only in a file that a command names, and not in an upload or a pipe")]
     Include,
-    #[error("`{0}` is not supported: only $ORIGIN, $TTL and $GENERATE are")]
+    #[error("$INCLUDE takes a file, and optionally an origin")]
+    IncludeValues,
+    #[error("`{0}` is not supported: only $ORIGIN, $TTL, $GENERATE and $INCLUDE are")]
     Directive(String),
     #[error("class `{0}` is not supported: pages hold only IN")]
     Class(String),
@@ -159,15 +166,10 @@ pub fn read_encoded(
     progress: &mut dyn FnMut(usize),
     each: EntryCallback,
 ) -> Result<ZoneContents, ZoneError> {
-    let text = text_file::decode(text).map_err(|fault| ZoneError {
-        line: 1,
-        column: 1,
-        fault: ZoneFault::Encoding(fault),
-    })?;
-    read_contents(&text, page, progress, each).map_err(|(at, fault)| {
-        let (line, column) = line_and_column(&text, at);
-        ZoneError { line, column, fault }
-    })
+    let text = text_file::decode(text)
+        .map_err(|fault| ZoneError::at(b"", 0, ZoneFault::Encoding(fault)))?;
+    read_contents(&text, page, progress, each)
+        .map_err(|(at, fault)| ZoneError::at(&text, at, fault))
 }
 
 /// Whether the buffers that [`read`] reserves for a text can be allocated.
@@ -227,19 +229,6 @@ fn read_contents(
             return reader.finish(text, each);
         }
     }
-}
-
-/// Line and column, from 1, of the byte at `at`.
-fn line_and_column(text: &[u8], at: usize) -> (usize, usize) {
-    let before = &text[..at.min(text.len())];
-    let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-    let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-    (line, 1 + before[start..].utf8_chunks().map(count_characters).sum::<usize>())
-}
-
-/// Counts an invalid sequence as one character.
-fn count_characters(chunk: std::str::Utf8Chunk<'_>) -> usize {
-    chunk.valid().chars().count() + usize::from(!chunk.invalid().is_empty())
 }
 
 #[cfg(test)]
@@ -373,7 +362,7 @@ mod tests {
     /// The fault in a text that is read as the page `ct.`, with its place.
     fn refused(text: &str) -> (usize, usize, ZoneFault) {
         let error = read(text.as_bytes(), &Name::parse("ct").unwrap(), &mut |_| {}).unwrap_err();
-        (error.line, error.column, error.fault)
+        (error.place.line, error.place.column, error.fault)
     }
 
     #[test]

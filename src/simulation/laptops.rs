@@ -11,6 +11,7 @@ use djdns_governance::{
     rounds::{Electorate, waiting::OnlineNodes},
     seal::quorum,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::rng::SeededRng;
@@ -29,7 +30,7 @@ const HOUR: u64 = 3_600_000;
 const DAY: u64 = 24 * HOUR;
 
 /// The setting of the simulation.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
 pub struct LaptopSimConfig {
     pub participants: u32,
     /// Whether a follower without power is always on.
@@ -41,7 +42,7 @@ pub struct LaptopSimConfig {
 }
 
 /// The results of all seeds of one setting.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct LaptopSimReport {
     #[serde(flatten)]
     pub setting: LaptopSimConfig,

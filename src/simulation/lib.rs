@@ -23,6 +23,7 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::Governance;
 use djdns_node::log::replay::PageLog;
 use djdns_sync::{AskFailed, Input, PeerSource, Replica, RequestId};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::member::invariant_nothing_acknowledged_is_lost;
@@ -65,7 +66,7 @@ const CONNECT_TIMEOUT_MS: u64 = 3_000;
 const EVENTS_MAX: u64 = 20_000_000;
 
 /// The result of a run.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Outcome {
     pub scenario: String,
     pub seed: u64,

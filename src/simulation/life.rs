@@ -34,6 +34,7 @@ use djdns_base::{id::Id, time::to_millis};
 use djdns_governance::{Governance, height::OpenHeight, rounds::Vote};
 use djdns_node::Node;
 use djdns_store::fake::FakeDisk;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -66,7 +67,7 @@ const CONNECT_TIME: Duration = Duration::from_secs(4);
 pub type RareStateCounts = BTreeMap<&'static str, u64>;
 
 /// The result of a life.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub struct LifeOutcome {
     #[serde(flatten)]
     pub outcome: Outcome,

@@ -5,6 +5,7 @@
 
 use std::{thread, time::Duration};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 mod attacks;
@@ -38,7 +39,7 @@ const ECLIPSE_KEYS: usize = 1000;
 const ECLIPSE_NODES_MAX: usize = 1000;
 
 /// The result of a run.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Report {
     pub nodes: usize,
     pub seed: u64,
@@ -51,7 +52,7 @@ pub struct Report {
 }
 
 /// The costs of the network for its nodes while all are honest.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Costs {
     /// Connections of a node: on average, and at most.
     pub connections: f64,
@@ -65,7 +66,7 @@ pub struct Costs {
 }
 
 /// All bytes of a node in both directions, with handshakes, keep-alives and discovery.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct NodeTrafficLoad {
     pub peers: u64,
     pub idle_bytes_per_day: u64,
@@ -74,7 +75,7 @@ pub struct NodeTrafficLoad {
 }
 
 /// The median load of each kind of node.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct LoadByNodeKind {
     pub reader: NodeTrafficLoad,
     pub reachable_reader: NodeTrafficLoad,

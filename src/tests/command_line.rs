@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, path::PathBuf};
 
-use djdns_cli::{Cli, build_command, parse_arguments};
+use djdns_cli::{Cli, build_command, json::contract::JsonOutput, parse_arguments};
 
 use crate::FEATURES;
 
@@ -38,6 +38,15 @@ fn every_command_explains_itself_with_an_example() {
             assert!(argument.get_help().is_some(), "{name} {} says nothing", argument.get_id());
         }
     }
+}
+
+#[test]
+fn every_command_declares_its_json() {
+    let mut commands = Vec::new();
+    all(&build_command(FEATURES), "djdns", &mut commands);
+    commands.retain(|(_, command)| !command.is_hide_set() && !command.is_subcommand_required_set());
+    commands.retain(|(_, command)| command.get::<JsonOutput>().is_none());
+    assert_eq!(Vec::from_iter(commands.iter().map(|(name, _)| name)), [""; 0]);
 }
 
 #[test]

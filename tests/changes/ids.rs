@@ -217,9 +217,32 @@ fn an_unknown_id_is_not_taken_for_a_page() {
 
     club.run("key new eve");
     let request = propose(&mut club, "request ourclub set eve A 192.0.2.5 --as eve");
-    let read = format!("requests ourclub {request}");
-    club.says(&format!("inbox {request}"), 1, &read);
-    club.says(&read, 0, "192.0.2.5");
+    for command in ["inbox", "proposals", "page history", "requests ourclub"] {
+        club.says(&format!("{command} {request}"), 0, "192.0.2.5");
+    }
+}
+
+#[test]
+fn the_id_of_a_request_stands_for_its_proposal() {
+    let mut club = Club::new(3, NAS, "");
+    club.run("key new eve");
+    club.write("zone", &format!("{NAS}a A 192.0.2.1\nb A 192.0.2.2\nc A 192.0.2.3\n"));
+    let ask = |club: &mut Club| propose(club, "request ourclub apply zone --whole --as eve");
+
+    let withdrawn = ask(&mut club);
+    club.says(&format!("undo {withdrawn} --yes --as eve"), 0, "withdrawn");
+
+    let request = ask(&mut club);
+    club.run(&format!("vote {request} --as ann"));
+    club.says(&format!("inbox {request}"), 0, "ann agreed");
+    club.run(&format!("vote {request} --as ben"));
+    assert_eq!(club.zone().lines().count(), 4);
+
+    club.wait(DAY, &["host"]);
+    club.seal();
+    club.run(&format!("undo {request} --yes --as cleo"));
+    assert_eq!(club.approve_all("host", "ann"), 1);
+    assert_eq!(club.zone(), NAS);
 }
 
 #[test]

@@ -144,11 +144,11 @@ fn a_job_needs_no_key_of_a_member() {
     assert_eq!(club.zone(), zone);
     assert_eq!(request(&mut club, &zone), "");
 
-    club.write("zone", WWW);
+    club.write("zone", &(hosts("d", 216) + WWW));
     club.says(
         "request ourclub apply zone --whole --as job",
         1,
-        "at most 16 names, but 40 would change",
+        "at most 255 names, but 256 would change",
     );
 }
 

@@ -1,4 +1,4 @@
-//! Four pages of the reference are generated from the program and its source. These tests compare them, and with `DJDNS_BLESS=1` in
+//! Five pages of the reference are generated from the program and its source. These tests compare them, and with `DJDNS_BLESS=1` in
 //! the environment they write them instead.
 
 use std::{
@@ -9,6 +9,7 @@ use std::{
 use crate::support::daemon::{Home, program};
 
 mod commands;
+pub mod json;
 mod markdown;
 mod metrics;
 mod problems;
@@ -94,4 +95,11 @@ fn the_page_of_metrics_has_what_a_daemon_serves() {
 #[test]
 fn the_page_of_problems_is_current() {
     check_page("problems.md", "the comments of ProblemKind", &problems::render_page());
+}
+
+#[test]
+fn the_page_of_json_is_current() {
+    if !is_other_program() {
+        check_page("json.md", "the types that commands print", &json::render_page());
+    }
 }

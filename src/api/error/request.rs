@@ -8,6 +8,10 @@ use super::client::ClientError;
 pub enum RequestError {
     /// So many names would change.
     TooManyNames(usize),
+    /// The same for a whole zone file.
+    TooManyZoneChanges(usize),
+    /// The copy of this page could not be compared with a peer.
+    CopyUnconfirmed { page: String, has_daemon: bool },
     /// A zone file has a change that an open proposal makes too, and that proposal is defeated.
     Rejected { page: String, name: Owner, proposal: Id, objectors: Vec<Objector> },
     /// A participant has refused this request for the same zone file.

@@ -3,12 +3,13 @@
 use std::net::Ipv4Addr;
 
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::problem::BindFailure;
 
 /// The daemon's listeners on the gateway's address.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HttpsReport {
     /// The address on whose ports 80 and 443 the daemon listens.
     pub address: Option<Ipv4Addr>,

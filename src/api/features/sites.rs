@@ -1,6 +1,7 @@
 //! The data of sites that reports contain.
 
 use djdns_base::{limits::MIB, util::plural::format_exact_byte_size};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Why a version of a site is invalid.
@@ -84,7 +85,7 @@ pub enum MissingPart {
 }
 
 /// The beginning of a list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListExcerpt<T> {
     pub first: Vec<T>,
     /// The number of further items.
@@ -112,7 +113,7 @@ impl<T> ListExcerpt<T> {
 }
 
 /// The hosts in the files of one version. They are sorted, in ASCII and in lower case.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExternalHosts {
     /// Pages or style sheets make the browser load from these hosts.
     pub loaded: ListExcerpt<String>,

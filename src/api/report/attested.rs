@@ -2,12 +2,13 @@
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::freshness::PageFreshness;
 
 /// The answer to `djdns attestations`: which newest seal the nodes of a page attest (T6).
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FieldReport {
     pub page: Name,
     pub page_id: Id,
@@ -22,6 +23,7 @@ pub struct FieldReport {
     pub fresh: bool,
     /// Why it counts as current, or why not.
     #[serde(serialize_with = "serde_text::one")]
+    #[schemars(with = "String")]
     pub freshness: PageFreshness,
     /// The best supported seal first.
     pub candidates: Vec<CandidateReport>,
@@ -30,7 +32,7 @@ pub struct FieldReport {
 }
 
 /// A seal that nodes attest.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct CandidateReport {
     pub height: u64,
     pub seal: Id,
@@ -44,7 +46,7 @@ pub struct CandidateReport {
 }
 
 /// A node that attests a seal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct VoiceReport {
     pub node: PublicKey,
     pub power: u64,
@@ -58,7 +60,7 @@ pub struct VoiceReport {
 }
 
 /// A node that attested two seals at the same time.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Contradiction {
     pub node: PublicKey,
     pub time: Timestamp,

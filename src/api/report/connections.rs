@@ -1,7 +1,10 @@
 //! The report on connections: whose node each peer is, whether it is relayed, and whether this node can be reached.
 
+use std::net::SocketAddr;
+
 use djdns_base::key::PublicKey;
-use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct as _};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::peers::Reachability;
 
@@ -9,14 +12,24 @@ use crate::peers::Reachability;
 const NAMES_PER_NODE_MAX: usize = 3;
 
 /// Whose node each peer is, whether it is relayed, and whether this node can be reached.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct ConnectionsReport {
     #[serde(serialize_with = "serialize_reachability")]
+    #[schemars(with = "ReachabilityJson")]
     pub reachability: Reachability,
     /// Whether this node has joined the DHT.
     pub in_dht: bool,
     /// The connected peers. Nodes of participants come first.
     pub routes: Vec<PeerRoute>,
+}
+
+/// Whether other nodes can reach this node.
+#[derive(Serialize, JsonSchema)]
+struct ReachabilityJson {
+    address: Option<SocketAddr>,
+    reachable: Option<bool>,
+    /// The same as a sentence.
+    words: String,
 }
 
 /// JSON has the address, the result, and both as a sentence.
@@ -27,15 +40,12 @@ fn serialize_reachability<S: Serializer>(
     if !serializer.is_human_readable() {
         return reachability.serialize(serializer);
     }
-    let mut fields = serializer.serialize_struct("Reachability", 3)?;
-    fields.serialize_field("address", &reachability.address)?;
-    fields.serialize_field("reachable", &reachability.is_reachable)?;
-    fields.serialize_field("words", &reachability.to_string())?;
-    fields.end()
+    let Reachability { address, is_reachable: reachable, .. } = *reachability;
+    ReachabilityJson { address, reachable, words: reachability.to_string() }.serialize(serializer)
 }
 
 /// A connected peer, and the way to it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct PeerRoute {
     pub key: PublicKey,
     /// Participants of stored pages who named this node with `djdns host`. Long lists are cut.

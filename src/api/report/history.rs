@@ -1,6 +1,7 @@
 //! The audit log of a page, the kinds of its rows, and the operator's decisions on forks.
 
 use djdns_base::id::Id;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The kind of a row in the history of a page.
@@ -38,7 +39,7 @@ impl RowKind {
 ///
 /// `chain` is the SHA-256 of the previous row's chain (64 zeroes for the first) and the other fields, each
 /// followed by a zero octet. Keys are separated by spaces.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditRow {
     /// Starts at 1.
     pub number: u64,

@@ -8,6 +8,7 @@ use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
 use djdns_beacon::web_address::WebAddress;
 use djdns_page::name::Name;
 use djdns_sync::PeerSource;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// Why a running daemon has no peers, and what to do. Every command that needs them says so.
@@ -15,15 +16,17 @@ pub const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\
      Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
 
 /// A connected peer.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Peer {
     pub key: PublicKey,
     #[serde(with = "serde_text::address")]
+    #[schemars(with = "String")]
     pub address: SocketAddr,
     /// Whether this node opened the connection.
     pub outbound: bool,
     /// How it was first found. `None` until the sync engine knows the peer.
     #[serde(serialize_with = "serialize_discovery")]
+    #[schemars(with = "String")]
     pub found: Option<PeerSource>,
     /// Program and version that the peer reports.
     pub program: String,
@@ -55,14 +58,14 @@ fn serialize_discovery<S: Serializer>(
 }
 
 /// A page that the peer follows as well.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SharedPage {
     pub page: Name,
     pub page_id: Id,
 }
 
 /// A peer that lied provably, and is not contacted again (T5).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Liar {
     pub key: PublicKey,
     pub what: String,
@@ -70,10 +73,11 @@ pub struct Liar {
 }
 
 /// The answer to `djdns connect`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConnectReport {
     pub key: PublicKey,
     #[serde(serialize_with = "serde_text::one")]
+    #[schemars(with = "String")]
     pub address: DialledAddress,
     /// Whether the peer was connected before.
     pub before: bool,
@@ -87,7 +91,7 @@ pub enum DialledAddress {
 }
 
 /// A page that peers have and this node lacks, and in which a key takes part (N10).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OfferedPage {
     pub page: Name,
     pub page_id: Id,
@@ -100,7 +104,7 @@ pub struct OfferedPage {
 }
 
 /// The state of a page compared with that of connected peers.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Alongside {
     /// Connected peers that follow the page.
     pub peers: usize,
@@ -121,7 +125,7 @@ pub struct Alongside {
 }
 
 /// A seal that is held back until it is due (T7).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PostponedSeal {
     pub height: u64,
     /// The time in the seal.

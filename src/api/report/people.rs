@@ -2,10 +2,11 @@
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A page in which a key no longer takes part.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RemovalReport {
     pub page: Name,
     /// The operation, its author, and when it became final.

@@ -11,17 +11,18 @@ use djdns_base::{
 };
 use djdns_dns::transfer::secondary::SecondaryState;
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The upstream resolvers for a domain and all names below it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rule {
     pub domain: Name,
     pub upstreams: Vec<String>,
 }
 
 /// An upstream resolver.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UpstreamReport {
     /// As written in the configuration.
     pub upstream: String,
@@ -36,7 +37,7 @@ pub struct UpstreamReport {
 }
 
 /// The answer to `djdns stats`: counts since the start of the daemon.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Stats {
     pub version: String,
     pub process: u32,
@@ -61,7 +62,7 @@ pub struct Stats {
 }
 
 /// Counts of an hour.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HourStats {
     /// Its start, in seconds since 1970 (UTC).
     pub start: u64,
@@ -69,7 +70,7 @@ pub struct HourStats {
 }
 
 /// Counts of content.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ContentStats {
     /// Tracks that the pages list.
     pub tracks: u64,
@@ -85,15 +86,17 @@ pub struct ContentStats {
 }
 
 /// Where encrypted DNS is served, and which certificate clients have to trust.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EncryptedDoors {
     /// Addresses for DNS over TLS.
     #[serde(with = "serde_text::addresses")]
+    #[schemars(with = "Vec<String>")]
     pub dot: Vec<SocketAddr>,
     /// URLs for DNS over HTTPS.
     pub doh: Vec<String>,
     /// Addresses for DNS over QUIC.
     #[serde(with = "serde_text::addresses")]
+    #[schemars(with = "Vec<String>")]
     pub doq: Vec<SocketAddr>,
     /// The file of the certificate.
     pub certificate: String,
@@ -106,7 +109,7 @@ pub struct EncryptedDoors {
 }
 
 /// Counts of queries and answers.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Queries {
     /// By transport: `udp`, `tcp`, `dot`, `doh` and `doq`.
     pub transports: BTreeMap<String, u64>,
@@ -128,7 +131,7 @@ pub struct Queries {
 }
 
 /// A histogram of durations.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Times {
     pub count: u64,
     pub sum_seconds: f64,
@@ -136,7 +139,7 @@ pub struct Times {
 }
 
 /// The number of durations between the bound of the previous bucket and this one.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Bucket {
     /// Upper bound. `None` for the last bucket.
     pub at_most_seconds: Option<f64>,
@@ -144,7 +147,7 @@ pub struct Bucket {
 }
 
 /// Counts of names outside the pages.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ForwardingCounts {
     pub cache_hits: u64,
     pub cache_misses: u64,
@@ -158,7 +161,7 @@ pub struct ForwardingCounts {
 }
 
 /// Counts of connected peers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PeerStats {
     pub connected: u64,
     /// Bytes since each connection was made.
@@ -167,7 +170,7 @@ pub struct PeerStats {
 }
 
 /// Counts of zone transfers to secondaries.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MirrorStats {
     /// Secondaries that get NOTIFY.
     pub mirrors: Vec<SecondaryState>,
@@ -182,7 +185,7 @@ pub struct MirrorStats {
 }
 
 /// Counts of a page.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct PageStats {
     pub name: Name,
     pub page_id: Id,
@@ -192,7 +195,7 @@ pub struct PageStats {
 }
 
 /// A part of the buffered log.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct LogPart {
     pub lines: Vec<LogLine>,
     /// Number of the next line.
@@ -200,7 +203,7 @@ pub struct LogPart {
 }
 
 /// A line of the log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LogLine {
     pub time: Timestamp,
     pub level: LogSeverity,
@@ -210,7 +213,7 @@ pub struct LogLine {
 }
 
 /// The level of a log line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LogSeverity {
     Error,

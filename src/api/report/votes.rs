@@ -2,14 +2,16 @@
 
 use djdns_base::key::PublicKey;
 use djdns_governance::limits::POWER_UNITS;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// Voting power in millionths. JSON has it as a number of whole powers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, schemars::JsonSchema)]
+#[schemars(with = "f64", description = "Vote power. Lent power can have a fraction.")]
 pub struct Power(pub u128);
 
 /// An absent participant and the delegates of its ballot power, with their shares in basis points (G6).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Away {
     pub participant: PublicKey,
     pub to: Vec<(PublicKey, u16)>,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use djdns_base::util::plural::singular_or_plural;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -25,7 +26,7 @@ use crate::{
 const DESCRIPTION_CHARS_MAX: usize = 300;
 
 /// A message for a desktop, a phone or a program. Its text is one line without control characters.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Notice {
     /// A [`NewsKind::topic`], `summary` or `test`.
     pub kind: &'static str,

@@ -12,8 +12,16 @@ use djdns_client::{
 };
 use djdns_config::edit::SettingName;
 use djdns_os::clock;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{context::CommandContext, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ConfigEditJson {
+    file: String,
+    changed: bool,
+}
 
 /// The time for the daemon to read its file again (measured: a few milliseconds).
 const RELOAD_WAIT: Duration = Duration::from_millis(300);
@@ -121,9 +129,10 @@ fn change_settings(context: &mut CommandContext, changes: &[SettingChange<'_>]) 
     }
 
     if context.json {
-        output::print_json(
-            &serde_json::json!({ "file": path.display().to_string(), "changed": is_changed }),
-        )?;
+        output::print_json(&ConfigEditJson {
+            file: path.display().to_string(),
+            changed: is_changed,
+        })?;
     }
     Ok(())
 }

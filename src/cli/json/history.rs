@@ -7,10 +7,11 @@ use djdns_base::{
     time::Timestamp,
     util::{people::DisplayNames, plural::to_strings},
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// A [`HistoryRow`].
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct HistoryRowJson<'a> {
     kind: &'static str,
     id: Id,
@@ -36,8 +37,8 @@ impl<'a> From<&'a HistoryRow> for HistoryRowJson<'a> {
     }
 }
 
-#[derive(Serialize)]
-struct SealJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SealJson<'a> {
     height: u64,
     time: Timestamp,
     #[serde(flatten)]
@@ -47,8 +48,8 @@ struct SealJson<'a> {
     voted_twice: &'a [PublicKey],
 }
 
-#[derive(Serialize)]
-struct ContradictedSealJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ContradictedSealJson<'a> {
     seal: Id,
     #[serde(flatten)]
     signed: &'a SealSignatures,

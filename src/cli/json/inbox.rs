@@ -7,6 +7,7 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::people::DisplayNames};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -16,7 +17,7 @@ use super::{
 use crate::output::to_json_reports;
 
 /// An [`Inbox`].
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct InboxJson<'a> {
     key: PublicKey,
     pages: Vec<PageInboxJson<'a>>,
@@ -41,8 +42,8 @@ impl<'a> From<&'a Inbox> for InboxJson<'a> {
     }
 }
 
-#[derive(Serialize)]
-struct PageInboxJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PageInboxJson<'a> {
     page: &'a Name,
     page_id: Id,
     selector: &'a str,
@@ -69,7 +70,7 @@ impl<'a> From<&'a PageInbox> for PageInboxJson<'a> {
 }
 
 /// A [`SupersededProposal`].
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct SupersededJson<'a> {
     page: &'a Name,
     id: Id,
@@ -80,8 +81,8 @@ pub(crate) struct SupersededJson<'a> {
 }
 
 /// The proposal that takes the place of another. Unknown fields are empty.
-#[derive(Serialize)]
-struct WinnerJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct WinnerJson {
     id: Id,
     author: String,
     change: String,

@@ -7,13 +7,14 @@ use djdns_base::{id::Id, util::people::DisplayNames};
 use djdns_client::Result;
 use djdns_dns::Source;
 use djdns_page::name::{Name, Owner};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::proposals::ProposalJson;
 use crate::output::print_json;
 
-#[derive(Serialize)]
-struct LookupJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LookupJson<'r> {
     name: &'r Name,
     #[serde(rename = "type")]
     rtype: String,
@@ -28,8 +29,8 @@ struct LookupJson<'r> {
     notes: Vec<String>,
 }
 
-#[derive(Serialize)]
-struct ExplanationJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ExplanationJson<'r> {
     name: &'r Name,
     page: Option<PathPageJson<'r>>,
     owner: Option<&'r Owner>,
@@ -41,8 +42,8 @@ struct ExplanationJson<'r> {
     operations: Vec<ProposalJson<'r>>,
 }
 
-#[derive(Serialize)]
-struct RecordJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RecordJson<'r> {
     name: &'r Name,
     #[serde(rename = "type")]
     rtype: String,
@@ -50,8 +51,8 @@ struct RecordJson<'r> {
     data: &'r str,
 }
 
-#[derive(Serialize)]
-struct ForwardingJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ForwardingJson<'r> {
     /// `override`, `cache`, `forwarded`, `stale` or `failed`.
     source: &'static str,
     upstream: Option<&'r str>,
@@ -59,8 +60,8 @@ struct ForwardingJson<'r> {
     age: Option<u32>,
 }
 
-#[derive(Serialize)]
-struct PathPageJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PathPageJson<'r> {
     name: &'r Name,
     page_id: Id,
     height: u64,

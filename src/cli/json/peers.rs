@@ -11,12 +11,13 @@ use djdns_api::{
 };
 use djdns_base::{key::PublicKey, util::plural::to_strings};
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::output::print_json;
 
-#[derive(Serialize)]
-struct PeersJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PeersJson<'r> {
     node: PublicKey,
     beacon: Option<&'r str>,
     listening: &'r [SocketAddr],

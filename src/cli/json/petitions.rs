@@ -6,10 +6,11 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::plural::to_strings};
 use djdns_page::name::{Name, Owner};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// A [`Petition`] with its outcome.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct PetitionJson<'a> {
     id: Id,
     page: &'a Name,
@@ -35,8 +36,8 @@ pub(crate) struct PetitionJson<'a> {
     hosts: Vec<HostResponseJson<'a>>,
 }
 
-#[derive(Serialize)]
-struct HostResponseJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct HostResponseJson<'a> {
     host: PublicKey,
     said: &'static str,
     at: Timestamp,

@@ -12,13 +12,14 @@ use djdns_base::{
     time::Timestamp,
     util::{people::DisplayNames, plural::to_strings},
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The `owner` of a change of participants or parameters.
 const ROSTER_OWNER: &str = "(roster)";
 
 /// A [`Proposal`] with its tally.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub struct ProposalJson<'a> {
     id: Id,
     track: u8,
@@ -85,8 +86,8 @@ impl<'a> From<&'a Proposal> for ProposalJson<'a> {
     }
 }
 
-#[derive(Serialize)]
-struct RivalJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RivalJson {
     id: Id,
     author: PublicKey,
     change: String,
@@ -98,8 +99,8 @@ impl From<&RivalProposal> for RivalJson {
     }
 }
 
-#[derive(Serialize)]
-struct VoteJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct VoteJson<'a> {
     voter: PublicKey,
     choice: &'static str,
     power: Power,
@@ -120,7 +121,7 @@ impl<'a> From<&'a Vote> for VoteJson<'a> {
 }
 
 /// A [`Batch`] with the state of its proposals.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct BatchJson {
     id: Id,
     author: PublicKey,
@@ -138,8 +139,8 @@ pub(crate) struct BatchJson {
     first: Vec<BatchChangeJson>,
 }
 
-#[derive(Serialize)]
-struct BatchChangeJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BatchChangeJson {
     id: Id,
     change: String,
     diff: Vec<String>,
@@ -171,7 +172,7 @@ impl From<&Batch> for BatchJson {
 }
 
 /// A [`WaitingProposal`].
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub struct WaitingJson<'a> {
     page: &'a str,
     id: Id,

@@ -1,8 +1,9 @@
-//! The JSON of `status`, which has each problem as a sentence in the list of its area.
+//! The JSON of `status`, which has each problem with its code, and as a sentence in the list of its area.
 
 use std::net::SocketAddr;
 
 use djdns_api::{
+    features::gateway::HttpsReport,
     light::LightCopyReport,
     peers::PeerSummary,
     problem::{Problem, ProblemArea, ProblemKind, Severity},
@@ -18,6 +19,7 @@ use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_client::{Result, UserStatus};
 use djdns_dns::transfer::secondary::SecondaryState;
 use djdns_page::{name::Name, outside_use::OutsideUse};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -26,9 +28,11 @@ use super::{
 };
 use crate::{output::print_json, retry::ReportWithSetbacks};
 
-#[derive(Serialize)]
-struct StatusJson<'r, H> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct StatusJson<'r> {
+    /// A sentence about the worst problem.
     health: String,
+    problems: Vec<ProblemJson>,
     version: &'r str,
     daemon: Option<u32>,
     data_dir: &'r str,
@@ -60,9 +64,8 @@ struct StatusJson<'r, H> {
     connections: Option<&'r ConnectionsReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     web: Option<SocketAddr>,
-    /// The report of the feature that serves https.
     #[serde(skip_serializing_if = "Option::is_none")]
-    https: Option<H>,
+    https: Option<&'r HttpsReport>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     light_copies: &'r [LightCopyReport],
     /// The public and special names for which pages are trusted.
@@ -70,14 +73,38 @@ struct StatusJson<'r, H> {
     replaced_names: Vec<&'r Name>,
 }
 
-#[derive(Serialize)]
-struct AnchorJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ProblemJson {
+    /// Stays the same in later versions. [Problems](problems.md) has a heading for each code.
+    code: String,
+    /// `error`, `warning` or `info`.
+    severity: &'static str,
+    area: &'static str,
+    message: String,
+    /// The command to try first.
+    remedy: Option<String>,
+}
+
+impl From<&Problem> for ProblemJson {
+    fn from(problem: &Problem) -> ProblemJson {
+        ProblemJson {
+            code: problem.code(),
+            severity: problem.severity.as_str(),
+            area: problem.area().as_str(),
+            message: problem.to_string(),
+            remedy: problem.remedy.as_ref().map(ToString::to_string),
+        }
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AnchorJson<'r> {
     name: &'r Name,
     page_id: Id,
 }
 
-#[derive(Serialize)]
-struct UpstreamsJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UpstreamsJson<'r> {
     from: &'r str,
     upstreams: &'r [UpstreamReport],
     /// The resolvers for names without a rule.
@@ -89,8 +116,8 @@ struct UpstreamsJson<'r> {
     troubles: Vec<String>,
 }
 
-#[derive(Serialize)]
-struct PeerSummaryJson<'r> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PeerSummaryJson<'r> {
     listening: &'r [SocketAddr],
     router: Option<String>,
     connected: usize,
@@ -112,6 +139,7 @@ pub(crate) fn print(status: &UserStatus, light_copies: &[LightCopyReport]) -> Re
 
     let json = StatusJson {
         health: summarize_health(problems),
+        problems: problems.iter().map(ProblemJson::from).collect(),
         version: &node.version,
         daemon: node.daemon,
         data_dir: &node.data_dir,

@@ -11,9 +11,40 @@ use djdns_client::{
     ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
     keys::{copies, retired::review::TheftAnswers},
 };
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{context::CommandContext, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RecoveryCodeJson<'a> {
+    name: &'a str,
+    key: String,
+    code: &'a str,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct KeyReplacementJson {
+    name: String,
+    /// The new key.
+    key: String,
+    proposals: Vec<KeyProposalJson>,
+    /// What the old key can still do, as sentences.
+    remaining: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ResumedReplacementJson {
+    proposals: Vec<KeyProposalJson>,
+    /// What the old key can still do, as sentences.
+    remaining: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct KeyProposalJson {
+    page: String,
+    id: String,
+}
 
 /// Prints the recovery code of a key.
 pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
@@ -22,7 +53,7 @@ pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&st
     if context.json {
         let key = code.key.to_string();
         let text = code.code.as_str();
-        return output::print_json(&json!({ "name": code.name, "key": key, "code": text }));
+        return output::print_json(&RecoveryCodeJson { name: &code.name, key, code: text });
     }
     context.show_note("write this recovery code on paper, and keep it away from this machine:");
     output::print_bytes(code.code.as_bytes())?;
@@ -52,12 +83,12 @@ pub(crate) fn replace_key(
 
     let ReplacedKey { new, proposals } = context.replace_key_with_answers(name, answers)?;
     if context.json {
-        return output::print_json(&json!({
-            "name": new.name,
-            "key": new.key.to_string(),
-            "proposals": proposals_to_json(&proposals),
-            "remaining": remaining_problems_json(context),
-        }));
+        return output::print_json(&KeyReplacementJson {
+            name: new.name,
+            key: new.key.to_string(),
+            proposals: proposals_to_json(&proposals),
+            remaining: remaining_problems_json(context),
+        });
     }
 
     print_replacement_report(context, &proposals)?;
@@ -94,16 +125,20 @@ pub(crate) fn resume_replacement(
     let proposals = context.resume_key_replacement(answers)?;
     if context.json {
         let remaining = remaining_problems_json(context);
-        return output::print_json(
-            &json!({ "proposals": proposals_to_json(&proposals), "remaining": remaining }),
-        );
+        return output::print_json(&ResumedReplacementJson {
+            proposals: proposals_to_json(&proposals),
+            remaining,
+        });
     }
 
     print_replacement_report(context, &proposals)
 }
 
-fn proposals_to_json(proposals: &[KeyProposal]) -> Vec<Value> {
-    let row = |proposal: &KeyProposal| json!({ "page": proposal.page.to_string(), "id": proposal.id.to_string() });
+fn proposals_to_json(proposals: &[KeyProposal]) -> Vec<KeyProposalJson> {
+    let row = |proposal: &KeyProposal| KeyProposalJson {
+        page: proposal.page.to_string(),
+        id: proposal.id.to_string(),
+    };
     proposals.iter().map(row).collect()
 }
 

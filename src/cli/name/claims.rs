@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::text::shell_word::quote_page_name;
 use djdns_base::util::people::DisplayNames;
@@ -9,6 +10,7 @@ use djdns_client::{
     ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions, Result,
     Scope,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -28,6 +30,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name claim --page homelab"
 )]
+#[command(add = prints::<ClaimedNameJson>())]
 pub(crate) struct ClaimCommand {
     /// A name directly below a page, such as home.ourclub
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -48,6 +51,7 @@ pub(crate) struct ClaimCommand {
 /// List the names that this machine has claimed, and the addresses that they follow.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name list")]
+#[command(add = prints::<Vec<ClaimedNameJson>>())]
 pub(crate) struct ListClaimsCommand {}
 
 /// Keep the A and AAAA records of a claimed name at this machine's addresses.
@@ -58,6 +62,7 @@ pub(crate) struct ListClaimsCommand {}
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name follow nas.homelab --lan"
 )]
+#[command(add = prints::<ClaimedNameJson>())]
 pub(crate) struct FollowAddressCommand {
     /// A claimed name, or a name below it
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -78,6 +83,7 @@ pub(crate) struct FollowAddressCommand {
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name release homelab --yes"
 )]
+#[command(add = prints::<ClaimedNameJson>())]
 pub(crate) struct ReleaseCommand {
     /// A claimed name
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -90,8 +96,8 @@ pub(crate) struct ReleaseCommand {
 }
 
 /// The JSON output of a claimed name.
-#[derive(Serialize)]
-struct ClaimedNameJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClaimedNameJson<'a> {
     name: String,
     page_id: String,
     key: String,
@@ -102,8 +108,8 @@ struct ClaimedNameJson<'a> {
     trouble: Option<&'a str>,
 }
 
-#[derive(Serialize)]
-struct FollowedNameJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FollowedNameJson<'a> {
     name: String,
     scope: Scope,
     addresses: &'a [IpAddr],

@@ -1,10 +1,12 @@
 //! `djdns page accept`: a new participant's consent (G4).
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{draft::PageSelector, text::shell_word::shell_quote};
 use djdns_base::{key::Signature, util::pasted};
 use djdns_client::{Acceptance, Result};
 use djdns_governance::operation;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{args, args::SignerArgs, context::CommandContext, output};
@@ -15,6 +17,7 @@ use crate::{args, args::SignerArgs, context::CommandContext, output};
 /// only, and it is not secret. Once you are admitted and this machine has the page, it seals changes for you.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page accept ff.ct --as frank")]
+#[command(add = prints::<AcceptJson>())]
 pub(crate) struct AcceptCommand {
     /// The page: its whole id, or its name if the page is on this machine
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -23,8 +26,8 @@ pub(crate) struct AcceptCommand {
     author: SignerArgs,
 }
 
-#[derive(Serialize)]
-struct AcceptJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AcceptJson {
     page_id: String,
     key: String,
     acceptance: String,

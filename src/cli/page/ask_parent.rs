@@ -1,8 +1,10 @@
 //! `djdns page ask-parent`: asks the parent page to link a successor, or to name a newer known seal.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::draft::PageSelector;
 use djdns_client::{Result, links::LinkSubmission};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{args, args::SignerArgs, context::CommandContext, output};
@@ -20,6 +22,7 @@ use crate::{args, args::SignerArgs, context::CommandContext, output};
 /// Prints the id of the proposal or request.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page ask-parent ff.ct")]
+#[command(add = prints::<AskParentJson>())]
 pub(crate) struct AskParentCommand {
     /// The old or the new page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -29,8 +32,8 @@ pub(crate) struct AskParentCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct AskParentJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AskParentJson {
     id: String,
     /// False for a request.
     is_proposal: bool,

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     page::ImportOutcome,
@@ -35,6 +36,7 @@ use crate::{anchor, context::CommandContext, output, zone};
 /// says whose machine the file should visit next. In this way a club decides without any network.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry ct.bundle")]
+#[command(add = prints::<ImportReport>().or::<tree_file::TreeImportReport>("for a tree").or::<visit::IncrementImportJson>("for the newest changes"))]
 pub(crate) struct ImportBundleCommand {
     /// The file; `-` is standard input
     file: PathBuf,

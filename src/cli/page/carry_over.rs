@@ -1,13 +1,24 @@
 //! `djdns page carry-over`: moves this machine's services, agents and settings to another page.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     carry_over::PageBoundItem, draft::PageSelector, text::carry_over::describe_bound_item,
 };
+use djdns_base::id::Id;
 use djdns_client::Result;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{args, context::CommandContext, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CarryOverJson {
+    old: Id,
+    new: Id,
+    moved: Vec<String>,
+    left: Vec<String>,
+}
 
 /// Move this machine's services and agents to a page's successor.
 ///
@@ -18,6 +29,7 @@ use crate::{args, context::CommandContext, output};
 /// going back. `djdns status` prints it when it is needed.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page carry-over 3fa2c1d0 ff.ct")]
+#[command(add = prints::<CarryOverJson>())]
 pub(crate) struct CarryOverCommand {
     /// The replaced page: the first digits of its id, or its name after a renaming
     #[arg(value_name = "OLD", value_parser = args::parse_page_selector)]
@@ -35,12 +47,12 @@ impl CarryOverCommand {
             let nouns = |bindings: &[PageBoundItem]| {
                 bindings.iter().map(describe_bound_item).collect::<Vec<_>>()
             };
-            return output::print_json(&json!({
-                "old": carried.pages.old.id.to_string(),
-                "new": carried.pages.new.id.to_string(),
-                "moved": nouns(&carried.moved),
-                "left": nouns(&carried.left),
-            }));
+            return output::print_json(&CarryOverJson {
+                old: carried.pages.old.id,
+                new: carried.pages.new.id,
+                moved: nouns(&carried.moved),
+                left: nouns(&carried.left),
+            });
         }
 
         if carried.moved.is_empty() {

@@ -1,5 +1,6 @@
 //! `djdns page choose`: the user decides between two histories of a forked page (T4).
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{draft::PageSelector, report::ForkChoiceReport, text::shell_word::shell_quote};
 use djdns_client::{Result, pages::known_seal};
@@ -33,6 +34,7 @@ use crate::{args, context::CommandContext, output};
 /// public domain, transfer the zone again there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page choose ff.ct 3fa2c1")]
+#[command(add = prints::<ForkChoiceReport>().or::<KnownSealChoiceJson>("for the seal in a link"))]
 pub(crate) struct ChooseHistoryCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -61,8 +63,8 @@ fn parse_seal(text: &str) -> Result<SealArgument, String> {
 }
 
 /// The JSON output for a known seal.
-#[derive(serde::Serialize)]
-struct KnownSealChoiceJson {
+#[derive(serde::Serialize, schemars::JsonSchema)]
+pub(crate) struct KnownSealChoiceJson {
     known_seal: String,
     /// Whether the stored history was deleted.
     replaced: bool,

@@ -1,8 +1,10 @@
 //! `djdns page confirm`: lets a restored node seal a page without waiting for a peer.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::draft::PageSelector;
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{args, context::CommandContext, output};
@@ -18,6 +20,7 @@ use crate::{args, context::CommandContext, output};
 /// `djdns status` names. Only --accept-fork-risk ends that wait.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page confirm ff.ct")]
+#[command(add = prints::<PageConfirmJson>())]
 pub(crate) struct ConfirmCurrentCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -28,8 +31,8 @@ pub(crate) struct ConfirmCurrentCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct PageConfirmJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PageConfirmJson {
     was_waiting: bool,
 }
 

@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     draft::PageSelector,
@@ -17,13 +18,14 @@ use djdns_base::{
     util::plural::{format_count, join_displayed, singular_or_plural},
 };
 use djdns_client::{
-    ClientError, CreatedPage, NewPage, Result, Risk, ZoneFile, demo_names,
+    ClientError, CreatedPage, NewPage, Result, Risk, demo_names,
     input::InputLimit,
     pages::{founders, lookup, survival::Survival},
     participant, signing,
 };
 use djdns_node::demo;
 use djdns_page::{genesis::Parameters, name::Name};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -47,6 +49,7 @@ use crate::{
                   bob=2\n  djdns page create friends.ct --participant alice --zone friends.zone \
                   --parent ct --as alice\n  djdns page create ourtown --participants members.csv"
 )]
+#[command(add = prints::<CreatePageJson>())]
 pub(crate) struct CreatePageCommand {
     /// The page's name
     #[arg(value_parser = args::parse_name)]
@@ -74,8 +77,8 @@ pub(crate) struct CreatePageCommand {
 }
 
 /// The JSON output of `page create`.
-#[derive(Serialize)]
-struct CreatePageJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CreatePageJson {
     #[serde(flatten)]
     page: PageSummary,
     /// Lost keys, and participants who lie together, that the page survives.
@@ -101,7 +104,7 @@ impl CreatePageCommand {
             new.participants.extend(read_founders(context, file, self.yes)?);
         }
         if let Some(file) = &self.zone {
-            new.zone = Some(ZoneFile::new(file, zone::read(file)?));
+            new.zone = Some(zone::read(context, file)?);
         }
         let CreatedPage { page, survival, warning } = context.create_page(&new)?;
         if !context.json {

@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 
+use crate::json::contract::prints;
 use clap::{Args, ValueEnum, builder::ArgPredicate};
 use djdns_api::draft::PageSelector;
+use djdns_client::pages::export::ExportedPage;
 use djdns_client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file};
 
 use super::visit;
@@ -26,6 +28,7 @@ use crate::{args, context::CommandContext, out::OutputDestination};
                   --format bundle -o ff.ct.bundle\n  djdns page export ff.ct --height 41 -o before.zone\n  \
                   djdns page export ff.ct --since 0 -o news.bundle"
 )]
+#[command(add = prints::<ExportedPage>())]
 pub(crate) struct ExportPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use super::tree::FollowedTreesJson;
+use crate::json::contract::prints;
 use clap::{Args, ValueEnum};
 use djdns_api::{draft::PageSelector, report::FollowReport};
 use djdns_client::{FollowOptions, Result};
@@ -24,6 +26,7 @@ const SETTING_IGNORED_NOTE: &str = "ignored: this node signs the page's seals, s
 #[command(
     after_help = "EXAMPLE\n  djdns page follow music.ct\n  djdns page follow music.ct --every 6h --max-size 500M\n  djdns page follow ct --tree --max-size 2G"
 )]
+#[command(add = prints::<FollowReport>().or::<FollowedTreesJson>("with --tree or --no-tree"))]
 pub(crate) struct FollowPageCommand {
     /// The page: its name, or the first digits of its id; all digits if it is not on this machine yet
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]

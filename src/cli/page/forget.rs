@@ -1,5 +1,6 @@
 //! `djdns page forget`: deletes a page from this machine.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{draft::PageSelector, report::ForgetReport, text::shell_word::shell_quote};
 use djdns_client::{ForgetOptions, Result};
@@ -16,6 +17,7 @@ use crate::{args, context::CommandContext, output};
 /// needs --yes.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page forget music.ct")]
+#[command(add = prints::<ForgetReport>())]
 pub(crate) struct ForgetPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]

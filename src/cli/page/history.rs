@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use crate::json::contract::prints;
+use crate::json::petitions::PetitionJson;
+use crate::proposals::single::SingleListing;
 use clap::Args;
 use djdns_api::{
     change::ChangeTense,
@@ -19,8 +22,8 @@ use djdns_base::{
     util::plural::{format_count, join_displayed, singular_or_plural},
 };
 use djdns_client::{
-    HistoryOptions, Result, attendance, pages::history::HistoryPager, review::ReviewsById,
-    signing::KeyNames, timeline,
+    HistoryOptions, Result, attendance, pages::history::HistoryPager, propose::entry,
+    review::ReviewsById, signing::KeyNames, timeline,
 };
 
 use crate::{
@@ -41,6 +44,7 @@ use crate::{
 /// event. A seal there is the signed record that makes changes final; its height is its number.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page history ff.ct --diff --limit 20")]
+#[command(add = prints::<Vec<HistoryRowJson>>().or::<SingleListing>("for a proposal").or::<PetitionJson>("for a request"))]
 pub(crate) struct HistoryCommand {
     /// The page: its name, or the first digits of its id; or the id of a proposal
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -48,6 +52,9 @@ pub(crate) struct HistoryCommand {
     /// Show the records that each change removed and added
     #[arg(long)]
     diff: bool,
+    /// Only the changes of this name and of the names below it, with their records
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
     /// Show only the newest N events
     #[arg(short = 'n', long, value_name = "N")]
     limit: Option<usize>,
@@ -61,8 +68,12 @@ impl HistoryCommand {
 
         // Without a daemon, each connection would open the data directory again.
         let in_parts = context.daemon_runs()? && !context.json;
-        let mut parts =
-            HistoryPager::new(&self.page, &HistoryOptions { diff: self.diff, limit: self.limit });
+        let name = self.name.as_ref().map(|name| {
+            let page = context.page_name(&self.page)?;
+            entry::parse_owner_with_hint(context, &page, name)
+        });
+        let options = HistoryOptions { diff: self.diff || name.is_some(), limit: self.limit };
+        let mut parts = HistoryPager::new(&self.page, &options).with_name(name.transpose()?);
         let events =
             if in_parts { parts.fetch_next(context)? } else { parts.fetch_remaining(context)? };
         if context.json {
@@ -92,6 +103,9 @@ impl HistoryCommand {
 
         let first = render(context, events, !parts.has_more())?;
         if !parts.has_more() {
+            if let Some(name) = self.name.as_ref().filter(|_| first.is_empty()) {
+                context.show_note(format!("the history on this machine has no change of `{name}`"));
+            }
             return context.print_paged(&first);
         }
         let rest = std::iter::from_fn(|| {

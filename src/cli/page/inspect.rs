@@ -2,7 +2,10 @@
 
 use std::{collections::HashSet, ops::RangeInclusive};
 
+use super::tree::HierarchyJson;
+use crate::json::contract::prints;
 use clap::Args;
+use djdns_api::light::LightCopyReport;
 use djdns_api::{
     draft::PageSelector,
     report::{Member, PageReport, VerifyReport},
@@ -46,6 +49,7 @@ use crate::{
 /// with `djdns page join`.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page list --json\n  djdns page list --tree")]
+#[command(add = prints::<Vec<PageListRow>>().or::<HierarchyJson>("with --tree"))]
 pub(crate) struct ListPagesCommand {
     /// List the hierarchy: the trusted pages and the pages that they link to, with what is stored and how fresh it is
     #[arg(long)]
@@ -77,6 +81,7 @@ pub(crate) struct ListPagesCommand {
 /// - open_operations_max: how many changes one member may have pending until they are final
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page show ff.ct")]
+#[command(add = prints::<PageShowJson>().or::<LightCopyReport>("for a light copy"))]
 pub(crate) struct ShowPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -93,6 +98,7 @@ pub(crate) struct ShowPageCommand {
 /// Of more than 200 members, a terminal shows the 20 who carry the most votes. --details and --json list all.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page participants ff.ct")]
+#[command(add = prints::<Vec<Member>>())]
 pub(crate) struct ParticipantsCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -110,6 +116,7 @@ pub(crate) struct ParticipantsCommand {
 /// heights. If they follow seals that are stored, --full first asks peers for them, and fails if no peer has them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page verify ff.ct --full")]
+#[command(add = prints::<PageVerifyJson>())]
 pub(crate) struct VerifyPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -133,6 +140,7 @@ pub(crate) struct VerifyPageCommand {
 /// --replace. The same holds if a page of other people replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
+#[command(add = prints::<PageJoinJson>())]
 pub(crate) struct TrustPageCommand {
     /// The name
     #[arg(value_parser = args::parse_name)]
@@ -154,8 +162,8 @@ pub(crate) struct TrustPageCommand {
 /// The JSON output of `page join`.
 ///
 /// `state` is `held`, `fetched`, `fetching` or `wanted`.
-#[derive(serde::Serialize)]
-struct PageJoinJson {
+#[derive(serde::Serialize, schemars::JsonSchema)]
+pub(crate) struct PageJoinJson {
     name: Name,
     page_id: Id,
     state: &'static str,
@@ -164,16 +172,16 @@ struct PageJoinJson {
 }
 
 /// The JSON output of `page show`.
-#[derive(serde::Serialize)]
-struct PageShowJson<'r> {
+#[derive(serde::Serialize, schemars::JsonSchema)]
+pub(crate) struct PageShowJson<'r> {
     #[serde(flatten)]
     report: &'r PageReport,
     known_seal: Option<String>,
 }
 
 /// The JSON output of `page verify`.
-#[derive(serde::Serialize)]
-struct PageVerifyJson<'r> {
+#[derive(serde::Serialize, schemars::JsonSchema)]
+pub(crate) struct PageVerifyJson<'r> {
     #[serde(flatten)]
     report: &'r VerifyReport,
     /// The first and the last height of each range of seals that a snapshot has skipped.

@@ -3,6 +3,7 @@
 use clap::Args;
 use djdns_api::draft::PageSelector;
 use djdns_client::{Invitation, Result};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{args, context::CommandContext, output, qr};
@@ -24,8 +25,8 @@ pub(crate) struct PageInviteCommand {
     pub qr: bool,
 }
 
-#[derive(Serialize)]
-struct InviteJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct InviteJson {
     page: String,
     page_id: String,
     invitation: String,

@@ -8,6 +8,7 @@ use djdns_api::{
 };
 use djdns_base::util::plural::{format_count, format_progress_percent};
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::follow;
@@ -18,7 +19,7 @@ use crate::{
 };
 
 /// A row of `page list`.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct PageListRow {
     #[serde(flatten)]
     pub page: PageSummary,

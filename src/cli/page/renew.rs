@@ -1,5 +1,6 @@
 //! `djdns page renew`: founds a page again, after keys were lost, or a seal is overdue or was dated far ahead.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     draft::PageSelector, report::PageSummary, successors::SuccessorDetailLevel,
@@ -8,6 +9,7 @@ use djdns_api::{
 use djdns_base::util::plural::format_count;
 use djdns_client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::create;
@@ -40,6 +42,7 @@ use crate::{args, args::SignerArgs, context::CommandContext, output};
 #[command(
     after_help = "EXAMPLE\n  djdns page renew ff.ct --without cleo --without dan\n  djdns page renew ff.ct --only-active\n  djdns page renew ff.ct\n  djdns page renew ff --rename ff.ct"
 )]
+#[command(add = prints::<RenewJson>())]
 pub(crate) struct RenewPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -64,8 +67,8 @@ pub(crate) struct RenewPageCommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct RenewJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RenewJson {
     #[serde(flatten)]
     page: PageSummary,
     /// The id of the page before.

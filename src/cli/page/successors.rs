@@ -1,5 +1,6 @@
 //! `djdns page successors` and `djdns page switch`: compares the successors of a page, and changes to one of them.
 
+use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{
     draft::PageSelector,
@@ -18,6 +19,7 @@ use djdns_client::{
     signing,
 };
 use djdns_os::clock;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -43,6 +45,7 @@ pub(crate) use json::SuccessionJson;
 /// page has accepted since.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page successors ff.ct")]
+#[command(add = prints::<SuccessionJson>())]
 pub(crate) struct SuccessorsCommand {
     /// The old or the new page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -67,6 +70,7 @@ pub(crate) struct SuccessorsCommand {
     after_help = "EXAMPLE\n  djdns page switch ourclub\n  djdns page switch ourclub 5f0c7a21 --decline",
     group = clap::ArgGroup::new("instead").args(["decline", "rejoin", "back", "propose_changes", "dismiss_changes"])
 )]
+#[command(add = prints::<SwitchJson>())]
 pub(crate) struct SwitchCommand {
     /// The old page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -101,8 +105,8 @@ pub(crate) struct SwitchCommand {
 }
 
 /// The JSON output of `page switch`.
-#[derive(Serialize)]
-struct SwitchJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SwitchJson {
     old_page_id: String,
     /// The successor that this machine uses now.
     switched_to: Option<String>,

@@ -1,5 +1,6 @@
 //! `djdns page list --tree`, and `djdns page follow` with `--tree` or `--no-tree`.
 
+use djdns_api::tree::PageStorageState;
 use djdns_api::{
     text::{display_domain, tree},
     tree::{TreeRow, TreeSummary},
@@ -7,7 +8,8 @@ use djdns_api::{
 use djdns_base::{time::Timestamp, util::plural::size};
 use djdns_client::Result;
 use djdns_os::clock;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{
     context::CommandContext,
@@ -16,13 +18,50 @@ use crate::{
     table::{TextTable, number_cell, text_cell},
 };
 
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct HierarchyJson {
+    pages: Vec<TreePageJson>,
+    trees: Vec<TreeJson>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FollowedTreesJson {
+    trees: Vec<TreeJson>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TreePageJson {
+    name: String,
+    page_id: String,
+    depth: usize,
+    stored: PageStorageState,
+    bytes: Option<u64>,
+    fresh: Option<bool>,
+    sealed_at: Option<Timestamp>,
+    demonstration: bool,
+    in_tree: bool,
+    over_size: bool,
+}
+
+/// A page that is followed with all pages below it. The last three fields count pages.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TreeJson {
+    name: String,
+    bytes: u64,
+    bytes_max: Option<u64>,
+    stored: usize,
+    missing: usize,
+    over_size: usize,
+}
+
 pub(super) fn list(context: &mut CommandContext) -> Result<()> {
     let hierarchy = context.fetch_page_hierarchy()?;
     if context.json {
-        let pages: Vec<Value> = hierarchy.pages.iter().map(page_to_json).collect();
-        return output::print_json(
-            &json!({ "pages": pages, "trees": trees_to_json(&hierarchy.trees) }),
-        );
+        let pages = hierarchy.pages.iter().map(page_to_json).collect();
+        return output::print_json(&HierarchyJson {
+            pages,
+            trees: trees_to_json(&hierarchy.trees),
+        });
     }
 
     let now = Timestamp(clock::now());
@@ -59,7 +98,7 @@ pub(super) fn follow(
         );
     }
     if context.json {
-        return output::print_json(&json!({ "trees": trees_to_json(&trees) }));
+        return output::print_json(&FollowedTreesJson { trees: trees_to_json(&trees) });
     }
 
     output::print(&render_tree_summaries(&trees))?;
@@ -70,7 +109,7 @@ pub(super) fn follow(
 pub(super) fn unfollow(context: &mut CommandContext, page: &str) -> Result<()> {
     let trees = context.unfollow_tree(page)?.trees;
     if context.json {
-        return output::print_json(&json!({ "trees": trees_to_json(&trees) }));
+        return output::print_json(&FollowedTreesJson { trees: trees_to_json(&trees) });
     }
 
     output::print(
@@ -82,31 +121,29 @@ fn render_tree_summaries(trees: &[TreeSummary]) -> String {
     trees.iter().map(|followed_tree| tree::summarize_tree(followed_tree) + "\n").collect()
 }
 
-fn page_to_json(row: &TreeRow) -> Value {
-    json!({
-        "name": row.name.to_string(),
-        "page_id": row.page.to_string(),
-        "depth": row.depth,
-        "stored": row.storage,
-        "bytes": row.bytes,
-        "fresh": row.is_fresh,
-        "sealed_at": row.sealed_at,
-        "demonstration": row.is_demonstration,
-        "in_tree": row.is_in_tree,
-        "over_size": row.is_excess,
-    })
+fn page_to_json(row: &TreeRow) -> TreePageJson {
+    TreePageJson {
+        name: row.name.to_string(),
+        page_id: row.page.to_string(),
+        depth: row.depth,
+        stored: row.storage,
+        bytes: row.bytes,
+        fresh: row.is_fresh,
+        sealed_at: row.sealed_at,
+        demonstration: row.is_demonstration,
+        in_tree: row.is_in_tree,
+        over_size: row.is_excess,
+    }
 }
 
-fn trees_to_json(trees: &[TreeSummary]) -> Vec<Value> {
-    let one = |tree: &TreeSummary| {
-        json!({
-            "name": tree.name.to_string(),
-            "bytes": tree.bytes,
-            "bytes_max": Some(tree.bytes_max).filter(|bytes| *bytes != u64::MAX),
-            "stored": tree.stored,
-            "missing": tree.missing,
-            "over_size": tree.excess,
-        })
+fn trees_to_json(trees: &[TreeSummary]) -> Vec<TreeJson> {
+    let one = |tree: &TreeSummary| TreeJson {
+        name: tree.name.to_string(),
+        bytes: tree.bytes,
+        bytes_max: Some(tree.bytes_max).filter(|bytes| *bytes != u64::MAX),
+        stored: tree.stored,
+        missing: tree.missing,
+        over_size: tree.excess,
     };
     trees.iter().map(one).collect()
 }

@@ -12,13 +12,14 @@ use djdns_api::{
 };
 use djdns_client::Result;
 use djdns_governance::route::BundleTask;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{context::CommandContext, output};
 
 /// The result of an import as JSON.
-#[derive(Serialize)]
-struct IncrementImportJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct IncrementImportJson {
     page: String,
     page_id: String,
     height: u64,
@@ -34,8 +35,8 @@ struct IncrementImportJson {
     since: u64,
 }
 
-#[derive(Serialize)]
-struct NextRecipientJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NextRecipientJson {
     participant: String,
     name: Option<String>,
     purpose: &'static str,

@@ -13,13 +13,14 @@ use djdns_client::{
     ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult,
     seats::LeavingMember, signing::KeyNames,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{context::CommandContext, members, output, propose, seats};
 
 /// The JSON output of `show`.
-#[derive(Serialize)]
-struct MemberGrantsJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MemberGrantsJson {
     page: String,
     key: String,
     is_member: bool,
@@ -28,8 +29,8 @@ struct MemberGrantsJson {
     unlisted: usize,
 }
 
-#[derive(Serialize)]
-struct MemberGrantJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct MemberGrantJson {
     kind: &'static str,
     name: String,
     page: Option<String>,
@@ -39,8 +40,8 @@ struct MemberGrantJson {
 }
 
 /// A row of the JSON output of `end`.
-#[derive(Serialize)]
-struct RevokedGrantJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RevokedGrantJson {
     #[serde(flatten)]
     grant: MemberGrantJson,
     proposal: Option<String>,

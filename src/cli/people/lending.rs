@@ -12,6 +12,7 @@ use djdns_base::{
     util::plural::{format_count, format_padded_percent},
 };
 use djdns_client::{Result, attendance::MemberListLength, signing::KeyNames, vote_flow::sole_key};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -22,8 +23,8 @@ use crate::{
 };
 
 /// The JSON output. Shares are in basis points.
-#[derive(Serialize)]
-struct LendingJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LendingJson {
     page: String,
     page_id: String,
     members: usize,
@@ -36,8 +37,8 @@ struct LendingJson {
     own_votes: Vec<LentVoteJson>,
 }
 
-#[derive(Serialize)]
-struct VoteHolderJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct VoteHolderJson {
     key: String,
     own_bp: u16,
     share_bp: u16,
@@ -45,22 +46,22 @@ struct VoteHolderJson {
     is_silent: bool,
 }
 
-#[derive(Serialize)]
-struct LoanFaultJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LoanFaultJson {
     kind: &'static str,
     keys: Vec<String>,
 }
 
-#[derive(Serialize)]
-struct LoanJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LoanJson {
     lender: String,
     ends: Vec<(String, u16)>,
     abstains_bp: u16,
     faults: Vec<LoanFaultJson>,
 }
 
-#[derive(Serialize)]
-struct LentVoteJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LentVoteJson {
     proposal: Id,
     lender: PublicKey,
     agreed_bp: u16,

@@ -1,4 +1,4 @@
-//! Shows one proposal, open or ended, for `inbox ID`, `proposals ID` and `page history ID`.
+//! Shows one proposal or request, open or ended, for `inbox ID`, `proposals ID` and `page history ID`.
 
 use djdns_api::{
     review::FinalChange,
@@ -7,7 +7,8 @@ use djdns_api::{
     timeline::{ProposalCard, ProposalPlace},
 };
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_client::{ErrorKind, ProposalList, ProposalState, Result};
+use djdns_client::{ErrorKind, ProposalList, ProposalState, Result, proposal::NamedItem};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -15,11 +16,11 @@ use super::{
     cards::{self, TerminalCardRenderer},
     render_proposal_list,
 };
-use crate::{context::CommandContext, output};
+use crate::{context::CommandContext, output, request};
 
 /// The JSON output. The lists are empty if the page no longer remembers the proposal.
-#[derive(Serialize)]
-struct SingleListing<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SingleListing<'a> {
     id: Id,
     page_id: Id,
     /// `None` for a batch whose changes are in several states.
@@ -31,7 +32,11 @@ struct SingleListing<'a> {
     listing: ProposalsJson<'a>,
 }
 
-pub(crate) fn show(context: &mut CommandContext, place: &ProposalPlace) -> Result<()> {
+pub(crate) fn show(context: &mut CommandContext, item: &NamedItem) -> Result<()> {
+    let place = match item {
+        NamedItem::Proposal(place) => place,
+        NamedItem::Request(request) => return request::show(context, request),
+    };
     let card = context.proposal_card(place)?;
     let page = place.page.to_string();
     let report = match context.find_proposal(&page, &place.id.to_string()) {

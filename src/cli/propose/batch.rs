@@ -1,5 +1,6 @@
 //! Shows the result of proposing many changes together: `names import`, `propose revert` and `track add`.
 
+use clap::Args;
 use djdns_api::text::shell_word::quote_page_name;
 use djdns_base::{
     id::Id,
@@ -7,13 +8,14 @@ use djdns_base::{
 };
 use djdns_client::{ProposedBatch, Result, propose::batch::format_first_names};
 use djdns_page::limits::OPEN_OPERATIONS_MAX;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{context::CommandContext, output, output::TextColor, proposals::render_diff_line};
 
-/// The JSON output. See [`ProposedBatch`].
-#[derive(Serialize)]
-struct BatchJson<'a> {
+/// Changes of several names. In a dry run, `changes` has the differences, and nothing is proposed.
+#[derive(Serialize, JsonSchema)]
+pub struct ProposedBatchJson<'a> {
     page: String,
     batches: Vec<String>,
     operations: Vec<String>,
@@ -23,16 +25,16 @@ struct BatchJson<'a> {
     kept_links: &'a [String],
 }
 
-#[derive(Serialize)]
-struct ChangeJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ChangeJson<'a> {
     owner: &'a str,
     diff: &'a [String],
 }
 
-fn batch_to_json(applied: &ProposedBatch) -> BatchJson<'_> {
+fn batch_to_json(applied: &ProposedBatch) -> ProposedBatchJson<'_> {
     let changes =
         applied.changes.iter().map(|change| ChangeJson { owner: &change.name, diff: &change.diff });
-    BatchJson {
+    ProposedBatchJson {
         page: applied.page.to_string(),
         batches: to_strings(&applied.batches),
         operations: to_strings(&applied.proposals),
@@ -40,6 +42,31 @@ fn batch_to_json(applied: &ProposedBatch) -> BatchJson<'_> {
         left: applied.left_out,
         raise: applied.raise.as_deref(),
         kept_links: &applied.kept_links,
+    }
+}
+
+/// The options that only compare a file with a page.
+#[derive(Args, Clone, Copy)]
+pub(crate) struct DryRunArgs {
+    /// Show the differences, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Like --dry-run, and exit with 5 if anything differs
+    #[arg(long)]
+    pub exit_code: bool,
+}
+
+impl DryRunArgs {
+    pub(crate) fn is_set(self) -> bool {
+        self.dry_run || self.exit_code
+    }
+
+    pub(crate) fn show(self, context: &mut CommandContext, preview: &ProposedBatch) -> Result<()> {
+        context.has_differences = self.exit_code && !preview.changes.is_empty();
+        if !context.json {
+            show_differences(context, preview)?;
+        }
+        show(context, preview, true)
     }
 }
 

@@ -13,6 +13,7 @@ use djdns_client::{
     moderation::{DecisionReport, RequestFilter},
     signing::KeyNames,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::render;
@@ -30,8 +31,8 @@ pub(super) struct BulkDecision {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct BulkDecisionJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BulkDecisionJson {
     batch: Option<String>,
     /// The proposals outside that batch.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -42,8 +43,8 @@ struct BulkDecisionJson {
     failed: Vec<FailedDecisionJson>,
 }
 
-#[derive(Serialize)]
-struct FailedDecisionJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct FailedDecisionJson {
     id: String,
     error: String,
 }

@@ -3,14 +3,13 @@
 use djdns_api::plan::PageToChange;
 use djdns_base::util::plural::{format_count, singular_or_plural, to_strings};
 use djdns_client::{
-    Change, ClientError, ProposeOptions, QuestionKind, Result, propose::batch::format_first_names,
+    ProposeOptions, QuestionKind, Result, SetOptions,
+    propose::{batch::format_first_names, everyday::EditAction},
 };
 use djdns_page::name::Owner;
 
-use crate::{
-    context::CommandContext,
-    propose::{batch, print_proposal},
-};
+use super::{NOTHING_TO_DELETE, print_submitted, show_unchanged};
+use crate::{context::CommandContext, propose::batch};
 
 /// `arguments` choose the same name in a command that is suggested.
 pub(super) fn run(
@@ -21,8 +20,7 @@ pub(super) fn run(
     with_below: bool,
     options: &ProposeOptions,
 ) -> Result<()> {
-    let name = owner.at(&page.name).map_err(ClientError::invalid)?.to_string();
-    let page = &page.selector;
+    let (target, page) = (page, &page.selector);
     let below = if with_below { None } else { describe_names_below(context, page, owner) };
     let can_ask = context.may_ask(QuestionKind::Dialogue);
     let is_accepted = match below.as_ref().filter(|_| can_ask) {
@@ -33,10 +31,14 @@ pub(super) fn run(
     };
     if is_accepted {
         let proposed = context.remove_name_recursively(page, owner, options)?;
-        return batch::show(context, &proposed, false);
+        return match proposed.changes.is_empty() {
+            true => show_unchanged(context, &owner.to_string(), NOTHING_TO_DELETE),
+            false => batch::show(context, &proposed, false),
+        };
     }
-    let proposal = context.propose(page, &Change::Delete { name, rtype: None }, options)?;
-    print_proposal(context, page, &proposal)?;
+    let options = SetOptions { propose: options.clone(), ttl: None };
+    let submitted = context.edit_records(target, owner, EditAction::DeleteIfPresent, &[], &options);
+    print_submitted(context, page, submitted, NOTHING_TO_DELETE)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
         context.show_note(format!(
             "{below}\nTo delete everything below it too: `djdns delete {arguments} --below`"

@@ -3,8 +3,16 @@
 use djdns_base::util::plural::join_displayed;
 use djdns_client::{ClientError, Result};
 use djdns_daemon::probe;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{context::CommandContext, output};
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct StatusCheckJson {
+    /// The addresses that have answered.
+    dns: Vec<std::net::SocketAddr>,
+}
 
 /// Fails unless the daemon answers DNS. It works with every version, and never locks the data directory of a daemon that starts.
 pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<()> {
@@ -29,7 +37,7 @@ pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<(
     // A monitor must not use up the reminders that follow a command.
     let is_quiet = std::mem::replace(&mut context.quiet, true);
     if context.json {
-        return output::print_json(&serde_json::json!({ "dns": answered }));
+        return output::print_json(&StatusCheckJson { dns: answered });
     }
     if is_quiet {
         return Ok(());

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use data_encoding::HEXLOWER;
 use djdns_api::user_files::{NOTICES_DIR, UserFile};
 use djdns_os::{permissions, random};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -13,7 +14,7 @@ use super::{
 };
 use crate::{Client, ClientError, Result, user_files::lock::UserFilesLock};
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NoticeSettings {
     /// The address of an ntfy topic.
     pub url: Option<String>,

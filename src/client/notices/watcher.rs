@@ -28,7 +28,7 @@ use super::{
     settings::NoticeSettings,
 };
 use crate::{
-    Client, ClientError, ErrorKind, Result,
+    Client, ClientError, ErrorKind, OutputMode, Result,
     hooks::ClientFeature,
     petition::{equal_grants, objections},
     user_files::user_file_path,
@@ -337,12 +337,16 @@ impl ChannelSender {
         };
         let now = clock::boot_clock_now();
         let mut unsent = sent.unsent_items(clubs);
-        if pace.should_defer_decisions(now) {
+        // A script needs the id of each notice, and is not disturbed by many.
+        let is_for_script =
+            *channel == NoticeChannel::Output && client.output_mode == OutputMode::Json;
+        if !is_for_script && pace.should_defer_decisions(now) {
             unsent.retain(|(_, item)| !item.kind.is_decision_of_others());
         }
         save(sent, client);
         let (notices, items_each) = match pace.next_action(unsent.len(), now, is_last) {
             SendAction::Idle => return Ok(Duration::MAX),
+            _ if is_for_script => (client.build_notices(&unsent, keys)?, 1),
             SendAction::Wait(time) => return Ok(time),
             SendAction::SendEach => (client.build_notices(&unsent, keys)?, 1),
             SendAction::SendSummary => (vec![Notice::summarize_items(&unsent)], unsent.len()),

@@ -6,8 +6,6 @@ use djdns_api::{
     control::calls, draft::PageSelector, error::note::ActionNote, page::PageEntriesChunk,
     text::change::diff::format_rdata,
 };
-use djdns_base::id::Kind;
-use djdns_governance::{covered::is_covered, seal::SealRecord};
 use djdns_page::{
     apex::Nameservers,
     bundle,
@@ -16,6 +14,7 @@ use djdns_page::{
     record::RecordType,
     zonefile,
 };
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{Client, ClientError, Page, Result};
@@ -120,10 +119,12 @@ pub struct ServedContents {
 }
 
 /// The head of a page as JSON.
-#[derive(Serialize)]
-struct ExportHeader {
+/// A page as JSON has it.
+#[derive(Serialize, JsonSchema)]
+pub struct ExportedPage {
     page: String,
     serial: u64,
+    records: Vec<ExportedRecord>,
 }
 
 /// All records of a page that are served now.
@@ -248,11 +249,14 @@ fn export_json(
     for_each_chunk(client, source, &mut |_, part| {
         let mut text = Vec::new();
         if separator.is_empty() {
-            let head = ExportHeader { page: part.name.to_string(), serial: part.serial };
+            let head = ExportedPage {
+                page: part.name.to_string(),
+                serial: part.serial,
+                records: Vec::new(),
+            };
             text = encode_json(&head)?;
-            // The list of records follows inside the object.
-            text.pop();
-            text.extend(b",\"records\":[");
+            // The records are written in parts, into the empty list.
+            text.truncate(text.len() - b"]}".len());
         }
         for row in to_record_rows(&part)? {
             text.extend(separator.as_bytes());
@@ -271,7 +275,7 @@ fn encode_json(value: &impl Serialize) -> Result<Vec<u8>> {
 }
 
 /// A record as JSON has it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct ExportedRecord {
     pub name: String,
     #[serde(rename = "type")]
@@ -308,7 +312,6 @@ fn export_bundle(
     let mut bytes = Vec::new();
     let mut writer = bundle::Writer::begin(&mut bytes);
     let mut from = Some(0);
-    let mut has_short_forms = false;
     while let Some(start) = from {
         let (records, next) = match format {
             ExportFormat::Snapshot => {
@@ -317,33 +320,14 @@ fn export_bundle(
             _ => client.call(calls::ExportBundle { page: page.to_owned(), from: start })?,
         };
         for (kind, record) in &records {
-            has_short_forms = has_short_forms || is_short_form(*kind, &record.0);
             writer.record(*kind, &record.0, &mut bytes).map_err(ClientError::refused)?;
             out.write(&bytes)?;
             bytes.clear();
         }
         from = next.filter(|next| *next > start);
     }
-    if has_short_forms {
-        client.show_hint(
-            "djdns 0.1 cannot import this bundle\n\
-             The bundle has large batches or seals in a newer, shorter encoding.\n\
-             For a node with version 0.1, export with `--format snapshot`",
-        );
-    }
     writer.end(&mut bytes);
     out.write(&bytes)
-}
-
-/// Whether a record leaves out a signature or seats (S1).
-fn is_short_form(kind: u8, bytes: &[u8]) -> bool {
-    match Kind::from_tag(kind) {
-        Some(Kind::Operation) => is_covered(bytes),
-        Some(Kind::Seal) => {
-            SealRecord::decode(bytes).is_ok_and(|record| record.certificate.is_short())
-        }
-        _ => false,
-    }
 }
 
 #[cfg(test)]

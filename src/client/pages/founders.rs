@@ -2,7 +2,8 @@
 //!
 //! A list has one `KEY` or `KEY=POWER` on each line. In a table, commas, semicolons or tabs separate the columns, and the key can be in
 //! any column. The column of powers is named by one of [`POWER_HEADERS`]. Without a header, the power is the number right after the key.
-//! The text is UTF-8 or UTF-16. Empty lines and `#` comments are skipped, but a failed formula such as `#N/A` begins no comment.
+//! The text is UTF-8 or UTF-16. Empty lines and `#` comments are skipped, but a failed formula such as `#N/A` begins no comment. So are
+//! titles above a header that names the keys, and a last row with the total.
 //!
 //! A page is founded only once, so doubt is reported by line. A missing, damaged or repeated key and an invalid power are errors. So is
 //! another number or a percentage in a file that names no column of powers, because it may be meant as the power.
@@ -23,6 +24,11 @@ use crate::parse;
 
 /// The headers of the column of powers.
 const POWER_HEADERS: [&str; 4] = ["power", "weight", "votes", "vote"];
+/// A word in the header of the column of keys.
+const KEY_HEADERS: [&str; 4] = ["key", "keys", "did", "pubkey"];
+/// What people write in a last row that adds up the others.
+const TOTAL_LABELS: [&str; 7] =
+    ["total", "totals", "grand total", "sum", "summe", "gesamt", "totaal"];
 /// What English spreadsheets show for a failed formula.
 const FORMULA_ERRORS: [&str; 7] =
     ["#N/A", "#REF!", "#NAME?", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!"];
@@ -37,13 +43,17 @@ pub enum FoundersFileError {
     #[error("the file has no key\nWrite one key on each line. A key begins with did:key:z6Mk")]
     Empty,
     #[error(
-        "line {line} has no key\nEach line needs a whole key, which begins with did:key:z6Mk or z6Mk"
+        "line {line} has no key\nEach line needs a whole key, which begins with did:key:z6Mk or z6Mk. If it is a title or a note, remove it, or put # in front"
     )]
     NoKey { line: usize },
     #[error(
         "line {line} has an invalid key: `{cell}`\nThe key may be cut off, or have a typing error"
     )]
     InvalidKey { line: usize, cell: String },
+    #[error(
+        "line {line} has the total {stated}, but the powers add up to {sum}\nCheck that no founder is missing"
+    )]
+    WrongTotal { line: usize, stated: u32, sum: u64 },
     #[error("line {line} has several keys\nWrite one key on each line")]
     SeveralKeys { line: usize },
     #[error(
@@ -117,6 +127,24 @@ impl NumberedCells {
     fn may_be_header(&self) -> bool {
         !self.has_key() && self.cells.iter().all(|cell| cell.len() <= 40)
     }
+
+    fn names_keys(&self) -> bool {
+        let is_name = |cell: &String| {
+            cell.to_lowercase()
+                .split(|letter: char| !letter.is_alphabetic())
+                .any(|word| KEY_HEADERS.contains(&word))
+        };
+        self.may_be_header() && self.cells.iter().any(is_name)
+    }
+
+    /// Whether it has a word such as `Total`, or nothing but numbers in a table.
+    fn is_total(&self) -> bool {
+        let is_label =
+            |cell: &String| TOTAL_LABELS.contains(&cell.to_lowercase().trim_end_matches(':'));
+        let has_only_numbers = self.cells.len() > 1
+            && self.cells.iter().all(|cell| cell.is_empty() || is_number(cell));
+        !self.has_key() && (has_only_numbers || self.cells.iter().any(is_label))
+    }
 }
 
 /// Watches the cells that are not read.
@@ -170,6 +198,10 @@ pub fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError> {
     let mut doubts = Vec::from_iter(keys_in_comments(&rows));
     rows.retain(|row| !row.is_comment);
 
+    let above_keys = rows.iter().take_while(|row| !row.has_key()).count();
+    rows.drain(..rows[..above_keys].iter().rposition(NumberedCells::names_keys).unwrap_or(0));
+    let total = rows.pop_if(|row| row.is_total());
+
     let header = rows.first().is_some_and(NumberedCells::may_be_header).then(|| rows.remove(0));
     let power_column = header.as_ref().and_then(|header| power_column(header, &mut doubts));
     if let (Some(header), Some(first), None) = (&header, rows.first(), power_column) {
@@ -199,6 +231,14 @@ pub fn parse_founders(bytes: &[u8]) -> Result<Founders, FoundersFileError> {
 
     if members.is_empty() {
         return Err(FoundersFileError::Empty);
+    }
+    if let (Some(NumberedCells { line, cells, .. }), Some(column)) = (total, power_column) {
+        let sum: u64 = members.iter().map(|(_, power)| u64::from(*power)).sum();
+        if let Some(stated) =
+            parse_power(cells.get(column), line).ok().filter(|stated| u64::from(*stated) != sum)
+        {
+            return Err(FoundersFileError::WrongTotal { line, stated, sum });
+        }
     }
     doubts.extend(other_cells.doubts());
     Ok(Founders { members, doubts })
@@ -383,6 +423,8 @@ mod tests {
             "\u{feff}key,power\r\n@1,1\r\n@2,2\r\n,\r\n",
             "sep=;\nName;Key;Weight\nLee, Ann;@1;1,00\nBen;@2;2,0\n",
             "#,power,name,did\n7,1,\"Lee,\nAnn\",\"@1\"\n8,2.0,Ben,@2\n",
+            "Keys of our town,,\nas of 2027,,\n,,\nName,Key,Power\nAnn,@1,1\nBen,@2,2\n,,\nTotal:,,3\n",
+            "Members\nName;Public key;Votes\nAnn;@1;1\nBen;@2;2\n;;3,00\n",
             "Ann,@1,1\rBen,@2,2\r",
             "name,key,power\n#N/A,@1,1\n#BEZUG!,@2,2",
             "ann2@example.org,@1,1\nBen,@2,2",
@@ -432,6 +474,11 @@ mod tests {
         for (text, start) in [
             ("@1\n\nben\n", "line 3 has no key"),
             ("@1\r\n\r\n@2x\r\n", "line 3 has an invalid key"),
+            (
+                "name,key,power\nAnn,@1,1\nTotal,,3",
+                "line 3 has the total 3, but the powers add up to 1",
+            ),
+            ("Members\nname,key\nBen,\nAnn,@1", "line 3 has no key"),
             ("@1,@2", "line 1 has several keys"),
             ("name,key\n\"a\nb\",@1\nc,@1", "line 4 repeats the key of line 2"),
             ("key,power\n@1,0", "line 2 has an invalid power: `0`"),

@@ -276,7 +276,7 @@ impl Client {
         let petition = Petition::sign(&page, &asking, &key).map_err(ClientError::refused)?;
         let signed = Rdata(petition.bytes().into());
         if is_here {
-            self.call(calls::SendPetition { petition: signed })?;
+            self.call(calls::SendRequest { parts: vec![signed] })?;
         } else {
             self.call(calls::SendPetitionOnArrival { petition: signed })?;
         }

@@ -129,11 +129,11 @@ fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
 /// The errors after the first that do not follow from it, so that a file can be corrected in one pass.
 fn find_further_errors(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneError> {
     let mut errors = Vec::new();
-    if text.len() > SEARCHED_BYTES_MAX {
+    if text.len() > SEARCHED_BYTES_MAX || zonefile::mentions_include(text) {
         return errors;
     }
     let mut lines: Vec<&[u8]> = text.split(|octet| *octet == b'\n').collect();
-    let mut at = first.line;
+    let mut at = first.place.line;
     while errors.len() < ERRORS_MAX {
         let next_is_own =
             lines.get(at).is_none_or(|next| !next.starts_with(b" ") && !next.starts_with(b"\t"));
@@ -144,8 +144,8 @@ fn find_further_errors(text: &[u8], name: &Name, first: ZoneError) -> Vec<ZoneEr
         };
         *line = b"";
         match zonefile::read(&lines.join(&b'\n'), name, &mut |_| {}) {
-            Err(error) if error.line > at => {
-                at = error.line;
+            Err(error) if error.place.line > at => {
+                at = error.place.line;
                 errors.push(error);
             }
             _ => break,

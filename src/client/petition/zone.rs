@@ -1,10 +1,12 @@
 //! Requests the differences between a page and its whole zone file, as a job does after each commit (G13).
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use djdns_api::{
     control::calls,
     error::request::{Objector, RequestError},
+    failure::Failure,
+    text::display_domain,
 };
 use djdns_base::key::SecretKey;
 use djdns_governance::{
@@ -13,18 +15,29 @@ use djdns_governance::{
     petition::{
         citation::RequestCitation,
         edit::Edit,
-        request::{PARTS_MAX, RequestedEntry, ZONE_FILE_MARK, is_zone_file_message},
+        request::{RequestedEntry, ZONE_FILE_MARK, ZONE_PARTS_MAX, is_zone_file_message},
     },
 };
 use djdns_os::clock;
 use djdns_page::name::Owner;
+use djdns_peers::limits::JOIN_LOOKED_EVERY;
 
 use super::RequestOptions;
 use crate::{
     Client, Petition, PetitionState, ProposalState, ProposeOptions, Result, demo_names,
-    propose::{apply::FileImport, diff::EntryDiff, hosts::SuffixPolicy, plan::EditPlan},
+    pages::zone::{self, ZoneFile},
+    propose::{
+        apply::FileImport,
+        batch::{NameChange, ProposedBatch},
+        diff::EntryDiff,
+        hosts::SuffixPolicy,
+        plan::EditPlan,
+    },
     signing::KeyNames,
 };
+
+/// How long a job waits for a peer (choice: two homes connect within that time).
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Returns `None` if the page equals the file. The request replaces the key's earlier requests of this kind.
 ///
@@ -38,23 +51,16 @@ pub fn request_zone(
 ) -> Result<Option<Petition>> {
     let key = demo_names::unlock_applicant(client, options.key.as_deref(), Some(page))?;
     client.draft_request(page, &key, Vec::new())?;
+    require_current_copy(client, page)?;
     let plan = EditPlan::with_key(client, page, &key, &ProposeOptions::default())?;
 
-    // The file is the truth for its names, so it may undo what members have changed there. They vote on that.
-    let mut wanted = Vec::new();
-    for EntryDiff { owner, before, after } in
-        (FileImport { file, text, prune: false, ending: SuffixPolicy::LeaveOut })
-            .diff_with_page(client, &plan, true)?
-            .entries
-    {
-        if before != after {
-            wanted.push(RequestedEntry {
-                owner,
-                edit: Edit::from_diff(&before, &after, false),
-                sets: after,
-            });
-        }
-    }
+    let to_part = |EntryDiff { owner, before, after }| RequestedEntry {
+        owner,
+        edit: Edit::from_diff(&before, &after, false),
+        sets: after,
+    };
+    let wanted: Vec<RequestedEntry> =
+        diff_whole_zone(client, &plan, file, text)?.into_iter().map(to_part).collect();
 
     let mut earlier = client.own_petitions()?;
     earlier.retain(|request| {
@@ -68,8 +74,8 @@ pub fn request_zone(
     if wanted.is_empty() {
         return Ok(None);
     }
-    if wanted.len() > PARTS_MAX {
-        return Err(RequestError::TooManyNames(wanted.len()).into());
+    if wanted.len() > ZONE_PARTS_MAX {
+        return Err(RequestError::TooManyZoneChanges(wanted.len()).into());
     }
 
     check_rejections(client, &plan, &key, &wanted)?;
@@ -82,6 +88,72 @@ pub fn request_zone(
     let draft = client.draft_request(page, &key, requested_names(&wanted))?;
     let message = format!("{ZONE_FILE_MARK} {}", options.message);
     client.sign_and_submit_request(&draft, &key, message.trim_end(), &wanted).map(Some)
+}
+
+/// The changes that a request for a zone file would have. No key is unlocked, and nothing is sent.
+pub fn preview_request(
+    client: &mut Client,
+    page: &str,
+    file: &ZoneFile,
+    is_whole: bool,
+    key: Option<String>,
+) -> Result<ProposedBatch> {
+    require_current_copy(client, page)?;
+    let plan =
+        EditPlan::dry_run(client, page, &ProposeOptions { key, ..ProposeOptions::default() })?;
+    let differences = match is_whole {
+        true => diff_whole_zone(client, &plan, &file.path, &file.text)?,
+        false => diff_listed_names(client, &plan, file)?,
+    };
+
+    let mut preview = ProposedBatch::empty(plan.page.name, false);
+    preview.changes = differences.iter().map(NameChange::from_diff).collect();
+    Ok(preview)
+}
+
+/// Waits until the copy of a page is in sync with a peer. An outdated copy could equal a file from which the page differs.
+pub fn require_current_copy(client: &mut Client, page: &str) -> Result<()> {
+    let summary = client.page_summary(page)?;
+    let gives_up_at = clock::monotonic_now() + CATCH_UP_TIMEOUT;
+
+    while !client.call(calls::IsPageCurrent { page: summary.page_id })? {
+        let has_daemon = client.daemon_runs()?;
+        if !has_daemon || clock::monotonic_now() >= gives_up_at {
+            let error =
+                RequestError::CopyUnconfirmed { page: display_domain(&summary.name), has_daemon };
+            return Err(Failure::unreachable(error).into());
+        }
+        clock::pause(JOIN_LOOKED_EVERY);
+    }
+    Ok(())
+}
+
+/// The file is the truth for its names, so it may undo what members have changed there. They vote on that.
+fn diff_whole_zone(
+    client: &mut Client,
+    plan: &EditPlan,
+    file: &Path,
+    text: &[u8],
+) -> Result<Vec<EntryDiff>> {
+    let import = FileImport { file, text, prune: false, ending: SuffixPolicy::LeaveOut };
+    let mut entries = import.diff_with_page(client, plan, true)?.entries;
+    entries.retain(|entry| entry.before != entry.after);
+    Ok(entries)
+}
+
+fn diff_listed_names(
+    client: &mut Client,
+    plan: &EditPlan,
+    file: &ZoneFile,
+) -> Result<Vec<EntryDiff>> {
+    let contents = zone::parse(client, &file.path, &file.text, &plan.page.name)?;
+    zone::report_warnings(client, &contents);
+
+    let owners: Vec<Owner> = contents.entries.iter().map(|(owner, _)| owner.clone()).collect();
+    let entries = contents.entries.into_iter().zip(plan.fetch_records(client, &owners)?);
+    let entries =
+        entries.map(|((owner, sets), before)| EntryDiff { owner, before, after: sets.into_vec() });
+    Ok(entries.filter(|entry| entry.before != entry.after).collect())
 }
 
 fn requested_names(wanted: &[RequestedEntry]) -> Vec<Owner> {

@@ -42,7 +42,7 @@ pub struct ProposedBatch {
 }
 
 impl ProposedBatch {
-    pub(super) fn empty(page: Name, has_voted: bool) -> ProposedBatch {
+    pub(crate) fn empty(page: Name, has_voted: bool) -> ProposedBatch {
         ProposedBatch {
             page,
             changes: Vec::new(),
@@ -73,7 +73,7 @@ pub struct NameChange {
 }
 
 impl NameChange {
-    pub(super) fn from_diff(entry: &EntryDiff) -> NameChange {
+    pub(crate) fn from_diff(entry: &EntryDiff) -> NameChange {
         let lines = entry.to_diff_lines();
         NameChange { name: entry.owner.to_string(), diff: to_strings(&lines), lines }
     }

@@ -18,7 +18,7 @@ use super::{
     plan::{EditPlan, Submitted},
     typed,
 };
-use crate::{Client, ClientError, ProposeOptions, Result};
+use crate::{Client, ClientError, ErrorKind, ProposeOptions, Result};
 
 type TypeAndData = (RecordType, Rdata);
 
@@ -27,6 +27,8 @@ pub enum EditAction {
     Set,
     Add,
     Delete,
+    /// [`EditAction::Delete`] for which a missing record is no error.
+    DeleteIfPresent,
 }
 
 /// The options of [`Client::set`] and [`Client::add`].
@@ -105,18 +107,27 @@ impl Client {
     ) -> Result<Submitted> {
         let only_type =
             words.first().filter(|_| words.len() == 1).and_then(|word| word.parse().ok());
-        if verb == EditAction::Delete && (words.is_empty() || only_type.is_some()) {
+        let is_deletion = matches!(verb, EditAction::Delete | EditAction::DeleteIfPresent);
+        if is_deletion && (words.is_empty() || only_type.is_some()) {
             return EditPlan::for_page(self, &page.selector, options)?.propose_or_request(
                 self,
                 owner,
-                &|sets| entry::delete_records(sets, only_type),
+                &|sets| match entry::delete_records(sets, only_type) {
+                    Err(error)
+                        if verb == EditAction::DeleteIfPresent
+                            && error.kind() == ErrorKind::NotFound =>
+                    {
+                        Ok(())
+                    }
+                    result => result,
+                },
             );
         }
 
         let is_reverse = owner.at(&page.name).is_ok_and(|name| is_reverse_zone(&name));
         let records = parse_values(self, words, &page.name, is_reverse)?;
         let mut plan = EditPlan::for_page(self, &page.selector, options)?;
-        if verb != EditAction::Delete && page.name.is_root() && plan.needs_request() {
+        if !is_deletion && page.name.is_root() && plan.needs_request() {
             self.refuse_new_top_level_name(owner)?;
         }
         if verb == EditAction::Add {
@@ -124,7 +135,7 @@ impl Client {
         }
 
         let mut checked_types = BTreeSet::new();
-        for (rtype, data) in records.iter().filter(|_| verb != EditAction::Delete) {
+        for (rtype, data) in records.iter().filter(|_| !is_deletion) {
             // The check asks the node, and only addresses come in numbers.
             if checked_types.insert(*rtype) {
                 typed::check_record_can_answer(self, &plan, owner, *rtype, data)?;
@@ -225,13 +236,13 @@ fn apply_edit_action(
     }
 
     for (rtype, data) in records {
-        if verb != EditAction::Delete {
+        if matches!(verb, EditAction::Set | EditAction::Add) {
             entry::add_record(sets, *rtype, ttl, data.clone())?;
         } else if let Some(set) =
             sets.iter_mut().find(|set| set.rtype == *rtype && set.rdata.contains(data))
         {
             set.rdata.retain(|other| other != data);
-        } else {
+        } else if verb == EditAction::Delete {
             return Err(ClientError::not_found(format!(
                 "this name has no record {rtype} {}",
                 format_rdata(*rtype, &data.0)

@@ -187,7 +187,7 @@ fn format_zone_file(
 
     // An error has to name the line of the user's file.
     if let Err(error) = zonefile::read(zone.as_bytes(), endings.page, &mut |_| {}) {
-        let line = sources.get(error.line - 1).unwrap_or(&1);
+        let line = sources.get(error.place.line - 1).unwrap_or(&1);
         let message = format!("{}, line {line}: {}", file.display(), error.fault);
         return Err(ClientError::refused(message));
     }

@@ -66,9 +66,7 @@ impl Client {
         names.push(name.clone());
         names.sort_unstable();
 
-        // A name without records is an error only if no name is below it.
-        let is_alone = names.len() == 1;
-        let delete = |sets: &mut entry::EntryRecordSets| match sets.is_empty() && !is_alone {
+        let delete = |sets: &mut entry::EntryRecordSets| match sets.is_empty() {
             true => Ok(()),
             false => entry::delete_records(sets, None),
         };

@@ -71,7 +71,8 @@ impl RevertPlan {
         id: &str,
         options: &ProposeOptions,
     ) -> Result<RevertPlan> {
-        let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
+        let prefix =
+            client.resolve_request_id(&parse::parse_id_prefix(id).map_err(ClientError::invalid)?);
         let plan = EditPlan::for_page(client, page, options)?;
         plan.require_vote(client)?;
         let effect = fetch_applied_changes(client, &plan.page.selector, &prefix)?;

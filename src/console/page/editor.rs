@@ -112,6 +112,7 @@ pub(super) fn render_edit_name_view(
     let actions = html! {
         @if let Ok(name) = name.owner.at(&page.info.summary.name) { (buttons.render_all(&name, &has)) }
         a .button .quiet .small href=(build_url("why", &[("name", &title)])) { (icon(Icon::Search)) "Look it up" }
+        a .button .quiet .small href=(build_url("page", &[("id", page.id()), ("show", "history"), ("name", &word)])) { "Its history" }
         @if can_edit && page.can_propose() && has(RecordType::SITE) {
             a .button .secondary href=(build_url("page", &[("id", page.id()), ("show", "site"), ("to", &word)])) { "Replace the files" }
         }

@@ -12,7 +12,7 @@ use djdns_api::{
     failure::Failure,
     petition::{
         HostResponse, Petition as Reported, PetitionList, PetitionOrigin, PetitionPurpose,
-        PetitionState, RequestDraft, RequestPart, SignedPetition,
+        PetitionState, RequestDraft, RequestPart,
     },
     plan::RefusedAdmission,
     proposal::ProposalState,
@@ -97,23 +97,42 @@ pub(crate) fn prepare_request_draft(
     Ok(RequestDraft { newest: dates.fold(draft.newest, Ord::max), ..draft })
 }
 
-/// Accepts a petition made on this machine. It waits here if this node hosts the page or none does, and is sent to all others
-/// that do, now or later.
-pub(crate) fn submit_petition(
+/// Accepts the petitions of a request that was made on this machine.
+pub(crate) fn submit_request(
+    node: &Node,
+    parts: &[Rdata],
+    now: Timestamp,
+) -> Result<Reported, Failure> {
+    let mut last = None;
+    for part in parts {
+        last = Some(submit_petition(node, part, now)?);
+    }
+
+    match last.ok_or_else(|| Failure::refused("no petition was sent"))? {
+        (TargetPage::Whole(page), petition) if inbox::contains_petition(node, &petition)? => {
+            report_inbox_petition(node, &page, &petition, now)
+        }
+        (page, petition) => report_outbox_petition(node, &page, &petition, now),
+    }
+}
+
+/// A petition waits here if this node hosts the page or none does, and is sent to all others that do, now or later.
+fn submit_petition(
     node: &Node,
     petition: &Rdata,
     now: Timestamp,
-) -> Result<SignedPetition, Failure> {
+) -> Result<(TargetPage, Petition), Failure> {
     if let Ok(petition) = Petition::admit(&petition.0)
         && let Some(TargetPage::Light(copy)) = TargetPage::find(node, &petition.page())
     {
         light::queue_in_outbox(node, &copy, &petition, now)?;
-        return report_outbox_petition(node, &TargetPage::Light(copy), &petition, now);
+        return Ok((TargetPage::Light(copy), petition));
     }
     let (page, petition) = inbox::validate_petition(node, &petition.0)?;
     node.record_page_used(&petition.page());
     if is_elsewhere(node, &page) {
-        return queue_in_outbox(node, &page, &petition, now);
+        outbox::enqueue_petition(node, &petition, now)?;
+        return Ok((TargetPage::Whole(Box::new(page)), petition));
     }
     inbox::add_local_petition(node, &page, &petition, now)?;
     // A host may have been named meanwhile, and the inbox searched before this petition was in it.
@@ -124,18 +143,22 @@ pub(crate) fn submit_petition(
         inbox::remove_petition(node, &petition)?;
         return Err(failure);
     }
-    report_inbox_petition(node, &page, &petition, now)
+    Ok((TargetPage::Whole(Box::new(page)), petition))
 }
 
-/// Puts a petition into the outbox, for the hosts of its page.
-pub(crate) fn queue_in_outbox(
-    node: &Node,
-    page: &Governance,
-    petition: &Petition,
-    now: Timestamp,
-) -> Result<SignedPetition, Failure> {
-    outbox::enqueue_petition(node, petition, now)?;
-    report_outbox_petition(node, &TargetPage::Whole(Box::new(page.clone())), petition, now)
+/// The author's statement of each part of a request that is here.
+pub(crate) fn load_signed_parts(node: &Node, request: &Reported) -> Result<Vec<Rdata>, Failure> {
+    let mut signed = Vec::new();
+    for RequestPart { id, .. } in &request.parts {
+        let petition = match outbox::find_row(node, &request.page_id, id)? {
+            Some(sent) => Some(sent.petition),
+            None => inbox::find_by_prefix(node, &request.page_id, &id.to_string())?
+                .pop()
+                .map(|row| row.petition),
+        };
+        signed.extend(petition.map(|petition| Rdata(petition.bytes().into())));
+    }
+    Ok(signed)
 }
 
 /// The petition whose id starts with `prefix`, on any page.
@@ -143,7 +166,7 @@ pub(crate) fn find_by_prefix(
     node: &Node,
     prefix: &str,
     now: Timestamp,
-) -> Result<SignedPetition, Failure> {
+) -> Result<Reported, Failure> {
     let mut found = Vec::new();
     for page in node.pages() {
         let rows = inbox::find_by_prefix(node, &page.page().id(), prefix)?;
@@ -165,7 +188,7 @@ pub(crate) fn find_by_prefix(
                 .iter()
                 .chain([&last])
                 .take(5)
-                .map(|(petition, _)| petition.id.to_string())
+                .map(|petition| petition.id.to_string())
                 .collect();
             Err(Failure::refused(format!(
                 "`{prefix}` matches {count} requests, including {}: give more digits",
@@ -181,7 +204,7 @@ pub(crate) fn find_sent_by_prefix(
     page: &Governance,
     prefix: &str,
     now: Timestamp,
-) -> Result<Vec<SignedPetition>, Failure> {
+) -> Result<Vec<Reported>, Failure> {
     let rows = exclude_inbox_petitions(
         node,
         outbox::find_and_poll_soon(node, &page.page().id(), prefix)?,
@@ -256,21 +279,21 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
     Ok(PetitionList { page: String::new(), petitions: own })
 }
 
-/// Records a participant's refusal of a petition.
-pub(crate) fn decline_petition(
+/// Records a participant's refusal of a request. A host keeps a verdict for each part, and some parts may have one already.
+pub(crate) fn decline_request(
     node: &Node,
-    refusal: &Rdata,
+    refusals: &[Rdata],
     now: Timestamp,
-) -> Result<SignedPetition, Failure> {
-    let (page, row) = inbox::record_refusal(node, &refusal.0, now)?;
+) -> Result<Reported, Failure> {
+    let results = refusals.iter().map(|refusal| inbox::record_refusal(node, &refusal.0, now));
+    let (page, row) = results
+        .max_by_key(Result::is_ok)
+        .ok_or_else(|| Failure::refused("no refusal was sent"))??;
     report_inbox_petition(node, &page, &row.petition, now)
 }
 
 /// Records the withdrawal of each part of a request, and reports the request.
-pub(crate) fn withdraw_request(
-    node: &Node,
-    withdrawals: &[Rdata],
-) -> Result<SignedPetition, Failure> {
+pub(crate) fn withdraw_request(node: &Node, withdrawals: &[Rdata]) -> Result<Reported, Failure> {
     let now = node.timestamp();
     let mut last = None;
 
@@ -355,21 +378,15 @@ pub(super) fn list_refused_admissions(node: &Node, voters: &[PublicKey]) -> Vec<
     found
 }
 
-/// The request that a petition in an inbox is a part of, and that petition.
+/// The request that a petition in an inbox is a part of.
 fn report_inbox_petition(
     node: &Node,
     page: &Governance,
     petition: &Petition,
     now: Timestamp,
-) -> Result<SignedPetition, Failure> {
+) -> Result<Reported, Failure> {
     let request = inbox::find_request(node, page, &petition.id(), now)?;
-    let report = report_inbox_request(
-        node,
-        page,
-        &request.ok_or_else(|| petition_gone_error(petition))?,
-        now,
-    )?;
-    Ok((report, Rdata(petition.bytes().into())))
+    report_inbox_request(node, page, &request.ok_or_else(|| petition_gone_error(petition))?, now)
 }
 
 /// The same for a petition in an outbox.
@@ -378,14 +395,13 @@ fn report_outbox_petition(
     page: &TargetPage,
     petition: &Petition,
     now: Timestamp,
-) -> Result<SignedPetition, Failure> {
+) -> Result<Reported, Failure> {
     let request =
         outbox::find_request(node, petition)?.ok_or_else(|| petition_gone_error(petition))?;
-    let report = match page {
+    Ok(match page {
         TargetPage::Whole(page) => report_sent_request(page, &request, now),
         TargetPage::Light(copy) => light::report_sent_request(copy, &request, now),
-    };
-    Ok((report, Rdata(petition.bytes().into())))
+    })
 }
 
 fn petition_gone_error(petition: &Petition) -> ProposalError {
@@ -417,7 +433,7 @@ fn merge_part_reports<T>(request: &PetitionGroup<T>, mut reports: Vec<Reported>)
     };
     for report in &mut reports {
         for part in &mut report.parts {
-            part.proposal_state = report.proposal_state;
+            (part.proposal, part.proposal_state) = (report.proposal, report.proposal_state);
         }
     }
 

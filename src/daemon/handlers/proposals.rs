@@ -14,7 +14,7 @@ use djdns_node::petitions::{early, inbox};
 
 use super::{
     Api, admissions, effect, hooks, link_checks, open_already, petitions, proposal_list,
-    registry::Handlers, statements, undo,
+    registry::Handlers, statements, transfer, undo,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -86,23 +86,26 @@ fn register_petition_calls(handlers: &mut Handlers) {
         cx.api.fetch_linked_pages(&page)?;
         petitions::prepare_request_draft(cx.api, &page, author, &owners)
     });
+    handlers.add(|cx, calls::IsPageCurrent { page }| Ok(transfer::is_page_current(cx.api, page)));
     handlers.add(|cx, calls::FetchForRequest { name, page }| {
         petitions::light::fetch_page_for_request(cx.api, name, page)
     });
-    handlers.add(|cx, calls::SendPetition { petition }| {
-        Ok(petitions::submit_petition(cx.node, &petition, cx.node.timestamp())?.0)
+    handlers.add(|cx, calls::SendRequest { parts }| {
+        petitions::submit_request(cx.node, &parts, cx.node.timestamp())
     });
     handlers.add(|cx, calls::SendPetitionOnArrival { petition }| {
         early::store_join_request(cx.node, &petition.0)
     });
-    handlers.add(|cx, calls::RefusePetition { refusal }| {
-        Ok(petitions::decline_petition(cx.node, &refusal, cx.node.timestamp())?.0)
+    handlers.add(|cx, calls::RefuseRequest { refusals }| {
+        petitions::decline_request(cx.node, &refusals, cx.node.timestamp())
     });
     handlers.add(|cx, calls::WithdrawRequest { withdrawals }| {
-        Ok(petitions::withdraw_request(cx.node, &withdrawals)?.0)
+        petitions::withdraw_request(cx.node, &withdrawals)
     });
     handlers.add(|cx, calls::FindPetition { prefix }| {
-        petitions::find_by_prefix(cx.node, &prefix, cx.node.timestamp())
+        let request = petitions::find_by_prefix(cx.node, &prefix, cx.node.timestamp())?;
+        let parts = petitions::load_signed_parts(cx.node, &request)?;
+        Ok((request, parts))
     });
     handlers.add(|cx, calls::ListPetitions { page, all }| {
         let page = cx.api.select_or_fetch_page(&page)?;

@@ -2,6 +2,7 @@
 
 use djdns_api::{control::calls::transfer as calls, tree::PageStorageState};
 use djdns_base::id::Id;
+use djdns_node::petitions::hosts::other_hosts;
 use djdns_node::{known_seals, links::scan_linked_pages, visit};
 use djdns_page::entry::Rdata;
 use djdns_peers::PeersService;
@@ -64,4 +65,16 @@ pub(super) fn has_unsent_statements(api: Api<'_>, id: Id) -> bool {
     let page = api.node.page(&id).filter(|page| !page.page().is_demonstration());
     let has_others = page.is_some_and(|page| page.seats().any(|(_, seat)| seat != api.node.key()));
     has_others && !api.peers().is_some_and(|peers| peers.has_responding_peer(id))
+}
+
+/// Whether no other machine can have later changes of a page, as far as a peer that responds now knows.
+pub(super) fn is_page_current(api: Api<'_>, id: Id) -> bool {
+    let is_alone = api.node.page(&id).is_some_and(|page| other_hosts(api.node, &page).is_empty());
+    is_alone
+        || api.peers().is_some_and(|peers| {
+            peers.has_responding_peer(id)
+                && peers.progress(&id).is_some_and(|progress| {
+                    progress.is_in_step && progress.peers.iter().any(|peer| peer.is_matched)
+                })
+        })
 }

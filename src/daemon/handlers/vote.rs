@@ -144,7 +144,7 @@ fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotable
 
 /// The petition that a voter has taken for a proposal.
 fn find_mistaken_petition(api: Api<'_>, prefix: &str) -> Option<NotVotableReason> {
-    let (petition, _) = petitions::find_by_prefix(api.node, prefix, api.node.timestamp()).ok()?;
+    let petition = petitions::find_by_prefix(api.node, prefix, api.node.timestamp()).ok()?;
     Some(NotVotableReason::Petition(Box::new(petition)))
 }
 

@@ -6,15 +6,17 @@ use std::net::IpAddr;
 
 use djdns_base::{time::Timestamp, util::serde_text};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A secondary that gets NOTIFY.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SecondaryState {
     pub address: String,
     /// The number of pages for which it accepts NOTIFY.
     pub pages: u64,
     #[serde(rename = "troubles", serialize_with = "serde_text::list")]
+    #[schemars(with = "Vec<String>")]
     pub problems: Vec<SecondaryProblem>,
 }
 

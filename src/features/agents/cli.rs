@@ -19,6 +19,8 @@ use djdns_base::{
         plural::{format_count, singular_or_plural},
     },
 };
+use djdns_cli::json::contract::prints;
+use djdns_cli::json::contract::prints_no_json;
 use djdns_cli::{
     args,
     context::CommandContext,
@@ -34,6 +36,7 @@ use djdns_cli::{
 };
 use djdns_client::{Client, ClientError, Result, input::InputLimit, propose::plan::EditPlan};
 use djdns_os::stdio;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::json::TaskJson;
@@ -67,6 +70,11 @@ pub(crate) mod permissions;
 
 use permissions::PermissionArgs;
 
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RemovedJson {
+    removed: usize,
+}
+
 /// Characters of a reason in the table of tasks (choice: a line).
 const REASON_CHARS_MAX: usize = 80;
 
@@ -98,6 +106,7 @@ enum AgentSubcommand {
     #[command(
         after_help = "EXAMPLE\n  djdns agent new modeller --page lab.ct --capability cad.model --run ./model.sh"
     )]
+    #[command(add = prints::<NewAgentJson>())]
     New {
         /// The agent's name: modeller is modeller.lab.ct in the page lab.ct
         name: String,
@@ -130,6 +139,7 @@ enum AgentSubcommand {
     Edit(edit::AgentEditCommand),
     /// Show what the tasks of an agent may do, and who may give them.
     #[command(after_help = "EXAMPLE\n  djdns agent show modeller")]
+    #[command(add = prints::<permissions::PermissionsJson>())]
     Show {
         /// Its name on this node
         name: String,
@@ -137,9 +147,11 @@ enum AgentSubcommand {
     Restrict(permissions::RestrictCommand),
     /// List the agents of this node.
     #[command(after_help = "EXAMPLE\n  djdns agent list")]
+    #[command(add = prints::<Vec<Agent>>())]
     List,
     /// Remove an agent of this node, with its key, messages and tasks.
     #[command(after_help = "EXAMPLE\n  djdns agent remove modeller --yes")]
+    #[command(add = prints_no_json("nothing"))]
     Remove {
         /// Its name on this node
         name: String,
@@ -149,6 +161,7 @@ enum AgentSubcommand {
     },
     /// List the agents in the pages on this machine.
     #[command(after_help = "EXAMPLE\n  djdns agent find cad.model")]
+    #[command(add = prints::<Vec<AgentOffer>>())]
     Find {
         /// Only agents with this capability
         #[arg(value_name = "CAPABILITY")]
@@ -160,6 +173,7 @@ enum AgentSubcommand {
     #[command(
         after_help = "EXAMPLE\n  djdns agent send modeller.lab.ct 'Which formats can you read?'"
     )]
+    #[command(add = prints::<Delivery>())]
     Send {
         /// Its name in a page, or its key
         #[arg(value_name = "AGENT")]
@@ -171,6 +185,7 @@ enum AgentSubcommand {
     },
     /// Show the messages that your agents received.
     #[command(after_help = "EXAMPLE\n  djdns agent inbox")]
+    #[command(add = prints::<Mailbox>().or::<RemovedJson>("with --clear"))]
     Inbox {
         /// Only messages to this agent
         #[arg(value_name = "AGENT")]
@@ -187,6 +202,7 @@ enum AgentSubcommand {
     /// The task goes to an agent that offers the capability, and to another agent if the first fails or is late.
     /// Input and result are encrypted in transit.
     #[command(after_help = "EXAMPLE\n  djdns agent ask cad.model --input part.json -o out.stl")]
+    #[command(add = prints::<TaskResultJson>().or::<TaskJson>("with --no-wait"))]
     Ask {
         /// The capability that the agent needs
         capability: String,
@@ -210,6 +226,7 @@ enum AgentSubcommand {
     },
     /// List the tasks that your agents sent and received.
     #[command(after_help = "EXAMPLE\n  djdns agent tasks")]
+    #[command(add = prints::<Vec<TaskJson>>().or::<RemovedJson>("with --clear"))]
     Tasks {
         /// Remove tasks that have ended, with their results
         #[arg(long)]
@@ -217,6 +234,7 @@ enum AgentSubcommand {
     },
     /// Wait for a task, and write its result.
     #[command(after_help = "EXAMPLE\n  djdns agent result 4c5d6e -o out.stl")]
+    #[command(add = prints::<TaskResultJson>())]
     Result {
         /// Its id, or the first six or more digits
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
@@ -227,6 +245,7 @@ enum AgentSubcommand {
     },
     /// Cancel a task that your agents sent or received.
     #[command(after_help = "EXAMPLE\n  djdns agent cancel 4c5d6e")]
+    #[command(add = prints::<TaskJson>())]
     Cancel {
         /// Its id, or the first six or more digits
         #[arg(value_name = "ID", value_parser = args::parse_id_prefix)]
@@ -356,7 +375,7 @@ fn check_output_path(path: Option<&Path>) -> Result<()> {
 /// Says how many things are removed.
 fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<()> {
     if context.json {
-        return output::print_json(&serde_json::json!({ "removed": count }));
+        return output::print_json(&RemovedJson { removed: count });
     }
     context.show_note(format!(
         "{} {} removed",
@@ -367,8 +386,8 @@ fn print_removed(context: &CommandContext, count: usize, what: &str) -> Result<(
 }
 
 /// A new agent, and the operation that lists it.
-#[derive(Serialize)]
-struct NewAgentJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NewAgentJson<'a> {
     #[serde(flatten)]
     agent: Agent,
     operation: Option<ProposalJson<'a>>,
@@ -569,8 +588,8 @@ fn print_inbox(context: &mut CommandContext, agent: Option<&str>, all: bool) -> 
 }
 
 /// A task, and its result if that is a short text and no file was named.
-#[derive(Serialize)]
-struct TaskResultJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TaskResultJson<'a> {
     #[serde(flatten)]
     task: TaskJson<'a>,
     text: Option<String>,

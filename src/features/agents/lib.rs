@@ -1,4 +1,4 @@
-//! Agents that act for people: their cards, their messages, and their confined tasks (A1 to A6).
+//! Agents that act for people: their cards, their messages, and their confined tasks (A1 to A8).
 //!
 //! It does not know sites, services or the gateway.
 //!

@@ -4,8 +4,10 @@ pub(crate) mod pass;
 
 use clap::{Args, Subcommand};
 use djdns_api::features::services::share::AdmittedGateway;
+use djdns_cli::json::contract::prints;
 use djdns_cli::{context::CommandContext, output};
 use djdns_client::{ClientError, Result};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -25,6 +27,7 @@ use crate::client::check::{check_gateway, find_public_ip, public_gateway_report}
     after_help = "EXAMPLE\n  djdns gateway\n  djdns gateway --caddyfile",
     args_conflicts_with_subcommands = true
 )]
+#[command(add = prints::<SetupReportJson>())]
 pub(crate) struct GatewayCommand {
     /// Print only the Caddyfile, and check nothing
     #[arg(long)]
@@ -39,8 +42,8 @@ enum GatewaySubcommand {
 }
 
 /// The JSON output.
-#[derive(Serialize)]
-struct SetupReportJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SetupReportJson {
     url: String,
     works: bool,
     steps: Vec<CheckStepJson>,
@@ -53,8 +56,8 @@ struct SetupReportJson {
     gateway: String,
 }
 
-#[derive(Serialize)]
-struct CheckStepJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CheckStepJson {
     step: &'static str,
     result: SetupCheckSeverity,
     message: String,

@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use crate::http::ReadAheadGuard;
 use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
@@ -319,12 +320,8 @@ impl SiteFiles for OpenSite {
         self.fetch_range(file, offset, max, has_begun).await.map_err(to_site_failure)
     }
 
-    fn read_ahead(
-        &self,
-        part: SitePart,
-        range: &std::ops::Range<usize>,
-    ) -> Option<djdns_sites::daemon::PartReadAhead> {
-        OpenSite::read_ahead(self, part, range)
+    fn read_ahead(&self, part: SitePart, range: &std::ops::Range<usize>) -> Option<ReadAheadGuard> {
+        Some(Box::new(OpenSite::read_ahead(self, part, range)?))
     }
 }
 

@@ -26,7 +26,7 @@ mod send_file;
 mod shared_cookies;
 pub(crate) mod visitor;
 
-pub(crate) use backend::{GatewayBackend, NameAbsence, SiteFailure, SiteFiles};
+pub(crate) use backend::{GatewayBackend, NameAbsence, ReadAheadGuard, SiteFailure, SiteFiles};
 pub(crate) use djdns_web::http::{AsyncStream, body::Body};
 pub(crate) use gateway::{Gateway, bind};
 pub(crate) use isolation::is_cross_origin;

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 
 use djdns_base::id::Id;
 use djdns_page::{entry::RecordSet, name::Owner};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::catalog::{Album, Catalog, Track, TrackState};
@@ -45,7 +46,7 @@ pub struct AddedFile {
 }
 
 /// The result of downloading a track.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Download {
     /// The size in bytes.
@@ -56,7 +57,7 @@ pub struct Download {
 }
 
 /// How a Subsonic player signs in.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct PlayerLogin {
     /// The address of the content server, if it runs.

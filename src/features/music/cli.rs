@@ -5,9 +5,12 @@ use std::{
     path::PathBuf,
 };
 
+use crate::api::Download;
 use clap::{Args, Subcommand};
 use djdns_api::{draft::PageSelector, grants::StoredAccess};
 use djdns_base::util::plural::{singular_or_plural, size};
+use djdns_cli::json::contract::prints;
+use djdns_cli::propose::batch::ProposedBatchJson;
 use djdns_cli::{
     args,
     context::CommandContext,
@@ -16,6 +19,7 @@ use djdns_cli::{
 };
 use djdns_client::{Client, ClientError, Result};
 use djdns_daemon::certificate::machine_addresses;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -35,6 +39,14 @@ use crate::{
 
 pub(crate) mod get;
 mod list;
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct KeepJson {
+    page: String,
+    copies: usize,
+    /// In bytes.
+    max_size: u64,
+}
 
 /// The advice for albums that did not fit.
 const RUN_AGAIN_ADVICE: &str =
@@ -62,6 +74,7 @@ enum TrackSubcommand {
     /// A disc or a single file can be added later, and joins its album. A file replaces the track with its disc and
     /// number. That needs a yes on a terminal, or --yes.
     #[command(after_help = "EXAMPLE\n  djdns track add Album --page music.ct --as alice")]
+    #[command(add = prints::<ProposedBatchJson>().or::<Vec<String>>("with --no-propose"))]
     Add {
         /// Folders, which are searched for music, or single files
         #[arg(required = true, value_name = "ALBUM")]
@@ -83,6 +96,7 @@ enum TrackSubcommand {
     },
     /// List albums and their tracks.
     #[command(after_help = "EXAMPLE\n  djdns track list music.ct")]
+    #[command(add = prints::<list::CatalogJson>())]
     List {
         /// Only the albums of this page
         #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -92,6 +106,7 @@ enum TrackSubcommand {
     ///
     /// An interrupted download resumes. Without --output the music is only stored in djdns, where players can open it.
     #[command(after_help = "EXAMPLE\n  djdns track get \"Blue Train\" -o BlueTrain.wav")]
+    #[command(add = prints::<Vec<Download>>())]
     Get {
         #[command(flatten)]
         which: TrackOrAlbumArg,
@@ -104,6 +119,7 @@ enum TrackSubcommand {
     },
     /// Check stored tracks against their hashes.
     #[command(after_help = "EXAMPLE\n  djdns track verify")]
+    #[command(add = prints::<VerifyJson>())]
     Verify {
         /// Title, or the first digits of a hash [default: all tracks on this machine]
         #[arg(value_name = "NAME|HASH")]
@@ -113,6 +129,7 @@ enum TrackSubcommand {
     ///
     /// A machine that keeps the page's music takes no copy of it again, until `djdns track get` fetches it.
     #[command(after_help = "EXAMPLE\n  djdns track forget \"Blue Train\"")]
+    #[command(add = prints::<Vec<String>>())]
     Forget {
         #[command(flatten)]
         which: TrackOrAlbumArg,
@@ -122,6 +139,7 @@ enum TrackSubcommand {
     },
     /// Protect a track or an album from deletion when disk space is needed.
     #[command(after_help = "EXAMPLE\n  djdns track pin \"Blue Train\"")]
+    #[command(add = prints::<Vec<String>>())]
     Pin {
         #[command(flatten)]
         which: TrackOrAlbumArg,
@@ -134,6 +152,7 @@ enum TrackSubcommand {
     /// All changes are one proposal. Stars and playlists keep their songs. Name a track by its number or its title.
     #[command(after_help = "EXAMPLE\n  djdns track edit Album --remove 2 --renumber --as alice")]
     #[command(group(clap::ArgGroup::new("correction").required(true).multiple(true)))]
+    #[command(add = prints::<ProposedBatchJson>())]
     Edit {
         /// The album's title, or the first digits of its id
         album: String,
@@ -156,6 +175,7 @@ enum TrackSubcommand {
     ///
     /// The files stay on this machine until `djdns track forget`.
     #[command(after_help = "EXAMPLE\n  djdns track unlist Album --as alice")]
+    #[command(add = prints::<ProposedBatchJson>())]
     Unlist {
         #[command(flatten)]
         which: TrackOrAlbumArg,
@@ -169,6 +189,7 @@ enum TrackSubcommand {
     ///
     /// An omitted option stays as you last set it. Copies beyond a lower limit are deleted at once. Last copies need a yes on a terminal, or --yes.
     #[command(after_help = "EXAMPLE\n  djdns track keep music.ct --copies 3 --max-size 50G")]
+    #[command(add = prints::<KeepJson>())]
     Keep {
         /// The page: its name, or the first digits of its id
         #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
@@ -185,6 +206,7 @@ enum TrackSubcommand {
     },
     /// Show how players sign in, by Subsonic or by a playlist.
     #[command(after_help = "EXAMPLE\n  djdns track player")]
+    #[command(add = prints::<PlayerJson>())]
     Player,
 }
 
@@ -310,8 +332,8 @@ fn content_hashes(tracks: &[super::client::Track]) -> Vec<String> {
 }
 
 /// The result of `track verify` for programs.
-#[derive(Serialize)]
-struct VerifyJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct VerifyJson {
     correct: Vec<String>,
     damaged: Vec<String>,
 }
@@ -350,7 +372,7 @@ fn configure_copies(
     let KeepResult { copies, bytes_max, freed, .. } =
         keep_music_with_prompt(context, &page, copies, max_size, policy)?;
     if context.json {
-        let kept = serde_json::json!({ "page": page, "copies": copies, "max_size": bytes_max });
+        let kept = KeepJson { page, copies, max_size: bytes_max };
         return output::print_json(&kept);
     }
 
@@ -369,8 +391,8 @@ fn configure_copies(
 }
 
 /// The result of `track player` for programs.
-#[derive(Serialize)]
-struct PlayerJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PlayerJson {
     #[serde(flatten)]
     login: PlayerLogin,
     /// The servers for players on other devices.

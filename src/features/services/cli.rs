@@ -12,11 +12,13 @@ use djdns_api::{
     grants::StoredAccess,
     text::{display_domain, shell_word::quote_page_name},
 };
+use djdns_cli::json::contract::prints;
 use djdns_cli::{
     args, context::CommandContext, json::proposals::ProposalJson, output, propose,
     propose::ProposerArgs, table, table::TextTable,
 };
 use djdns_client::{ClientError, Name, Result};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -49,6 +51,7 @@ pub(crate) mod pipe;
     override_usage = "djdns share [OPTIONS] --at <NAME> <PORT|URL>\n       djdns share list",
     after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share http://127.0.0.1:8123 --at lamps.ff.ct --public --as alice\n  djdns share list"
 )]
+#[command(add = prints::<ServiceJson>().or::<Vec<ServiceJson>>("without arguments"))]
 pub(crate) struct ShareCommand {
     #[command(subcommand)]
     action: Option<ShareSubcommand>,
@@ -118,6 +121,7 @@ fn parse_gateway(text: &str) -> std::result::Result<AdmittedGateway, String> {
 enum ShareSubcommand {
     /// List the services that this machine shares, and try each as a visitor would.
     #[command(after_help = "EXAMPLE\n  djdns share list")]
+    #[command(add = prints::<Vec<ServiceJson>>())]
     List,
 }
 
@@ -126,6 +130,7 @@ enum ShareSubcommand {
 /// Its open connections end immediately, without a vote. The command then proposes to delete the SERVICE record.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns unshare films.ff.ct --as alice")]
+#[command(add = prints::<ServiceJson>())]
 pub(crate) struct UnshareCommand {
     /// The name, as `djdns share list` shows it
     #[arg(value_parser = args::parse_name)]
@@ -138,8 +143,8 @@ pub(crate) struct UnshareCommand {
 }
 
 /// The JSON output for one service.
-#[derive(Serialize)]
-struct ServiceJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ServiceJson<'a> {
     name: String,
     page: String,
     port: u16,

@@ -9,6 +9,7 @@ use djdns_page::{
     name::{Name, Owner},
     rdata::SiteRecord,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// A version of a site that can be copied.
@@ -24,7 +25,7 @@ pub struct SiteVersion {
     pub is_complete: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum VersionState {
     Served,
@@ -50,7 +51,7 @@ pub struct SiteLocation {
 }
 
 /// The sites of all pages on this machine.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct SiteList {
     /// The served and the proposed versions, sorted by name.
@@ -65,7 +66,7 @@ pub struct SiteList {
 }
 
 /// A served or a proposed version of a site.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Site {
     /// The site's name.
@@ -89,6 +90,7 @@ pub struct Site {
     pub copy: SiteCopyState,
     /// Why the version is invalid.
     #[serde(serialize_with = "serialize_refusal")]
+    #[schemars(with = "Option<String>")]
     #[doc(hidden)]
     pub error: Option<SiteRefusal>,
     /// The address of the site, or of the preview of a proposed version. `None` if the gateway is off.
@@ -107,7 +109,7 @@ fn serialize_refusal<S: Serializer>(
 }
 
 /// The state of this machine's copy of a version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SiteCopyState {
     Complete,

@@ -10,6 +10,7 @@ use djdns_base::{
     id::Id,
     util::plural::{format_count, size},
 };
+use djdns_cli::json::contract::prints;
 use djdns_cli::{
     args,
     context::CommandContext,
@@ -22,6 +23,7 @@ use djdns_cli::{
 };
 use djdns_client::Result;
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -58,6 +60,7 @@ enum SiteSubcommand {
     /// revert ID` brings a version from `djdns site versions` back. If an older folder would undo another member's
     /// change, the command names the files and asks.
     #[command(after_help = "EXAMPLE\n  djdns site publish public/ club.ff.ct --as alice")]
+    #[command(add = prints::<PublishedJson>())]
     Publish {
         /// The folder with index.html
         #[arg(value_name = "FOLDER")]
@@ -82,6 +85,7 @@ enum SiteSubcommand {
     /// The column COPY is `complete`; `fetching`, if this node hosts the page; `too large`, if the page's sites exceed
     /// `sites-host-size`; `on demand`, if files are fetched when a browser requests them; or `invalid`.
     #[command(after_help = "EXAMPLE\n  djdns site list")]
+    #[command(add = prints::<SiteList>())]
     List,
     Get(get::SiteGetCommand),
     Versions(get::SiteVersionsCommand),
@@ -89,6 +93,7 @@ enum SiteSubcommand {
     ///
     /// Other records of the name stay. Nodes keep the files for 30 days, so that the change can be reverted.
     #[command(after_help = "EXAMPLE\n  djdns site unpublish old.ff.ct --as alice")]
+    #[command(add = prints::<ProposalJson>().or::<()>("if nothing has to change"))]
     Unpublish {
         /// The site's full name
         #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -99,8 +104,8 @@ enum SiteSubcommand {
 }
 
 /// The JSON output of `site publish`.
-#[derive(Serialize)]
-struct PublishedJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PublishedJson<'a> {
     name: &'a Name,
     version: Id,
     files: usize,
@@ -111,8 +116,8 @@ struct PublishedJson<'a> {
     findings: &'a SiteFindings,
 }
 
-#[derive(Serialize)]
-struct LeftOutJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LeftOutJson<'a> {
     path: &'a str,
     /// `hidden`, `link`, `special` or `file-manager`.
     reason: &'static str,

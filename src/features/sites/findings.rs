@@ -13,6 +13,7 @@ use std::{
 
 pub(crate) use base_path::BasePath;
 use djdns_api::features::sites::{ExternalHosts, ListExcerpt, SITE_PATH_BYTES_MAX};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::base_path::BasePathSearch;
@@ -29,7 +30,7 @@ use super::{
 };
 
 /// The results of the check, also in `site publish --json`.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub(crate) struct SiteFindings {
     pub has_start_page: bool,
     pub hosts: ExternalHosts,
@@ -46,14 +47,14 @@ pub(crate) struct SiteFindings {
 }
 
 /// A file of rules that has no effect because of its name, such as `_redirects.txt`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub(crate) struct MisnamedFile {
     pub file: String,
     pub meant: &'static str,
 }
 
 /// A link that does not work.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub(crate) struct BadLink {
     /// The first file that has the link.
     pub file: String,

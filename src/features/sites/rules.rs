@@ -16,6 +16,7 @@ use djdns_base::{
     util::{plural::format_exact_byte_size, text_file},
 };
 use hyper::HeaderMap;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -28,7 +29,7 @@ pub(crate) const HEADERS_FILE: &str = "_headers";
 const NOT_FOUND_PAGE: &str = "404.html";
 
 /// Why a line has no effect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum IgnoredRuleReason {
     #[error("the file is larger than {}, so none of it applies", format_exact_byte_size(SITE_RULES_BYTES_MAX as u64))]
@@ -60,7 +61,7 @@ pub enum IgnoredRuleReason {
 }
 
 /// A line that has no effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct IgnoredRule {
     pub file: &'static str,
     /// Counted from 1.

@@ -10,10 +10,11 @@ use djdns_api::{
     features::system::{ContainerEngine, CutOffNetworks},
 };
 use djdns_os::platform::Platform;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The nameservers of this machine. Serializes as in `djdns system status --json`; `Display` gives the text.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct SystemStatus {
     /// Whether djdns was made the nameserver.
@@ -47,7 +48,7 @@ pub struct SystemStatus {
 }
 
 /// The service that runs the daemon.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ServiceStatus {
     /// The data directory that it serves.
@@ -61,7 +62,7 @@ pub struct ServiceStatus {
 }
 
 /// Whether djdns is the nameserver of this machine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum SystemState {
@@ -76,7 +77,7 @@ pub enum SystemState {
 }
 
 /// A file that djdns changed.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ChangedFile {
     /// Its absolute path.
@@ -88,7 +89,7 @@ pub struct ChangedFile {
 }
 
 /// The https setup of this machine.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct HttpsStatus {
     /// The top-level labels whose roots this machine trusts.
@@ -102,7 +103,7 @@ pub struct HttpsStatus {
 }
 
 /// The state of a file, compared with the record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum FileState {

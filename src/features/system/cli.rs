@@ -6,16 +6,19 @@ use std::{
     path::PathBuf,
 };
 
+use crate::api::SystemStatus;
 use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
 use djdns_api::text::features::gateway::https_command;
 use djdns_base::{time, util::plural::join_displayed};
+use djdns_cli::json::contract::prints;
 use djdns_cli::{args, context::CommandContext, output};
 use djdns_client::{
     ClientError, QuestionKind, Result, options::SystemOptions, session::read_env_var,
 };
-use djdns_os::{clock, platform::Platform};
+use djdns_os::clock;
 use djdns_page::name::Name;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::client::{
     NameserverOptions, SystemChange, SystemPlan,
@@ -29,12 +32,29 @@ use crate::client::{
         enable_https, plan_system_https, plan_system_https_off, system_https,
         system_https_candidates, system_https_off,
     },
-    plan_system_disable, plan_system_enable, plan_system_pause, platform, program_or_default,
-    system_disable, system_enable, system_pause, system_resume, system_resume_after_pause,
-    system_status, system_update,
+    plan_system_disable, plan_system_enable, plan_system_pause, program_or_default, system_disable,
+    system_enable, system_pause, system_resume, system_resume_after_pause, system_status,
+    system_update,
 };
 
 mod elevate;
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SystemPlanJson {
+    /// `null` if nothing would change.
+    plan: Option<SystemPlan>,
+}
+
+/// What a command has changed. `already` means that nothing had to change.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+pub(crate) enum SystemChangeJson {
+    Enabled { addresses: Vec<SocketAddr>, domains: Vec<String>, already: bool },
+    Paused { paused_until: u64 },
+    HttpsEnabled { labels: Vec<String>, address: Ipv4Addr, already: bool },
+    HttpsDisabled { removed: Vec<String> },
+    Other { already: bool },
+}
 pub(crate) mod runner;
 
 /// Make djdns the nameserver of this machine, or undo it.
@@ -101,6 +121,7 @@ enum SystemSubcommand {
 #[command(
     after_help = "EXAMPLE\n  djdns system enable --dry-run\n  djdns system enable\n  djdns system enable --split --domain ct"
 )]
+#[command(add = prints::<SystemChangeJson>().or::<SystemPlanJson>("with --dry-run"))]
 struct SystemEnableCommand {
     /// Send only page names to djdns, whatever your settings are; on Linux it needs systemd-resolved
     #[arg(long)]
@@ -141,6 +162,7 @@ struct SystemEnableCommand {
 /// It removes the service. Your pages and keys stay.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system disable --dry-run\n  djdns system disable")]
+#[command(add = prints::<SystemChangeJson>().or::<SystemPlanJson>("with --dry-run"))]
 struct SystemDisableCommand {
     /// Also restore files that were edited since
     #[arg(long)]
@@ -153,6 +175,7 @@ struct SystemDisableCommand {
 /// Show the nameservers of this machine, and the files that djdns changed.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system status --json")]
+#[command(add = prints::<SystemStatus>())]
 struct SystemStatusCommand {}
 
 /// Restore the nameservers from before djdns for a while.
@@ -161,6 +184,7 @@ struct SystemStatusCommand {}
 /// does. `djdns system enable` ends the pause at any time.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system pause 10m --dry-run\n  djdns system pause 10m")]
+#[command(add = prints::<SystemChangeJson>().or::<SystemPlanJson>("with --dry-run"))]
 struct SystemPauseCommand {
     /// Length or end of the pause: 10m, 2h, 1d, 2027-01-15T08:30:00Z
     #[arg(value_name = "DURATION")]
@@ -183,6 +207,7 @@ struct SystemPauseCommand {
 /// and `disable` restores the DHCP client's file. A resolv.conf that you edited yourself stays.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns system status\n  djdns system resume")]
+#[command(add = prints::<SystemChangeJson>())]
 struct SystemResumeCommand {
     /// Wait for the end of the pause
     #[arg(long)]
@@ -208,6 +233,7 @@ struct SystemResumeCommand {
     after_help = "EXAMPLE\n  djdns system https --off --dry-run\n  djdns system https ourclub\n  \
                         djdns system https --off ourclub"
 )]
+#[command(add = prints::<SystemChangeJson>().or::<SystemPlanJson>("with --dry-run"))]
 struct SystemHttpsCommand {
     /// The last label of the names: `ourclub` for www.ourclub
     #[arg(value_name = "LABEL", value_parser = parse_label, required_unless_present_any = ["off", "address", "ports"])]
@@ -309,8 +335,7 @@ impl SystemCommand {
         let root = self.root;
         let program = std::env::current_exe().ok();
         let options = |force| SystemOptions { force, root: root.clone(), program: program.clone() };
-        // On Linux only `status` and `https` have JSON output.
-        let is_json = context.json && platform(&options(false)) != Platform::Linux;
+        let is_json = context.json;
         let show_plan = |plan| if is_json { print_plan_json(plan) } else { print_plan(plan) };
         let report =
             |change| if is_json { print_change_json(change) } else { print_change(change) };
@@ -424,7 +449,7 @@ impl SystemHttpsCommand {
                 false => Some(plan_system_https(context, &https, options)?),
             };
             return match plan {
-                _ if context.json => output::print_json(&json!({ "plan": plan })),
+                _ if context.json => output::print_json(&SystemPlanJson { plan }),
                 None => output::print("nothing would change: https is not enabled\n"),
                 plan => print_plan(plan),
             };
@@ -435,12 +460,10 @@ impl SystemHttpsCommand {
         };
         match change {
             Ok(SystemChange::HttpsEnabled { labels, address, already }) if context.json => {
-                output::print_json(
-                    &json!({ "labels": labels, "address": address, "already": already }),
-                )
+                output::print_json(&SystemChangeJson::HttpsEnabled { labels, address, already })
             }
             Ok(SystemChange::HttpsDisabled { labels }) if context.json => {
-                output::print_json(&json!({ "removed": labels }))
+                output::print_json(&SystemChangeJson::HttpsDisabled { removed: labels })
             }
             change => print_change(change),
         }
@@ -454,16 +477,16 @@ fn print_change(change: Result<SystemChange>) -> Result<()> {
 fn print_change_json(change: Result<SystemChange>) -> Result<()> {
     output::print_json(&match change? {
         SystemChange::Enabled { addresses, domains, already } => {
-            json!({ "addresses": addresses, "domains": domains, "already": already })
+            SystemChangeJson::Enabled { addresses, domains, already }
         }
-        SystemChange::Disabled { already, .. } => json!({ "already": already }),
-        SystemChange::Paused { until, .. } => json!({ "paused_until": until }),
-        _ => json!({ "already": true }),
+        SystemChange::Disabled { already, .. } => SystemChangeJson::Other { already },
+        SystemChange::Paused { until, .. } => SystemChangeJson::Paused { paused_until: until },
+        _ => SystemChangeJson::Other { already: true },
     })
 }
 
 fn print_plan_json(plan: Option<SystemPlan>) -> Result<()> {
-    output::print_json(&json!({ "plan": plan }))
+    output::print_json(&SystemPlanJson { plan })
 }
 
 /// Asks whether to enable https for the user's pages. Without a terminal it only names the command.

@@ -141,7 +141,7 @@ pub enum SystemChange {
 }
 
 /// The changes that an action would make. `Display` lists them.
-#[derive(Clone, Debug, Default, serde::Serialize)]
+#[derive(Clone, Debug, Default, serde::Serialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct SystemPlan {
     /// The program that manages /etc/resolv.conf. Empty if the nameservers would not change.

@@ -8,12 +8,14 @@ use std::{
 use clap::Args;
 use djdns_api::grants::StoredAccess;
 use djdns_base::{time::date, util::plural::join_displayed};
+use djdns_cli::json::contract::prints;
 use djdns_cli::{
     args, context::CommandContext, output, output::TerminalStyle, table, table::TextTable,
 };
 use djdns_client::{Name, RecordType, Result};
 use djdns_os::interfaces::default_routes;
 use recipes::DaemonEndpoints;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::api::{NewSecret, UpdateSecret};
@@ -29,6 +31,7 @@ mod recipes;
 #[command(
     after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name secret nas.homelab --types A,AAAA\n  djdns name secret _acme-challenge.nas.homelab --types TXT"
 )]
+#[command(add = prints::<NewSecretJson>())]
 pub(crate) struct CreateSecretCommand {
     /// A name that this machine has claimed, or a name below it
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -41,11 +44,13 @@ pub(crate) struct CreateSecretCommand {
 /// List the secrets for updates, and what each may change.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name secrets")]
+#[command(add = prints::<Vec<UpdateSecretJson>>())]
 pub(crate) struct ListSecretsCommand {}
 
 /// Revoke a secret. The records that were set with it stay.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns name revoke nas-3f9a21")]
+#[command(add = prints::<UpdateSecretJson>())]
 pub(crate) struct RevokeSecretCommand {
     /// The id that `djdns name secrets` shows
     #[arg(value_name = "ID")]
@@ -53,8 +58,8 @@ pub(crate) struct RevokeSecretCommand {
 }
 
 /// An [`UpdateSecret`] in JSON.
-#[derive(Serialize)]
-struct UpdateSecretJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UpdateSecretJson<'a> {
     id: &'a str,
     name: String,
     zone: String,
@@ -64,8 +69,8 @@ struct UpdateSecretJson<'a> {
     created: u64,
 }
 
-#[derive(Serialize)]
-struct NewSecretJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NewSecretJson<'a> {
     #[serde(flatten)]
     grant: UpdateSecretJson<'a>,
     secret: &'a str,

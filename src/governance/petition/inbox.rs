@@ -118,11 +118,36 @@ impl Inbox {
         is_owners: bool,
         now: u64,
     ) -> Result<Vec<Id>, InboxRefusal> {
+        self.admit_counting(petition, source, source, is_owners, now)
+    }
+
+    /// [`Inbox::admit`] for a zone file by the job whose zone file was granted last. Like the control socket, it has no quota per
+    /// address, which a few corrected commits would use up.
+    ///
+    /// # Errors
+    /// As [`Inbox::admit`].
+    pub fn admit_from_job(
+        &mut self,
+        petition: Petition,
+        source: Source,
+        now: u64,
+    ) -> Result<Vec<Id>, InboxRefusal> {
+        self.admit_counting(petition, source, Source::Local, false, now)
+    }
+
+    fn admit_counting(
+        &mut self,
+        petition: Petition,
+        source: Source,
+        counted: Source,
+        is_owners: bool,
+        now: u64,
+    ) -> Result<Vec<Id>, InboxRefusal> {
         if let Some(row) = self.rows.get(&petition.id()) {
             return Err(InboxRefusal::Known(row.fate(now).word()));
         }
         check_date(petition.asking().created, now)?;
-        self.check_quotas(&petition, source, is_owners, now)?;
+        self.check_quotas(&petition, counted, is_owners, now)?;
         let dropped = self.choose_evictions(is_owners, now).ok_or(InboxRefusal::Full)?;
         for id in &dropped {
             self.remove(id);
@@ -314,7 +339,15 @@ impl Inbox {
                 of_key.push(&row.petition);
             }
         }
-        let free = rows_max(is_owners).saturating_sub(taken);
+        // A large request gets all its places, or none.
+        let request = RequestKey::from_petition(petition);
+        let is_first =
+            |_: &usize| of_key.iter().all(|other| RequestKey::from_petition(other) != request);
+        let following =
+            petition.asking().large_request_size().filter(is_first).map_or(0, |count| count - 1);
+        of_address += if group.is_some() { following } else { 0 };
+
+        let free = rows_max(is_owners).saturating_sub(taken + following);
         let is_over_key_quota = if is_owners {
             // A share of the free places, so that a few owners cannot shut out the others.
             let share = (free / 8).clamp(1, PETITIONS_PER_OWNER_MAX);

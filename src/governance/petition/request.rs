@@ -12,6 +12,8 @@ use super::{Petition, PetitionBody, PetitionRefusal, edit::Edit};
 
 /// The most names in one request (choice: a site with mail and a few services, and their record of the owner).
 pub const PARTS_MAX: usize = 16;
+/// The same for a whole zone file, whose author gets no names (choice: as many as a member can propose with the default slots).
+pub const ZONE_PARTS_MAX: usize = 255;
 
 /// The first word of the message of a request that brings a page in line with its zone file.
 pub const ZONE_FILE_MARK: &str = "[zone-file]";
@@ -78,8 +80,17 @@ impl PetitionText<'_> {
     pub fn parse(asking: &PetitionBody) -> PetitionText<'_> {
         let (rest, edit) = Edit::split_from_message(asking);
         let (message, last) = rest.rsplit_once(' ').unwrap_or(("", rest));
-        let part = PartMarker::parse(last).filter(|_| edit.is_some());
+        let parts_max = if is_zone_file_message(message) { ZONE_PARTS_MAX } else { PARTS_MAX };
+        let part = PartMarker::parse(last).filter(|part| edit.is_some() && part.count <= parts_max);
         PetitionText { message: if part.is_some() { message } else { rest }, part, edit }
+    }
+}
+
+impl PetitionBody {
+    /// The number of parts of its request, if that is more than [`PARTS_MAX`].
+    pub fn large_request_size(&self) -> Option<usize> {
+        let part = PetitionText::parse(self).part?;
+        (part.count > PARTS_MAX).then_some(part.count)
     }
 }
 
@@ -90,7 +101,7 @@ impl PartMarker {
         let number = number.parse().ok()?;
         let count = count.parse().ok()?;
         let part = PartMarker { number, count, digest: u128::from_str_radix(digest, 16).ok()? };
-        let is_in_range = (2..=PARTS_MAX).contains(&count) && (1..=count).contains(&number);
+        let is_in_range = count >= 2 && (1..=count).contains(&number);
         (is_in_range && part.to_word() == word).then_some(part)
     }
 
@@ -114,7 +125,7 @@ impl RequestKey {
     }
 }
 
-/// Signs the petitions of a request for 1 to [`PARTS_MAX`] different names. Each petition has the message.
+/// Signs the petitions of a request for 1 to [`PARTS_MAX`] or [`ZONE_PARTS_MAX`] different names. Each petition has the message.
 ///
 /// # Errors
 /// If a petition is too large, or the message leaves no space for the markers.
@@ -198,9 +209,11 @@ fn hash_parts<'a>(
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::id::Kind;
     use djdns_page::{entry::Rdata, name::Name, record::RecordType};
 
     use super::*;
+    use crate::envelope;
 
     fn wanted(name: &str, last: u8) -> RequestedEntry {
         let rdata = vec![Rdata([192, 0, 2, last].into())];
@@ -244,6 +257,23 @@ mod tests {
         assert_eq!(grouped(&[&parts[0], &parts[1], &other]), [(3, false)]);
         let twice = signed(9, "", &[wanted("shop", 1), wanted("shop", 2)]);
         assert_eq!(grouped(&[&twice[0], &twice[1]]), [(2, false)]);
+    }
+
+    /// G13 accepts: a zone file with 255 names. G13 refuses: its parts in the envelope that nodes of 0.9 read.
+    #[test]
+    fn a_large_request_has_a_kind_of_its_own() {
+        let names: Vec<RequestedEntry> =
+            (0..=254).map(|n| wanted(&format!("host{n}"), n)).collect();
+        let parts = signed(9, ZONE_FILE_MARK, &names);
+        assert_eq!(grouped(&Vec::from_iter(&parts)), [(255, true)]);
+        assert_eq!(parts[0].bytes()[1], Kind::LargePart as u8);
+        assert_eq!(signed(9, ZONE_FILE_MARK, &names[..16])[0].bytes()[1], Kind::Petition as u8);
+
+        let (body, key) = (codec::encode(parts[0].asking()), SecretKey::from_seed(&[9; 32]));
+        assert_eq!(
+            Petition::admit(&envelope::sign(Kind::Petition, &Id::ZERO, body, &key)),
+            Err(PetitionRefusal::OtherKind { found: 9, expected: Kind::LargePart })
+        );
     }
 
     #[test]

@@ -6,6 +6,7 @@ use djdns_base::key::PublicKey;
 use djdns_page::{
     Page, entry::RecordSet, name::Owner, origin_version, renaming, renaming::OldNameDependency,
 };
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -18,7 +19,7 @@ use crate::{
 const RECORD_BYTES_MAX: usize = 4 << 20;
 
 /// The first items of a list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TruncatedList<T> {
     pub first: Vec<T>,
     /// The length of the whole list.

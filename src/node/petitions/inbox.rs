@@ -35,6 +35,7 @@ use djdns_sync::{
 
 use super::{
     decided, hosts, outbox, read_rows, requested, stored_changes::StoredChangeCache, taken_up,
+    zone_sender,
 };
 use crate::{Node, sentence, submit::SubmitResult};
 
@@ -349,24 +350,32 @@ fn admit_petition(
 ) -> Result<(), Failure> {
     // What was granted no longer counts against the author's quota.
     mark_proposed_petitions(node, page, inbox, Some(&BTreeSet::from([petition.author()])), now);
-    let mut after = inbox.clone();
-    let is_owners = is_from_name_owner(page, petition);
+    let is_from_job = request::is_zone_file_message(&petition.asking().words)
+        && zone_sender::last_granted_author(page, inbox.iter()) == Some(petition.author());
+    let dropped = match is_from_job {
+        true => inbox.admit_from_job(petition.clone(), source, now.0),
+        false => inbox.admit(petition.clone(), source, is_from_name_owner(page, petition), now.0),
+    };
+
     // Dropped petitions are removed first, so that the files never exceed their limit.
-    for id in after.admit(petition.clone(), source, is_owners, now.0).map_err(refusal_error)? {
-        node.store.remove_letter(PetitionBox::Inbox, &petition.page(), &id).map_err(sentence)?;
-        inbox.remove(&id);
-    }
-    save_row_by_id(node, &after, &petition.id())?;
-    *inbox = after;
+    let remove = |id: &Id| {
+        node.store.remove_letter(PetitionBox::Inbox, &petition.page(), id).map_err(sentence)
+    };
+    let stored = dropped.map_err(refusal_error)?.iter().try_for_each(remove);
+    stored
+        .and_then(|()| save_row_by_id(node, inbox, &petition.id()))
+        .inspect_err(|_| inbox.remove(&petition.id()))?;
     node.change_counter.increment();
     // Another host may have decided it.
     node.outboxes.undecided.notify_one();
     Ok(())
 }
 
-/// Whether the author of a petition owns its name.
+/// Whether the author of a petition owns its name. A zone file gets no places of owners.
 fn is_from_name_owner(page: &Governance, petition: &Petition) -> bool {
-    owners::nearest_owner_key(page, &petition.asking().owner) == Some(petition.author())
+    let asking = petition.asking();
+    !request::is_zone_file_message(&asking.words)
+        && owners::nearest_owner_key(page, &asking.owner) == Some(petition.author())
 }
 
 fn refusal_error(reason: impl std::fmt::Display) -> Failure {

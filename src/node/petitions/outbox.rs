@@ -97,21 +97,20 @@ pub(super) fn try_store_petition(
 ) -> Result<Result<(), OutboxRefusal>, Failure> {
     let page = petition.page();
     with_outbox(node, &page, |outbox| {
-        let mut after = outbox.clone();
-        let dropped = match after.keep(petition.clone(), now.0) {
+        let dropped = match outbox.keep(petition.clone(), now.0) {
             Ok(dropped) => dropped,
             Err(refusal) => return Ok(Err(refusal)),
         };
-        if let Some(dropped) = dropped {
-            let letter = node.store.remove_letter(PetitionBox::Outbox, &page, &dropped);
-            if !light_outbox::remove(node, &dropped)? && node.page(&page).is_some() {
-                letter.map_err(sentence)?;
+        let store = || {
+            if let Some(dropped) = dropped {
+                let letter = node.store.remove_letter(PetitionBox::Outbox, &page, &dropped);
+                if !light_outbox::remove(node, &dropped)? && node.page(&page).is_some() {
+                    letter.map_err(sentence)?;
+                }
             }
-            outbox.remove(&dropped);
-        }
-        write_row(node, &after, &petition.id())?;
-        *outbox = after;
-        Ok(Ok(()))
+            write_row(node, outbox, &petition.id())
+        };
+        store().inspect_err(|_| outbox.remove(&petition.id())).map(Ok)
     })
 }
 

@@ -16,14 +16,17 @@ use djdns_sync::petition_stages::PetitionStage;
 use super::taken_up;
 
 /// The author of the newest granted zone file in a page's inbox.
-pub fn last_granted_author(page: &Governance, rows: &[Row]) -> Option<PublicKey> {
+pub fn last_granted_author<'r>(
+    page: &Governance,
+    rows: impl IntoIterator<Item = &'r Row>,
+) -> Option<PublicKey> {
     let is_granted = |row: &&Row| {
         let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
         is_zone_file_message(&row.petition.asking().words)
             && taken_up::operation_stage(page, &row.petition, operation) >= PetitionStage::Accepted
     };
 
-    let newest = rows.iter().filter(is_granted).max_by_key(|row| row.received)?;
+    let newest = rows.into_iter().filter(is_granted).max_by_key(|row| row.received)?;
     Some(newest.petition.author())
 }
 

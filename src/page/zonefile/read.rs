@@ -9,7 +9,7 @@ use super::{
     ZoneFault,
     foreign::server,
     generate::{self, GenerateRange},
-    line_and_column,
+    include::{BEGIN_DIRECTIVE, END_DIRECTIVE, Place},
     records::RecordCollector,
 };
 use crate::{
@@ -27,6 +27,8 @@ pub(super) struct ZoneFileParser<'a> {
     pub marked: bool,
     page: &'a Name,
     origin: Name,
+    /// The origin and the owner, in wire form, that come back at the end of each included file.
+    outer: Vec<(Name, Vec<u8>)>,
     /// The current `$TTL`, and its offset.
     default_ttl: Option<(u32, usize)>,
     /// The last TTL that a record stated (RFC 1035 section 5.1).
@@ -51,8 +53,8 @@ pub(super) struct ZoneFileParser<'a> {
     pub is_cut: bool,
     /// The text of the last owner name, since many lines repeat it.
     owner_text: Vec<u8>,
-    /// The owner's wire form, lower-case and absolute: scratch space.
-    scratch: Vec<u8>,
+    /// The owner's wire form, lower-case and absolute.
+    owner_wire: Vec<u8>,
     /// The addresses of the root page's own server seen so far (see [`apex::server_addresses`]).
     made_seen: [bool; 2],
     records: RecordCollector,
@@ -76,6 +78,7 @@ impl<'a> ZoneFileParser<'a> {
             marked: false,
             page,
             origin: page.clone(),
+            outer: Vec::new(),
             default_ttl: None,
             stated_ttl: None,
             soa_minimum: None,
@@ -89,7 +92,7 @@ impl<'a> ZoneFileParser<'a> {
             notes: Vec::new(),
             is_cut: false,
             owner_text: Vec::new(),
-            scratch: Vec::new(),
+            owner_wire: Vec::new(),
             made_seen: [false; 2],
             records: RecordCollector::try_reserve_for_text(text).unwrap_or_default(),
             contents: ZoneContents::default(),
@@ -182,7 +185,7 @@ impl<'a> ZoneFileParser<'a> {
         self.notes.sort();
         for (at, note, missing) in self.notes {
             if missing.is_none_or(|name| !self.records.has_owner(&name)) {
-                contents.warnings.push(format!("line {}: {note}", line_and_column(text, at).0));
+                contents.warnings.push(format!("{}: {note}", Place::find(text, at)));
             }
         }
         self.records.sort_and_emit_entries(self.page, text, &mut contents, each)?;
@@ -223,6 +226,18 @@ impl<'a> ZoneFileParser<'a> {
                 let ttl = rdata::seconds(value.raw)
                     .ok_or_else(|| (value.at, ZoneFault::DefaultTtl(to_lossy_string(value.raw))))?;
                 self.default_ttl = Some((ttl, value.at));
+                Ok(())
+            }
+            BEGIN_DIRECTIVE => {
+                self.outer.push((self.origin.clone(), self.owner_wire.clone()));
+                line.get(2).map_or(Ok(()), |origin| self.set_origin(*origin))
+            }
+            END_DIRECTIVE if let Some((origin, owner)) = self.outer.pop() => {
+                (self.origin, self.named) = (origin, !owner.is_empty());
+                self.owner_text.clear();
+                let labels = strip_page_suffix(&owner, self.page);
+                labels.inspect(|labels| self.records.start_run(labels));
+                (self.is_stranger, self.owner_wire) = (labels.is_none(), owner);
                 Ok(())
             }
             "$INCLUDE" => Err((line[0].at, ZoneFault::Include)),
@@ -279,16 +294,16 @@ impl<'a> ZoneFileParser<'a> {
             return Ok(());
         }
         let refuse = |refusal| (token.at, ZoneFault::Owner(refusal));
-        self.scratch.clear();
+        self.owner_wire.clear();
         // Exports of GoDaddy have the origin within names: `_sip._tls.@`.
         let raw = token.raw.strip_suffix(b".@").filter(|raw| !raw.is_empty()).unwrap_or(token.raw);
-        rdata::push_name(raw, &self.origin, &mut self.scratch).map_err(refuse)?;
-        self.scratch.make_ascii_lowercase();
+        rdata::push_name(raw, &self.origin, &mut self.owner_wire).map_err(refuse)?;
+        self.owner_wire.make_ascii_lowercase();
         self.named = true;
         self.owner_text.clear();
         self.owner_text.extend_from_slice(token.raw);
-        let Some(labels) = strip_page_suffix(&self.scratch, self.page) else {
-            let refusal = name_outside_page_error(&self.scratch, self.page);
+        let Some(labels) = strip_page_suffix(&self.owner_wire, self.page) else {
+            let refusal = name_outside_page_error(&self.owner_wire, self.page);
             let text = format!("{refusal} and is left out");
             self.stranger.get_or_insert((token.at, ZoneFault::Owner(refusal)));
             self.is_stranger = true;

@@ -4,7 +4,7 @@
 //! sorted by a key that compares bytewise instead of being hashed.
 
 use super::{
-    EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, line_and_column, order,
+    EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, include::Place, order,
 };
 use crate::{
     entry::{EntryRef, RecordSets, copy_sets, encoded},
@@ -223,10 +223,10 @@ impl RecordCollector {
             contents.more_warnings += 1;
             return least.ttl;
         }
-        let (line, _) = line_and_column(text, most.at);
+        let place = Place::find(text, most.at);
         let owner = Owner::from_wire(owner).unwrap_or_default();
         contents.warnings.push(format!(
-            "line {line}: {} at `{owner}` has TTLs from {} to {} s. The smallest is used",
+            "{place}: {} at `{owner}` has TTLs from {} to {} s. The smallest is used",
             most.rtype, least.ttl, most.ttl,
         ));
         least.ttl

@@ -2,6 +2,7 @@
 
 use djdns_base::key::PublicKey;
 use djdns_sync::{PeerSource, limits::PEERS_MAX};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
@@ -27,7 +28,7 @@ const ECLIPSE_SPREAD_TIMEOUT: u64 = 86_400_000;
 const SYBIL_SPREAD_TIMEOUT: u64 = 3_600_000;
 
 /// One node that attackers surround, before and after it restarts.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Eclipse {
     /// Keys of the attacker.
     pub attackers: usize,
@@ -45,7 +46,7 @@ pub struct Eclipse {
 }
 
 /// A network in which nine of ten nodes withhold all news.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Sybil {
     pub honest: usize,
     pub withholding: usize,

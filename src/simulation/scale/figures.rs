@@ -2,12 +2,13 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::network::{ChangeArrival, NodeTraffic, ScaleNetwork, ScaleNode, size_on_wire};
 
 /// How a change reached the nodes.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Spread {
     /// Nodes that have it.
     pub reached: usize,
@@ -29,7 +30,7 @@ pub struct Spread {
 }
 
 /// Plain flooding: each node sends the whole change to all its neighbours, except the one that sent it first.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Flood {
     pub seconds_last: f64,
     pub bytes: f64,

@@ -2,9 +2,13 @@
 //!
 //! The header of src/api/problem.rs says how to write such a comment.
 
+use std::collections::BTreeSet;
+
+use djdns_api::problem::code::build_code;
+
 use super::{
     find_between,
-    markdown::{escape_text, render_table},
+    markdown::{render_paragraph, render_table},
     read_source, repository_path,
 };
 use crate::cli::links::files;
@@ -15,15 +19,12 @@ const INTRODUCTION: &str = "\
 This page lists every problem that `djdns status`, the console and `/health` can report. The message of a problem has more details than
 this list, such as the page, the cause and the exact command. [Status, logs and metrics](observing.md) says how to watch for problems.
 
-Problems have no codes, so a script should not match their messages. The metric `djdns_problems` counts them by two labels: the `severity`,
-and the `area`, which has a heading below.
+Each heading is the problem's `code` in `djdns status --json`, which stays the same in later versions. Messages change. The metric
+`djdns_problems` counts problems by two labels: the `severity`, and the `area`.
 
 ";
 
 const ROOT_ENUM: &str = "ProblemKind";
-
-/// The variant that only hides `InternalProblem` from the library's users. Its problems get no heading of their own.
-const HIDING_VARIANT: &str = "Other";
 
 /// The variants that programs may match, but that this version never reports.
 const UNREPORTED_VARIANTS: [&str; 2] = ["OlderDaemon", "Foreign"];
@@ -40,8 +41,7 @@ struct Variant {
 }
 
 struct Problem {
-    /// The heading of the variant that wraps it.
-    topic: Option<String>,
+    code: String,
     severity: String,
     area: String,
     meaning: String,
@@ -63,7 +63,7 @@ struct Sources {
 
 pub fn render_page() -> String {
     let sources = Sources::read();
-    let problems = sources.list_problems(ROOT_ENUM, None);
+    let problems = sources.list_problems(ROOT_ENUM, &[]);
     let mut page = INTRODUCTION.to_owned();
 
     let severities = sources.parse_enum("Severity").into_iter().rev();
@@ -74,30 +74,31 @@ pub fn render_page() -> String {
     for area in sources.parse_enum("ProblemArea") {
         let name = area.name.to_lowercase();
         let mut of_area = Vec::from_iter(problems.iter().filter(|problem| problem.area == name));
-        of_area.sort_by_key(|problem| (&problem.topic, rank_severity(&problem.severity)));
+        of_area.sort_by_key(|problem| &problem.code);
         listed += of_area.len();
 
         page += &format!("## Area `{name}`\n\n{}\n\n", area.meaning);
-        for group in of_area.chunk_by(|first, second| first.topic == second.topic) {
-            page += &render_topic(group);
-        }
+        page.extend(of_area.into_iter().map(render_problem));
     }
 
     assert_eq!(listed, problems.len(), "a problem has an unknown area");
+    let codes = BTreeSet::from_iter(problems.iter().map(|problem| &problem.code));
+    assert_eq!(
+        codes.len(),
+        problems.len(),
+        "two problems have one code, or TOPICS lacks a variant"
+    );
     page
 }
 
-fn rank_severity(severity: &str) -> Option<usize> {
-    ["error", "warning", "info"].iter().position(|word| severity.starts_with(word))
-}
+fn render_problem(Problem { code, severity, meaning, remedy, .. }: &Problem) -> String {
+    let text = render_paragraph(&format!("{meaning} Severity: {severity}."));
+    format!(
+        "### `{code}`
 
-fn render_topic(problems: &[&Problem]) -> String {
-    let heading = problems[0].topic.as_ref().map(|topic| format!("### {topic}\n\n"));
-    let rows = problems.iter().map(|problem| {
-        [escape_text(&problem.meaning), problem.severity.clone(), escape_text(&problem.remedy)]
-    });
-
-    heading.unwrap_or_default() + &render_table(["problem", "severity", "remedy"], rows)
+{text}{}",
+        render_paragraph(remedy)
+    )
 }
 
 impl Sources {
@@ -113,8 +114,8 @@ impl Sources {
         }
     }
 
-    fn list_problems(&self, enum_name: &str, parent: Option<&Variant>) -> Vec<Problem> {
-        let topic = parent.filter(|parent| parent.name != HIDING_VARIANT);
+    fn list_problems(&self, enum_name: &str, parents: &[Variant]) -> Vec<Problem> {
+        let parent = parents.last();
         let mut problems = Vec::new();
 
         for variant in self.parse_enum(enum_name) {
@@ -126,12 +127,14 @@ impl Sources {
                 let wrapped = variant.wrapped_type.as_ref();
                 let wrapped = wrapped.unwrap_or_else(|| panic!("{} has no remedy", variant.name));
                 let wrapped = wrapped.replace("OtherProblem", "InternalProblem");
-                problems.extend(self.list_problems(&wrapped, Some(&variant)));
+                problems.extend(self.list_problems(&wrapped, &[parents, &[variant]].concat()));
                 continue;
             };
 
             problems.push(Problem {
-                topic: topic.map(|topic| topic.meaning.trim_end_matches('.').to_owned()),
+                code: build_code(
+                    parents.iter().chain([&variant]).map(|variant| variant.name.as_str()),
+                ),
                 severity: self.evaluate_match(&self.severity_arms, &variant, parent),
                 area: self.evaluate_match(&self.area_arms, &variant, parent),
                 meaning: variant.meaning,

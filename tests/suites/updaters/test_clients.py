@@ -118,6 +118,17 @@ class Certificates(lab.Test):
         ann.execute("sh", input=self.secret.lines("lego") + command, env={"LEGO_CA_CERTIFICATES": "ca.pem"})
         self.check_certificate(".lego/certificates/home.ourclub.crt")
 
+    def test_lego_follows_an_alias_into_a_claimed_name(self):
+        alias = ann.run("set", "_acme-challenge.nas.ourclub", "CNAME", "nas.home.ourclub", "-q")
+        lab.wait_for(lambda: ben.execute("djdns", "vote", alias, check=False).returncode == 0, "ben's vote")
+        lab.wait_for(lambda: records(ann, "_acme-challenge.nas.ourclub", "CNAME"), "the alias")
+
+        secret = Secret(ann, "nas.home.ourclub", "--types", "TXT")
+        options = re.search(r"^# lego: .* pass (.*)$", secret.text, re.M)[1]
+        command = f"lego --server {ACME} --accept-tos --email ann@example.org --domains nas.ourclub {options} run"
+        ann.execute("sh", input=secret.lines("lego") + command, env={"LEGO_CA_CERTIFICATES": "ca.pem"})
+        self.assertTrue((ann.folder / ".lego/certificates/nas.ourclub.crt").exists())
+
     def test_certbot(self):
         (ann.folder / "rfc2136.ini").write_text(self.secret.lines("certbot"))
         ann.execute(*f"certbot certonly -n --server {ACME} --agree-tos --register-unsafely-without-email -d home.ourclub".split(),

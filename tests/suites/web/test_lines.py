@@ -116,4 +116,12 @@ class Friends(lab.Test):
         self.assertLess(sum(shares), 1.25, shares)
 
 
+class SmallPackets(lab.Test):
+    def test_status_names_the_cause(self):
+        dan, eve = lab.Home("dan"), lines.Home("eve", Quality(mtu=1200))
+        lab.Club("smallclub", dan)
+        eve.execute("djdns", "join", dan.run("invite", "smallclub"), "--only-follow", check=False, timeout=150)
+        self.assertIn("passes only small packets", eve.run("status"))
+
+
 lab.main()

@@ -18,7 +18,7 @@ use crate::{
     failure::Failure,
     inbox::Inbox,
     page::JoinProgress,
-    petition::{Petition, PetitionList, RequestDraft, SignedPetition},
+    petition::{Petition, PetitionList, RequestDraft, SignedRequest},
     proposal::ProposalList,
     report::effect::OpenAlready,
     undo::UndoCandidate,
@@ -58,18 +58,20 @@ declare_calls! {
 
     /// The present records of the names that a request is to change. The page may be a light copy.
     PrepareRequestDraft { page: String, author: RawKey, owners: Vec<Owner> } -> RequestDraft;
+    /// Whether a page has no other hosts, or is in sync with a peer that responds now.
+    IsPageCurrent { page: Id } -> bool;
     /// Fetches a page for a request, without trusting it. Replies with `None` if the page was here before.
     FetchForRequest { name: Name, page: Id } -> Option<JoinProgress>;
-    /// Submits a signed petition from this machine (G13).
-    SendPetition { petition: Rdata } -> Petition, Petition::with_text_fields;
+    /// Submits the signed petitions of a request from this machine (G13).
+    SendRequest { parts: Vec<Rdata> } -> Petition, Petition::with_text_fields;
     /// The same for a request to join a page that has not arrived yet.
     SendPetitionOnArrival { petition: Rdata } -> ();
-    /// Submits a participant's signed refusal of a petition.
-    RefusePetition { refusal: Rdata } -> Petition, Petition::with_text_fields;
+    /// Submits a participant's signed refusal of each part of a request. Fails if no part takes its refusal.
+    RefuseRequest { refusals: Vec<Rdata> } -> Petition, Petition::with_text_fields;
     /// Submits a signed withdrawal for each part of a request (G13).
     WithdrawRequest { withdrawals: Vec<Rdata> } -> Petition, Petition::with_text_fields;
-    /// A petition to any stored page, by the first digits of its id.
-    FindPetition { prefix: String } -> SignedPetition, |(petition, signed)| (petition.with_text_fields(), signed);
+    /// A request to any stored page, by the first digits of the id of any part.
+    FindPetition { prefix: String } -> SignedRequest, |(petition, signed)| (petition.with_text_fields(), signed);
     /// The waiting petitions to a page. `all` includes decided and expired petitions.
     ListPetitions { page: String, all: bool } -> PetitionList, PetitionList::with_text_fields;
     /// The petitions to any page that were made on this machine.

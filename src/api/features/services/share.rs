@@ -4,6 +4,7 @@ use std::fmt;
 
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::features::{
@@ -73,7 +74,7 @@ impl fmt::Display for AdmittedGateway {
 }
 
 /// How the sharing node passes requests to a URL.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Proxy {
     /// The application's server.
     pub url: ServiceUrl,

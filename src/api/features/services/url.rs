@@ -8,11 +8,12 @@ use std::{
 };
 
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use url::Host;
 
 /// Where the sharing node reaches a web application: `http://HOST:PORT` or `https://HOST:PORT`, without a path.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub struct ServiceUrl {
     #[doc(hidden)]

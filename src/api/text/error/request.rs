@@ -3,7 +3,7 @@
 use std::fmt;
 
 use djdns_base::{id::Id, util::plural::singular_or_plural};
-use djdns_governance::petition::request::PARTS_MAX;
+use djdns_governance::petition::request::{PARTS_MAX, ZONE_PARTS_MAX};
 
 use crate::{
     error::request::{Objector, RequestError, RequestNote},
@@ -19,7 +19,20 @@ impl fmt::Display for RequestError {
             RequestError::TooManyNames(count) => write!(
                 f,
                 "one request can hold at most {PARTS_MAX} names, but {count} would change\n\
-                 Nothing was requested. Divide the names among several requests, or let a member apply them"
+                 Nothing was requested. Divide the names among several requests, or send the whole zone with `apply FILE --whole`"
+            ),
+            RequestError::TooManyZoneChanges(count) => write!(
+                f,
+                "a zone file can change at most {ZONE_PARTS_MAX} names, but {count} would change\n\
+                 Nothing was requested. Let a member import the file with `djdns names import FILE`"
+            ),
+            RequestError::CopyUnconfirmed { page, has_daemon } => write!(
+                f,
+                "this machine's copy of {page} may be outdated, so the file was not compared with it\n{}",
+                match has_daemon {
+                    true => "No machine with the page responds. Try again when one is on",
+                    false => "Start djdns with `djdns serve`, so that it catches up",
+                }
             ),
             RequestError::Rejected { page, name, proposal, objectors } => {
                 writeln!(

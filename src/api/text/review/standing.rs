@@ -18,7 +18,6 @@ use djdns_page::name::Name;
 
 use crate::{
     change::ChangeTense,
-    petition::Petition,
     proposal::ProposalState,
     quorum::{ParticipantSample, QuorumObstacle, QuorumWarning},
     report::machines::NextSealStatus,
@@ -161,13 +160,6 @@ pub fn closed(id: Id, ending: ProposalState, page: &str, choice: Choice, reason:
         (false, true) => format!("{fact}\nIts author can propose it again with `djdns retry`"),
         (false, false) => format!("{fact}\nIt has not taken effect, so there is nothing to undo"),
     }
-}
-
-/// The error for the id of a request, where a proposal is expected.
-pub fn request_instead(petition: &Petition) -> String {
-    let id = petition.id.short();
-    let page = quote_page_name(&petition.page);
-    format!("`{id}` is a request, not a proposal\nTo read it: `djdns requests {page} {id}`")
 }
 
 /// The line about the members without a vote, if there are any.

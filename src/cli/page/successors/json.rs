@@ -6,9 +6,10 @@ use djdns_api::{
     text::successors::diff_records,
 };
 use djdns_base::time::Timestamp;
+use schemars::JsonSchema;
 use serde::Serialize;
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct SuccessionJson {
     page: String,
     page_id: String,
@@ -23,8 +24,8 @@ pub(crate) struct SuccessionJson {
     more: usize,
 }
 
-#[derive(Serialize)]
-struct SuccessorJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SuccessorJson {
     page_id: String,
     endorsers: TruncatedList<String>,
     power: u64,
@@ -37,8 +38,8 @@ struct SuccessorJson {
     differences: Option<DifferencesJson>,
 }
 
-#[derive(Serialize)]
-struct DifferencesJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct DifferencesJson {
     left_out: TruncatedList<SuccessorMemberJson>,
     added: TruncatedList<SuccessorMemberJson>,
     changed_power: TruncatedList<ValueChangeJson>,
@@ -48,8 +49,8 @@ struct DifferencesJson {
     records: TruncatedList<RecordDifferenceJson>,
 }
 
-#[derive(Serialize)]
-struct SuccessorMemberJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SuccessorMemberJson {
     key: String,
     power: u32,
     /// Seconds since 1970.
@@ -57,15 +58,15 @@ struct SuccessorMemberJson {
 }
 
 /// A member's power or a parameter.
-#[derive(Serialize)]
-struct ValueChangeJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ValueChangeJson {
     name: String,
     old: u32,
     new: u32,
 }
 
-#[derive(Serialize)]
-struct RecordDifferenceJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct RecordDifferenceJson {
     name: String,
     diff: Vec<String>,
     voted: bool,

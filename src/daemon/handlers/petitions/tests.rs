@@ -85,20 +85,20 @@ fn petition(page: &Id, by: u8, words: usize) -> Petition {
     Petition::sign(page, &asking, &key(by)).unwrap()
 }
 
-fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<SignedPetition, Failure> {
-    submit_petition(node, petition, Timestamp(now))
+fn ask(node: &Node, petition: &Rdata, now: u64) -> Result<Reported, Failure> {
+    submit_request(node, std::slice::from_ref(petition), Timestamp(now))
 }
 
-fn one(node: &Node, prefix: &str, now: u64) -> Result<SignedPetition, Failure> {
+fn one(node: &Node, prefix: &str, now: u64) -> Result<Reported, Failure> {
     find_by_prefix(node, prefix, Timestamp(now))
 }
 
-fn refuse(node: &Node, refusal: &Rdata, now: u64) -> Result<SignedPetition, Failure> {
-    decline_petition(node, refusal, Timestamp(now))
+fn refuse(node: &Node, refusal: &Rdata, now: u64) -> Result<Reported, Failure> {
+    decline_request(node, std::slice::from_ref(refusal), Timestamp(now))
 }
 
-fn state(found: Result<SignedPetition, Failure>) -> (PetitionOrigin, PetitionState, usize) {
-    let (petition, _) = found.unwrap();
+fn state(found: Result<Reported, Failure>) -> (PetitionOrigin, PetitionState, usize) {
+    let petition = found.unwrap();
     (petition.origin, petition.state, petition.responses.len())
 }
 
@@ -352,8 +352,8 @@ fn a_request_that_any_node_proposed_is_taken_up() {
     let name = "zoe".to_owned();
     let asking = JoinPetition { acceptance, name }.asking(key(9).public().raw(), NOW);
     let asked = Petition::sign(&page, &asking, &key(9)).unwrap();
-    let found = |found: Result<SignedPetition, Failure>| {
-        let (petition, _) = found.unwrap();
+    let found = |found: Result<Reported, Failure>| {
+        let petition = found.unwrap();
         (petition.state, petition.final_from.map(|time| time.0))
     };
     let bytes = Rdata(asked.bytes().into());

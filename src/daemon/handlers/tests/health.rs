@@ -101,7 +101,7 @@ fn waiting_changes_and_petitions_are_counted() {
     let (author, owner, words) = (zoe.public().raw(), owner("friend", PAGE), String::new());
     let asking = PetitionBody { author, owner, sets, created: now, words };
     let petition = Petition::sign(&page, &asking, &zoe).unwrap();
-    home.call(calls::SendPetition { petition: Rdata(petition.bytes().into()) }).unwrap();
+    home.call(calls::SendRequest { parts: vec![Rdata(petition.bytes().into())] }).unwrap();
     let (status, health) = (home.status(), home.health());
     let counted = |count| [PageCount { page: "new.ff.ct.".to_owned(), count }];
     assert_eq!(status.waiting_more, counted(2));

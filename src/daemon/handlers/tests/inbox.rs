@@ -62,7 +62,7 @@ fn rdata(bytes: &[u8]) -> Rdata {
 }
 
 fn ask(home: &mut Home, petition: &Petition) -> Result<petition::Petition, Failure> {
-    home.call(calls::SendPetition { petition: rdata(petition.bytes()) })
+    home.call(calls::SendRequest { parts: vec![rdata(petition.bytes())] })
 }
 
 fn status(home: &mut Home, petition: &Petition) -> petition::Petition {
@@ -77,7 +77,7 @@ fn refuse(
     let (participant, words) = (by.public().raw(), "no".to_owned());
     let said = RefusalBody { participant, petition: petition.id(), words };
     let refusal = Refusal::sign(&petition.page(), &said, by).unwrap();
-    home.call(calls::RefusePetition { refusal: rdata(refusal.bytes()) })
+    home.call(calls::RefuseRequest { refusals: vec![rdata(refusal.bytes())] })
 }
 
 fn take_up(home: &mut Home, petition: &Petition, said: &[&Statement]) -> Result<(), Failure> {

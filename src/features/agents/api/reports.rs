@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::{Attachment, task::TaskState};
 
 /// An agent of this node.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Agent {
     /// Its name on this node.
@@ -33,7 +34,7 @@ pub struct Agent {
 }
 
 /// An agent that a page lists.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct AgentOffer {
     /// Its domain name.
@@ -53,7 +54,7 @@ pub struct AgentOffer {
 }
 
 /// The progress of a sent message. The node retries for 14 days.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Delivery {
     /// The message id.
@@ -67,6 +68,7 @@ pub struct Delivery {
     pub stored_by: usize,
     /// Why the recipient's node refused it.
     #[serde(rename = "words", serialize_with = "serialize_refusal")]
+    #[schemars(with = "String")]
     pub refusal: Option<String>,
 }
 
@@ -82,7 +84,9 @@ fn serialize_refusal<S: Serializer>(
 }
 
 /// How far a message has come.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[non_exhaustive]
 pub enum DeliveryState {
     /// The recipient's node has it.
@@ -97,7 +101,7 @@ pub enum DeliveryState {
 }
 
 /// The messages of the user's agents.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Mailbox {
     /// Received messages.
@@ -107,7 +111,7 @@ pub struct Mailbox {
 }
 
 /// A message that an agent of this node received.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct AgentMessage {
     #[doc(hidden)]

@@ -3,6 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{ArgGroup, Args};
+use djdns_cli::json::contract::prints;
 use djdns_cli::{args, context::CommandContext, output, propose, propose::ProposerArgs};
 use djdns_client::Result;
 
@@ -14,6 +15,7 @@ use crate::client::edit::{AgentEdit, edit_agent};
 /// The agent keeps its key, messages and other settings. Only new capabilities need a vote in its page.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns agent edit modeller --time 30m", group(ArgGroup::new("setting").required(true).multiple(true)))]
+#[command(add = prints::<NewAgentJson>())]
 pub(super) struct AgentEditCommand {
     /// Its name on this node
     name: String,

@@ -1,13 +1,14 @@
 //! A task in `--json`.
 
 use djdns_base::{id::Id, time::Timestamp};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{Attachment, api::Task};
 
 /// A [`Task`]. Only some commands print its result and its sender.
-#[derive(Serialize)]
-pub(super) struct TaskJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct TaskJson<'a> {
     id: Id,
     agent: &'a str,
     is_given: bool,
@@ -20,6 +21,8 @@ pub(super) struct TaskJson<'a> {
     words: &'a str,
     ended: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    /// As in the protocol. `djdns agent result` gives its bytes.
+    #[schemars(with = "Option<(u8, serde_json::Value)>")]
     result: Option<&'a Attachment>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sender_name: Option<&'a Option<String>>,

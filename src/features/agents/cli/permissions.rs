@@ -4,13 +4,25 @@ use std::path::PathBuf;
 
 use clap::Args;
 use djdns_base::key::PublicKey;
+use djdns_cli::json::contract::prints;
 use djdns_cli::{context::CommandContext, output, output::sanitize};
 use djdns_client::{Result, signing::KeyNames};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{
     api::PolicyReport,
     client::permissions::{AgentPermissions, change_agent_permissions},
 };
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PermissionsJson<'a> {
+    allow_read: &'a [PathBuf],
+    allow_write: &'a [PathBuf],
+    no_network: bool,
+    only_from: &'a [String],
+    paused: bool,
+}
 
 /// The permissions of an agent's tasks, and who may give tasks.
 #[derive(Args)]
@@ -46,6 +58,7 @@ impl From<PermissionArgs> for AgentPermissions {
 /// Each option replaces its own setting, and the other settings stay. The agent keeps its key and its name.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns agent restrict modeller --no-network")]
+#[command(add = prints::<PermissionsJson>())]
 pub(super) struct RestrictCommand {
     /// Its name on this node
     name: String,
@@ -79,13 +92,13 @@ pub(super) fn print_permissions(context: &mut CommandContext, report: PolicyRepo
     let AgentPermissions { allow_read, allow_write, no_network, only_from, .. } =
         &AgentPermissions::from_policy(report.policy);
     if context.json {
-        return output::print_json(&serde_json::json!({
-            "allow_read": allow_read,
-            "allow_write": allow_write,
-            "no_network": no_network,
-            "only_from": only_from,
-            "paused": is_paused,
-        }));
+        return output::print_json(&PermissionsJson {
+            allow_read,
+            allow_write,
+            no_network: *no_network,
+            only_from,
+            paused: is_paused,
+        });
     }
     let list = |first: &str, paths: &[PathBuf]| {
         let paths = paths.iter().map(|path| match path.parent() {

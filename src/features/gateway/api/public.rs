@@ -6,6 +6,7 @@ use djdns_api::{features::gateway::UncertifiableHost, problem::BindFailure};
 use djdns_base::key::PublicKey;
 use djdns_config::gateway::public::PublicSettings;
 use djdns_page::name::Name;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The settings and the state of the public gateway (W6).
@@ -69,7 +70,7 @@ pub(crate) enum SetupCheckResult {
 }
 
 /// How much a finding matters.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum SetupCheckSeverity {
     Ok,

@@ -4,8 +4,10 @@ use std::io::{self, IsTerminal};
 
 use clap::Args;
 use djdns_base::time::Timestamp;
+use djdns_cli::json::contract::prints;
 use djdns_cli::{args::SignerArgs, context::CommandContext, output, qr};
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -24,6 +26,7 @@ use crate::{
 #[command(
     after_help = "EXAMPLE\n  djdns gateway pass club.example --as alice\n  djdns gateway pass club.example --header --as alice"
 )]
+#[command(add = prints::<PassJson>())]
 pub(crate) struct PassCommand {
     /// The domain of the club's gateway
     domain: String,
@@ -37,8 +40,8 @@ pub(crate) struct PassCommand {
     author: SignerArgs,
 }
 
-#[derive(Serialize)]
-struct PassJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct PassJson<'a> {
     domain: String,
     link: &'a str,
     header: &'a str,

@@ -9,7 +9,7 @@ use djdns_page::{
     name::Name,
     rdata::{ServiceRecord, SiteRecord},
 };
-use djdns_sites::{SiteFile, SiteIndex, SitePart, daemon::PartReadAhead, rules::SiteRules};
+use djdns_sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules};
 use djdns_web::{
     WebLookupResult, WebName,
     http::{AsyncStream, body::Body},
@@ -78,6 +78,9 @@ pub(crate) trait GatewayBackend: Send + Sync + 'static {
     fn save_host_owners(&self, owners: &HostOwners);
 }
 
+/// Keeps a part on its way, until it is dropped.
+pub(crate) type ReadAheadGuard = Box<dyn Send + Sync>;
+
 /// One version of a site.
 #[async_trait]
 pub(crate) trait SiteFiles: Send + Sync {
@@ -110,7 +113,7 @@ pub(crate) trait SiteFiles: Send + Sync {
     ) -> Result<Bytes, SiteFailure>;
 
     /// Fetches a range of a part until the result is dropped. `None` if the part is here.
-    fn read_ahead(&self, part: SitePart, range: &Range<usize>) -> Option<PartReadAhead>;
+    fn read_ahead(&self, part: SitePart, range: &Range<usize>) -> Option<ReadAheadGuard>;
 }
 
 /// Why a site or a file cannot be served.

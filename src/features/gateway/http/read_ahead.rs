@@ -2,13 +2,13 @@
 
 use std::{collections::VecDeque, ops::Range};
 
-use djdns_sites::{SiteFile, daemon::PartReadAhead, limits::SITE_PARTS_AHEAD};
+use djdns_sites::{SiteFile, limits::SITE_PARTS_AHEAD};
 
-use super::backend::SiteFiles;
+use super::backend::{ReadAheadGuard, SiteFiles};
 
 /// The next parts of one response, each with the offset at which it ends. Their fetches end with the response.
 #[derive(Default)]
-pub(super) struct ReadAhead(VecDeque<(u64, Option<PartReadAhead>)>);
+pub(super) struct ReadAhead(VecDeque<(u64, Option<ReadAheadGuard>)>);
 
 impl ReadAhead {
     /// Whether the response has met a missing part.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_page::name::Owner;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::details::TrackPosition;
@@ -23,7 +24,7 @@ pub struct Catalog {
 }
 
 /// An album that a page lists.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Album {
     #[doc(hidden)]
@@ -54,14 +55,14 @@ pub struct Album {
     pub(crate) disc_titles: Vec<DiscTitle>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub(crate) struct DiscTitle {
     pub disc: u32,
     pub title: String,
 }
 
 /// A music file.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Track {
     /// The title.
@@ -70,6 +71,7 @@ pub struct Track {
     pub artist: String,
     /// The playing time.
     #[serde(with = "whole_seconds")]
+    #[schemars(with = "u64")]
     pub duration: Duration,
     /// The size in bytes.
     pub size: u64,
@@ -96,7 +98,7 @@ pub struct Track {
 }
 
 /// Whether this machine has the file of a [`Track`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum TrackState {

@@ -8,6 +8,7 @@ use djdns_cli::{
     table::{TextTable, number_cell, text_cell},
 };
 use djdns_client::Result;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
@@ -16,8 +17,8 @@ use crate::{
     text::format_album_heading,
 };
 
-#[derive(Serialize)]
-struct CatalogJson<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CatalogJson<'a> {
     albums: &'a [Album],
     unlisted: Vec<UnlistedJson>,
     held_bytes: u64,
@@ -25,8 +26,8 @@ struct CatalogJson<'a> {
 }
 
 /// A file that no page lists.
-#[derive(Serialize)]
-struct UnlistedJson {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct UnlistedJson {
     content: Id,
     size: u64,
     pinned: bool,

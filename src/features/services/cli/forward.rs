@@ -2,11 +2,19 @@
 
 use clap::Args;
 use djdns_api::text::shell_word::quote_page_name;
+use djdns_cli::json::contract::prints;
 use djdns_cli::{args, context::CommandContext, output};
 use djdns_client::{Name, Result};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::client::forward::forward;
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ForwardJson {
+    name: Name,
+    address: std::net::SocketAddr,
+}
 
 /// Offer a shared service on a local port.
 ///
@@ -15,6 +23,7 @@ use crate::client::forward::forward;
 /// command needs a running daemon.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns forward db.ourclub 5432")]
+#[command(add = prints::<ForwardJson>())]
 pub(crate) struct ForwardCommand {
     /// The name of the service
     #[arg(value_parser = args::parse_name)]
@@ -29,7 +38,7 @@ impl ForwardCommand {
         let address = forwarding.address();
         let name = quote_page_name(&self.name);
         if context.json {
-            output::print_json(&json!({ "name": self.name.to_string(), "address": address }))?;
+            output::print_json(&ForwardJson { name: self.name.clone(), address })?;
         } else {
             output::print(&format!("{address}\n"))?;
         }

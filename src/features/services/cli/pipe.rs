@@ -10,6 +10,7 @@ use std::{
 
 use clap::Args;
 use djdns_api::failure::Failure;
+use djdns_cli::json::contract::prints_no_json;
 use djdns_cli::{args, context::CommandContext};
 use djdns_client::{ClientError, Name, Result};
 use djdns_os::stdio;
@@ -25,6 +26,7 @@ use crate::{
 /// can still respond. The command ends when both directions have ended. It needs a running daemon.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns pipe shell.ourclub")]
+#[command(add = prints_no_json("nothing, because it refuses --json"))]
 pub(crate) struct PipeCommand {
     /// The name of the service
     #[arg(value_parser = args::parse_name)]

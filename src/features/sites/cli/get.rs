@@ -2,20 +2,42 @@
 
 use std::path::PathBuf;
 
+use crate::{api::VersionState, client::get::SiteCopyReport};
 use clap::Args;
 use djdns_api::failure::Failure;
 use djdns_base::util::plural::{format_count, singular_or_plural};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_cli::json::contract::prints;
 use djdns_cli::{args, context::CommandContext, output, output::sanitize};
 use djdns_client::{Result, signing::KeyNames};
 use djdns_os::clock;
 use djdns_page::name::Name;
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::{
     api::SiteVersion,
     client::get::{copy_site, find_site_version, require_site_versions},
     limits::SITE_CHANGES_LISTED_MAX,
 };
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SiteCopyJson<'a> {
+    version: Id,
+    copy: &'a SiteCopyReport,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct SiteVersionJson {
+    version: Id,
+    state: VersionState,
+    author: Option<PublicKey>,
+    files: u32,
+    bytes: u64,
+    replaced: Option<Timestamp>,
+    /// Whether all its files are on this machine.
+    complete: bool,
+}
 
 /// Copy the files of a site into a new folder.
 ///
@@ -24,6 +46,7 @@ use crate::{
 /// and the exit code is 4. Nothing is overwritten.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site get www.ourclub our-site")]
+#[command(add = prints::<SiteCopyJson>())]
 pub(crate) struct SiteGetCommand {
     /// The site's full name, such as www.ourclub
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -41,6 +64,7 @@ pub(crate) struct SiteGetCommand {
 /// `djdns propose PAGE revert ID` brings an earlier version back. With the id of the served version, it undoes that version.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns site versions www.ourclub")]
+#[command(add = prints::<Vec<SiteVersionJson>>())]
 pub(crate) struct SiteVersionsCommand {
     /// The site's full name, such as www.ourclub
     #[arg(value_name = "NAME", value_parser = args::parse_name)]
@@ -53,7 +77,7 @@ impl SiteGetCommand {
         let copy = copy_site(context, version.record, &self.folder)?;
         context.record_folder_versions(&self.folder, &self.name, vec![version.record.root]);
         if context.json {
-            output::print_json(&json!({ "version": version.record.root, "copy": copy }))?;
+            output::print_json(&SiteCopyJson { version: version.record.root, copy: &copy })?;
         }
         context.show_note(format!(
             "copied {} of {} to {} ({})",
@@ -99,14 +123,14 @@ impl SiteVersionsCommand {
     }
 }
 
-fn to_json(version: &SiteVersion) -> serde_json::Value {
-    json!({
-        "version": version.record.root,
-        "state": version.state,
-        "author": version.author,
-        "files": version.record.files,
-        "bytes": version.record.bytes,
-        "replaced": version.replaced,
-        "complete": version.is_complete,
-    })
+fn to_json(version: &SiteVersion) -> SiteVersionJson {
+    SiteVersionJson {
+        version: version.record.root,
+        state: version.state,
+        author: version.author,
+        files: version.record.files,
+        bytes: version.record.bytes,
+        replaced: version.replaced,
+        complete: version.is_complete,
+    }
 }

@@ -25,7 +25,7 @@ use crate::{
 const NOTE_FILE: &str = "READ ME FIRST.txt";
 
 /// The files that a copy of a site has, and lacks.
-#[derive(Debug, Default, serde::Serialize)]
+#[derive(Debug, Default, serde::Serialize, schemars::JsonSchema)]
 pub(crate) struct SiteCopyReport {
     /// The number of copied files.
     pub files: usize,
