@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -B
 """Compares sites and songs from homes with Caddy in the same kind of home, over bad lines.
 
-    DJDNS=target/release/djdns benches/lines.py [LINE...]
+    DJDNS=target/release/djdns benches/home_lines.py [LINE...]
 
 Each line of LINES has a visitor on a perfect line, one or three homes with djdns, and one home with Caddy. The visitor loads a page with
 six photos, a large file and a song from both at the same time. Each of the three has the line's `size`, and each of ROUNDS [3] has new
