@@ -88,8 +88,10 @@ pub fn check(rtype: RecordType, rdata: &[u8]) -> Result<(), RdataRefusal> {
         return Err(RdataRefusal::TooLong(rdata.len()));
     }
     // Signed logs may have any octets for these types, and all nodes must agree on what is valid.
-    let is_newer = [RecordType::ALBUM, RecordType::SITE, RecordType::SERVICE, RecordType::TAGS]
-        .contains(&rtype);
+    let is_newer = matches!(
+        rtype,
+        RecordType::ALBUM | RecordType::SITE | RecordType::SERVICE | RecordType::TAGS
+    );
     let Some(fields) = schema::fields_for_type(rtype).filter(|_| !is_newer) else {
         return Ok(());
     };

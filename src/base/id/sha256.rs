@@ -2,7 +2,7 @@
 //!
 //! | processor | one message | independent messages |
 //! |---|---|---|
-//! | with SHA instructions | the crate sha2 | the same, one by one |
+//! | with SHA instructions | the crate sha2 | the same, one by one. With AVX-512, 16 at once |
 //! | without them | ring's assembly | 16 at once, in the [`lanes`] of vectors |
 //!
 //! An unoptimised build has no vector code, so it hashes messages one by one.
@@ -40,13 +40,17 @@ pub struct HashEngine {
 }
 
 static FASTEST_ENGINE: LazyLock<HashEngine> = LazyLock::new(|| {
+    let vectors = SimdSupport::detect().next().filter(|_| !cfg!(unoptimised));
     if has_sha_instructions() {
-        return HashEngine { uses_ring: false, vectors: None };
+        return HashEngine {
+            uses_ring: false,
+            vectors: vectors.filter(|vectors| vectors.beats_sha_instructions()),
+        };
     }
     HashEngine {
         // ring has no assembly for other architectures.
         uses_ring: cfg!(any(target_arch = "x86_64", target_arch = "aarch64", target_arch = "arm")),
-        vectors: SimdSupport::detect().next().filter(|_| !cfg!(unoptimised)),
+        vectors,
     }
 });
 
@@ -129,7 +133,7 @@ impl HashEngine {
 
         let mut rest = bytes;
         while let Some(vectors) = self.vectors
-            && rest.len() / size >= vectors.messages_min()
+            && rest.len() / size >= vectors.messages_min(self.uses_ring)
         {
             let count = LANES.min(rest.len() / size);
             let (chunks, after) = rest.split_at(count * size);
@@ -276,7 +280,7 @@ impl EqualLengthMessages {
         let count = self.messages.len();
         let used = count * self.blocks.len() / LANES;
         let padded = split_into_lanes(&self.blocks[..used], count);
-        if count >= vectors.messages_min() {
+        if count >= vectors.messages_min(engine.uses_ring) {
             let mut states = LaneStates::new();
             states.update(vectors, &padded);
             for (lane, (index, _)) in self.messages.iter().enumerate() {

@@ -230,13 +230,14 @@ fn is_plain_owner(mut owner: &[u8]) -> bool {
 impl RecordSetRef<'_> {
     /// Whether it is sorted, its data is valid, and no other rule concerns its type.
     fn is_trivially_valid(&self) -> bool {
-        let special = [
-            RecordType::NS,
-            RecordType::CNAME,
-            RecordType::SOA,
-            RecordType::DNAME,
-            RecordType::PAGE,
-        ];
+        let is_special = matches!(
+            self.rtype,
+            RecordType::NS
+                | RecordType::CNAME
+                | RecordType::SOA
+                | RecordType::DNAME
+                | RecordType::PAGE
+        );
         let mut last: Option<&[u8]> = None;
         let is_valid = self.data().all(|data| {
             let is_later = last.replace(data).is_none_or(|last| last < data);
@@ -246,7 +247,7 @@ impl RecordSetRef<'_> {
             && last.is_some()
             && self.ttl <= TTL_SECONDS_MAX
             && self.rtype.is_data()
-            && !special.contains(&self.rtype)
+            && !is_special
     }
 }
 

@@ -1,6 +1,6 @@
 //! Hashes several small subtrees together, level by level from the leaves up.
 //!
-//! The hashes of one level are independent, so a processor without SHA instructions computes 16 of them at once.
+//! The hashes of one level are independent, so vector code computes 16 of them at once.
 
 use djdns_base::id::{
     Id,

@@ -52,15 +52,22 @@ impl SimdSupport {
         sets.into_iter().filter(|(_, is_present)| *is_present).map(|(set, _)| SimdSupport(set))
     }
 
-    /// The fewest messages that are faster in lanes than one by one. An unused lane takes as long as a used lane.
-    pub(crate) fn messages_min(self) -> usize {
-        match self.0 {
+    /// Whether full lanes are faster than SHA instructions. On an Ice Lake processor, AVX-512 is twice as fast.
+    pub(crate) fn beats_sha_instructions(self) -> bool {
+        self.messages_min(false) <= LANES
+    }
+
+    /// The fewest messages that are faster in lanes than one by one, with ring or with SHA instructions. An unused lane takes as
+    /// long as a used lane.
+    pub(crate) fn messages_min(self, uses_ring: bool) -> usize {
+        let beside_ring = match self.0 {
             #[cfg(target_arch = "x86_64")]
             InstructionSet::Avx512 => 3,
             #[cfg(target_arch = "x86_64")]
             InstructionSet::Avx2 => 5,
             InstructionSet::Baseline => 12,
-        }
+        };
+        if uses_ring { beside_ring } else { 4 * beside_ring }
     }
 }
 
