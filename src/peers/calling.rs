@@ -23,23 +23,26 @@ const DEFAULT_ROUTE_PROBE_ADDRESS: SocketAddr =
 
 impl PeersContext {
     /// Connects to a node at any of its addresses. While doorbells work, a public IPv4 address is called only if it answers
-    /// a probe.
+    /// a probe. `is_awaited`: a person waits for the call, so no address has a pause.
     pub(super) async fn dial_directly(
         self: Arc<Self>,
         mut addresses: Vec<SocketAddr>,
         key: Option<PublicKey>,
+        is_awaited: bool,
     ) -> Result<Peer, ConnectError> {
         let network = self.network().cloned().ok_or(ConnectError::Closed)?;
         addresses.truncate(NETWORK_ADDRESSES_TRIED_MAX);
         let mut calls = JoinSet::new();
         if self.dht.is_usable() {
             for address in addresses.extract_if(.., |address| as_public_ipv4(*address).is_some()) {
-                let call =
-                    |address| self.clone().dial_or_await_callback(network.clone(), address, key);
+                let call = |address| {
+                    self.clone().dial_or_await_callback(network.clone(), address, key, is_awaited)
+                };
                 as_public_ipv4(address).map(|address| calls.spawn(call(address)));
             }
         }
-        for address in addresses.extract_if(.., |address| !self.try_start_dial(&network, *address))
+        for address in
+            addresses.extract_if(.., |address| !self.try_start_dial(&network, *address, is_awaited))
         {
             network.keep_firewall_open(address);
             calls.spawn(self.clone().wait_for_inbound_connection(address, key));
@@ -72,6 +75,7 @@ impl PeersContext {
         network: Network,
         to: SocketAddrV4,
         key: Option<PublicKey>,
+        is_awaited: bool,
     ) -> Result<Peer, ConnectError> {
         let address = SocketAddr::V4(to);
         let is_meant = |peer: &PeerLook| key.map_or(peer.address == address, |key| key == peer.key);
@@ -79,7 +83,7 @@ impl PeersContext {
             is_meant(peer) && ConnectionPath::from_address(peer.address) == ConnectionPath::Udp
         };
         let is_open = key.is_some() && network.peers().iter().any(is_direct)
-            || self.try_start_dial(&network, address)
+            || self.try_start_dial(&network, address, is_awaited)
                 && (!self.is_behind_router(to)
                     || network.probe_reachability(address, random::bytes()).await);
         if is_open {
@@ -104,7 +108,7 @@ impl PeersContext {
     }
 
     /// Whether an address is called now. Without the DHT a node that returns cannot ring, so calls have no pauses of their own.
-    fn try_start_dial(&self, network: &Network, address: SocketAddr) -> bool {
+    fn try_start_dial(&self, network: &Network, address: SocketAddr, is_awaited: bool) -> bool {
         if !self.dht.is_usable() || address.ip().is_loopback() {
             return true;
         }
@@ -114,8 +118,16 @@ impl PeersContext {
         let is_likely = is_global(&address)
             || source != network.source_address_for(DEFAULT_ROUTE_PROBE_ADDRESS)
             || reverse_name::AddressPrefix::new(address.ip(), 128).is_within(&local_networks());
-        is_likely && !self.dht.is_findable()
-            || lock(&self.call_pauses).try_start_dial(address, is_likely, clock::monotonic_now())
+        if is_likely && !self.dht.is_findable() {
+            return true;
+        }
+
+        // Under one lock, or a call that runs beside this one could begin the next pause first.
+        let mut pauses = lock(&self.call_pauses);
+        if is_awaited {
+            pauses.clear_backoffs(&[address]);
+        }
+        pauses.try_start_dial(address, is_likely, clock::monotonic_now())
     }
 
     /// Ends all pauses and rings the members' nodes, because this machine has woken up, moved, or got its network back.

@@ -386,7 +386,7 @@ impl PeersContext {
                     let reached = if may_call_indirectly {
                         self.dial_with_direct_timeout(&addresses, key, kept, direct_timeout).await
                     } else {
-                        self.clone().dial_directly(addresses.clone(), key).await
+                        self.clone().dial_directly(addresses.clone(), key, false).await
                     };
                     let why = match reached {
                         // The address itself did not answer, so it is retried with backoff.

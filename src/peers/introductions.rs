@@ -83,11 +83,10 @@ impl PeersContext {
         {
             return Ok(peer);
         }
-        if kept < INTRODUCTIONS_KEPT {
-            lock(&self.call_pauses).clear_backoffs(addresses);
-        }
+        let is_awaited = kept < INTRODUCTIONS_KEPT;
         // A task of its own: the peer may have chosen this connection already when another one is found.
-        let mut direct = self.runtime.spawn(shared.dial_directly(addresses.to_vec(), key));
+        let mut direct =
+            self.runtime.spawn(shared.dial_directly(addresses.to_vec(), key, is_awaited));
         let early = timeout(direct_timeout, &mut direct).await.ok();
         let is_settled = match &early {
             Some(Ok(Ok(_) | Err(ConnectError::Refused { .. } | ConnectError::Full(_)))) => true,
@@ -150,7 +149,7 @@ impl PeersContext {
             return;
         }
 
-        let direct = self.runtime.spawn(self.clone().dial_directly(addresses, Some(key)));
+        let direct = self.runtime.spawn(self.clone().dial_directly(addresses, Some(key), false));
         if !matches!(timeout(INTRODUCTION_AFTER, direct).await, Ok(Ok(Ok(_)))) && is_relayed() {
             self.connect_via_neighbours(&who, false).await;
         }
