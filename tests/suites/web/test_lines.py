@@ -118,10 +118,18 @@ class Friends(lab.Test):
 
 class SmallPackets(lab.Test):
     def test_status_names_the_cause(self):
-        dan, eve = lab.Home("dan"), lines.Home("eve", Quality(mtu=1200))
-        lab.Club("smallclub", dan)
-        eve.execute("djdns", "join", dan.run("invite", "smallclub"), "--only-follow", check=False, timeout=150)
-        self.assertIn("passes only small packets", eve.run("status"))
+        gus, ida = lab.Home("gus"), lines.Home("ida", Quality(mtu=1200))
+        lab.Club("smallclub", gus)
+        ida.execute("djdns", "join", gus.run("invite", "smallclub"), "--only-follow", check=False, timeout=150)
+        self.assertIn("passes only small packets", ida.run("status"))
+
+    def test_also_if_only_arriving_packets_are_lost(self):
+        kim, lea = lab.Home("kim"), lab.Home("lea")
+        lab.Club("otherclub", kim)
+        rule = 'iifname != "lo" meta length > 900 drop'
+        lea.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; }}; }}")
+        lea.execute("djdns", "join", kim.run("invite", "otherclub"), "--only-follow", check=False, timeout=150)
+        self.assertIn("passes only small packets", lea.run("status"))
 
 
 lab.main()
