@@ -32,7 +32,7 @@ pub struct GrantList {
     pub listed: Vec<AccessGrant>,
     /// The number of further grants beyond [`GRANTS_MAX`].
     pub unlisted: usize,
-    /// Whether a page was too large for a [routine search](ROUTINE_SEARCH_MAX).
+    /// Whether a page was too large for a routine search.
     pub has_skipped_page: bool,
 }
 

@@ -400,7 +400,9 @@ fn suggest_commands(page: &PageInbox) -> Vec<String> {
         let key = petition.author.stub();
         steps.push(format!("admit: djdns admit {name} {}", key.trim_end_matches('…')));
     }
-    if let Some(petition) = page.petitions.iter().find(|petition| !is_join(petition)) {
+    if let Some(petition) =
+        page.petitions.iter().find(|petition| !is_join(petition) && petition.is_whole)
+    {
         let id = petition.id.short();
         steps.push(format!(
             "propose the requested change: djdns propose {name} --from-request {id}"

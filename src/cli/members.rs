@@ -73,7 +73,9 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
 
     let mut lines = Vec::new();
     for (index, line) in text.lines().map(str::trim).enumerate() {
-        if !line.is_empty() && !line.starts_with('#') {
+        // A spreadsheet saves an empty row as its separators.
+        let is_empty = line.trim_matches([',', ';', '"', ' ', '\t']).is_empty();
+        if !is_empty && !line.starts_with('#') {
             lines.push((index + 1, truncate_with_length(sanitize(line), LINE_CHARS_MAX)));
         }
     }

@@ -456,7 +456,11 @@ pub(super) fn show_sent(context: &mut CommandContext, report: &Petition) -> Resu
     output::print(&format!("{}\n", report.id))?;
 
     let mut change = report.describe_goal();
-    for line in report.lines.iter().filter(|line| line.kind == Some(ChangeKind::Added)) {
+    // The goal says what one name loses.
+    let has_several_names = report.parts.len() > 1;
+    for line in
+        report.lines.iter().filter(|line| has_several_names || line.kind == Some(ChangeKind::Added))
+    {
         change += &format!("\n{line}");
     }
 

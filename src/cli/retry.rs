@@ -63,6 +63,12 @@ impl RetryCommand {
                 )));
             }
         };
+        if !own.is_retry_useful() {
+            context.warn(format!(
+                "{} is still open, so its rejections count, and no member is asked again\nA member who has rejected it can change her vote",
+                own.change.id.short()
+            ));
+        }
         match context.retry_proposal(own, self.author.as_deref(), self.yes)? {
             RetryOutcome::Operation(operation) => {
                 propose::print_proposal(context, &own.page.short(), &operation)

@@ -72,6 +72,10 @@ pub(crate) struct UndoCommand {
 
 impl UndoCommand {
     fn take_back_request(self, context: &mut CommandContext, request: &Petition) -> Result<()> {
+        if request.is_withdrawn() {
+            return request::show(context, request);
+        }
+        context.check_request_withdrawal(request, self.author.key.as_deref())?;
         if self.dry_run {
             return request::show(context, request);
         }

@@ -102,7 +102,7 @@ impl Client {
     }
 
     /// The batch of a request's proposals, or its proposal. `None` also if a batch has its names among those of other requests.
-    fn locate_proposal_of(&mut self, request: &Petition) -> Option<ProposalPlace> {
+    pub(crate) fn locate_proposal_of(&mut self, request: &Petition) -> Option<ProposalPlace> {
         let page = request.page_id.to_string();
         let operation = request.proposal?;
         let locate = |client: &mut Client, id: Id| {
@@ -114,10 +114,8 @@ impl Client {
                 .ok()
         };
 
-        // The card of an operation is that of its batch, also once the batch is final.
-        let cards = self
-            .call(calls::timeline::ReadEventCards { page: page.clone(), events: vec![operation] });
-        let whole = locate(self, cards.ok()?.cards.first().map_or(operation, |(_, card)| card.id))?;
+        let batch = self.call(calls::timeline::FindBatchOf { page: request.page_id, operation });
+        let whole = locate(self, batch.ok()?.unwrap_or(operation))?;
         if self.proposal_card(&whole).ok()?.change.requests.listed.len() <= 1 {
             return Some(whole);
         }

@@ -466,9 +466,17 @@ fn find_partly_approved_batches(ballot: &BallotDraft) -> Vec<Id> {
 
 /// The error of a vote on a petition.
 fn vote_on_petition_error(petition: &Petition) -> ActionError {
+    let is_withdrawn = petition.is_withdrawn();
     let Petition { id, state, proposal, proposal_state, .. } = *petition;
     let page = petition.page.to_string();
-    ActionError::VoteOnPetition { page, petition: id, state, proposal, proposal_state }
+    ActionError::VoteOnPetition {
+        page,
+        petition: id,
+        state,
+        is_withdrawn,
+        proposal,
+        proposal_state,
+    }
 }
 
 #[cfg(test)]

@@ -101,9 +101,9 @@ impl Client {
     /// [`ClientError::NotParticipant`], [`ClientError::NoFreeSlot`], [`ClientError::Unchanged`], or if the change is
     /// invalid.
     ///
-    /// [`ClientError::NotParticipant`]: super::ClientError::NotParticipant
-    /// [`ClientError::NoFreeSlot`]: super::ClientError::NoFreeSlot
-    /// [`ClientError::Unchanged`]: super::ClientError::Unchanged
+    /// [`ClientError::NotParticipant`]: crate::client::ClientError::NotParticipant
+    /// [`ClientError::NoFreeSlot`]: crate::client::ClientError::NoFreeSlot
+    /// [`ClientError::Unchanged`]: crate::client::ClientError::Unchanged
     pub fn propose(
         &mut self,
         page: &str,

@@ -246,6 +246,32 @@ fn the_id_of_a_request_stands_for_its_proposal() {
 }
 
 #[test]
+fn a_request_stands_for_its_partly_final_batch() {
+    let mut club = Club::new(3, NAS, "");
+    club.run("key new eve");
+    club.write("zone", "a A 192.0.2.1\nb A 192.0.2.2\nc A 192.0.2.3\n");
+    let apply = "request ourclub apply zone --whole --as eve";
+    club.says(apply, 0, "- nas");
+    let request = propose(&mut club, apply);
+    club.says(&format!("undo {request} --as ben"), 1, "only its author");
+
+    let batch = propose(&mut club, &format!("vote {request} --as ann"));
+    for voter in ["ben", "cleo"] {
+        club.run(&format!("vote {request} --reject --as {voter}"));
+    }
+    club.says(apply, 1, &format!("djdns vote ourclub {}", &batch[..8]));
+
+    let shown: serde_json::Value =
+        serde_json::from_str(&club.run(&format!("inbox {request} --json --as ben"))).unwrap();
+    club.run(&format!("vote {} --as ben", shown["operations"][1]["id"].as_str().unwrap()));
+    club.wait(DAY, &["host"]);
+    club.seal();
+    club.says(&format!("inbox {request}"), 0, &batch[..8]);
+    club.run(&format!("vote {request} --as ben"));
+    club.says(&format!("{apply} --exit-code"), 0, "equals the file");
+}
+
+#[test]
 fn a_wrong_guess_names_the_right_command() {
     let mut club = Club::new(3, "nas A 192.0.2.20\ntv A 192.0.2.30\n", "");
     club.says("show 0123abcd", 2, "`djdns proposals PROPOSAL`");

@@ -224,6 +224,7 @@ pub enum ActionError {
         page: String,
         petition: Id,
         state: PetitionState,
+        is_withdrawn: bool,
         proposal: Option<Id>,
         proposal_state: Option<ProposalState>,
     },

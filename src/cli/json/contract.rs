@@ -48,7 +48,11 @@ impl JsonOutput {
 
     /// For a command that runs on, and prints a value for each event.
     pub fn on_each_line(self) -> JsonOutput {
-        JsonOutput { note: Some("one on each line"), ..self }
+        self.with_note("one on each line")
+    }
+
+    pub fn with_note(self, note: &'static str) -> JsonOutput {
+        JsonOutput { note: Some(note), ..self }
     }
 }
 

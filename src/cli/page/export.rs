@@ -28,7 +28,7 @@ use crate::{args, context::CommandContext, out::OutputDestination};
                   --format bundle -o ff.ct.bundle\n  djdns page export ff.ct --height 41 -o before.zone\n  \
                   djdns page export ff.ct --since 0 -o news.bundle"
 )]
-#[command(add = prints::<ExportedPage>())]
+#[command(add = prints::<ExportedPage>().with_note("with -o, it goes to the file"))]
 pub(crate) struct ExportPageCommand {
     /// The page: its name, or the first digits of its id
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]

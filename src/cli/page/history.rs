@@ -22,7 +22,7 @@ use djdns_base::{
     util::plural::{format_count, join_displayed, singular_or_plural},
 };
 use djdns_client::{
-    HistoryOptions, Result, attendance, pages::history::HistoryPager, propose::entry,
+    ClientError, HistoryOptions, Result, attendance, pages::history::HistoryPager, propose::entry,
     review::ReviewsById, signing::KeyNames, timeline,
 };
 
@@ -63,6 +63,11 @@ pub(crate) struct HistoryCommand {
 impl HistoryCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(place) = context.named_proposal(&self.page, None)? {
+            if self.name.is_some() {
+                return Err(ClientError::invalid(
+                    "--name limits the history of a page. Give the page in place of the id",
+                ));
+            }
             return single::show(context, &place);
         }
 
@@ -104,7 +109,7 @@ impl HistoryCommand {
         let first = render(context, events, !parts.has_more())?;
         if !parts.has_more() {
             if let Some(name) = self.name.as_ref().filter(|_| first.is_empty()) {
-                context.show_note(format!("the history on this machine has no change of `{name}`"));
+                context.show_note(format!("the history on this machine has no change of `{name}`. If it has records, they are from the founding or older than this history"));
             }
             return context.print_paged(&first);
         }

@@ -17,24 +17,33 @@ impl Client {
         if request.is_withdrawn() {
             return Ok(request);
         }
-        check_withdrawable(&request)?;
+        self.check_request_withdrawal(&request, key)?;
 
-        let not_author = || {
-            ClientError::refused(format!(
-                "only its author can withdraw the request {}\nIt was made by {}",
-                request.id.short(),
-                request.author
-            ))
-        };
-        if key.is_none() && Keyring::open(self)?.find_by_public_key(&request.author)?.is_none() {
-            return Err(not_author());
-        }
         let author = request.author.to_string();
         let key = signing::unlock_signer(self, Some(key.unwrap_or(&author)))?;
-        if key.public() != request.author {
-            return Err(not_author());
-        }
         self.withdraw_request_with_key(&request, &key, WITHDRAWAL_MESSAGE)
+    }
+
+    /// Fails unless this key, or by default one of the user's keys, can withdraw the request. No key is unlocked.
+    pub fn check_request_withdrawal(
+        &mut self,
+        request: &Petition,
+        key: Option<&str>,
+    ) -> Result<()> {
+        check_withdrawable(request)?;
+
+        let is_author = match key {
+            Some(_) => signing::signer_public_key(self, key)? == request.author,
+            None => Keyring::open(self)?.find_by_public_key(&request.author)?.is_some(),
+        };
+        if is_author {
+            return Ok(());
+        }
+        Err(ClientError::refused(format!(
+            "only its author can withdraw the request {}\nIt was made by {}",
+            request.id.short(),
+            request.author
+        )))
     }
 
     /// Withdraws a request with an unlocked key. `words` say whether a later change replaces it.

@@ -78,9 +78,9 @@ pub fn request_zone(
         return Err(RequestError::TooManyZoneChanges(wanted.len()).into());
     }
 
-    check_rejections(client, &plan, &key, &wanted)?;
-    if equal.is_some() {
-        return Ok(equal);
+    check_rejections(client, &plan, &key, &earlier, &wanted)?;
+    if let Some(request) = equal {
+        return check_delivery(request).map(Some);
     }
     check_refusals(client, &earlier, &wanted)?;
 
@@ -190,6 +190,7 @@ fn check_rejections(
     client: &mut Client,
     plan: &EditPlan,
     key: &SecretKey,
+    earlier: &[Petition],
     wanted: &[RequestedEntry],
 ) -> Result<()> {
     let registry = client.call(calls::owners::ReadOwnerRegistry {
@@ -210,11 +211,33 @@ fn check_rejections(
             let reason = RequestCitation::strip_from_reason(&vote.reason).to_owned();
             objectors.push(Objector { name: known.display_name(&vote.voter), reason });
         }
+
+        // A vote on one operation would grant a part of the commit.
+        let is_cited =
+            |request: &&Petition| request.parts.iter().any(|part| part.proposal == Some(proposal));
+        let whole =
+            earlier.iter().find(is_cited).and_then(|request| client.locate_proposal_of(request));
+        let proposal = whole.map_or(proposal, |place| place.id);
         return Err(
             RequestError::Rejected { page, name: owner.clone(), proposal, objectors }.into()
         );
     }
     Ok(())
+}
+
+/// Fails if the hosts do not take the request, so that a job is not green while no member sees its commit.
+fn check_delivery(request: Petition) -> Result<Petition> {
+    if request.state != PetitionState::NotTaken {
+        return Ok(request);
+    }
+    let reason =
+        request.responses.iter().find(|response| response.state == PetitionState::NotTaken);
+    Err(RequestError::NotTaken {
+        request: request.id,
+        names: request.parts.len(),
+        reason: reason.map_or_default(|response| response.reason.clone()),
+    }
+    .into())
 }
 
 /// Fails if a participant has refused the same request, until that request would have expired.

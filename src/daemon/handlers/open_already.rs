@@ -1,6 +1,9 @@
 //! Finds open operations that propose the same as new ones would.
 
-use std::collections::{BTreeSet, HashMap};
+use std::{
+    cell::LazyCell,
+    collections::{BTreeSet, HashMap, HashSet},
+};
 
 use djdns_api::report::effect::{OpenAlready, fingerprint};
 use djdns_base::id::Id;
@@ -12,15 +15,16 @@ use djdns_page::entry::RecordSets;
 
 /// The open operations that propose the changes with these fingerprints.
 pub(crate) fn find_equal_open_operations(page: &Governance, changes: &[Id]) -> OpenAlready {
-    let stranded = agenda::stranded_operations(page);
-    let open = page.proposals().filter(|proposal| {
-        let is_stranded = stranded.contains(&proposal.statement().id());
-        can_substitute_new_operation(page, proposal)
-            && (!is_stranded || page.state(proposal) == State::Defeated)
+    let stranded = LazyCell::new(|| agenda::stranded_operations(page));
+    let wanted = HashSet::<&Id>::from_iter(changes);
+    let open = page.proposals().filter_map(|proposal| {
+        let (change, id) = (fingerprint(&proposal.operation().change), proposal.statement().id());
+        let is_equal = wanted.contains(&change)
+            && can_substitute_new_operation(page, proposal)
+            && (!stranded.contains(&id) || page.state(proposal) == State::Defeated);
+        is_equal.then_some((change, id))
     });
-    let open: HashMap<Id, Id> = open
-        .map(|proposal| (fingerprint(&proposal.operation().change), proposal.statement().id()))
-        .collect();
+    let open: HashMap<Id, Id> = open.collect();
     let mut operations: Vec<Option<Id>> =
         changes.iter().map(|change| open.get(change).copied()).collect();
     drop_partial_batch_removals(page, &mut operations);

@@ -3,22 +3,11 @@
 use std::collections::BTreeMap;
 
 use djdns_api::report::RemovalReport;
-use djdns_base::{
-    id::{Id, Kind},
-    key::PublicKey,
-    time::Timestamp,
-};
+use djdns_base::{id::Kind, key::PublicKey, time::Timestamp};
 use djdns_governance::{
-    Governance,
-    ballot::strip_reason_marks,
-    history::Outcome,
-    operation::{Change, RosterChange, SetRoster},
-    statement::Statement,
+    Governance, ballot::strip_reason_marks, operation::RosterChange, statement::Statement,
 };
-use djdns_node::{
-    Node,
-    limits::{REMOVALS_SOUGHT_MAX, SUPERSEDED_TOLD},
-};
+use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 use djdns_store::Cursor;
 
 use super::operations::read_statement;
@@ -36,18 +25,15 @@ pub(crate) fn find_recent_removal(
     let begin = now.saturating_sub(SUPERSEDED_TOLD.as_secs());
     let seals = page.known_seals().filter(|head| head.time >= begin);
     let times: BTreeMap<u64, u64> = seals.map(|head| (head.height, head.time)).collect();
-    let sealed = page.closed().filter_map(|(id, ended)| match ended.outcome {
-        Outcome::Sealed(height) => Some((*times.get(&height)?, *id)),
-        _ => None,
-    });
-    let removal = |(time, id): (u64, Id)| {
-        let operation = read_statement(node, &id)?;
-        match_key_removal(&operation, key).map(|successor| (time, operation, successor))
-    };
-    let (time, operation, successor) = sealed.take(REMOVALS_SOUGHT_MAX).find_map(removal)?;
+    let mut recent =
+        node.roster_changes(page).map_while(|sealed| Some((*times.get(&sealed.height?)?, sealed)));
+    let (time, id, successor) = recent.find_map(|(time, sealed)| {
+        Some((time, sealed.id, match_key_removal(&sealed.change, key)?))
+    })?;
+    let operation = read_statement(node, &id)?;
     Some(RemovalReport {
         page: page.page().name().clone(),
-        id: operation.id(),
+        id,
         by: operation.author(),
         time: Timestamp(time),
         reason: find_author_reason(node, page, &operation),
@@ -55,11 +41,8 @@ pub(crate) fn find_recent_removal(
     })
 }
 
-/// The successor of a removed key, if it has one. `None` if the operation does not remove this key.
-fn match_key_removal(statement: &Statement, key: &PublicKey) -> Option<Option<PublicKey>> {
-    let Change::SetRoster(SetRoster { change, .. }) = &statement.as_operation()?.change else {
-        return None;
-    };
+/// The successor of a removed key, if it has one. `None` if the change does not remove this key.
+fn match_key_removal(change: &RosterChange, key: &PublicKey) -> Option<Option<PublicKey>> {
     match change {
         RosterChange::Remove(gone) if *gone == key.raw() => Some(None),
         RosterChange::Replace(change) if change.old == key.raw() => {
@@ -88,24 +71,16 @@ fn find_author_reason(node: &Node, page: &Governance, operation: &Statement) -> 
 
 #[cfg(test)]
 mod tests {
-    use djdns_base::key::SecretKey;
-    use djdns_governance::{
-        operation::{Operation, Replacement, accept},
-        statement::Body,
-    };
+    use djdns_base::{id::Id, key::SecretKey};
+    use djdns_governance::operation::{Replacement, accept};
 
     use super::*;
 
     #[test]
     fn a_replaced_key_is_removed_by_its_successor() {
         let [ann, old, new] = [1, 2, 3].map(|n| SecretKey::from_seed(&[n; 32]));
-        let found = |change: RosterChange, key: &SecretKey| {
-            let change = Change::SetRoster(SetRoster { parent: Id::ZERO, change });
-            let author = ann.public().raw();
-            let operation = Operation { author, slot: 0, base: Id::ZERO, change };
-            let operation = Statement::sign(&Id::ZERO, Body::Operation(operation), &ann).unwrap();
-            match_key_removal(&operation, &key.public())
-        };
+        let found =
+            |change: RosterChange, key: &SecretKey| match_key_removal(&change, &key.public());
         let acceptance = accept(&Id::ZERO, &new);
         let from = old.public().raw();
         let to = new.public().raw();

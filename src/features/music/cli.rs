@@ -74,7 +74,7 @@ enum TrackSubcommand {
     /// A disc or a single file can be added later, and joins its album. A file replaces the track with its disc and
     /// number. That needs a yes on a terminal, or --yes.
     #[command(after_help = "EXAMPLE\n  djdns track add Album --page music.ct --as alice")]
-    #[command(add = prints::<ProposedBatchJson>().or::<Vec<String>>("with --no-propose"))]
+    #[command(add = prints::<ProposedBatchJson>().or::<()>("if all is listed already").or::<Vec<String>>("with --no-propose"))]
     Add {
         /// Folders, which are searched for music, or single files
         #[arg(required = true, value_name = "ALBUM")]
@@ -296,7 +296,9 @@ fn add_music(
     if options.dry_run {
         context.warn_of_omissions();
     }
-    let Some(proposed) = proposed else { return Ok(()) };
+    let Some(proposed) = proposed else {
+        return if context.json { output::print_json(&()) } else { Ok(()) };
+    };
 
     let left = proposed.groups_left_out;
     if left > 0 && !options.dry_run {

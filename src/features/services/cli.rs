@@ -51,7 +51,7 @@ pub(crate) mod pipe;
     override_usage = "djdns share [OPTIONS] --at <NAME> <PORT|URL>\n       djdns share list",
     after_help = "EXAMPLE\n  djdns share 8096 --at films.ff.ct --public --as alice\n  djdns share http://127.0.0.1:8123 --at lamps.ff.ct --public --as alice\n  djdns share list"
 )]
-#[command(add = prints::<ServiceJson>().or::<Vec<ServiceJson>>("without arguments"))]
+#[command(add = prints::<ServiceJson>())]
 pub(crate) struct ShareCommand {
     #[command(subcommand)]
     action: Option<ShareSubcommand>,

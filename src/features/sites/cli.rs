@@ -93,7 +93,7 @@ enum SiteSubcommand {
     ///
     /// Other records of the name stay. Nodes keep the files for 30 days, so that the change can be reverted.
     #[command(after_help = "EXAMPLE\n  djdns site unpublish old.ff.ct --as alice")]
-    #[command(add = prints::<ProposalJson>().or::<()>("if nothing has to change"))]
+    #[command(add = prints::<ProposalJson>().or::<()>("if no vote is needed"))]
     Unpublish {
         /// The site's full name
         #[arg(value_name = "NAME", value_parser = args::parse_name)]

@@ -144,10 +144,13 @@ impl Place {
         let mut outer = Vec::new();
         for line in before.split_inclusive(|byte| *byte == b'\n') {
             if let Some(rest) = line.strip_prefix(BEGIN_DIRECTIVE.as_bytes()) {
-                let file = rest
-                    .split(|byte| *byte == b'"')
-                    .nth(1)
-                    .map(|path| String::from_utf8_lossy(path).into());
+                // A path is relative to the file that includes it.
+                let outer_file = place.file.as_deref().unwrap_or_default();
+                let folder = outer_file.rfind('/').map_or("", |slash| &outer_file[..=slash]);
+                let path = rest.split(|byte| *byte == b'"').nth(1).map(String::from_utf8_lossy);
+                let file = path.map(|path| {
+                    if path.starts_with('/') { path.into() } else { format!("{folder}{path}") }
+                });
                 outer.push(std::mem::replace(&mut place, Place { file, line: 0, column }));
             } else if line.starts_with(END_DIRECTIVE.as_bytes()) {
                 place = outer.pop().unwrap_or(place);
@@ -177,7 +180,7 @@ mod tests {
     fn join(joined: &mut Vec<u8>, files: &[&str], number: usize) -> Result<(), ZoneError> {
         let (text, includes) = find_includes(files[number].as_bytes())?;
         join_includes(joined, &text, &includes, |joined, include| {
-            join(joined, files, include.path.parse().unwrap())
+            join(joined, files, include.path.trim_start_matches("sub/").parse().unwrap())
         })
     }
 
@@ -217,6 +220,7 @@ mod tests {
                 .starts_with("line 2 of 1, column 5: ")
         );
         assert!(read(&["$INCLUDE 1\n)", "b TXT ( x"]).ends_with("this parenthesis is unmatched"));
+        assert!(read(&["$INCLUDE sub/1", "$INCLUDE 2", "d A x"]).starts_with("line 1 of sub/2, "));
         assert!(read(&["$INCLUDE\n"]).contains("takes a file"));
     }
 }

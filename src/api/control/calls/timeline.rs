@@ -17,6 +17,8 @@ declare_calls! {
     FindLastChange { page: Id, owner: Owner } -> Option<Box<LastChange<ChangeDetails>>>;
     /// The proposal whose id begins with these digits, in one page or by default in the user's pages.
     LocateProposal { page: Option<String>, digits: String } -> ProposalPlace;
+    /// The batch of an operation, in any state.
+    FindBatchOf { page: Id, operation: Id } -> Option<Id>;
     /// One proposal with its votes, in any state.
     ReadProposalCard { page: Id, id: Id } -> Box<ProposalCard>;
     /// The proposals that these events of a page's history are about. The events come newest first.

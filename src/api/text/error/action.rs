@@ -314,7 +314,7 @@ impl Display for ActionError {
                 });
                 format!("the request is already {}{}", state.as_str(), vote.unwrap_or_default())
             }
-            VoteOnPetition { page, petition, state, proposal, proposal_state } => {
+            VoteOnPetition { page, petition, state, is_withdrawn, proposal, proposal_state } => {
                 let page = shell_quote(page);
                 let petition = petition.short();
                 let rest = match (proposal.map(|id| id.short()), *proposal_state) {
@@ -322,6 +322,7 @@ impl Display for ActionError {
                         "which no participant has proposed yet\n\
                          To propose it: `djdns propose {page} --from-request {petition}`"
                     ),
+                    (None, _) if *is_withdrawn => "which its author has withdrawn".to_owned(),
                     (None, _) => format!("not a proposal. Its state is: {}", state.as_str()),
                     (Some(id), None) => format!("proposed as operation {id}"),
                     (Some(id), Some(state))

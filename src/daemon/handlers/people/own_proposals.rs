@@ -7,8 +7,8 @@ mod settled;
 pub(in crate::handlers) mod superseded;
 
 use std::{
-    cell::{OnceCell, RefCell},
-    collections::{BTreeMap, BTreeSet},
+    cell::{LazyCell, OnceCell, RefCell},
+    collections::{BTreeMap, BTreeSet, HashSet},
 };
 
 use djdns_api::{
@@ -64,11 +64,13 @@ pub(in crate::handlers) fn list_setbacks(
     let mut all = Vec::new();
     for page in survey::in_order(node) {
         let id = page.page().id();
-        let is_known = |key: &PublicKey| {
-            page.page().roster().power(key).is_some()
-                || page.closed().any(|(_, ended)| ended.author == Some(*key))
-        };
-        if !authors.iter().any(is_known) || !node.page_role(page.page()).is_user_asked_to_vote() {
+        let former = LazyCell::new(|| {
+            HashSet::<PublicKey>::from_iter(page.closed().filter_map(|(_, ended)| ended.author))
+        });
+        let is_known =
+            |key: &&PublicKey| page.page().roster().power(key).is_some() || former.contains(key);
+        let authors = Vec::from_iter(authors.iter().filter(is_known));
+        if authors.is_empty() || !node.page_role(page.page()).is_user_asked_to_vote() {
             continue;
         }
         let reported = ReportedHeights::read(node, &id);

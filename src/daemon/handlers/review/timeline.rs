@@ -28,6 +28,9 @@ pub(super) fn register(handlers: &mut Handlers) {
         let page = page.map(|page| cx.node.select(&page)).transpose()?;
         proposal::find(cx.node, page.as_ref(), &digits)
     });
+    handlers.add(|cx, calls::FindBatchOf { page, operation }| {
+        proposal::find_batch_of(cx.node, &cx.node.select(&page.to_string())?, operation)
+    });
     handlers.add(|cx, calls::ReadProposalCard { page, id }| {
         Ok(Box::new(proposal::card(cx.api, &cx.node.select(&page.to_string())?, id)?))
     });

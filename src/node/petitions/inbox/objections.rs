@@ -69,7 +69,8 @@ pub fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
         && proposal.cast().all(|(voter, _)| *voter == author || !proposal.is_proposed_by(voter))
 }
 
-fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
+/// Whether the author of a cited request has replaced it by a later change.
+pub fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
     let found = with_inbox(node, page, |inbox| {
         let refusal = inbox.overruled_refusal(&citation.request);
         let refusal = refusal.or_else(|| inbox.row(&citation.request)?.refusal());

@@ -7,16 +7,23 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     BlockingOperation, Proposal, State,
     ballot::Choice,
+    corrections::LastVote,
     history::Outcome,
     limits::SOFT_CHAIN_MAX,
     operation::{Change, Operation, Register, RosterChange},
+    petition::citation::RequestCitation,
     statement::Statement,
 };
-use djdns_node::{limits::REVIEW_ROSTER_STEPS_MAX, log::versions::EntryVersionLog};
+use djdns_node::{
+    limits::REVIEW_ROSTER_STEPS_MAX, log::versions::EntryVersionLog, petitions::inbox::objections,
+};
 use djdns_page::delta::EntryDelta;
 
 use super::{ProposalHistory, SetbackRow};
-use crate::handlers::{entry_version::find_records_at_version, last_votes::read_last_choices};
+use crate::handlers::{
+    entry_version::find_records_at_version,
+    last_votes::{read_last_choices, read_last_votes},
+};
 
 impl ProposalHistory<'_> {
     /// Marks the failed operations that were withdrawn or made again. Of equal operations only the first stays.
@@ -29,11 +36,15 @@ impl ProposalHistory<'_> {
         let failed = rows.iter().filter(|row| row.has_failed()).map(|row| row.id);
         let own_choices = read_choices(&failed.collect());
 
+        let outdated = self.find_outdated_grants(author, &own_choices);
+
         let mut failures = Vec::new();
         let mut ended = BTreeSet::new();
         for row in rows.iter_mut().filter(|row| row.has_failed()) {
             // Each correction withdraws an operation, so these are the most. Their successors would take long to find.
-            if own_choices.get(&row.id).is_some_and(|vote| vote.choice != Choice::Approve) {
+            if outdated.contains(&row.id)
+                || own_choices.get(&row.id).is_some_and(|vote| vote.choice != Choice::Approve)
+            {
                 row.is_settled = true;
                 continue;
             }
@@ -110,6 +121,26 @@ impl ProposalHistory<'_> {
                 }
             };
         }
+    }
+
+    /// Those of these operations that were for a request which its author has replaced. A retry would bring its outdated records back.
+    fn find_outdated_grants(
+        &self,
+        author: &PublicKey,
+        votes: &BTreeMap<Id, LastVote>,
+    ) -> BTreeSet<Id> {
+        let page = self.page.page().id();
+        let grants = votes.iter().filter(|(_, vote)| vote.cites_request).map(|(id, _)| *id);
+        let citations =
+            read_last_votes(self.node, &page, author, &grants.collect(), |ballot, _| {
+                Some(RequestCitation::parse_ballot_reason(&ballot.reason)?.0)
+            });
+
+        let is_replaced = |citation| objections::is_replaced(self.node, &page, &citation);
+        citations
+            .into_iter()
+            .filter_map(|(id, citation)| citation.is_some_and(is_replaced).then_some(id))
+            .collect()
     }
 
     /// Whether a failed change of the roster is on its way again, or was sealed since it ended.

@@ -77,6 +77,30 @@ pub(in crate::handlers) fn find(
     })
 }
 
+/// The batch of an operation, also if some or all of its operations have ended.
+pub(in crate::handlers) fn find_batch_of(
+    node: &Node,
+    page: &Governance,
+    operation: Id,
+) -> Result<Option<Id>, Failure> {
+    let Some(author) = operations::read_statement(node, &operation).map(|found| found.author())
+    else {
+        return Ok(None);
+    };
+    let has_operation = |statement: &&Statement| {
+        statement.author() == author
+            && statement.as_batch().is_some_and(|batch| batch.operations.contains(&operation))
+    };
+
+    let open =
+        page.batches().filter(has_operation).min_by_key(|batch| page.is_batch_replaced(batch));
+    if open.is_some() || page.proposal(&operation).is_some() {
+        return Ok(open.map(Statement::id));
+    }
+    let tail = VoteEnd::find(node, page, &[operation])?.read_tail(node, page)?;
+    Ok(tail.batches.iter().find(has_operation).map(Statement::id))
+}
+
 /// The card of an operation or a batch, with its votes also if it has ended.
 pub(in crate::handlers) fn card(
     api: Api<'_>,
