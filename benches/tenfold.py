@@ -45,6 +45,9 @@ def fill_club(node: nodes.Node, size: int) -> str:
     for number in range(size):
         node.run("set", f"new{number}.ourclub", "192.0.2.3", "--as", "ann")
         node.run("request", "ourclub", "set", f"guest{number}", "A", "192.0.2.4", "--as", f"guest{number}")
+    # The guests' keys would be on their own machines.
+    for key in list(node.folder.rglob("guest*.key")):
+        key.unlink()
 
     (node.folder / "site").mkdir()
     for number in range(20 * size):
@@ -80,7 +83,7 @@ def measure(folder: pathlib.Path, size: int) -> dict[str, float]:
         file.writelines(f"old{number} A 192.0.2.2\n" for number in range(size))
 
     commands = ["status", "names ourclub", "inbox --as ben", "proposals ourclub", "requests ourclub", "page history ourclub",
-                "page history ourclub --name old1", "page export ourclub", "key list"]
+                "page history ourclub --name old1", "page export ourclub", "people ourclub"]
     operations: dict[str, Callable[[], object]] = {f"`{line}`": lambda line=line: node.run(*line.split()) for line in commands}  # type: ignore[misc]
     operations |= {
         "`site publish --dry-run`": lambda: node.run("site", "publish", node.folder / "site", "www.ourclub", "--dry-run", "--as", "ann"),

@@ -138,7 +138,8 @@ class CarryOver(lab.Test):
     def transfer(self):
         """The serial and the text of the zone that a secondary gets."""
         zone = self.server.execute("dig", "-y", f"hmac-sha256:mirror:{SECRET}", "@127.0.0.1", CLUB, "AXFR").stdout
-        return int(re.search(r"SOA\s+\S+ \S+ (\d+)", zone)[1]), zone
+        soa = re.search(r"SOA\s+\S+ \S+ (\d+)", zone)
+        return soa and int(soa[1]), zone
 
     def does_task(self, home, capability):
         return home.run("agent", "ask", capability, "--within", "8s", check=False) == "done"
@@ -215,7 +216,8 @@ class CarryOver(lab.Test):
         self.assertGreater(serial, self.serial)
         self.server.stop()
         self.server.start()
-        lab.wait_for(lambda: self.transfer()[0] >= serial, "the serial after a restart")
+        lab.wait_for(lambda: self.transfer()[1].count("SOA") == 2, "a transfer after a restart")
+        self.assertGreaterEqual(self.transfer()[0], serial)
 
     def test_the_site_stays_with_its_data_and_its_backup(self):
         response = visit(self.ann, "www")

@@ -66,9 +66,9 @@ class Logins(lab.Test):
     def state(self, name):
         return next(line for line in self.ann.run("share", "list").splitlines() if line.startswith(name)).split(None, 3)[3]
 
-    def share(self, port, name, state):
+    def share(self, port, name, state, *options):
         """Shares a port whose visit fails. Returns the advice, its settings, and its command."""
-        done = self.ann.execute("djdns", "share", port, "--at", name)
+        done = self.ann.execute("djdns", "share", port, "--at", name, *options)
         self.club.approve(done.stdout.strip(), self.ann)
         self.assertEqual(self.state(name), state)
         advice = done.stderr[done.stderr.index("warning:"):]
@@ -159,9 +159,9 @@ class Logins(lab.Test):
         generate = ["syncthing", "generate", "--home=syncthing", "--no-default-folder"]
         self.ann.execute(*generate, timeout=SLOW)
         configure(stay_at_home)
-        advice, (setting,), command = self.share(8384, "sync.ourclub", "status 403 with https")
+        advice, (setting,), command = self.share(8384, "sync.ourclub", "status 403 with https", "--yes")
         self.assertEqual(self.ben.curl("http://sync.ourclub.localhost:8055/").status, 200)
-        self.assertIn("may let them in without a password", advice)
+        self.assertIn("take every visitor for a local user, so it needs a password", advice)
         self.assertIn("first set a GUI user and password", advice)
         self.stop()
         self.ann.execute(*generate, "--gui-user=ann", f"--gui-password={PASSWORD}", timeout=SLOW)
@@ -191,7 +191,7 @@ class Logins(lab.Test):
         (folder / "main.js").touch()
         server = [INSTALLED / "vite/node_modules/.bin/vite", "vite"]
         self.start(5173, *server)
-        _, (setting,), command = self.share(5173, "dev.ourclub", "status 403 with https")
+        _, (setting,), command = self.share(5173, "dev.ourclub", "status 403 with https", "--yes")
         (folder / "vite.config.js").write_text(f"export default {{ {setting} }}")
         self.start(5173, *server)
         self.visit("dev.ourclub", edit)

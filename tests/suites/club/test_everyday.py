@@ -36,7 +36,7 @@ class Alone(lab.Test):
         for value in ["192.0.2.300", "192.0.2.1:80", "two words", "", "A", "https://example.org"]:
             says(self.ann, "set", "typo.mylab", value, code=2)
         self.assertIn("none of your pages", says(self.ann, "set", "nas.mylabb", "192.0.2.1", code=3))
-        says(self.ann, "delete", "nas.mylab", "192.0.2.77", code=3)
+        self.assertIn("has no such records. Nothing was changed", says(self.ann, "delete", "nas.mylab", "192.0.2.77"))
 
     def test_an_alias_follows_a_rename_and_a_dead_alias_is_shown(self):
         self.ann.run("names", "rename", "nas.mylab", "box.mylab")

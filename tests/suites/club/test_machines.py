@@ -117,9 +117,10 @@ class Machines(lab.Test):
         # Only Ben's machine is asked at first: `djdns watch` has to merge without a command of Ann.
         is_merged = lambda home: (row := seat(home, self.key))["voting_node"] == box and len(row["away"]) == 1
         lab.wait_for(lambda: is_merged(self.ben), "both settings")
+        # Both machines may merge at once, and the later presence may need another merge.
+        self.everywhere(is_merged, "both settings")
         for watcher in watchers:
             watcher.terminate()
-        self.everywhere(is_merged, "both settings")
         self.everywhere(lambda home: all(states(home).get(vote) == "sealed" for vote in votes), "both votes")
         self.everywhere(lambda home: all(states(home).get(one) in ("open", "ratified", "sealed") for one in proposals), "all proposals")
         self.everywhere(lambda home: seat(home, self.key)["contradiction"] is None, "no evidence")

@@ -82,7 +82,7 @@ class Recovery(lab.Test):
             lab.wait_for(lambda: "Check in person" in says(voter, "inbox"), f"the request at {voter.name}'s")
             self.assertNotIn("already has", says(voter, "inbox"))
             self.assertIn("leaves out", says(voter, "admit", "ourclub", "--all"))
-            self.assertIn("nothing was approved", says(voter, "admit", "ourclub", "dan", check=False))
+            self.assertIn("Nothing was changed. To go on anyway, add --lost-key", says(voter, "admit", "ourclub", "dan", check=False))
             self.assertEqual(voter.json("admit", "ourclub")["waiting"], [])
             admit = Terminal(voter, "admit", "ourclub")
             admit.answer("Replace the key of dan?", "y")

@@ -14,7 +14,8 @@ LOOKS = ((1280, "light"), (1280, "dark"), (390, "dark"), (390, "light"))
 # The views of a first visit, to which a member's console has few links.
 FIRST_VISIT = ("", "found", "join", "inbox", "pages", "music", "peers")
 # A download is no view.
-LINKS = "return [...document.querySelectorAll('a[href]:not([href^=\"site.zip\"])')].map(a => a.href).filter(href => href.startsWith(args[0]))"
+LINKS = """return [...document.querySelectorAll('a[href]:not([href^="site.zip"], [href^="page.bundle"])')]
+    .map(a => a.href).filter(href => href.startsWith(args[0]))"""
 # Visible text and controls that reach beyond the window, or beyond an element that hides or scrolls them.
 CUT = """
     const cut = [];

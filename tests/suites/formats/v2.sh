@@ -22,6 +22,9 @@ need 'message of then' a agent inbox --all; need text.copy b agent tasks; need f
 need 500 b page follow band
 
 soon has 127.0.0.1 a peers
+# The agent's card has expired, and the daemon renews it after its start.
+has_card() { [ "$(field 'len(j[0]["nodes"])' a agent list)" -gt 0 ]; }
+soon has_card
 keep_each a 'resolve www.band' 'explain www.band' 'page list' 'page show band' 'page participants band' 'page history band' \
     'page verify band' 'proposals band' 'audit band' 'key list' 'track list' 'agent list' 'agent find' 'agent inbox --all' 'config show' beacon
 keep_each b 'agent tasks' 'request status'

@@ -116,7 +116,7 @@ class Owners(lab.Test):
         self.assertGreaterEqual(last, 119)
 
     def test_removing_a_name_removes_its_owner(self):
-        self.vote(self.ann.run("delete", "--page", PAGE, "shop", "-q"))
+        self.vote(self.ann.run("delete", "--page", PAGE, "shop", "--below", "-q"))
         wait_for(lambda: "shop" not in self.zoe.run("page", "export", PAGE), "the removal")
 
 

@@ -119,8 +119,7 @@ class Certificates(lab.Test):
         self.check_certificate(".lego/certificates/home.ourclub.crt")
 
     def test_lego_follows_an_alias_into_a_claimed_name(self):
-        alias = ann.run("set", "_acme-challenge.nas.ourclub", "CNAME", "nas.home.ourclub", "-q")
-        lab.wait_for(lambda: ben.execute("djdns", "vote", alias, check=False).returncode == 0, "ben's vote")
+        ann.run("set", "_acme-challenge.nas.ourclub", "CNAME", "nas.home.ourclub")
         lab.wait_for(lambda: records(ann, "_acme-challenge.nas.ourclub", "CNAME"), "the alias")
 
         secret = Secret(ann, "nas.home.ourclub", "--types", "TXT")

@@ -175,7 +175,7 @@ class FalseBytes(lab.Test):
         response = gus.curl(url)
         self.assertEqual((response.status, response.headers.get("retry-after")), (504, "5"))
         self.assertIn("not on this machine yet", response.text)
-        self.assertIn("a peer sent an invalid part of a site", gus.log.read_text())
+        self.assertIn("a peer sent an invalid piece of content", gus.log.read_text())
 
         eve.stop()
         finn.start()
