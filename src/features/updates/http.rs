@@ -11,7 +11,7 @@
 //! | `nohost` | the secret does not cover this name, or the name is a CNAME |
 //! | `notfqdn`, `numhost` | a name is not valid, or the request has too many names |
 //! | `badagent` | the request has no valid address, or comes from a browser |
-//! | `911` | the daemon cannot write the change, or has lost its secrets |
+//! | `911` | the daemon cannot write the change, has lost its secrets, or keeps this secret closed after a restore |
 //!
 //! `hostname` lists names, which change together. `myip`, `myipv4` and `myipv6` replace the records of their address families.
 
@@ -156,22 +156,29 @@ impl DyndnsHandler {
     fn authenticate(&self, request: &Request<Bytes>) -> Result<Arc<Credential>, DyndnsRefusal> {
         let header =
             request.headers().get(header::AUTHORIZATION).ok_or(DyndnsRefusal::NoPassword)?;
-        let proved = || {
-            let (scheme, encoded) = header.to_str().ok()?.split_once(' ')?;
-            let decoded = Zeroizing::new(BASE64.decode(encoded.trim().as_bytes()).ok()?);
-            let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
-            let credential = self.updates.find_credential(&Name::parse(user).ok()?)?;
-            // The time for comparing hashes reveals nothing about the password.
-            let hash = |password: &str| Id::hash(&[password.as_bytes()]);
-            let is_right = hash(password) == hash(credential.password().as_str());
-            (is_right && scheme.eq_ignore_ascii_case("basic")).then_some(credential)
-        };
-        proved().ok_or_else(|| match self.updates.are_credentials_lost() {
+        let (id, password) = parse_basic_login(header).ok_or(DyndnsRefusal::WrongPassword)?;
+        let Some(credential) = self.updates.find_credential(&id) else {
             // Clients stop for good after `badauth`.
-            true => DyndnsRefusal::Update(1, UpdateRefusal::SecretsLost),
-            false => DyndnsRefusal::WrongPassword,
-        })
+            let refusal = self.updates.temporary_refusal(&id);
+            return Err(refusal.map_or(DyndnsRefusal::WrongPassword, |refusal| {
+                DyndnsRefusal::Update(1, refusal)
+            }));
+        };
+
+        // The time for comparing hashes reveals nothing about the password.
+        let hash = |password: &str| Id::hash(&[password.as_bytes()]);
+        let is_right = hash(&password) == hash(credential.password().as_str());
+        is_right.then_some(credential).ok_or(DyndnsRefusal::WrongPassword)
     }
+}
+
+/// The user name and the password in an `Authorization` header.
+fn parse_basic_login(header: &HeaderValue) -> Option<(Name, Zeroizing<String>)> {
+    let (scheme, encoded) = header.to_str().ok()?.split_once(' ')?;
+    let decoded = Zeroizing::new(BASE64.decode(encoded.trim().as_bytes()).ok()?);
+    let (user, password) = str::from_utf8(&decoded).ok()?.split_once(':')?;
+    let login = (Name::parse(user).ok()?, Zeroizing::new(password.to_owned()));
+    scheme.eq_ignore_ascii_case("basic").then_some(login)
 }
 
 /// Whether a browser sent the request. It would add a password that it remembers to the request of any web page.
@@ -271,6 +278,7 @@ impl DyndnsRefusal {
                 UpdateRefusal::Busy
                 | UpdateRefusal::SealedElsewhere(_)
                 | UpdateRefusal::SecretsLost
+                | UpdateRefusal::SecretClosed
                 | UpdateRefusal::Failed(_),
             ) => (StatusCode::OK, "911", *hosts),
             DyndnsRefusal::Update(hosts, _) => (StatusCode::OK, "nohost", *hosts),

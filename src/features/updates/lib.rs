@@ -118,6 +118,8 @@ pub(crate) enum UpdateRefusal {
     Busy,
     SealedElsewhere(Name),
     SecretsLost,
+    /// The secret came from a backup, and the user has not confirmed it yet.
+    SecretClosed,
     /// The disk failed, or the page cannot be changed now.
     Failed(String),
 }
@@ -156,9 +158,9 @@ pub(crate) trait UpdateBackend: Send + Sync {
     /// The credential with this TSIG key name or HTTP user name.
     fn find_credential(&self, id: &Name) -> Option<Arc<Credential>>;
 
-    /// Whether the credentials are lost, so that an unknown credential may be valid.
-    fn are_credentials_lost(&self) -> bool {
-        false
+    /// Why a credential that is not found may work again later.
+    fn temporary_refusal(&self, _id: &Name) -> Option<UpdateRefusal> {
+        None
     }
 
     /// Records whether the time of a signed update could be stored. Without that, signed updates are refused.
@@ -296,6 +298,7 @@ impl UpdateRefusal {
             UpdateRefusal::Busy
             | UpdateRefusal::SealedElsewhere(_)
             | UpdateRefusal::SecretsLost
+            | UpdateRefusal::SecretClosed
             | UpdateRefusal::Failed(_) => SERVFAIL,
             UpdateRefusal::NameMissing(_) => NXDOMAIN,
             UpdateRefusal::NameInUse(_) => YXDOMAIN,

@@ -44,6 +44,7 @@ impl Display for UpdateRefusal {
             SecretsLost => {
                 "the secrets are lost, so no password can be checked. See `djdns status`".into()
             }
+            SecretClosed => "the secret is closed since a restore. Open it with `djdns repair --reopen`".into(),
             Failed(why) => why.clone(),
         })
     }

@@ -147,7 +147,7 @@ class Restore(lab.Test):
         found = {
             "films": ann.curl(FILMS).status == 200,
             "wiki": ann.curl(WIKI).status == 200,
-            "secret": update(ann, self.secret) != "badauth",
+            "secret": update(ann, self.secret) in ("good", "nochg"),
             "player": ann.curl(ping).json()["subsonic-response"]["status"] == "ok",
             "agent": ann.run("agent", "ask", "work", "--within", "20s", check=False) == "done",
         }
@@ -213,7 +213,8 @@ class Restore(lab.Test):
         self.ann.run("repair", "--from", "saved")
         self.ann.stop()
         self.ann.start()
-        self.assertEqual(update(self.ann, self.secret), "badauth")
+        # After `badauth` a router would not try again.
+        self.assertEqual(update(self.ann, self.secret), "911")
         self.assertEqual(self.ann.json("repair")["closed"], [f"secret:{self.secret['id']}"])
 
     def test_a_backup_of_damaged_data_fails(self):

@@ -47,12 +47,22 @@ pub(crate) struct CredentialCache {
 
 /// The credential with this id, once [`credentials`] has read the file.
 pub(crate) fn find_credential(node: &Node, id: &Name) -> Option<Arc<Credential>> {
+    find_open_or_closed(node, id).filter(|credential| !is_closed(node, credential))
+}
+
+/// Whether the credential with this id came from a backup, and waits for the user's confirmation.
+pub(crate) fn is_credential_closed(node: &Node, id: &Name) -> bool {
+    find_open_or_closed(node, id).is_some_and(|credential| is_closed(node, &credential))
+}
+
+fn find_open_or_closed(node: &Node, id: &Name) -> Option<Arc<Credential>> {
     let found =
         node.extensions.get_or_default::<CredentialCache>().all.load().as_ref()?.get(id).cloned();
-    found.filter(|credential| {
-        node.name_key(&credential.page).is_some()
-            && !node.is_unconfirmed(UPDATE_SECRETS, &to_access(credential))
-    })
+    found.filter(|credential| node.name_key(&credential.page).is_some())
+}
+
+fn is_closed(node: &Node, credential: &Credential) -> bool {
+    node.is_unconfirmed(UPDATE_SECRETS, &to_access(credential))
 }
 
 pub(crate) fn list_secret_access(node: &Node) -> AccessFile {

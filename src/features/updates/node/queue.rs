@@ -99,9 +99,13 @@ impl UpdateBackend for UpdateQueue {
         self.node.record_task_result("update times", failure);
     }
 
-    fn are_credentials_lost(&self) -> bool {
-        are_secrets_lost(&self.node)
-            || self.were_secrets_left_out && !self.node.store.has_file(UPDATE_SECRETS)
+    fn temporary_refusal(&self, id: &Name) -> Option<UpdateRefusal> {
+        if crate::node::credentials::is_credential_closed(&self.node, id) {
+            return Some(UpdateRefusal::SecretClosed);
+        }
+        let are_lost = are_secrets_lost(&self.node)
+            || self.were_secrets_left_out && !self.node.store.has_file(UPDATE_SECRETS);
+        are_lost.then_some(UpdateRefusal::SecretsLost)
     }
 
     fn apply(&self, credential: Arc<Credential>, update: DnsUpdate) -> UpdateFuture {
