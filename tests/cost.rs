@@ -272,6 +272,7 @@ fn the_command_prints_a_long_history_in_order() {
     let whole = [false, true].map(|diff| {
         let fields = |row: &HistoryRow| {
             let lines = Vec::from_iter(row.diff.iter().map(ToString::to_string));
+            let lines = Some(lines).filter(|lines| !lines.is_empty());
             json!([row.id, row.author, row.time, row.seal.as_ref().map(|seal| seal.height), lines])
         };
         Vec::from_iter(whole_history(&grown, diff).iter().map(fields))

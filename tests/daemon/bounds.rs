@@ -66,7 +66,7 @@ fn a_daemon_at_rest_has_few_threads_and_files() {
     };
 
     /// The main thread answers DNS over TCP. sled has the seven threads `sled-io-N`.
-    const THREADS: [&str; 4] = ["djdns", "log", "mDNS_daemon", "sync"];
+    const THREADS: [&str; 5] = ["admissions", "djdns", "log", "mDNS_daemon", "sync"];
     /// Besides the standard streams and what else the daemon inherits. The header of this file lists them.
     const FILES: usize = 35;
     /// Two sockets and a runtime.

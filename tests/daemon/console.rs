@@ -206,7 +206,7 @@ fn two_people_decide_in_their_browsers() {
     play(&home, &mut ann, &mut ben);
 }
 
-/// T2 refuses: a button of the console that would replace a page, until the box for it is checked.
+/// T2 refuses: a button of the console that would replace a page, until the user has agreed.
 #[test]
 #[ignore = "needs Chromium: tests/run slow"]
 fn the_console_compares_before_it_replaces() {
@@ -222,11 +222,12 @@ fn the_console_compares_before_it_replaces() {
     let before = anchors();
     ann.open("found");
     ann.press("found", &[("name", "ourclub")]);
-    ann.press_in_vain("trust", &[], "no signature found: ann");
+    ann.send("", "trust", &[]);
+    assert!(ann.browser.text().contains("no signature found: ann"), "{}", ann.browser.text());
     ann.check("replace-narrow");
     assert_eq!(anchors(), before);
-    ann.browser.eval("sent.elements.replace.click()");
-    ann.press("trust", &[]);
+    ann.browser.eval("document.querySelector('#outcome [name=consent]').click()");
+    ann.browser.wait("document.querySelector('#outcome .message.good') !== null");
     assert_ne!(anchors(), before);
 }
 
@@ -249,7 +250,7 @@ fn buttons_need_no_program_file_and_no_parser() {
     ann.press("trust", &[]);
     ann.propose("note", "TXT", "--help", "");
     let outcome = ann.browser.eval("document.getElementById('outcome').textContent");
-    let command = r#"add note TXT '"--help"' --as=ann"#;
+    let command = r#"add note TXT '"--help"' --page="#;
     assert!(outcome.as_str().is_some_and(|outcome| outcome.contains(command)), "{outcome}");
     ann.open("page?id=ourclub");
     let page = ann.browser.eval("document.getElementById('live').innerText");

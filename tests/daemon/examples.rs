@@ -46,8 +46,11 @@ const ELSEWHERE: &[&str] = &[
     "--height 41",
     "gpg",
     "djdns restore",
-    // This needs a lost file: tests/suites/files runs it.
+    // These need a lost file, or a restore: tests/suites/files runs them.
     "djdns repair --from",
+    "djdns repair --reopen share:",
+    // This asks before it deletes the only copy: tests/cli/music.md runs it.
+    "djdns track forget",
     // Demonstration pages never leave their machine.
     "djdns page invite",
     "djdns page carry-over",

@@ -214,7 +214,12 @@ impl<'a> Soak<'a> {
         self.kill(0);
         if let Fault::Restore = fault {
             fs::remove_dir_all(self.nodes[0].file("data")).expect("it is removed");
-            self.nodes[0].types(&["restore", "--same-node", &self.nodes[0].file("backup")]);
+            self.nodes[0].types(&[
+                "restore",
+                "--same-node",
+                "--yes",
+                &self.nodes[0].file("backup"),
+            ]);
         } else {
             for (log, length) in &self.logs {
                 let log = File::options().write(true).open(log).expect("a log");
