@@ -165,6 +165,10 @@ impl SyncEngine {
         self.dial_streams();
         self.upgrade_indirect_peers();
         self.send_reports(&self.common_pages(&pages));
+
+        // Each page has times of its own, and a review looks at all pages. Without a pause, the work would grow with their square.
+        self.dialler.review_at =
+            self.dialler.review_at.max(self.manager.now.tick() + SOURCE_REVIEW_DELAY);
     }
 
     /// The peers that are silent, and the peers whose connection is or may yet be a visit.
