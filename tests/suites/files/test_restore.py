@@ -28,9 +28,19 @@ def notices(home):
     return "\n".join(home.json("status", check=False)["notices"])
 
 
-def update(home, secret):
+def send_update(home, secret):
     url = "http://127.0.0.1:8053/nic/update?hostname=homelab&myip=192.0.2.7"
-    return home.curl(url, "-u", f"{secret['id']}:{secret['secret']}").text.split()[0]
+    return home.curl(url, "-u", f"{secret['id']}:{secret['secret']}")
+
+
+def update(home, secret):
+    return send_update(home, secret).text.split()[0]
+
+
+def is_accepted(home, secret):
+    """A restored page refuses changes until it is confirmed, so the reason counts."""
+    response = send_update(home, secret)
+    return response.status == 200 and "--reopen" not in response.headers.get("djdns-reason", "")
 
 
 def serve_files(home):
@@ -147,7 +157,7 @@ class Restore(lab.Test):
         found = {
             "films": ann.curl(FILMS).status == 200,
             "wiki": ann.curl(WIKI).status == 200,
-            "secret": update(ann, self.secret) in ("good", "nochg"),
+            "secret": is_accepted(ann, self.secret),
             "player": ann.curl(ping).json()["subsonic-response"]["status"] == "ok",
             "agent": ann.run("agent", "ask", "work", "--within", "20s", check=False) == "done",
         }
