@@ -64,10 +64,18 @@ pub fn list_items(page: &Governance) -> Vec<AgendaItem<'_>> {
     items
 }
 
-/// The operations of the batches that can no longer take effect as a whole.
-pub fn stranded_operations(page: &Governance) -> BTreeSet<Id> {
+/// The operations of the batches that can no longer take effect as a whole. Only batches with one of `among` are looked at.
+pub fn stranded_operations<'p>(
+    page: &'p Governance,
+    among: impl IntoIterator<Item = &'p Proposal>,
+) -> BTreeSet<Id> {
+    let listed =
+        among.into_iter().filter_map(|operation| page.batches_of.get(&operation.statement.id()));
+    let batches: BTreeSet<&Id> = listed.flatten().collect();
+
     let mut stranded = BTreeSet::new();
-    for batch in page.batches().filter(|batch| !page.is_batch_replaced(batch)) {
+    let open = batches.into_iter().filter_map(|id| page.batch(id));
+    for batch in open.filter(|batch| !page.is_batch_replaced(batch)) {
         stranded.extend(AgendaItem::from_batch(page, batch).stranded);
     }
     stranded

@@ -46,6 +46,10 @@ use crate::{
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
 const NAMES_PER_DRAFT_MAX: usize = 512;
+/// The same for very many names, which get [`DRAFT_REQUESTS`] requests if they can (choice: 16 KiB for each entry).
+const NAMES_PER_LARGE_DRAFT_MAX: usize = 4096;
+/// Each request looks at the whole of the open batches that change its names, so their number must not grow with the names.
+const DRAFT_REQUESTS: usize = 16;
 
 /// Changes the records of one name. It may run several times.
 pub(crate) type EditFn<'e> = &'e dyn Fn(&mut EntryRecordSets) -> Result<()>;
@@ -242,7 +246,8 @@ impl EditPlan {
         owners: &[Owner],
     ) -> Result<Vec<EntryDraft>> {
         let mut drafts = Vec::with_capacity(owners.len());
-        for part in owners.chunks(NAMES_PER_DRAFT_MAX) {
+        let size = owners.len().div_ceil(DRAFT_REQUESTS);
+        for part in owners.chunks(size.clamp(NAMES_PER_DRAFT_MAX, NAMES_PER_LARGE_DRAFT_MAX)) {
             drafts.extend(client.call(calls::plan::DraftEntries {
                 page: self.page.id,
                 author: self.author(),

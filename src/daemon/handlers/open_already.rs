@@ -15,7 +15,7 @@ use djdns_page::entry::RecordSets;
 
 /// The open operations that propose the changes with these fingerprints.
 pub(crate) fn find_equal_open_operations(page: &Governance, changes: &[Id]) -> OpenAlready {
-    let stranded = LazyCell::new(|| agenda::stranded_operations(page));
+    let stranded = LazyCell::new(|| agenda::stranded_operations(page, page.proposals()));
     let wanted = HashSet::<&Id>::from_iter(changes);
     let open = page.proposals().filter_map(|proposal| {
         let (change, id) = (fingerprint(&proposal.operation().change), proposal.statement().id());

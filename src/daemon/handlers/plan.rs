@@ -44,7 +44,11 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::DraftEntries { page, author, owners }| {
         let page = require_stored_page(cx.node, &page)?;
-        let stranded = agenda::stranded_operations(&page);
+        let mut open = Vec::new();
+        for owner in &owners {
+            open.extend(page.proposals_on(&Register::Entry(owner.clone())));
+        }
+        let stranded = agenda::stranded_operations(&page, open);
         Ok(owners
             .iter()
             .map(|owner| entries::draft_entry(&page, &stranded, author, owner))
