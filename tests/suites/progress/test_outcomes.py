@@ -116,8 +116,8 @@ def wait_for_friends():
 def setUpModule():
     global renewed, repaired, healthy, waiting
     # The first club makes the lab, so it is not made by a thread.
-    # A relay from the DHT would cut the large packets, and bring them through.
-    LargePackets.club = Members(FOUR, environment={"DJDNS_PEERS_DHT": "off"})
+    # A relay, from the DHT or among the members, would cut the large packets, and bring them through.
+    LargePackets.club = Members(FOUR, environment={"DJDNS_PEERS_DHT": "off", "DJDNS_PEERS_RELAY": "false"})
     threads = concurrent.futures.ThreadPoolExecutor(4)
     healthy, waiting = threads.submit(live_healthily), threads.submit(wait_for_friends)
     renewed, repaired = threads.submit(StuckSeal), threads.submit(StuckSeal)
@@ -137,7 +137,9 @@ class LargePackets(lab.Test):
 
         cls.log_start, cls.since = cls.dan.log.stat().st_size, time.monotonic()
         rule = 'iifname != "lo" meta length > 900 drop'
-        cls.dan.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; }}; }}")
+        # Probes of the packet size would close his connections, perhaps before he hears of the seal. web/test_lines.py tests them.
+        probes = "; ".join(f"meta l4proto udp @th,64,72 0x00{start.hex()} drop" for start in (b"djdns/1<", b"djdns/1>"))
+        cls.dan.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; {probes}; }}; }}")
         # Compression must not fit the record into a small packet.
         cls.club.propose("ann", "ben", "large", "TXT", *(f'"{secrets.token_hex(120)}"' for _ in range(12)))
         cls.club.wait_until_final("large", *THREE)
