@@ -60,7 +60,7 @@ BOOT = """set -e
     chmod 1777 tmp
     for device in null zero full random urandom tty; do cp -a /dev/$device dev/; done
     mkdir dev/pts dev/net
-    cp -a /dev/net/tun dev/net/
+    mknod -m 666 dev/net/tun c 10 200
     mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
     ln -s pts/ptmx dev/ptmx
 
