@@ -76,7 +76,7 @@ class Chromium(Browser):
                                   pass_fds=ends, **self.options)
         for end in (commands, replies, *ends):
             os.close(end)
-        self.unread, self.loaded, self.session = b"", set(), None
+        self.unread, self.begun, self.loaded, self.session = b"", set(), set(), None
         tab = self.command("Target.createTarget", url="about:blank")["targetId"]
         self.session = self.command("Target.attachToTarget", targetId=tab, flatten=True)["sessionId"]
         self.command("Page.enable")
@@ -92,6 +92,7 @@ class Chromium(Browser):
         if message.get("method") == "Page.lifecycleEvent" and message["params"]["name"] == "load":
             self.loaded.add(message["params"]["frameId"])
         if message.get("method") == "Page.lifecycleEvent" and message["params"]["name"] == "init":
+            self.begun.add(message["params"]["loaderId"])
             self.loaded.discard(message["params"]["frameId"])
         return message
 
@@ -108,11 +109,11 @@ class Chromium(Browser):
         return reply["result"]
 
     def navigate(self, url):
-        self.loaded.clear()
         result = self.command("Page.navigate", url=url)
         # A download and a jump within the page load nothing.
         loads = "loaderId" in result and result.get("errorText") != "net::ERR_ABORTED"
-        while loads and result["frameId"] not in self.loaded:
+        # Until the new document has begun, the last `load` is that of the document before.
+        while loads and not (result["loaderId"] in self.begun and result["frameId"] in self.loaded):
             self.receive()
         return result.get("errorText")
 
