@@ -51,7 +51,7 @@ impl RetryState<'_> {
             // A busy machine may come too late for the last send.
             let may_send = has_place && now < exchange.started_at + RESEND_MERGE_TIME;
             exchange.check_at = Tick::NEVER;
-            if !link.delivers(exchange.sends + u32::from(may_send), now) {
+            if !link.delivers(exchange.sends + u32::from(may_send), exchange.started_at, now) {
                 continue;
             }
 

@@ -63,11 +63,11 @@ impl LinkQuality {
         is_due
     }
 
-    /// Whether one of so many sends has probably arrived, if the last of them is made now.
-    pub(super) fn delivers(&self, sends: u32, now: Tick) -> bool {
+    /// Whether one of so many sends has probably arrived, if the first was made at `started_at` and the last is made now.
+    pub(super) fn delivers(&self, sends: u32, started_at: Tick, now: Tick) -> bool {
         let all_lost = self.recent_loss(now).powf(sends as f32);
-        is_within(self.heard_at, LAST_EARLY_SEND_AFTER - FIRST_PING_AFTER, now)
-            && all_lost < WRONG_HOLD_CHANCE_MAX
+        // Counted back from now, a late timer would make the response to the first ping too old.
+        self.heard_at >= Some(started_at + FIRST_PING_AFTER) && all_lost < WRONG_HOLD_CHANCE_MAX
     }
 }
 

@@ -75,6 +75,8 @@ struct Scenario {
     cuts: &'static [u64],
     /// Whether the first connection after each cut dies in its handshake.
     stalls: bool,
+    /// Timers fire up to so many milliseconds late.
+    timer_delay_max: u64,
 }
 
 const ONE: &[&str] = &["192.0.2.1"];
@@ -83,7 +85,16 @@ const ENCRYPTED: &[&str] = &["tls://192.0.2.1#dns.example"];
 
 fn scenario(upstreams: &'static [&'static str], link: Link) -> Scenario {
     let order = UpstreamOrder::Listed;
-    Scenario { upstreams, order, is_delegated: false, link, loss: 0, cuts: &[], stalls: false }
+    Scenario {
+        upstreams,
+        order,
+        is_delegated: false,
+        link,
+        loss: 0,
+        cuts: &[],
+        stalls: false,
+        timer_delay_max: 0,
+    }
 }
 
 /// Ten lookups a second on average, each for a domain of its own.
@@ -289,6 +300,9 @@ impl<'a> Simulation<'a> {
                 RetryAction::Wait(pause) => {
                     assert!(!pause.is_zero(), "a driver would spin");
                     query.wakes_at = (now + pause).0;
+                    if self.scenario.timer_delay_max > 0 {
+                        query.wakes_at += self.dice.below(self.scenario.timer_delay_max + 1);
+                    }
                     return self.events.push(Reverse((query.wakes_at, Event::Timer { query: id })));
                 }
                 RetryAction::GiveUp(failure) => {

@@ -24,6 +24,20 @@ fn a_slow_name_is_sent_only_in_its_first_second() {
 }
 
 #[test]
+fn late_timers_do_not_prevent_the_hold() {
+    for timer_delay_max in [3, 20, 100] {
+        for seed in 1..200 {
+            let late = Scenario { timer_delay_max, ..scenario(ROUTER, Box::new(one_slow_name)) };
+            let sends = simulate(&late, &lookups_at(&[0, 5000]), seed).sends(1, 0);
+            assert!(
+                sends.iter().all(|at| *at < 950),
+                "{timer_delay_max} ms, seed {seed}: {sends:?}"
+            );
+        }
+    }
+}
+
+#[test]
 fn a_held_query_is_sent_again_when_glibc_would() {
     let link = |packet: Packet| answer_after(5).filter(|_| packet.is_ping || packet.at >= 1000);
     let run = simulate(&scenario(ROUTER, Box::new(link)), &lookups_at(&[0]), 1);
