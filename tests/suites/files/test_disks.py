@@ -10,6 +10,7 @@ import subprocess
 import time
 
 import lab
+import nodes
 from site_helpers import publish
 
 WWW = "http://www.mylab.localhost:8055/"
@@ -48,15 +49,18 @@ class Syncs(lab.Test):
         ann.stop()
 
         # Other systems have no timer slack.
-        calls = start_traced(ann, "-e", f"trace={SYNCS},prctl", "-e", "inject=prctl:retval=0")
+        calls = start_traced(ann, "-t", "-y", "-e", f"trace={SYNCS},prctl", "-e", "inject=prctl:retval=0")
+
+        def syncs():
+            return [line for line in calls.read_text().splitlines() if "sync" in line]
 
         def syncs_within(seconds):
-            before = calls.read_text().count("sync")
+            before = len(syncs())
             time.sleep(seconds)
-            return calls.read_text().count("sync") - before
+            return syncs()[before:]
 
-        lab.wait_for(lambda: syncs_within(10) == 0, "the end of the start")
-        self.assertEqual(syncs_within(70), 0)
+        self.assertTrue(nodes.poll(lambda: not syncs_within(10), lab.PATIENCE, pause=0.2), f"the start does not end: {syncs()}")
+        self.assertEqual(syncs_within(70), [])
         self.assertIn("sync", calls.read_text())
 
     def test_a_slow_sync_delays_no_request_for_a_site(self):
