@@ -177,7 +177,7 @@ impl GatewayBackend for NodeBackend {
         names
     }
 
-    fn find_proposed_site(&self, label: &str) -> Option<SiteRecord> {
+    fn find_previewed_site(&self, label: &str) -> Option<SiteRecord> {
         find_site_manager(&self.daemon)?.find_by_preview_label(label)
     }
 

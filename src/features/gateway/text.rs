@@ -79,7 +79,8 @@ impl Display for GatewayNotice<'_> {
             ),
             NoPreview => f.write_str(
                 "No open proposal on this node has this version of a site.\n\
-                 The proposal may have ended, or not have arrived yet. `djdns inbox` lists open proposals.",
+                 The proposal may have ended, or not have arrived yet. `djdns inbox` lists open proposals.\n\
+                 For an earlier version, open Versions in the console again.",
             ),
             Misdirected => f.write_str(
                 "The name is not below a label that `djdns system https` has enabled, or this connection \

@@ -3,6 +3,7 @@
 pub(crate) mod contents;
 mod fetches;
 pub(crate) mod hosting;
+mod previews;
 mod verified;
 
 use std::{
@@ -18,7 +19,10 @@ use djdns_base::{id::Id, util::mutex::lock};
 use djdns_content::{limits::CONTENT_BLOCK_BYTES, scheduler::Urgency};
 use djdns_daemon::handle::DaemonHandle;
 use djdns_node::Node;
-use djdns_os::runtime::{Spawner, spawn_blocking};
+use djdns_os::{
+    clock,
+    runtime::{Spawner, spawn_blocking},
+};
 use djdns_page::rdata::SiteRecord;
 use djdns_peers::{content::scheduling::WantGuard, handle::PeersHandle};
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -41,8 +45,7 @@ pub struct SiteManager {
     parts: Arc<PartLoader>,
     /// Open sites, and invalid sites, so that no index is checked for each request.
     open: Mutex<SizedLruCache<SiteRecord, Result<Arc<OpenSite>, SiteRefusal>>>,
-    /// The versions of open proposals, by the labels of their previews.
-    proposed: Mutex<HashMap<String, SiteRecord>>,
+    previews: Mutex<previews::Previews>,
     /// The hosted versions whose last fetch failed.
     failures: Mutex<HashMap<SiteRecord, SiteError>>,
 }
@@ -72,7 +75,7 @@ impl SiteManager {
                 fetches: fetches::RunningFetches::default(),
             }),
             open: Mutex::new(SizedLruCache::new(SITE_OPEN_BYTES_MAX)),
-            proposed: Mutex::default(),
+            previews: Mutex::default(),
             failures: Mutex::default(),
         });
         hosting::start_hosting_tasks(runtime, &sites);
@@ -133,14 +136,19 @@ impl SiteManager {
         lock(&self.open).get(record)?.err()
     }
 
-    /// The version of an open proposal whose preview has this label.
+    /// The version whose preview has this label.
     pub fn find_by_preview_label(&self, label: &str) -> Option<SiteRecord> {
-        lock(&self.proposed).get(label).copied()
+        lock(&self.previews).find(label, clock::monotonic_now())
     }
 
     /// Makes the preview of a proposal available now. Otherwise that takes up to [`SITE_CLEANUP_INTERVAL_MIN`].
     pub(crate) fn register_preview(&self, record: SiteRecord) {
-        lock(&self.proposed).insert(record.preview_label(), record);
+        lock(&self.previews).add_proposed(record);
+    }
+
+    /// Makes the preview of any version available for a while.
+    pub(crate) fn register_listed_preview(&self, record: SiteRecord) {
+        lock(&self.previews).add_listed(record, clock::monotonic_now());
     }
 }
 

@@ -68,7 +68,9 @@ pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListSitePreviews { name }| {
         let versions = versions::list_versions(cx.node, &name)?.into_iter();
         Ok(versions
-            .filter_map(|version| Some((version.record.root, preview_url(cx.api, version.record)?)))
+            .filter_map(|version| {
+                Some((version.record.root, listed_preview_url(cx.api, version.record)?))
+            })
             .collect())
     });
     handlers.add(|cx, calls::ReadSitePart { site, root, size, fetch }| {
@@ -173,6 +175,13 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
 pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
     find_site_manager(daemon)?.register_preview(record);
+    Some(host::preview_url(&record.preview_label(), web_address(daemon)?.port()))
+}
+
+/// The same for a version in a list of versions, which needs no open proposal.
+fn listed_preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
+    let daemon = api.daemon?;
+    find_site_manager(daemon)?.register_listed_preview(record);
     Some(host::preview_url(&record.preview_label(), web_address(daemon)?.port()))
 }
 

@@ -100,6 +100,14 @@ class Corrections(lab.Test):
         text = ann.other_tab("preview.djdns.localhost")
         lab.wait_for(lambda: "The first version" in text(), "the preview")
         ann.browser.command("Page.bringToFront")
+
+        # The open view would make the preview available again after each change.
+        preview = ann.js("return [...document.querySelectorAll('a[href*=preview]')].at(-1).href")
+        ann.go()
+        self.club.change("set", "nas", "A", "192.0.2.20")
+        self.assertIn("The first version", self.home.curl(preview).text)
+
+        ann.click("Versions")
         ann.click("Restore")
         ann.sees("You proposed")
         self.approve_all()

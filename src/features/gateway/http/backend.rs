@@ -36,8 +36,8 @@ pub(crate) trait GatewayBackend: Send + Sync + 'static {
     /// The web names of the stored pages. May block.
     fn list_web_names(&self) -> Vec<WebName>;
 
-    /// The version of a site that has this label, if a stored proposal has it.
-    fn find_proposed_site(&self, label: &str) -> Option<SiteRecord>;
+    /// The version of a site whose preview has this label.
+    fn find_previewed_site(&self, label: &str) -> Option<SiteRecord>;
 
     /// Whether this machine's user lets sites load from other hosts.
     fn allows_other_hosts(&self) -> bool;

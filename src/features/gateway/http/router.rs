@@ -217,8 +217,8 @@ impl GatewayRouter {
         }
         let port = request_port(request);
         match target {
-            LocalhostTarget::Preview(label) => match self.backend.find_proposed_site(&label) {
-                // This version is not accepted yet, so it must not tell other hosts who looks at it.
+            LocalhostTarget::Preview(label) => match self.backend.find_previewed_site(&label) {
+                // This version may not be accepted, so it must not tell other hosts who looks at it.
                 Some(record) => {
                     self.serve_site(&record, host, request, AllowedDestinations::OwnOrigin).await
                 }

@@ -90,7 +90,7 @@ pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
 async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<SiteRecord>>) {
     let node = &sites.parts.node;
     loop {
-        let earlier: Vec<String> = lock(&sites.proposed).keys().cloned().collect();
+        let earlier = lock(&sites.previews).proposed_labels();
         let tidying = node.clone();
         let begun = clock::monotonic_now();
         let planned = spawn_blocking(move || {
@@ -101,14 +101,7 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
             (plan, proposed)
         });
         let Ok((plan, open)) = planned.await else { return };
-        {
-            // Labels that were added meanwhile may be newer than the plan.
-            let mut proposed = lock(&sites.proposed);
-            for label in &earlier {
-                proposed.remove(label);
-            }
-            proposed.extend(open);
-        }
+        lock(&sites.previews).replace_proposed(&earlier, open);
         hosted.send_if_modified(|hosted| {
             let is_new = *hosted != plan.hosted;
             *hosted = plan.hosted;
