@@ -52,6 +52,7 @@ fn five_friends_found_a_page_as_documented() {
     let mut story = Story::default();
     for (name, home) in &homes {
         let mut node = Node::with_clock(&home.machines[0]);
+        node.hides_keys_from_daemon = *name == "dan";
         node.run_with_resolver(&home.machines[0], &dht, &[]);
         story.nodes.insert((*name).to_owned(), node);
     }

@@ -32,6 +32,8 @@ pub struct Node {
     /// Its machine's clock, if it is wrong.
     clock: Option<Clock>,
     pub daemon: Option<Daemon>,
+    /// Whether [`Node::run_with_resolver`] gives the daemon a folder without the user's keys, as a system service has.
+    pub hides_keys_from_daemon: bool,
 }
 
 impl Node {
@@ -70,7 +72,13 @@ impl Node {
     }
 
     pub fn new(machine: &Machine, peers: &str) -> Node {
-        let node = Node { home: Home::new(), address: machine.address, clock: None, daemon: None };
+        let node = Node {
+            home: Home::new(),
+            address: machine.address,
+            clock: None,
+            daemon: None,
+            hides_keys_from_daemon: false,
+        };
         node.configure(peers);
         node
     }
@@ -156,6 +164,9 @@ impl Node {
         command.args(options).args(["--config", &self.file("djdns.toml"), "--data-dir"]);
         command.arg(self.home.data_dir());
         command.envs(std::env::var_os("DJDNS_LOG").map(|level| ("DJDNS_LOG", level)));
+        if self.hides_keys_from_daemon {
+            command.env("DJDNS_KEYS", self.file("keys-of-the-service"));
+        }
         command.stderr(File::create(self.file("log")).expect("the home is there"));
         self.daemon = Some(self.home.start_as(&mut command));
     }
