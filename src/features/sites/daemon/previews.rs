@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn a_check_of_the_proposals_leaves_listed_versions_until_they_expire() {
+    fn a_listed_version_stays_until_it_expires() {
         let (mut previews, start) = (Previews::default(), Tick(0));
         previews.add_proposed(record(1));
         previews.add_listed(record(2), start);
