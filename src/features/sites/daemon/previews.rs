@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn a_listed_version_stays_until_it_expires() {
-        let (mut previews, start) = (Previews::default(), Tick(0));
+        let mut previews = Previews::default();
+        let start = Tick(0);
         previews.add_proposed(record(1));
         previews.add_listed(record(2), start);
         previews.replace_proposed(&previews.proposed_labels(), HashMap::new());
