@@ -6,20 +6,27 @@ use std::collections::HashMap;
 
 use djdns_base::time::Tick;
 use djdns_page::rdata::SiteRecord;
+use lru::LruCache;
 
 use crate::limits::{SITE_PREVIEW_TTL, SITE_VERSIONS_MAX};
 
 /// The versions that have a preview, by its label.
-#[derive(Default)]
 pub(crate) struct Previews {
     proposed: HashMap<String, SiteRecord>,
     /// Each with the time at which it was last listed.
-    listed: HashMap<String, (SiteRecord, Tick)>,
+    listed: LruCache<String, (SiteRecord, Tick)>,
+}
+
+impl Default for Previews {
+    fn default() -> Previews {
+        // A cache with a capacity would allocate all of it at once.
+        Previews { proposed: HashMap::new(), listed: LruCache::unbounded() }
+    }
 }
 
 impl Previews {
     pub(crate) fn find(&self, label: &str, now: Tick) -> Option<SiteRecord> {
-        let listed = self.listed.get(label).filter(|(_, at)| now.since(*at) < SITE_PREVIEW_TTL);
+        let listed = self.listed.peek(label).filter(|(_, at)| now.since(*at) < SITE_PREVIEW_TTL);
         self.proposed.get(label).or(listed.map(|(record, _)| record)).copied()
     }
 
@@ -30,11 +37,9 @@ impl Previews {
 
     /// Adds a version that the user sees in a list of versions.
     pub(crate) fn add_listed(&mut self, record: SiteRecord, now: Tick) {
-        self.listed.insert(record.preview_label(), (record, now));
-        if self.listed.len() > SITE_VERSIONS_MAX
-            && let Some((oldest, _)) = self.listed.iter().min_by_key(|(_, (_, at))| *at)
-        {
-            self.listed.remove(&oldest.clone());
+        self.listed.put(record.preview_label(), (record, now));
+        if self.listed.len() > SITE_VERSIONS_MAX {
+            self.listed.pop_lru();
         }
     }
 
