@@ -10,7 +10,7 @@ name: djdns
 
 x-djdns: &djdns
   # Load the image of a release first. In a clone of the project, a missing image is built.
-  image: ${DJDNS_IMAGE:-djdns:0.10.0}
+  image: ${DJDNS_IMAGE:-djdns:0.11.0}
   pull_policy: never
   restart: unless-stopped
   # Local discovery, port mapping and the clients' real addresses need the host's network.

@@ -18,7 +18,7 @@ use super::{
 };
 
 /// The format that this version reads and writes.
-pub const DATA_FORMAT: u32 = 10;
+pub const DATA_FORMAT: u32 = 11;
 
 const MAGIC: atomic_file::Magic = *b"djdnsfo1";
 
