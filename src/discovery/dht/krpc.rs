@@ -10,9 +10,6 @@ use serde_bytes::{ByteArray, ByteBuf};
 
 use super::routing::{DhtContact, DhtKey};
 
-/// Nested lists and dictionaries in a message (choice: the deepest known message has 3).
-const NESTING_DEPTH_MAX: usize = 8;
-
 /// A query, a response or an error. The fields have the names of the BEPs.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -76,7 +73,7 @@ pub struct MutableItem {
 impl KrpcMessage {
     /// Parses a datagram. `None` if it is malformed.
     pub fn decode(datagram: &[u8]) -> Option<KrpcMessage> {
-        is_within_depth_limit(datagram).then(|| serde_bencode::from_bytes(datagram).ok())?
+        serde_bencode::from_bytes(datagram).ok()
     }
 
     pub fn encode(&self) -> Vec<u8> {
@@ -200,29 +197,6 @@ pub(crate) fn parse_compact_address(octets: &[u8]) -> Option<SocketAddr> {
         let is_reserved = matches!(ip, IpAddr::V4(ip) if ip.octets()[0] == 0 || ip.is_broadcast());
         address.port() != 0 && !is_reserved && !ip.is_unspecified() && !ip.is_multicast()
     })
-}
-
-/// Whether bencoded bytes are nested at most [`NESTING_DEPTH_MAX`] deep. The parser recurses without a limit.
-fn is_within_depth_limit(mut bytes: &[u8]) -> bool {
-    let mut depth = 0_usize;
-    while let Some(first) = bytes.first() {
-        let length = match first {
-            b'd' | b'l' | b'e' => {
-                depth = if *first == b'e' { depth.saturating_sub(1) } else { depth + 1 };
-                Some(1)
-            }
-            b'i' => memchr::memchr(b'e', bytes).map(|end| end + 1),
-            _ => memchr::memchr(b':', bytes).and_then(|colon| {
-                let length: usize = str::from_utf8(&bytes[..colon]).ok()?.parse().ok()?;
-                length.checked_add(colon + 1)
-            }),
-        };
-        match length.and_then(|length| bytes.get(length..)) {
-            Some(rest) if depth <= NESTING_DEPTH_MAX => bytes = rest,
-            _ => return false,
-        }
-    }
-    true
 }
 
 #[cfg(test)]
