@@ -215,7 +215,10 @@ async fn a_lasting_outage_fails_fast_until_any_response() {
     // Three lookups run their whole time.
     is_on.store(false, Ordering::SeqCst);
     let skip = async {
-        sleep(Duration::from_millis(1)).await;
+        // A jump of the clock is a stall, which does not count as the upstream's silence.
+        while forward.upstreams()[0].trouble().is_none() {
+            sleep(Duration::from_millis(10)).await;
+        }
         SKIPPED.store(30_000, Ordering::SeqCst);
     };
     let (counts, ()) =

@@ -16,6 +16,7 @@
 //! 8. If all encrypted connections are silent, another is opened, and the old ones are kept: see [`connections`].
 //! 9. A query that has probably reached a nearby upstream is not sent again from 1 s to 5 s, and no spare's denial ends it in that
 //!    time: see [`delivery`].
+//! 10. Time in which djdns has had no processor does not count against a server: see [`stalls`].
 //!
 //! RFC 9520 section 3.1 allows three sends to one server. Delegated servers belong to strangers, and get no more. An upstream is the
 //! user's own choice, and three sends cannot both repair a loss within 50 ms and outlast a gap of several seconds.
@@ -37,6 +38,7 @@ mod delivery;
 mod health;
 mod link;
 mod refusals;
+mod stalls;
 #[cfg(test)]
 mod tests;
 
@@ -71,13 +73,22 @@ pub(super) struct SendParams {
     pub may_omit_edns: bool,
     /// Whether the query goes over TCP as well, unless it has done so.
     pub adds_tcp: bool,
+    /// Whether it goes only over TCP.
+    pub omits_datagram: bool,
     /// Whether an earlier send is no longer worth waiting for, if this one is refused.
     pub is_late: bool,
 }
 
 impl SendParams {
     pub(crate) fn first(pause: Duration) -> SendParams {
-        SendParams { pause, is_small: false, may_omit_edns: false, adds_tcp: false, is_late: false }
+        SendParams {
+            pause,
+            is_small: false,
+            may_omit_edns: false,
+            adds_tcp: false,
+            omits_datagram: false,
+            is_late: false,
+        }
     }
 
     /// The send that follows `sends` others, `age` after the first.
@@ -115,6 +126,10 @@ pub(super) struct RetryState<'a> {
     deadline: Tick,
     /// When the next server is asked as well.
     handover_at: Tick,
+    /// The end of the driver's wait. [`Tick::NEVER`] outside a wait.
+    wake_at: Tick,
+    /// How long the driver's waits have overrun in all.
+    stalled: Duration,
     /// The sends to all servers.
     sends: usize,
     /// What the query has failed with so far.
@@ -187,6 +202,8 @@ impl<'a> RetryState<'a> {
             started_at: now,
             deadline: now + lifetime,
             handover_at: now,
+            wake_at: Tick::NEVER,
+            stalled: Duration::ZERO,
             sends: 0,
             failure: None,
         }
@@ -194,6 +211,7 @@ impl<'a> RetryState<'a> {
 
     /// Returns the next step. Call it again after each step, and after each response.
     pub(crate) fn next_action(&mut self, pool: &mut Pool, now: Tick) -> RetryAction {
+        self.discount_stall(now);
         if let Some(server) = self.take_overdue_server(pool, now) {
             return RetryAction::Overdue(server);
         }
@@ -215,7 +233,7 @@ impl<'a> RetryState<'a> {
         if !is_waiting && self.handover_at == Tick::NEVER {
             return RetryAction::GiveUp(self.failure.take().unwrap_or(NoAnswerReason::Upstreams));
         }
-        RetryAction::Wait(wake_at.min(self.deadline).since(now))
+        self.wait_until(wake_at.min(self.deadline), now)
     }
 
     /// Whether a response of this target is worth waiting for.
@@ -281,6 +299,7 @@ impl<'a> RetryState<'a> {
         error: &ServerError,
         now: Tick,
     ) {
+        self.discount_stall(now);
         let Some(place) = self.target_index(server) else { return };
         let Some(exchange) = self.targets[place].exchange.take() else { return };
         let upstream = &pool.servers()[server].upstream;
@@ -452,6 +471,7 @@ impl<'a> RetryState<'a> {
 
     /// Whether the first upstream is answering the queries that went over TCP. They wait for a few connections, and this may be one of them.
     fn is_filter_catching_up(&self, pool: &Pool, now: Tick) -> bool {
+        let now = now - self.stalled;
         let first = &self.targets[0];
         let waits = |it: &ExchangeTimers| it.adds_tcp && now < it.started_at + STUB_RESEND_AFTER;
         first.exchange.as_ref().is_some_and(waits)
@@ -533,6 +553,14 @@ impl<'a> RetryState<'a> {
                 exchange.last_chance_at = Tick::NEVER;
                 exchange.adds_tcp = !pool.is_down(*server);
                 exchange.owe_resend(now);
+
+                // After a stall the query may be held already, but the filter still gets its chance.
+                let health = pool.health(*server);
+                if exchange.adds_tcp && now < exchange.held_until && !health.refuses_resends(now) {
+                    let first = SendParams::first(exchange.pause);
+                    let transmit = SendParams { adds_tcp: true, omits_datagram: true, ..first };
+                    return Some(RetryAction::Resend(*server, transmit));
+                }
             }
             if now < exchange.resend_at {
                 continue;
@@ -632,9 +660,13 @@ impl<'a> RetryState<'a> {
 impl ExchangeTimers {
     /// Puts off all resends until glibc would make its own.
     fn hold(&mut self) {
-        self.held_until = self.started_at + STUB_RESEND_AFTER;
-        self.resend_at = self.resend_at.max(self.held_until);
+        self.hold_until(self.started_at + STUB_RESEND_AFTER);
         self.check_at = Tick::NEVER;
+    }
+
+    fn hold_until(&mut self, until: Tick) {
+        self.held_until = until;
+        self.resend_at = self.resend_at.max(until);
     }
 
     /// Makes a resend due that is made even if the server is silent, unless the query is held.

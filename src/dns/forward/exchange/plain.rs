@@ -350,7 +350,9 @@ impl Plain {
                     if transmit.adds_tcp && !mem::replace(&mut sends.has_added_tcp, true) {
                         added_tcp = Some(Box::pin(self.query_over_added_tcp(request)));
                     }
-                    self.resend(&port, &message, request, transmit, &mut sends)?;
+                    if !transmit.omits_datagram {
+                        self.resend(&port, &message, request, transmit, &mut sends)?;
+                    }
                     continue;
                 }
             };

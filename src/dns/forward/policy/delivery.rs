@@ -7,7 +7,7 @@
 //! It has probably arrived if the link worked when it was last sent, and has lost too little to lose all its sends. A silent upstream
 //! gets a ping to show that: a query for `localhost`, which resolvers answer themselves (RFC 6761 section 6.3).
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
 use djdns_base::time::Tick;
 
@@ -50,14 +50,20 @@ impl RetryState<'_> {
 
             // A busy machine may come too late for the last send.
             let may_send = has_place && now < exchange.started_at + RESEND_MERGE_TIME;
-            exchange.check_at = Tick::NEVER;
-            if !link.delivers(exchange.sends + u32::from(may_send), exchange.started_at, now) {
-                continue;
-            }
-
-            exchange.hold();
-            if may_send {
-                return target.resend(pool, now);
+            let due_at = mem::replace(&mut exchange.check_at, Tick::NEVER);
+            if link.delivers(exchange.sends + u32::from(may_send), exchange.started_at, now) {
+                exchange.hold();
+                if may_send {
+                    return target.resend(pool, now);
+                }
+            } else if now >= due_at + PING_INTERVAL && now < exchange.started_at + STUB_RESEND_AFTER
+            {
+                // After a stall no ping may have left, or its response is not read yet. So the decision waits for another ping.
+                exchange.check_at = now + PING_INTERVAL;
+                exchange.hold_until(exchange.check_at);
+                if link.take_ping_if_due(now) {
+                    return Some(RetryAction::Ping(target.server));
+                }
             }
         }
         None

@@ -11,6 +11,7 @@ use super::{
 use crate::{Rcode, Upstream, Upstreams, upstream::UpstreamOrder};
 
 mod real_upstreams;
+mod stalls;
 
 const SEEDS: Range<u64> = 1..21;
 const LIFETIME: u64 = UPSTREAM_QUERY_TIMEOUT.as_millis() as u64;
@@ -77,6 +78,8 @@ struct Scenario {
     stalls: bool,
     /// Timers fire up to so many milliseconds late.
     timer_delay_max: u64,
+    /// When djdns has no processor.
+    stall: Range<u64>,
 }
 
 const ONE: &[&str] = &["192.0.2.1"];
@@ -94,6 +97,7 @@ fn scenario(upstreams: &'static [&'static str], link: Link) -> Scenario {
         cuts: &[],
         stalls: false,
         timer_delay_max: 0,
+        stall: 0..0,
     }
 }
 
@@ -224,6 +228,10 @@ fn simulate(scenario: &Scenario, lookups: &[(u64, RecordType)], seed: u64) -> Ru
     };
     while let Some(Reverse((now, event))) = simulation.events.pop() {
         simulation.now = now;
+        if scenario.stall.contains(&now) {
+            simulation.postpone(event);
+            continue;
+        }
         match event {
             Event::Lookup { lookup } => simulation.look_up(lookup, &questions[lookup], purpose),
             Event::Timer { query } => simulation.wake(query),
@@ -246,6 +254,19 @@ impl<'a> Simulation<'a> {
         let Run { pool, upstreams, .. } = &mut self.run;
         let order = pool.order(upstreams, now.0);
         self.start(lookup, false, RetryState::new(question, purpose, &order, now));
+    }
+
+    /// Puts an event after the stall. The timers fire before any response is read.
+    fn postpone(&mut self, event: Event) {
+        let end = self.scenario.stall.end;
+        if let Event::Timer { query } = event
+            && let Some(query) = &mut self.queries[query]
+            && query.wakes_at == self.now
+        {
+            query.wakes_at = end;
+        }
+        let is_reply = matches!(event, Event::Reply { .. });
+        self.events.push(Reverse((end + u64::from(is_reply), event)));
     }
 
     fn start(&mut self, lookup: usize, is_copy: bool, retry: RetryState<'a>) {
@@ -426,7 +447,7 @@ impl<'a> Simulation<'a> {
             (false, false) => AnsweredSend::LaterDatagram,
         };
         let is_known = self.run.upstreams[server].is_plain_and_nearby();
-        let send = if is_known { send } else { AnsweredSend::Unknown };
+        let send = if is_known || packet.transmit.adds_tcp { send } else { AnsweredSend::Unknown };
 
         let cause = match reply {
             Reply::Refusal if is_known && !packet.is_first && !packet.transmit.is_late => {
