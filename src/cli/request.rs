@@ -19,6 +19,7 @@ use djdns_client::{
         RequestedChange, parse_page_id,
         zone::{preview_request, request_zone},
     },
+    propose::typed::text::join_text_words,
     signing::KeyNames,
 };
 use djdns_page::{change::ChangeKind, name::Name, record::RecordType};
@@ -247,7 +248,7 @@ struct RecordArgs {
     /// The record type, such as A, MX or TYPE65280
     #[arg(value_name = "TYPE")]
     rtype: RecordType,
-    /// The record's data. Give a text as one argument
+    /// The record's data, as for `djdns set`
     #[arg(required = true, value_parser = args::parse_record_data_word)]
     rdata: Vec<String>,
     /// Time to live: seconds, or 1h30m [default: the TTL of the current records, or one hour]
@@ -264,8 +265,13 @@ impl RecordArgs {
                  Put options before `--`. To use it as text, write '\"{option}\"'"
             )));
         }
-        Ok(NewRecord { name: self.owner, rtype: self.rtype, data: self.rdata, ttl: self.ttl })
+        Ok(NewRecord { ttl: self.ttl, ..read_record(self.owner, self.rtype, self.rdata) })
     }
+}
+
+/// The record that the words of a command line mean.
+fn read_record(name: String, rtype: RecordType, words: Vec<String>) -> NewRecord {
+    NewRecord { name, rtype, data: join_text_words(rtype, words), ttl: None }
 }
 
 /// Whether a word is written as a long option.
@@ -287,7 +293,7 @@ struct RequestMessageArgs {
     page_id: Option<Id>,
 }
 
-/// Reads the value of `--and`. The data is written as in a zone file.
+/// Reads the value of `--and`. The data is written as for `set`.
 fn parse_additional_change(text: &str) -> Result<RequestedChange, String> {
     fn split_first_word(text: &str) -> (&str, &str) {
         let (word, rest) = text.trim().split_once(char::is_whitespace).unwrap_or((text.trim(), ""));
@@ -300,7 +306,7 @@ fn parse_additional_change(text: &str) -> Result<RequestedChange, String> {
     let record = || {
         let words = rest.split_whitespace().map(str::to_owned);
         let data = if rest.contains('"') { vec![rest.to_owned()] } else { words.collect() };
-        rtype().map(|rtype| NewRecord { name: name.to_owned(), rtype, data, ttl: None })
+        rtype().map(|rtype| read_record(name.to_owned(), rtype, data))
     };
     let name = name.to_owned();
     Ok(match verb {
@@ -382,9 +388,7 @@ impl RequestCommand {
                 RequestSubcommand::Delete { owner: name, rtype, rdata: data, message },
             ) => {
                 let change = match rtype.filter(|_| !data.is_empty()) {
-                    Some(rtype) => {
-                        RequestedChange::Remove(NewRecord { name, rtype, data, ttl: None })
-                    }
+                    Some(rtype) => RequestedChange::Remove(read_record(name, rtype, data)),
                     None => RequestedChange::Change(Change::Delete { name, rtype }),
                 };
                 send(context, &page, change, author, message)

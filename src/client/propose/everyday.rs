@@ -2,10 +2,7 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use djdns_api::{
-    plan::PageToChange,
-    text::{change::diff::format_rdata, record_kinds::encode_txt_rdata},
-};
+use djdns_api::{plan::PageToChange, text::change::diff::format_rdata};
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::{Name, Owner},
@@ -161,17 +158,8 @@ fn parse_values(
         && let Ok(rtype) = first.parse::<RecordType>()
         && (!data.is_empty() || *first == first.to_uppercase())
     {
-        // Readers join the strings of a text without spaces.
-        let is_sentence = data.len() > 1 && !data.iter().any(|word| typed::text::is_quoted(word));
-        if rtype == RecordType::TXT && is_sentence && typed::is_text(rtype, data) {
-            let sentence = data.join(" ");
-            // Escapes in several words count only beside a quote.
-            if sentence.contains('"') {
-                return Ok(vec![record(rtype, &[sentence])?]);
-            }
-            return Ok(vec![(rtype, Rdata(encode_txt_rdata(sentence).into()))]);
-        }
-        return Ok(vec![record(rtype, data)?]);
+        let data = typed::text::join_text_words(rtype, data.to_vec());
+        return Ok(vec![record(rtype, &data)?]);
     }
 
     let values: Vec<&str> = words

@@ -4,9 +4,8 @@
 //! count in both forms. Outside quotes, `\\` and `\065` are refused, because a path such as `\\nas\2024` has them too. Any other
 //! backslash is a backslash.
 //!
-//! Quoted strings in parentheses are read as in a zone file too. `set` and `add` join several words with spaces, and read escapes in them
-//! only if they have a quote. `request` makes a string of each word, and says so, because readers join strings without
-//! spaces. The console's field for a text has no escapes, unless all of it is in quotes.
+//! Quoted strings in parentheses are read as in a zone file too. Every command joins several words with spaces, and reads escapes in
+//! them only if they have a quote. The console's field for a text has no escapes, unless all of it is in quotes.
 
 use djdns_api::text::{
     change::diff::format_rdata, plain_text::sanitize, record_kinds::encode_txt_rdata,
@@ -100,6 +99,22 @@ impl TypedText {
     }
 }
 
+/// Record data from a command line, with the words of a text as one argument. Readers join the strings of a text without spaces, so
+/// words must not become strings.
+pub fn join_text_words(rtype: RecordType, words: Vec<String>) -> Vec<String> {
+    if words.len() < 2 || !super::is_text(rtype, &words) || words.iter().any(|word| is_quoted(word))
+    {
+        return words;
+    }
+
+    // Escapes in several words count only beside a quote.
+    let sentence = words.join(" ");
+    if sentence.contains('\\') && !sentence.contains('"') {
+        return vec![format!("\"{}\"", sentence.replace('\\', r"\\"))];
+    }
+    vec![sentence]
+}
+
 /// Says why a text outside quotes can mean two things, with a spelling for each.
 pub(super) fn explain_ambiguous_escape(argument: &str) -> Option<String> {
     let bytes = argument.as_bytes();
@@ -130,7 +145,7 @@ pub fn read_quoted_text(text: &str) -> Option<Rdata> {
 }
 
 /// Whether an argument has strings as in a zone file. Programs that make DKIM keys print them in parentheses.
-pub(in crate::propose) fn is_quoted(argument: &str) -> bool {
+fn is_quoted(argument: &str) -> bool {
     let has_only_strings = |tokens: Vec<rdata::Token<'_>>| {
         !tokens.is_empty() && tokens.iter().all(|token| token.quoted)
     };
@@ -176,6 +191,21 @@ mod tests {
             assert_eq!(text.strings, [typed.as_bytes()]);
             assert!(is_silent(&text), "{typed}");
         }
+    }
+
+    #[test]
+    fn several_words_are_one_text() {
+        for sentence in ["v=spf1 mx -all", r"at \\nas\2024 now", r#"a 5" disk"#] {
+            let words = sentence.split(' ').map(str::to_owned).collect();
+            let text = TypedText::read(&join_text_words(RecordType::TXT, words)).unwrap();
+            assert_eq!(text.strings, [sentence.as_bytes()]);
+            assert!(is_silent(&text), "{sentence}");
+        }
+
+        let strings = vec![r#""p=AB""#.to_owned(), r#""CD""#.to_owned()];
+        assert_eq!(join_text_words(RecordType::TXT, strings.clone()), strings);
+        let fields = vec!["10".to_owned(), "mail".to_owned()];
+        assert_eq!(join_text_words(RecordType::MX, fields.clone()), fields);
     }
 
     #[test]
