@@ -76,7 +76,7 @@ fn run(document: &Path, differences: &Differences) {
         cases.env(name, file.display().to_string());
     }
     cases.env("DJDNS_DATA_DIR", data_dir.display().to_string());
-    cases.env("COLUMNS", "100").env("NO_COLOR", "1").case(document).run();
+    cases.env("COLUMNS", "100").env("NO_COLOR", "1").env("TZ", "UTC0").case(document).run();
     recorded_json::check_records(&at("bin"));
 }
 

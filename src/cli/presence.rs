@@ -8,8 +8,8 @@ use djdns_api::{
 };
 use djdns_base::{time, util::plural::format_percent};
 use djdns_client::{
-    ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, participant,
-    presence::parse_person_name, seats::SeatControl,
+    ClientError, DelegateOptions, HostOptions, KeyRef, PresenceUpdate, Result, local_time,
+    participant, presence::parse_person_name, seats::SeatControl,
 };
 use djdns_governance::limits::BASIS_POINTS;
 use djdns_os::clock;
@@ -103,7 +103,7 @@ pub(crate) struct DelegateCommand {
     /// A member, by name or key, and the share of your power in percent, with up to two decimals [default: 100]; may be repeated
     #[arg(long, value_name = "KEY[=PERCENT]", value_parser = parse_delegate_share)]
     to: Vec<(String, u16)>,
-    /// End of the delegation: a day, a time as in RFC 3339, or a duration such as 14d [default: until --back]
+    /// End of the delegation: its last day in your time zone, a time as in RFC 3339, or a duration such as 14d [default: until --back]
     #[arg(long, value_name = "WHEN", requires = "to")]
     until: Option<String>,
     /// Also lend your seat, so that your machine may go off
@@ -182,7 +182,7 @@ impl DelegateCommand {
             context.stop_asking();
         }
 
-        let until = self.until.map(|text| time::when(&text, clock::now()));
+        let until = self.until.map(|text| local_time::parse_end(&text, clock::now()));
         let mut options = DelegateOptions {
             key: self.author.key,
             until: until.transpose().map_err(ClientError::invalid)?,

@@ -31,6 +31,7 @@ pub mod keys;
 mod late_disk;
 pub mod limits;
 pub mod links;
+pub mod local_time;
 pub mod location;
 mod lookup;
 mod machine_list;

@@ -31,7 +31,6 @@ mod inbox;
 pub mod invite;
 mod joining;
 mod lending;
-mod local_time;
 mod machines;
 pub mod markup;
 mod membership;

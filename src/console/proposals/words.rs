@@ -5,9 +5,10 @@ use djdns_api::{
     text::{sentence::ReaderContext, spelling::to_unicode_name},
 };
 use djdns_base::{key::PublicKey, util::people::DisplayNames};
+use djdns_client::local_time::format_local_time;
 use maud::{Html, html};
 
-use crate::{Console, local_time::format_local_time};
+use crate::Console;
 
 /// The names by which the console calls people. A user with one key is "you".
 #[derive(Clone, Copy)]

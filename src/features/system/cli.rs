@@ -13,7 +13,7 @@ use djdns_base::{time, util::plural::join_displayed};
 use djdns_cli::json::contract::prints;
 use djdns_cli::{args, context::CommandContext, output};
 use djdns_client::{
-    ClientError, QuestionKind, Result, options::SystemOptions, session::read_env_var,
+    ClientError, QuestionKind, Result, local_time, options::SystemOptions, session::read_env_var,
 };
 use djdns_os::clock;
 use djdns_page::name::Name;
@@ -186,7 +186,7 @@ struct SystemStatusCommand {}
 #[command(after_help = "EXAMPLE\n  djdns system pause 10m --dry-run\n  djdns system pause 10m")]
 #[command(add = prints::<SystemChangeJson>().or::<SystemPlanJson>("with --dry-run"))]
 struct SystemPauseCommand {
-    /// Length or end of the pause: 10m, 2h, 1d, 2027-01-15T08:30:00Z
+    /// Length or end of the pause: 10m, 2h, 2027-01-15T08:30:00Z, or its last day in your time zone
     #[arg(value_name = "DURATION")]
     duration: String,
     /// Also restore files that were edited since
@@ -409,7 +409,7 @@ impl SystemCommand {
             }
             SystemSubcommand::Pause(SystemPauseCommand { duration, force, dry_run }) => {
                 let now = clock::now();
-                let until = time::when(&duration, now).map_err(ClientError::invalid)?;
+                let until = local_time::parse_end(&duration, now).map_err(ClientError::invalid)?;
                 if until <= now {
                     return Err(ClientError::invalid(format!("`{duration}` is not in the future")));
                 }

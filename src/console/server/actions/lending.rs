@@ -3,7 +3,7 @@
 use djdns_api::text::{display_domain, seats};
 use djdns_base::{key::PublicKey, time, util::plural::format_percent};
 use djdns_client::{
-    Client, DelegateOptions, parse, participant,
+    Client, DelegateOptions, local_time, parse, participant,
     seats::{SeatControl, pick_seat_delegate},
     signing,
     signing::KeyNames,
@@ -13,7 +13,6 @@ use djdns_governance::limits::BASIS_POINTS;
 use crate::{
     build_url,
     lending::DELEGATE_FIELD_NAMES,
-    local_time::parse_end_of_day,
     server::submission::{
         FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
     },
@@ -36,9 +35,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
 
     let page = form.page_field()?;
     let rows = parse_delegate_rows(form)?;
-    let until = form
-        .optional_field("until")
-        .map(|text| parse_end_of_day(&text).map_or_else(|| time::when(&text, form.now), Ok));
+    let until = form.optional_field("until").map(|text| local_time::parse_end(&text, form.now));
     let until = until.transpose().at_field("until")?;
     if until.is_some_and(|until| until <= form.now) {
         return Err(FormRefusal::for_field("until", "this day has passed"));
