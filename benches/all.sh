@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs the headline benchmarks for this program and for earlier versions, and prints the table of docs/reference/measured.md.
 #
-#     benches/all.sh                              beside version 0.9; about half an hour after the builds
-#     benches/all.sh f9d84b4d path/to/djdns       beside these commits or programs
+#     benches/all.sh                              beside version 0.10; about half an hour after the builds
+#     benches/all.sh 9588a380 path/to/djdns       beside these commits or programs
 #     ONLY='streams updates' RUNS=9 benches/all.sh
 #
 # A run is one short round of a script, in which djdns alternates with its peer. The programs take turns, run by run. A cell
@@ -54,7 +54,7 @@ read -ra chosen <<< "${ONLY:-$(cut -s -d ';' -f 1 <<< "$figures" | uniq | xargs)
 for name in "${chosen[@]}"; do
     [ -n "${commands[$name]:-}" ] || fail "there is no benchmark \`$name\`. The benchmarks are: ${!commands[*]}"
 done
-[ "$#" -gt 0 ] || set -- f9d84b4d
+[ "$#" -gt 0 ] || set -- 9588a380
 
 # Prints the path of a program. If $1 is a commit, its program is built first.
 program_of() {

@@ -11,9 +11,9 @@ import re
 import shutil
 import subprocess
 
-RELEASE = "f9d84b4d"
+RELEASE = "9588a380"
 # The source of the rustdoc that the release shows.
-DOCUMENTED = ["src/lib.rs", "src/client.rs", "src/client"]
+DOCUMENTED = ["src/lib.rs", "src/client.rs", "src/library.rs", "src/library"]
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 PACKAGE, BUILT = TARGET / "promises/package", TARGET / "promises/programs"
