@@ -402,6 +402,9 @@ pub struct RosterForecast {
     /// What a member who is to be removed would still hold.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lasting: Vec<super::grants::AccessGrant>,
+    /// The names that end with her removal.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ending: Vec<super::grants::AccessGrant>,
     /// Whether `lasting` leaves out a page that is too large to search.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_skipped_page: bool,

@@ -3,7 +3,13 @@
 //! Removal, key replacement, restore and renewal all work from this list. `tests/suites/club/test_grants.py` needs a row for each [`GrantedRight`].
 
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_page::name::Name;
+use djdns_governance::operation::Change;
+use djdns_page::{
+    entry::RecordSet,
+    name::{Name, Owner},
+    rdata::ServiceRecord,
+    record::RecordType,
+};
 use serde::{Deserialize, Serialize};
 
 /// The most grants in one list (choice: far more than one person holds, and a small response).
@@ -164,6 +170,28 @@ pub struct MemberGrants {
     pub grants: GrantList,
 }
 
+/// How a removal's author ends one member's names in one page (G5).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct EndsDraft {
+    pub page: Id,
+    pub member: PublicKey,
+    /// The changes that she has not proposed yet.
+    pub missing: Vec<Change>,
+    /// Her operations that wait for the removal already.
+    pub waiting: Vec<Id>,
+}
+
+/// The operations that end a member's names in one page, once her removal is sealed (G5).
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WaitingEnds {
+    pub removal_page: Id,
+    pub removal: Id,
+    pub member: PublicKey,
+    /// The page of the operations: that of the removal, or a page below it.
+    pub page: Id,
+    pub operations: Vec<Id>,
+}
+
 /// A grant that has not followed a change of person or machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GrantProblem {
@@ -214,6 +242,38 @@ impl MemberGrants {
 }
 
 impl AccessGrant {
+    /// The page and the entry that record it, if it is a name.
+    pub fn entry(&self) -> Option<(Id, Owner)> {
+        let (GrantedRight::ClaimedName { name, .. }
+        | GrantedRight::OwnedName { name }
+        | GrantedRight::Service { name }
+        | GrantedRight::Agent { name }) = &self.right
+        else {
+            return None;
+        };
+        let page = self.page.as_ref()?;
+        Some((page.id, name.relative_to(&page.name).ok()?))
+    }
+
+    /// Removes the records by which a service or an agent leads to its machine. The name may lead to other machines too.
+    pub fn remove_records(&self, sets: &mut Vec<RecordSet>) {
+        let is_agent = matches!(self.right, GrantedRight::Agent { .. });
+        let leads_there = |data: &[u8]| {
+            let node = ServiceRecord::from_rdata(data)
+                .and_then(|record| PublicKey::admit(record.node).ok());
+            node.map(GrantHolder::Node) == Some(self.holder)
+        };
+
+        for set in sets.iter_mut() {
+            match set.rtype {
+                RecordType::AGENT if is_agent => set.rdata.clear(),
+                RecordType::SERVICE if !is_agent => set.rdata.retain(|data| !leads_there(&data.0)),
+                _ => {}
+            }
+        }
+        sets.retain(|set| !set.rdata.is_empty());
+    }
+
     /// The word by which users select it: its name, its agent, or else its page.
     pub fn selector(&self) -> String {
         match &self.right {

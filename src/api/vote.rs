@@ -106,6 +106,8 @@ pub enum NotVotableReason {
 pub struct TallyReport {
     /// Whether no other machine gets the ballots now.
     pub is_unsent: bool,
+    /// What the voter has to sign too, because the ballots approve removals.
+    pub ends: Vec<crate::grants::WaitingEnds>,
     pub list: ProposalList,
     pub overview: Option<TallyOverview>,
 }

@@ -104,8 +104,8 @@ enum PeopleSubcommand {
     ///
     /// Several members become one batch, which takes one vote of each member. Each removal takes one of your slots.
     ///
-    /// The member's vote, machines, passes and gateways end with the removal. Once it is final, your next djdns command
-    /// proposes to end her names, services and agents too.
+    /// The member's vote, machines, passes and gateways end with the removal. The same votes end her names,
+    /// services and agents, once the removal is final.
     #[command(
         after_help = "EXAMPLE\n  djdns people remove dan\n  djdns people remove dan eve --keep-grants\n  djdns people remove --file absent.txt"
     )]

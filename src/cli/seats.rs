@@ -124,9 +124,6 @@ pub(super) fn confirm_departure(
     Ok(true)
 }
 
-pub(super) const PENDING_GRANTS_NOTE: &str =
-    "once a removal is final, your next djdns command proposes to end what that member holds";
-
 /// `djdns people prune`.
 pub(super) fn prune_vanished_members(
     context: &mut CommandContext,
@@ -183,9 +180,6 @@ fn propose_removing_vanished(
     }
     if !context.json && !described.is_empty() {
         members::print_proposal_details(context, page, &described)?;
-    }
-    if context.has_pending_removal(members) {
-        context.show_note(PENDING_GRANTS_NOTE);
     }
     if let Some(waiting) = &size.waiting {
         context.report_omission(waiting.clone());

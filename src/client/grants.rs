@@ -1,8 +1,9 @@
 //! Lists what people and machines hold, and ends it.
 //!
-//! A removal ends the member's grants, unless its author keeps them. A change of records needs fewer votes than a removal, and would
-//! take effect alone. So the author's next command, watcher or console proposes these changes once the removal is final.
+//! A removal ends the member's names with its own votes ([`ends`]), unless its author keeps them. Those votes cannot cover her seats
+//! in subpages, or a name that has changed since. So the author's next command, watcher or console proposes to end what is left.
 
+pub(crate) mod ends;
 pub(crate) mod pending;
 
 use std::collections::HashSet;
@@ -19,8 +20,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
-use djdns_governance::{limits::ROSTER_BATCH_MAX, operation::RosterChange};
-use djdns_page::{rdata::ServiceRecord, record::RecordType};
+use djdns_governance::limits::ROSTER_BATCH_MAX;
 
 use self::pending::PendingRemoval;
 use super::{
@@ -28,7 +28,7 @@ use super::{
     keys::ring::Keyring, propose, propose::entry::EntryRecordSets, signing,
     user_files::lock::UserFilesLock,
 };
-use crate::propose::plan::EditPlan;
+use crate::propose::{plan::EditPlan, proposer::Proposer};
 
 /// The most removals that wait to become final (choice: several of the largest batches).
 const PENDING_REMOVALS_MAX: usize = 4 * ROSTER_BATCH_MAX;
@@ -130,9 +130,8 @@ impl Client {
                 Change::Unlink { label: name.to_string() }
             }
             (GrantedRight::Service { name } | GrantedRight::Agent { name }, _) => {
-                // The name may lead to other people's machines too.
                 let remove = |sets: &mut EntryRecordSets| {
-                    remove_records(sets, grant);
+                    grant.remove_records(sets);
                     Ok(())
                 };
                 let owner = name.relative_to(&page.name).map_err(ClientError::refused)?;
@@ -151,17 +150,28 @@ impl Client {
         Ok(Some(propose::submit_change(self, plan, &change)?.id))
     }
 
-    /// Notes the removals that `signer` has proposed, each with its member, so that the members' grants end once they are final.
+    /// Completes removals that were proposed after [`ends::prepare_removals`], each with its member: approves the ends of the names,
+    /// and notes the removals for [`Client::run_due_revocations`].
     ///
     /// For a removal in `approved`, which was open already, the choice stays with its author.
     pub(super) fn record_removals(
-        &self,
+        &mut self,
         page: Id,
-        signer: PublicKey,
+        proposer: &Proposer,
         removals: &[(PublicKey, Id)],
         approved: &HashSet<Id>,
         keeps_grants: bool,
     ) -> Result<()> {
+        if !keeps_grants {
+            ends::approve_own_ends(
+                self,
+                proposer,
+                page,
+                removals.iter().map(|(_, id)| *id).collect(),
+            )?;
+        }
+
+        let signer = proposer.key.public();
         let own = self.pending_removals().into_iter().filter(|row| row.signer == signer);
         let own: HashSet<Id> = own.map(|row| row.proposal).collect();
         let removals = removals.iter().filter(|(_, id)| own.contains(id) || !approved.contains(id));
@@ -187,34 +197,13 @@ impl Client {
         })
     }
 
-    /// [`Client::record_removals`] for the removals among retried changes. A choice to keep a member's grants stays.
-    pub(super) fn record_retried_removals(
-        &self,
-        page: Id,
-        signer: PublicKey,
-        changes: &[(&RosterChange, Id)],
-    ) -> Result<()> {
-        let mut kept = self.pending_removals();
-        kept.retain(|row| row.keeps_grants && row.page == page);
-
-        let mut removals = Vec::new();
-        for (change, proposal) in changes {
-            if let RosterChange::Remove(key) = change
-                && kept.iter().all(|row| row.member.raw() != *key)
-                && let Ok(member) = PublicKey::admit(*key)
-            {
-                removals.push((member, *proposal));
-            }
-        }
-        self.record_removals(page, signer, &removals, &HashSet::new(), false)
+    /// Whether the user has chosen to leave one of these members her grants.
+    pub(super) fn has_kept_grants(&self, page: Id, members: &[PublicKey]) -> bool {
+        let rows = self.pending_removals();
+        rows.iter().any(|row| row.keeps_grants && row.page == page && members.contains(&row.member))
     }
 
-    /// Whether the grants of one of these members are still to end.
-    pub fn has_pending_removal(&self, members: &[PublicKey]) -> bool {
-        self.pending_removals().iter().any(|row| !row.keeps_grants && members.contains(&row.member))
-    }
-
-    /// Ends the certain grants of the members whose removal has become final. Without a pending removal, this sends no request.
+    /// Ends the certain grants that a final removal has left. Without a pending removal, this sends no request.
     ///
     /// Unsure grants are left to `status`. A removal stays pending while the key is locked, or the user has no free slot.
     pub fn run_due_revocations(&mut self) -> Result<Vec<RevocationResult>> {
@@ -223,12 +212,8 @@ impl Client {
         let mut finished = HashSet::new();
 
         for row in self.list_due_removals()? {
-            let holdings = self.call(calls::grants::ListMemberGrants {
-                page: row.page.to_string(),
-                member: row.member,
-            })?;
-            let mut grants = holdings.revocable_grants();
-            grants.retain(|grant| grant.is_sure && !holdings.takes_part);
+            let PendingRemoval { page, member, signer, .. } = row;
+            let grants = self.call(calls::grants::ListUnendedGrants { page, member, signer })?;
 
             if !grants.is_empty() {
                 if keys.iter().all(|(signer, _)| *signer != row.signer) {
@@ -304,23 +289,4 @@ impl Client {
         let lines: Vec<String> = rows.iter().map(|row| format!("{row}\n")).collect();
         self.write_user_file(UserFile::Removals, lines.concat().as_bytes())
     }
-}
-
-/// Removes the records by which a service or an agent leads to the grant's machine.
-pub(crate) fn remove_records(sets: &mut EntryRecordSets, grant: &AccessGrant) {
-    let is_agent = matches!(grant.right, GrantedRight::Agent { .. });
-    let leads_there = |data: &[u8]| {
-        let node =
-            ServiceRecord::from_rdata(data).and_then(|record| PublicKey::admit(record.node).ok());
-        node.map(GrantHolder::Node) == Some(grant.holder)
-    };
-
-    for set in sets.iter_mut() {
-        match set.rtype {
-            RecordType::AGENT if is_agent => set.rdata.clear(),
-            RecordType::SERVICE if !is_agent => set.rdata.retain(|data| !leads_there(&data.0)),
-            _ => {}
-        }
-    }
-    sets.retain(|set| !set.rdata.is_empty());
 }

@@ -39,7 +39,9 @@ use self::{
     plan::EditPlan,
     proposer::Proposer,
 };
-use super::{Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, participant};
+use super::{
+    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, grants::ends, participant,
+};
 
 impl Client {
     /// Proposes a change of a page. If an equal proposal is open, approves and returns that proposal instead.
@@ -213,14 +215,19 @@ pub(super) fn submit_change(
         }
         Change::RemoveParticipant { key } => {
             let member = key.resolve(client)?;
-            let proposer = Proposer::from_plan(plan)?;
+            let proposer = ends::prepare_removals(
+                client,
+                Proposer::from_plan(plan)?,
+                &[member],
+                plan.options.keep_grants,
+            )?;
             let removal =
                 proposer.propose_roster_change(client, &RosterChange::Remove(member.raw()))?;
             let signer = proposer.key.public();
             let approved = (removal.author != signer).then_some(removal.id).into_iter().collect();
             client.record_removals(
                 plan.page.id,
-                signer,
+                &proposer,
                 &[(member, removal.id)],
                 &approved,
                 plan.options.keep_grants,

@@ -38,8 +38,8 @@ pub struct ProposeOptions {
     pub no_vote: bool,
     /// Reports the first changed records of a batch through [`Ui::note`](super::Ui::note).
     pub list_changes: bool,
-    /// For the removal of a member: leaves her the names, services and agents that she holds. By default, the user's next command after
-    /// the removal is final proposes to end them.
+    /// For the removal of a member: leaves her the names, services and agents that she holds. By default, they end once the
+    /// removal is final.
     pub keep_grants: bool,
 }
 

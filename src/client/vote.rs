@@ -27,7 +27,9 @@ use djdns_governance::{
 
 use super::{
     Batch, Client, ClientError, NoteKind, Petition, Proposal, ProposalState, Result, Risk,
-    SignOptions, parse, participant,
+    SignOptions,
+    grants::ends,
+    parse, participant,
     signing::{self, KeyNames},
 };
 
@@ -375,7 +377,7 @@ impl Client {
         let VoteSpec { page, key, choice, reason, .. } = *vote;
 
         let mut first_draft = Some(draft);
-        signing::retry_on_conflict(|| {
+        let tally = signing::retry_on_conflict(|| {
             let mut draft = match first_draft.take() {
                 Some(draft) => draft,
                 None => signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?,
@@ -404,7 +406,10 @@ impl Client {
                 self.warn_of_unsent();
             }
             Ok(cast)
-        })
+        })?;
+
+        ends::hold_approvals(self, key, &tally.ends);
+        Ok(tally)
     }
 
     /// The changes of owners' records that a vote covers too (G15). The user is told about each new owner.

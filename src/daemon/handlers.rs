@@ -45,6 +45,7 @@ mod machines;
 mod marks;
 mod member_grants;
 mod membership_news;
+mod name_ends;
 mod name_news;
 pub mod names;
 mod newcomers;
@@ -144,6 +145,7 @@ fn register(handlers: &mut registry::Handlers) {
     light::register(handlers);
     links::register(handlers);
     member_grants::register(handlers);
+    name_ends::register(handlers);
     names::register(handlers);
     news::register(handlers);
     node_state::register(handlers);

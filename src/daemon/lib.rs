@@ -562,7 +562,9 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
         sealing.store.check_same_dir().ok()?;
         sealing.store.save_pending();
         Node::shorten_due_logs(&sealing);
-        Some(sealing.run_due_seals())
+        let next = sealing.run_due_seals();
+        djdns_node::held_ballots::release_due(&sealing);
+        Some(next)
     };
     while let Ok(next) = spawn_blocking(seal.clone()).await {
         let Some(next) = next else { return dir_replaced.notify_one() };

@@ -14,14 +14,18 @@ pub(super) const COAUTHOR_MARK: &str = " (proposed the same)";
 /// Follows the reason of an approval by which its voter imports a zone file, before any [`COAUTHOR_MARK`].
 pub(super) const IMPORT_MARK: &str = " (from a zone file)";
 
+/// Follows the reason of an approval of a removal that leaves the member her grants, before any [`COAUTHOR_MARK`].
+pub(super) const KEEP_MARK: &str = " (the grants stay)";
+
 /// Begins the mark of an approval by which its voter adds the first records of some types, as in ` (adds A, AAAA)`. The mark
 /// follows the reason, before any [`COAUTHOR_MARK`].
 pub(super) const ADDITION_MARK_PREFIX: &str = " (adds ";
 
-/// A ballot's reason without the marks of a co-author, of an import and of an addition.
+/// A ballot's reason without the marks of a co-author, of an import, of kept grants and of an addition.
 pub fn strip_reason_marks(reason: &str) -> &str {
     let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
     let reason = reason.strip_suffix(IMPORT_MARK).unwrap_or(reason);
+    let reason = reason.strip_suffix(KEEP_MARK).unwrap_or(reason);
     split_addition_mark(reason).map_or(reason, |(own, _)| own)
 }
 

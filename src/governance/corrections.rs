@@ -49,9 +49,11 @@ pub fn added_types(reason: &str) -> Vec<RecordType> {
     split_addition_mark(reason).map_or_default(|(_, types)| types)
 }
 
-/// The marks of a co-author or of an addition, which a later approval of the same voter has to repeat.
+/// The marks of a co-author, of kept grants or of an addition, which a later approval of the same voter has to repeat.
 pub fn lasting_marks(reason: &str) -> Option<&str> {
-    let is_lasting = reason.ends_with(COAUTHOR_MARK) || !added_types(reason).is_empty();
+    let is_lasting = reason.ends_with(COAUTHOR_MARK)
+        || removals::keeps_grants(reason)
+        || !added_types(reason).is_empty();
     is_lasting.then(|| &reason[strip_reason_marks(reason).len()..])
 }
 

@@ -64,6 +64,7 @@ pub mod presence;
 mod queries;
 mod ratification;
 mod refusal_text;
+pub mod removals;
 mod roster;
 pub mod rounds;
 pub mod route;

@@ -14,7 +14,7 @@ use djdns_governance::{
 use djdns_store::Record;
 
 use super::{
-    Node, NodeState, flow,
+    Node, NodeState, flow, held_ballots,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},
@@ -61,7 +61,7 @@ impl Node {
         {
             return Err(Failure::refused(message));
         }
-        check_draft_not_outdated(current, statements)?;
+        check_draft_not_outdated(self, current, statements)?;
 
         let mut pending = PendingAppend::new(current.clone(), state.certificates(current));
         for statement in statements {
@@ -75,21 +75,13 @@ impl Node {
                 Err(refusal) => return Ok(Err(SubmitError::Refused(refusal))),
             }
         }
-        let PendingAppend { page, changed, records, .. } = pending;
         for statement in statements {
-            if let Err(error) = check_can_count(&page, statement)? {
+            if let Err(error) = check_can_count(&pending.page, statement)? {
                 return Ok(Err(error));
             }
         }
 
-        let note = Note::new(self.now(), Cause::Submitted);
-        let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
-        self.check_memory_for_change(&state, page.page(), &records)?;
-        self.store.append(&id, &records).map_err(sentence)?;
-        flow::log_stored_statements(&id, statements);
-
-        state.entry_or_default(&id).is_used = true;
-        self.publish_changed_page(&mut state, page, &changed);
+        self.store_submitted(&mut state, pending, statements)?;
         Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
         self.save_clock(&state);
         drop(state);
@@ -97,11 +89,34 @@ impl Node {
         self.cache_author_keys(statements);
         Ok(Ok(()))
     }
+
+    /// Writes admitted statements of this machine's participants to the log, and publishes the page.
+    pub(crate) fn store_submitted(
+        &self,
+        state: &mut NodeState,
+        PendingAppend { page, changed, records, .. }: PendingAppend,
+        statements: &[Statement],
+    ) -> Result<(), Failure> {
+        let id = page.page().id();
+        let note = Note::new(self.now(), Cause::Submitted);
+        let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
+        self.check_memory_for_change(state, page.page(), &records)?;
+        self.store.append(&id, &records).map_err(sentence)?;
+        flow::log_stored_statements(&id, statements);
+
+        state.entry_or_default(&id).is_used = true;
+        self.publish_changed_page(state, page, &changed);
+        Ok(())
+    }
 }
 
 /// Refuses statements drafted on an older state: an operation whose slot is taken, or a ballot
 /// whose sequence is used. They would make their honest author an equivocator (G11).
-fn check_draft_not_outdated(page: &Governance, statements: &[Statement]) -> Result<(), Failure> {
+pub(crate) fn check_draft_not_outdated(
+    node: &Node,
+    page: &Governance,
+    statements: &[Statement],
+) -> Result<(), Failure> {
     for statement in statements {
         let author = statement.author();
         let is_new =
@@ -115,7 +130,9 @@ fn check_draft_not_outdated(page: &Governance, statements: &[Statement]) -> Resu
             Body::Ballot(_) | Body::Presence(_) => false,
         };
         let is_used = match statement.body() {
-            Body::Ballot(ballot) => ballot.sequence < page.next_sequence(&author),
+            Body::Ballot(ballot) => {
+                ballot.sequence < held_ballots::next_sequence(node, page, &author)
+            }
             Body::Presence(presence) => presence.sequence < page.next_presence(&author),
             _ => false,
         };

@@ -15,6 +15,7 @@ use super::{
     shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
+    change::RosterForecast,
     grants::{
         AccessGrant, GrantHolder, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
         RemovedMemberGrants, StoredAccess,
@@ -115,26 +116,36 @@ fn describe_granted_right(grant: &AccessGrant) -> RichText {
     }
 }
 
-/// Tells the voters on a removal what the member would keep.
-pub(crate) fn add_surviving_grants_note(
+/// Tells the voters on a removal which names end with it, and what the member would keep.
+pub(crate) fn add_grant_notes(
     member: PublicKey,
-    lasting: &[AccessGrant],
+    outlook: &RosterForecast,
     description: &mut ChangeDescription,
 ) {
-    if lasting.is_empty() {
-        return;
-    }
+    let list = |grants: &[AccessGrant]| {
+        let named =
+            grants.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, member));
+        RichText::list(named, grants.len().saturating_sub(GRANTS_NAMED_MAX), "and")
+    };
 
-    let named =
-        lasting.iter().take(GRANTS_NAMED_MAX).map(|grant| describe_member_grant(grant, member));
-    let list = RichText::list(named, lasting.len().saturating_sub(GRANTS_NAMED_MAX), "and");
-    description.warn(words![
-        "Only a further vote ends what ",
-        SentencePart::Person(member),
-        " may hold: ",
-        list,
-        "."
-    ]);
+    if !outlook.ending.is_empty() {
+        description.warn(words![
+            "The removal also ends what ",
+            SentencePart::Person(member),
+            " holds: ",
+            list(&outlook.ending),
+            "."
+        ]);
+    }
+    if !outlook.lasting.is_empty() {
+        description.warn(words![
+            "Only a further vote ends what ",
+            SentencePart::Person(member),
+            " may hold: ",
+            list(&outlook.lasting),
+            "."
+        ]);
+    }
 }
 
 /// Tells the voters on a removal that the list of what the member would keep may be incomplete.

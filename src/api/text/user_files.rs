@@ -20,7 +20,9 @@ pub fn describe_damaged_file(file: Option<UserFile>, path: &str) -> Advice {
         UserFile::Presences => {
             "If your machines changed your settings while apart, the later settings stay"
         }
-        UserFile::Removals => "Once a removal is final, run `djdns people end NAME`",
+        UserFile::Removals => {
+            "If `djdns status` lists what a removed member holds, run `djdns people end NAME`"
+        }
         UserFile::Dismissed | UserFile::SentNotices(_) => "Some notices may appear again",
         UserFile::Seen => "The inbox may list earlier changes again",
         UserFile::Folders => {

@@ -118,9 +118,6 @@ pub(super) fn remove_members(
     members::print_proposed_members(context, club, &proposed)?;
 
     finish_removals(context);
-    if context.has_pending_removal(&keys) {
-        context.show_note(seats::PENDING_GRANTS_NOTE);
-    }
     Ok(())
 }
 
@@ -141,17 +138,10 @@ pub(super) fn remove_member(
         return Ok(());
     }
 
-    let holdings = context.list_member_grants(club, name)?;
-    let person = context.load_key_names().people().brief_name(&holdings.member);
     let proposal = context.remove_member(club, name, options)?;
     propose::print_proposal(context, club, &proposal)?;
 
     finish_removals(context);
-    if !holdings.revocable_grants().is_empty() && context.has_pending_removal(&[holdings.member]) {
-        context.show_note(format!(
-            "once the removal is final, your next djdns command proposes to end what {person} holds"
-        ));
-    }
     Ok(())
 }
 
@@ -222,7 +212,7 @@ pub(super) fn revoke_grants(
     Ok(())
 }
 
-/// Ends the grants of members whose removal has become final. After a failure, the next command tries again.
+/// Ends the grants that final removals have left. After a failure, the next command tries again.
 pub(crate) fn finish_removals(context: &mut CommandContext) {
     let ended = context.run_due_revocations().unwrap_or_default();
     if !ended.is_empty() {

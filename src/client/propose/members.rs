@@ -27,7 +27,7 @@ use djdns_governance::{
 use djdns_page::name::Name;
 
 use super::proposer::Proposer;
-use crate::{Client, ClientError, ProposeOptions, Result, participant, signing};
+use crate::{Client, ClientError, ProposeOptions, Result, grants::ends, participant, signing};
 
 /// One person's change.
 pub(crate) struct MemberChange {
@@ -89,15 +89,17 @@ impl Client {
         }
 
         let changes = ranked.iter().map(|(_, member)| RosterChange::Remove(member.raw()).into());
-        let proposed =
-            self.propose_members(page, changes.collect(), &key, options.approval_reason())?;
+        let changes: Vec<MemberChange> = changes.collect();
+        let proposer = Proposer::new(self, page, key.clone(), options.approval_reason())?;
+        let proposer = ends::prepare_removals(self, proposer, members, options.keep_grants)?;
+        let proposed = proposer.change_members(self, &changes)?;
 
         let ids: BTreeMap<PublicKey, Id> =
             ranked.iter().map(|(_, member)| *member).zip(proposed.proposals).collect();
         let removals: Vec<_> = ids.iter().map(|(member, id)| (*member, *id)).collect();
         self.record_removals(
             info.summary.page_id,
-            key.public(),
+            &proposer,
             &removals,
             &proposed.approved,
             options.keep_grants,

@@ -126,7 +126,7 @@ impl Proposer {
     }
 
     /// Causes a seal first if the newest seal is old, or if withdrawn operations have the wanted slots.
-    pub(super) fn seal_first_if_needed(
+    pub(crate) fn seal_first_if_needed(
         &self,
         client: &mut Client,
         slots: usize,

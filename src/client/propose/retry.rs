@@ -21,7 +21,7 @@
 
 use std::{
     cell::RefCell,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
 };
 
 use djdns_api::{
@@ -33,7 +33,7 @@ use djdns_api::{
         truncate_with_length,
     },
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     operation::RosterChange, owners::owned_name_for_record, petition::JoinPetition,
 };
@@ -50,7 +50,9 @@ use super::{
     plan::NameEdit,
     proposer::Proposer,
 };
-use crate::{Client, ClientError, Proposal, Result, Risk, keys::ring::Keyring, signing};
+use crate::{
+    Client, ClientError, Proposal, Result, Risk, grants::ends, keys::ring::Keyring, signing,
+};
 
 /// The longest data of a record in a question (choice: an IPv6 address or a host name fits).
 const RECORD_CHARS_MAX: usize = 60;
@@ -121,14 +123,29 @@ impl Client {
         let reason = name.map_or_default(|name| JoinPetition::format_vote_reason(&name, ""));
         let key =
             signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
-        let signer = key.public();
         let is_independent = failed.setback == ProposalSetback::Blocked;
         let proposer =
             Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
+
+        // A choice to keep the members' grants stays.
+        let removed = changes.iter().filter_map(|change| match change {
+            ProposedChange::Roster(change) => removed_member(change),
+            _ => None,
+        });
+        let removed: Vec<PublicKey> = removed.collect();
+        let keeps_grants = self.has_kept_grants(failed.page, &removed);
+        let proposer = ends::prepare_removals(self, proposer, &removed, keeps_grants)?;
+        let record = |client: &mut Client, retried: &[(&RosterChange, Id)]| {
+            let removals =
+                retried.iter().filter_map(|(change, id)| Some((removed_member(change)?, *id)));
+            let removals: Vec<_> = removals.collect();
+            client.record_removals(failed.page, &proposer, &removals, &HashSet::new(), keeps_grants)
+        };
+
         let operation = match &changes[..] {
             [ProposedChange::Roster(change)] => {
                 let operation = proposer.propose_roster_change(self, change)?;
-                self.record_retried_removals(failed.page, signer, &[(change, operation.id)])?;
+                record(self, &[(change, operation.id)])?;
                 operation
             }
             [ProposedChange::Link(link)] => {
@@ -139,7 +156,7 @@ impl Client {
                 let proposed = proposer.change_members(self, &changes)?;
                 let changes = changes.iter().map(|member| &member.change);
                 let retried: Vec<_> = changes.zip(proposed.proposals.iter().copied()).collect();
-                self.record_retried_removals(failed.page, signer, &retried)?;
+                record(self, &retried)?;
                 return Ok(RetryOutcome::Members(proposed));
             }
             _ => {
@@ -155,6 +172,13 @@ impl Client {
             }
         };
         Ok(RetryOutcome::Operation(Box::new(operation)))
+    }
+}
+
+fn removed_member(change: &RosterChange) -> Option<PublicKey> {
+    match change {
+        RosterChange::Remove(key) => PublicKey::admit(*key).ok(),
+        _ => None,
     }
 }
 

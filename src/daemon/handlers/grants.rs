@@ -6,9 +6,9 @@
 //! | `machine` | a machine on her list | with her removal, unless another member lists it too |
 //! | `pass` | a pass that she has used at this gateway | with her removal |
 //! | `gateway` | her gateway's access to a service of this machine | with her removal, if she listed the gateway when it was admitted |
-//! | `claimed_name` | a claimed name, or another linked page whose only member she is | by a vote that removes the link |
-//! | `owned_name` | a name that she owns | by a vote that deletes it, and the names below it |
-//! | `service`, `agent` | a name that leads to her machine | by a vote that deletes the record |
+//! | `claimed_name` | a claimed name, or another linked page whose only member she is | after her removal, whose votes also remove the link |
+//! | `owned_name` | a name that she owns | after her removal, whose votes also delete it, and her names below it |
+//! | `service`, `agent` | a name that leads to her machine | after her removal, whose votes also delete the record |
 //! | `borrowed_seats` | the seats that are lent to her | when the lenders move them, or are removed |
 //! | `agent_tasks`, `public_service`, `secret`, `player_password` | a setting of this machine | when this machine's user ends it |
 //!
@@ -58,8 +58,8 @@ pub(super) fn list_grants_of_small_pages(
 
 /// The grants of members who are to be removed from the selected page, without their votes and machines there. These end
 /// with the removal, and would fill the list.
-pub(super) fn list_lasting(api: Api<'_>, of: &GrantFilter) -> GrantList {
-    let search = GrantSearch::new(api.node, of, SEARCHED_PAGE_SIZE_MAX);
+pub(super) fn list_lasting(api: Api<'_>, of: &GrantFilter, size_max: usize) -> GrantList {
+    let search = GrantSearch::new(api.node, of, size_max);
     run(api, GrantSearch { left_page: of.page, ..search })
 }
 

@@ -11,10 +11,12 @@ use djdns_api::{
     problem::{InternalProblem, InternalRemedy, Problem},
 };
 use djdns_base::key::{PublicKey, RawKey};
-use djdns_governance::{Governance, presence::Presence};
-use djdns_node::state::FormerMember;
+use djdns_governance::{
+    Governance, Proposal, State, ballot::Choice, operation::Change, presence::Presence,
+};
+use djdns_node::{held_ballots, state::FormerMember};
 
-use super::{Api, grants, registry::Handlers, survey::NodeSurvey};
+use super::{Api, grants, name_ends, registry::Handlers, survey::NodeSurvey};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListGrants { filter }| Ok(grants::list_grants(cx.api, &filter)));
@@ -30,6 +32,32 @@ pub(super) fn register(handlers: &mut Handlers) {
         proposals.retain(|id| page.as_ref().is_some_and(|page| page.proposal(id).is_none()));
         Ok(proposals)
     });
+    handlers.add(|cx, calls::ListUnendedGrants { page, member, signer }| {
+        // A daemon would publish the signer's approvals only within the next second.
+        held_ballots::release_due(cx.node);
+
+        let holdings = find_holdings(cx.api, &cx.node.select(&page.to_string())?, member);
+        let is_approved = |_: &Governance, end: &Proposal| {
+            end.vote_by(&signer).is_some_and(|cast| cast.choice == Choice::Approve)
+                && ends_name(end)
+        };
+        let mut grants = holdings.revocable_grants();
+        grants.retain(|grant| {
+            grant.is_sure
+                && !holdings.takes_part
+                && !name_ends::has_proposal(cx.node, grant, is_approved)
+        });
+        Ok(grants)
+    });
+}
+
+/// Whether an operation unlinks or deletes a name.
+fn ends_name(proposal: &Proposal) -> bool {
+    match &proposal.operation().change {
+        Change::SetLink(link) => link.page.is_empty(),
+        Change::SetEntry(set) => set.sets.is_empty(),
+        Change::SetRoster(_) => false,
+    }
 }
 
 /// What members would still hold after their removal.
@@ -48,12 +76,31 @@ pub(super) fn list_grants_after_removal(
 ) -> LastingGrants {
     let keys: Vec<PublicKey> =
         members.iter().filter_map(|key| PublicKey::admit(*key).ok()).collect();
+    search_lasting_grants(api, page, keys, SEARCHED_PAGE_SIZE_MAX)
+}
+
+/// [`list_grants_after_removal`] in pages of any size.
+pub(super) fn list_all_lasting_grants(
+    api: Api<'_>,
+    page: &Governance,
+    members: &[PublicKey],
+) -> BTreeMap<RawKey, Vec<AccessGrant>> {
+    search_lasting_grants(api, page, members.to_vec(), usize::MAX).by_member
+}
+
+fn search_lasting_grants(
+    api: Api<'_>,
+    page: &Governance,
+    keys: Vec<PublicKey>,
+    size_max: usize,
+) -> LastingGrants {
     if keys.is_empty() {
         return LastingGrants::default();
     }
 
     let nodes = keys.iter().flat_map(|key| machines(api, page, key)).collect();
-    let found = grants::list_lasting(api, &build_grant_filter(api, page, keys.clone(), nodes));
+    let filter = build_grant_filter(api, page, keys.clone(), nodes);
+    let found = grants::list_lasting(api, &filter, size_max);
 
     let mut by_member = BTreeMap::new();
     for key in keys.into_iter().filter(|_| !found.listed.is_empty()) {
@@ -163,11 +210,12 @@ fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<RemovedMe
 
     let left = |former: FormerMember| {
         let of = build_grant_filter(api, page, vec![former.key], former.machines);
-        RemovedMemberGrants {
-            page: page.page().name().clone(),
-            member: former.key,
-            grants: select_member_grants(page, former.key, &of, &found).revocable_grants(),
-        }
+        let mut grants = select_member_grants(page, former.key, &of, &found).revocable_grants();
+        // A link stays until the next seal, but needs nothing more.
+        let has_passed =
+            |page: &Governance, end: &Proposal| ends_name(end) && page.state(end) == State::Passed;
+        grants.retain(|grant| !name_ends::has_proposal(api.node, grant, has_passed));
+        RemovedMemberGrants { page: page.page().name().clone(), member: former.key, grants }
     };
     recent.into_iter().map(left).filter(|left| !left.grants.is_empty()).collect()
 }

@@ -11,7 +11,7 @@ use djdns_api::{
     failure::Failure,
 };
 use djdns_base::features::FeatureList;
-use djdns_node::{Node, Progress};
+use djdns_node::{Node, Progress, held_ballots};
 use djdns_os::{control_socket, users};
 
 use super::{
@@ -62,6 +62,10 @@ impl NodeSession {
     fn begin_call<'a>(&'a mut self, progress: Progress<'a>) -> CallContext<'a> {
         // Replies must cover whole pages, so a call waits for their logs.
         self.node.wait_until_loaded();
+        // A daemon does this after each change.
+        if self.daemon.is_none() {
+            held_ballots::release_due(&self.node);
+        }
 
         let api = Api { node: &self.node, daemon: self.daemon.as_deref() };
         CallContext { node: api.node, api, session: &mut self.state, progress }

@@ -15,7 +15,7 @@ use djdns_governance::{
     Governance, Refusal, State, limits::BATCH_ROWS_MAX, operation::Register, presence::Presence,
     statement::Statement,
 };
-use djdns_node::{Node, log::verify_parallel::admit_all};
+use djdns_node::{Node, held_ballots, log::verify_parallel::admit_all};
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
 
 use super::{Api, operations, quorum};
@@ -77,7 +77,7 @@ pub(super) fn prepare_draft(
         occupied: if free.len() < slots { count_occupied_slots(page, &author) } else { Vec::new() },
         slots: free,
         batch_slots,
-        sequence: page.next_sequence(&author).max(time),
+        sequence: held_ballots::next_sequence(node, page, &author).max(time),
         presence,
         presence_sequence: page.next_presence(&author).max(time),
         delegates_gone,

@@ -29,7 +29,7 @@ use djdns_governance::{Governance, agenda, limits::BALLOT_ROWS_MAX, owners::dire
 
 use self::coverage::VoteCoverage;
 use super::{
-    Api, keys, machines, petitions, problems, proposal_list, proposals,
+    Api, keys, machines, name_ends, petitions, problems, proposal_list, proposals,
     registry::Handlers,
     review::{self, past},
     statements,
@@ -47,6 +47,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         }
 
         let mut tally = report_tally(cx.api, report)?;
+        tally.ends = name_ends::list_ends_for_ballots(cx.api, &ballots);
         tally.is_unsent = ballots
             .first()
             .is_some_and(|ballot| super::transfer::has_unsent_statements(cx.api, ballot.page()));
@@ -168,7 +169,7 @@ fn report_tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>,
 
     let overview =
         request.names.map(|scope| build_overview(api, &page, &list, scope)).transpose()?;
-    Ok(Box::new(TallyReport { is_unsent: false, list, overview }))
+    Ok(Box::new(TallyReport { is_unsent: false, ends: Vec::new(), list, overview }))
 }
 
 fn build_overview(

@@ -29,6 +29,7 @@ const FILE_LOSS_CONSEQUENCES: &[(&[&str], &str)] = &[
     (&["joins"], "Requests for pages that have not arrived are not sent, until you run `djdns join` again"),
     (&["requests"], "These requests are no longer sent or listed. Hosts that have them still decide them"),
     (&["dht"], "The node stays out of the public DHT until the next `found`, `page invite`, `join`, `connect` or `host`"),
+    (&["held-votes"], "If the other votes are too few, the end of these names comes to your inbox"),
     (&["peers"], "Peers are discovered again"),
     (&["web-addresses"], "They are learned again from peers. Where UDP is blocked, run `djdns connect URL`"),
     (&["link-hosts"], "They are learned again when they connect, or found in the DHT"),

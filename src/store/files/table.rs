@@ -37,6 +37,7 @@ files! {
     JOINS = "joins" Choice Framed(*b"djdnsjo1"), Always, "the requests to join";
     REQUESTS = "requests" Choice Framed(*b"djdnsrq1"), Always, "the requests from light copies";
     DHT = "dht" Choice Framed(*b"djdnsdh1"), Always, "the choices for the DHT";
+    HELD_BALLOTS = "held-votes" Cache Framed(*b"djdnshv1"), Always, "the votes that end a member's names once her removal is final";
     PEERS = "peers" Cache Framed(*b"djdnspe1"), Always, "the known peers";
     WEB_ADDRESSES = "web-addresses" Cache Framed(*b"djdnswa1"), Always, "the web addresses of other nodes";
     LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";

@@ -394,10 +394,11 @@ class Offer(lab.Test):
 
         ann.run("people", "remove", "eve")
         ann.run("status", check=False)
-        self.assertEqual(len(ann.json("proposals", CLUB)["operations"]), 1)
-        world.approve_all()
+        [removal] = ann.json("proposals", CLUB)["operations"]
+        for home in world.ben, world.dan:
+            lab.wait_for(lambda home=home: works(home, "vote", CLUB, removal["id"]), f"{home.name}'s vote")
+        lab.wait_for(lambda: ann.json("page", "show", CLUB)["entries"] == 2, "the end of her names")
         ann.run("status", check=False)
-        world.approve_all()
 
         left = ann.json("people", "show", "eve")["grants"]
         self.assertEqual([(row["kind"], row["is_sure"]) for row in left], [("gateway", False)])

@@ -1,10 +1,14 @@
 //! The calls about the rights that people and machines hold.
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_page::entry::Rdata;
 
 use crate::{
     control::call::declare_calls,
-    grants::{GrantFilter, GrantList, MemberGrants, RemovedMemberGrants},
+    grants::{
+        AccessGrant, EndsDraft, GrantFilter, GrantList, MemberGrants, RemovedMemberGrants,
+        WaitingEnds,
+    },
 };
 
 declare_calls! {
@@ -16,4 +20,12 @@ declare_calls! {
     ListRemovedMemberGrants { page: String } -> Vec<RemovedMemberGrants>;
     /// Which of these proposals are no longer open.
     SelectEndedProposals { page: Id, proposals: Vec<Id> } -> Vec<Id>;
+    /// What a removed member surely holds, without the names whose end `signer` has approved.
+    ListUnendedGrants { page: Id, member: PublicKey, signer: PublicKey } -> Vec<AccessGrant>;
+    /// What `author` proposes before she proposes to remove these members.
+    DraftEnds { page: String, author: PublicKey, members: Vec<PublicKey> } -> Vec<EndsDraft>;
+    /// What `voter` approves together with these removals.
+    ListWaitingEnds { page: Id, voter: PublicKey, removals: Vec<Id> } -> Vec<WaitingEnds>;
+    /// Keeps signed approvals of the ends until the removal is sealed.
+    HoldBallots { ends: WaitingEnds, ballots: Vec<Rdata> } -> ();
 }

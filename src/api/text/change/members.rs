@@ -64,11 +64,7 @@ pub(super) fn describe(
         description.note("Anyone can choose any name. If in doubt, compare the keys.");
     }
     for (key, outlook) in &outlooks {
-        grants::add_surviving_grants_note(
-            PublicKey::from_prevalidated(*key),
-            &outlook.lasting,
-            &mut description,
-        );
+        grants::add_grant_notes(PublicKey::from_prevalidated(*key), outlook, &mut description);
     }
     if let Some((key, _)) = outlooks.iter().find(|(_, outlook)| outlook.has_skipped_page) {
         grants::add_skipped_page_note(PublicKey::from_prevalidated(*key), &mut description);

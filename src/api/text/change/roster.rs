@@ -100,11 +100,7 @@ pub(super) fn describe(change: &ChangeDetails, effect: &RosterEffect) -> ChangeD
     };
     if let Some(outlook) = &effect.outlook {
         if let RosterChange::Remove(key) = &effect.change {
-            grants::add_surviving_grants_note(
-                PublicKey::from_prevalidated(*key),
-                &outlook.lasting,
-                &mut description,
-            );
+            grants::add_grant_notes(PublicKey::from_prevalidated(*key), outlook, &mut description);
             if outlook.has_skipped_page {
                 grants::add_skipped_page_note(PublicKey::from_prevalidated(*key), &mut description);
             }

@@ -23,7 +23,6 @@ use super::{
 };
 use crate::{
     Change, Choice, Client, ClientError, ProposeOptions, Result,
-    grants::remove_records,
     keys::{
         copies,
         ring::{Keyring, StoredKey},
@@ -344,7 +343,7 @@ impl Client {
             },
             (GrantedRight::Service { name } | GrantedRight::Agent { name }, _) => {
                 let remove = |sets: &mut EntryRecordSets| {
-                    remove_records(sets, grant);
+                    grant.remove_records(sets);
                     Ok(())
                 };
                 let signer = member.map_or_else(old, Ok)?;

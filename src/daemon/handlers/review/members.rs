@@ -20,7 +20,7 @@ use djdns_governance::{
 };
 
 use super::{ChangeDescriber, KnownOperation, roster};
-use crate::handlers::member_grants;
+use crate::handlers::{member_grants, name_ends};
 
 /// An effect for each operation. The first open operation has the outlook of the whole batch.
 ///
@@ -57,6 +57,12 @@ pub(super) fn list_member_effects(
             }
             if let RosterChange::Remove(key) = &set.change {
                 outlook.lasting = lasting.by_member.remove(key).unwrap_or_default();
+                outlook.ending = name_ends::take_ending_grants(
+                    reviewer.api.node,
+                    reviewer.page,
+                    key,
+                    &mut outlook.lasting,
+                );
                 outlook.has_skipped_page = lasting.is_incomplete;
             }
             outlook

@@ -19,7 +19,7 @@ use djdns_node::limits::REVIEW_ROSTER_STEPS_MAX;
 use djdns_page::{genesis::Parameters, origin_roster_version};
 
 use super::{ChangeDescriber, power::PowerHistogram};
-use crate::handlers::{member_grants, member_grants::LastingGrants, seats};
+use crate::handlers::{member_grants, member_grants::LastingGrants, name_ends, seats};
 
 /// The effect of an operation on track 2.
 pub(super) fn describe_roster_effect(
@@ -177,13 +177,22 @@ fn forecast_change(
         }
         _ => LastingGrants::default(),
     };
+    let has_skipped_page = lasting.is_incomplete;
+    let mut lasting = lasting.by_member.into_values().flatten().collect();
+    let ending = match change {
+        RosterChange::Remove(key) => {
+            name_ends::take_ending_grants(reviewer.api.node, reviewer.page, key, &mut lasting)
+        }
+        _ => Vec::new(),
+    };
     RosterForecast {
         earlier,
         founder: None,
         share,
         thresholds: compare_thresholds(before, &after),
-        has_skipped_page: lasting.is_incomplete,
-        lasting: lasting.by_member.into_values().flatten().collect(),
+        has_skipped_page,
+        lasting,
+        ending,
         departure: seats::departure::preview_roster_changes(reviewer.api, reviewer.page, &[change]),
         is_held_back: is_held_back(reviewer, change),
         ..RosterForecast::default()
