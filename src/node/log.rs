@@ -3,6 +3,7 @@
 pub mod append;
 pub(crate) mod checkpoint;
 mod former_members;
+pub mod former_names;
 pub(crate) mod lookups;
 mod past;
 pub mod read_ahead;

@@ -27,7 +27,7 @@ use djdns_page::{
     rdata::{ServiceRecord, SiteRecord},
 };
 use djdns_services::{
-    CallerKind, ServiceTarget,
+    CallerKind, GatewayVisitor, ServiceTarget,
     visitor_address::{address_at_gateway, visitor_address},
 };
 use djdns_sites::{
@@ -128,9 +128,10 @@ impl NodeBackend {
                 djdns_services::daemon::classify_caller(&self.node, visitor.peer, visitor.local)
             }
             RequestRoute::Proxy => CallerKind::Proxied,
-            RequestRoute::Internet { holder, .. } => {
-                CallerKind::Gateway { has_pass: holder.is_ok() }
+            RequestRoute::Internet { holder: Ok(holder), .. } => {
+                CallerKind::Gateway(GatewayVisitor::Member(holder.key.raw()))
             }
+            RequestRoute::Internet { .. } => CallerKind::Gateway(GatewayVisitor::Guest),
         }
     }
 }
@@ -219,7 +220,7 @@ impl GatewayBackend for NodeBackend {
             .await
         {
             Ok(stream) => Ok(Box::new(stream)),
-            Err(failure) if matches!(caller, CallerKind::Gateway { .. }) => Err(Box::new(
+            Err(failure) if matches!(caller, CallerKind::Gateway(_)) => Err(Box::new(
                 public::service_refusal_page(&self.node, &name.name, failure.error, visitor),
             )),
             Err(failure) => {
@@ -250,7 +251,7 @@ impl GatewayBackend for NodeBackend {
         record: &ServiceRecord,
         name: &WebName,
     ) -> Vec<Name> {
-        let caller = CallerKind::Gateway { has_pass: true };
+        let caller = CallerKind::Gateway(GatewayVisitor::AnyMember);
         let target = service_target(record, name);
         let names =
             djdns_services::daemon::fetch_allowed_origins(&self.node, &self.daemon, target, caller);

@@ -92,7 +92,7 @@ impl Display for GatewayNotice<'_> {
                 "A member gets a pass with `djdns gateway pass {}`, and scans its code with this device.",
                 settings.domain.to_host()
             ),
-            ServiceAtGateway(error @ ServiceError::NoGateway, _) => write!(f, "{}.", error.advice()),
+            ServiceAtGateway(error @ (ServiceError::NoGateway | ServiceError::FormerMember), _) => write!(f, "{}.", error.advice()),
             ServiceAtGateway(..) => f.write_str("Try again later, or tell the member who shares it."),
             ShowTlsa(name) => {
                 write!(f, "`djdns resolve _443._tcp.{} TLSA` shows the record.", name.to_host())

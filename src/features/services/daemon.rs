@@ -123,7 +123,7 @@ async fn connect_with_retry(
     let mut deadline = pin!(sleep(SERVICE_BUSY_RETRY_TIMEOUT));
     loop {
         match connect_once(node, daemon, target.clone(), caller).await {
-            Err(ServiceError::Busy) if matches!(caller, CallerKind::Gateway { .. }) => {}
+            Err(ServiceError::Busy) if matches!(caller, CallerKind::Gateway(_)) => {}
             opened => return opened,
         }
         tokio::select! {

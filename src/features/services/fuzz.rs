@@ -14,7 +14,7 @@ pub fn run(bytes: &[u8]) {
     }
     let read = |bytes: &[u8]| {
         let (head, rest) = bytes.split_first_chunk::<{ StreamRequest::HEAD_BYTES }>()?;
-        StreamRequest::decode(head, rest.get(..usize::from(head[head.len() - 1]))?)
+        StreamRequest::decode(head, rest.get(..StreamRequest::tail_bytes(head))?)
     };
     if let Some(request) = read(bytes) {
         assert_eq!(request.is_guest, bytes[0] & 1 != 0);
@@ -26,12 +26,19 @@ pub fn run(bytes: &[u8]) {
 pub fn seeds() -> Vec<Vec<u8>> {
     let name = Name::parse("films.ourclub").expect("it is a name");
     let request = |is_guest| {
-        StreamRequest { page: Id::ZERO, name: name.clone(), is_guest, is_gateway: is_guest }
-            .encode()
+        StreamRequest {
+            page: Id::ZERO,
+            name: name.clone(),
+            is_guest,
+            is_gateway: is_guest,
+            pass_key: None,
+        }
+        .encode()
     };
     vec![
         request(false),
         request(true),
+        [&[GATEWAY_FLAG | PASS_FLAG][..], &request(false)[1..], &[9; 32]].concat(),
         b"films.ourclub.localhost:8055".to_vec(),
         b"[::1]:80".to_vec(),
     ]

@@ -5,8 +5,8 @@
 //! This file has the request that opens a stream to a shared service, its refusals, and the errors that a visitor sees (W4).
 //!
 //! ```text
-//! request    flags:u8  page id:32  length:u8  name in wire form   then the visitor's bytes
-//! response   status:u8                                            then, after status 0, the service's bytes
+//! request    flags:u8  page id:32  length:u8  name in wire form  [pass key:32]   then the visitor's bytes
+//! response   status:u8                                                           then, after status 0, the service's bytes
 //! ```
 
 #![warn(clippy::unwrap_used, unreachable_pub)]
@@ -60,7 +60,18 @@ pub enum CallerKind {
     /// The client of a reverse proxy, who reaches only public services, whichever user runs the proxy.
     Proxied,
     /// A visitor of the public gateway, who reaches only the services that admit this gateway (W6).
-    Gateway { has_pass: bool },
+    Gateway(GatewayVisitor),
+}
+
+/// For whom a public gateway asks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GatewayVisitor {
+    /// A visitor without a valid pass.
+    Guest,
+    /// The holder of this key's pass (W7).
+    Member(RawKey),
+    /// A member whom the gateway does not name.
+    AnyMember,
 }
 
 /// The first bytes of a stream.
@@ -72,37 +83,68 @@ pub(crate) struct StreamRequest {
     pub is_guest: bool,
     /// Whether the visitor comes from the internet, through the visiting node's public gateway.
     pub is_gateway: bool,
+    /// The key of the pass that the gateway has accepted. A gateway of version 0.10 names none.
+    pub pass_key: Option<RawKey>,
 }
 
 const GUEST_FLAG: u8 = 1;
 /// The flag 2 is in [`origins`], and the flag 8 in [`probe`].
 const GATEWAY_FLAG: u8 = 4;
+const PASS_FLAG: u8 = 16;
 
 impl StreamRequest {
     /// Bytes before the name. The last of them is the name's length.
     pub(crate) const HEAD_BYTES: usize = 34;
 
+    /// The bytes that follow a head: the name, and the key of a pass.
+    pub(crate) fn tail_bytes(head: &[u8; Self::HEAD_BYTES]) -> usize {
+        let [flags, .., length] = *head;
+        usize::from(length) + if flags & PASS_FLAG == 0 { 0 } else { size_of::<RawKey>() }
+    }
+
     pub(crate) fn new(target: &ServiceTarget, caller: CallerKind) -> StreamRequest {
-        let is_guest =
-            !matches!(caller, CallerKind::Participant | CallerKind::Gateway { has_pass: true });
-        let is_gateway = matches!(caller, CallerKind::Gateway { .. });
-        StreamRequest { page: target.page, name: target.name.clone(), is_guest, is_gateway }
+        let is_guest = matches!(
+            caller,
+            CallerKind::Guest | CallerKind::Proxied | CallerKind::Gateway(GatewayVisitor::Guest)
+        );
+        let is_gateway = matches!(caller, CallerKind::Gateway(_));
+        let pass_key = match caller {
+            CallerKind::Gateway(GatewayVisitor::Member(key)) => Some(key),
+            _ => None,
+        };
+        StreamRequest {
+            page: target.page,
+            name: target.name.clone(),
+            is_guest,
+            is_gateway,
+            pass_key,
+        }
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let flags = u8::from(self.is_guest) * GUEST_FLAG + u8::from(self.is_gateway) * GATEWAY_FLAG;
+        let flags = u8::from(self.is_guest) * GUEST_FLAG
+            + u8::from(self.is_gateway) * GATEWAY_FLAG
+            + u8::from(self.pass_key.is_some()) * PASS_FLAG;
         let name = self.name.wire();
-        [&[flags][..], self.page.as_bytes(), &[name.len() as u8], name].concat()
+        let pass_key = self.pass_key.as_ref().map_or(&[][..], |key| &key.0[..]);
+        [&[flags][..], self.page.as_bytes(), &[name.len() as u8], name, pass_key].concat()
     }
 
-    /// `None` for a malformed name, and for unknown flags, which may restrict the stream.
-    pub(crate) fn decode(head: &[u8; Self::HEAD_BYTES], name: &[u8]) -> Option<StreamRequest> {
-        let [flags, page @ .., _] = *head;
-        let name =
-            Name::from_wire(name).ok().filter(|_| flags & !(GUEST_FLAG | GATEWAY_FLAG) == 0)?;
+    /// `None` for a malformed name, for a pass without a gateway, and for unknown flags, which may restrict the stream.
+    pub(crate) fn decode(head: &[u8; Self::HEAD_BYTES], tail: &[u8]) -> Option<StreamRequest> {
+        let [flags, page @ .., length] = *head;
+        let (name, rest) = tail.split_at_checked(usize::from(length))?;
+        let name = Name::from_wire(name).ok()?;
+        let pass_key = if flags == GATEWAY_FLAG | PASS_FLAG {
+            Some(RawKey(rest.try_into().ok()?))
+        } else if flags & !(GUEST_FLAG | GATEWAY_FLAG) == 0 {
+            None
+        } else {
+            return None;
+        };
         let is_guest = flags & GUEST_FLAG != 0;
         let is_gateway = flags & GATEWAY_FLAG != 0;
-        Some(StreamRequest { page: Id::from_bytes(page), name, is_guest, is_gateway })
+        Some(StreamRequest { page: Id::from_bytes(page), name, is_guest, is_gateway, pass_key })
     }
 }
 
@@ -133,8 +175,8 @@ impl StreamRefusal {
     /// The refusal as an error for this caller.
     pub(crate) fn to_service_error(self, caller: CallerKind) -> ServiceError {
         match (self, caller) {
-            (StreamRefusal::NotShared, CallerKind::Gateway { .. }) => ServiceError::NoGateway,
-            (StreamRefusal::NotAdmitted, CallerKind::Gateway { .. }) => ServiceError::NoPass,
+            (StreamRefusal::NotShared, CallerKind::Gateway(_)) => ServiceError::NoGateway,
+            (StreamRefusal::NotAdmitted, CallerKind::Gateway(_)) => ServiceError::NoPass,
             (StreamRefusal::NotShared, _) => ServiceError::NotShared,
             (StreamRefusal::NotAdmitted, CallerKind::Participant) => ServiceError::NotAdmitted,
             (StreamRefusal::NotAdmitted, CallerKind::Guest) => ServiceError::OtherUser,
@@ -172,6 +214,8 @@ pub enum ServiceError {
     PeersOff,
     #[error("the name's SERVICE record has an invalid node key")]
     InvalidKey,
+    #[error("the service is on the machine of a former member")]
+    FormerMember,
 }
 
 impl ServiceError {
@@ -179,7 +223,7 @@ impl ServiceError {
     pub fn http_status(self) -> u16 {
         match self {
             ServiceError::NotAdmitted | ServiceError::OtherUser | ServiceError::Proxied => 403,
-            ServiceError::NoGateway | ServiceError::NoPass => 403,
+            ServiceError::NoGateway | ServiceError::NoPass | ServiceError::FormerMember => 403,
             ServiceError::NotListening | ServiceError::OldNode | ServiceError::InvalidKey => 502,
             ServiceError::NotShared | ServiceError::Busy | ServiceError::PeersOff => 503,
             ServiceError::Unreachable => 504,
@@ -198,7 +242,13 @@ mod tests {
 
     fn request() -> StreamRequest {
         let name = Name::parse("films.club").unwrap();
-        StreamRequest { page: Id::from_bytes([7; 32]), name, is_guest: true, is_gateway: false }
+        StreamRequest {
+            page: Id::from_bytes([7; 32]),
+            name,
+            is_guest: true,
+            is_gateway: false,
+            pass_key: None,
+        }
     }
 
     /// W4 accepts: a request in the documented form.
@@ -210,6 +260,21 @@ mod tests {
         let of_gateway = StreamRequest { is_gateway: true, ..request() };
         assert_eq!(of_gateway.encode()[0], 5);
         assert_eq!(read(&of_gateway.encode()), Some(of_gateway));
+    }
+
+    /// W4 accepts: the key of a pass after the name. W4 refuses: such a key that is cut off, or comes from no gateway.
+    #[test]
+    fn a_gateway_names_the_key_of_a_pass() {
+        let pass_key = Some(RawKey([9; 32]));
+        let request = StreamRequest { is_guest: false, is_gateway: true, pass_key, ..request() };
+        let mut bytes = [&[20][..], &[7; 32], b"\x0c\x05films\x04club\0", &[9; 32]].concat();
+        assert_eq!(request.encode(), bytes);
+        assert_eq!(read(&bytes), Some(request));
+        assert_eq!(read(&bytes[..bytes.len() - 1]), None);
+        for flags in [16, 21] {
+            bytes[0] = flags;
+            assert_eq!(read(&bytes), None);
+        }
     }
 
     /// W4 refuses: unknown flags, and a name that is cut off.

@@ -130,20 +130,60 @@ impl AdmissionTable {
         visitor: VisitingNode,
         request: &StreamRequest,
     ) -> Result<StreamGrant<'_>, StreamRefusal> {
-        let share = self.share_for(request).filter(|share| !self.unconfirmed.contains(&share.name));
-        let share = share.ok_or(StreamRefusal::NotShared)?;
         let node = visitor.key();
-        if request.is_gateway && !self.admits_gateway(share, &node) {
-            return Err(StreamRefusal::NotShared);
-        }
-        // An admitted gateway vouches for the passes of its visitors. It needs no seat, and so no key of a member.
-        let is_named = request.is_gateway
-            || matches!(visitor, VisitingNode::Own(_))
-            || share.admitted_pages().any(|page| self.is_member_machine(&page, &node));
+        let share = self.find_open_share(&node, request)?;
+        // An admitted gateway needs no seat. It verifies the passes, and this node decides whether their keys are members.
+        let is_named = if request.is_gateway {
+            self.admits_pass(share, request)
+        } else {
+            matches!(visitor, VisitingNode::Own(_))
+                || share.admitted_pages().any(|page| self.is_member_machine(&page, &node))
+        };
         let is_participant = !request.is_guest && is_named;
         match is_participant || share.is_public {
             true => Ok(StreamGrant { share, is_participant }),
             false => Err(StreamRefusal::NotAdmitted),
+        }
+    }
+
+    /// The share of a request, unless it is closed to this node's gateway or to everybody.
+    fn find_open_share(
+        &self,
+        node: &PublicKey,
+        request: &StreamRequest,
+    ) -> Result<&Share, StreamRefusal> {
+        let share = self.share_for(request).filter(|share| !self.unconfirmed.contains(&share.name));
+        let share = share.filter(|share| !request.is_gateway || self.admits_gateway(share, node));
+        share.ok_or(StreamRefusal::NotShared)
+    }
+
+    /// Whether the holder of the pass that a gateway has accepted is a member here. The gateway may use an earlier or a later page.
+    fn admits_pass(&self, share: &Share, request: &StreamRequest) -> bool {
+        let is_member =
+            |key: &PublicKey| share.admitted_pages().any(|page| self.is_member(&page, key));
+        if let Some(key) = request.pass_key {
+            return PublicKey::admit(key).is_ok_and(|key| is_member(&key));
+        }
+
+        // Without a key, the visitor may be any member of the gateway's page.
+        let current = self.later.get(&share.page).map_or(share.page, |(successor, _)| *successor);
+        let known = self.pages.get(&share.page).into_iter().chain(self.earlier.get(&share.page));
+        let mut same = known.map(Governance::page).filter(|page| page.id() == request.page);
+        request.page == current
+            || same.any(|page| page.roster().iter().all(|(key, _)| is_member(key)))
+    }
+
+    /// Whether a key is a member of a page with a share, and of the successor to which this machine's member has switched.
+    fn is_member(&self, id: &Id, key: &PublicKey) -> bool {
+        let has_seat = |page: &Governance| page.page().roster().power(key).is_some();
+        let page = self.pages.get(id).filter(|page| !page.page().is_demonstration());
+        let Some(page) = page.filter(|page| has_seat(page)) else { return false };
+
+        match self.later.get(id) {
+            Some((_, Some(new))) => has_seat(new),
+            Some((successor, None)) => page.successor_endorsed_by(key) == Some(*successor),
+            // Until the first seal, the club can still remove a member on the earlier page.
+            None => page.page().height() > 0 || self.earlier.get(id).is_none_or(has_seat),
         }
     }
 
@@ -178,7 +218,13 @@ impl AdmissionTable {
         visitor: VisitingNode,
         request: &StreamRequest,
     ) -> Result<Vec<Name>, StreamRefusal> {
-        Ok(self.admit_stream(visitor, request)?.share.allowed_origins.clone())
+        // A gateway asks once for all its members.
+        let share = if request.is_gateway && !request.is_guest {
+            self.find_open_share(&visitor.key(), request)?
+        } else {
+            self.admit_stream(visitor, request)?.share
+        };
+        Ok(share.allowed_origins.clone())
     }
 
     /// Whether a node belongs to a participant of any page with a share, or is the gateway of a share.
@@ -193,7 +239,10 @@ impl AdmissionTable {
         node: PublicKey,
         request: &StreamRequest,
     ) -> VisitorIdentity {
-        let StreamRequest { is_guest, is_gateway, .. } = *request;
+        let is_gateway = request.is_gateway;
+        // At a public service, the pass of a former member must not pass for a member's.
+        let is_refused = |share| is_gateway && !self.admits_pass(share, request);
+        let is_guest = request.is_guest || self.share_for(request).is_some_and(is_refused);
         let mut admitted = self.share_for(request).into_iter().flat_map(Share::admitted_pages);
         let id = admitted.find(|page| self.is_member_machine(page, &node)).unwrap_or(request.page);
         let is_member = !is_guest && !is_gateway && self.is_member_machine(&id, &node);
@@ -573,7 +622,7 @@ mod tests {
     fn admit(is_local: bool, name: &str, page: Id, is_guest: bool) -> Result<u16, StreamRefusal> {
         let stranger = SecretKey::from_seed(&[9; 32]).public();
         let name = Name::parse(name).unwrap();
-        let request = StreamRequest { page, name, is_guest, is_gateway: false };
+        let request = StreamRequest { page, name, is_guest, is_gateway: false, pass_key: None };
         let visitor =
             if is_local { VisitingNode::Own(stranger) } else { VisitingNode::Other(stranger) };
         table().admit_stream(visitor, &request).map(|grant| grant.share.port)
@@ -600,7 +649,8 @@ mod tests {
             (VisitingNode::Own(other), "films.club", false, Err(StreamRefusal::NotShared)),
         ] {
             let name = Name::parse(name).unwrap();
-            let request = StreamRequest { page: PAGE, name, is_guest, is_gateway: true };
+            let request =
+                StreamRequest { page: PAGE, name, is_guest, is_gateway: true, pass_key: None };
             assert_eq!(table.admit_stream(visitor, &request).map(|grant| grant.share.port), expect);
         }
     }
@@ -621,7 +671,8 @@ mod tests {
         assert_eq!(parse_shares(&text), table.stored.shares);
         assert_eq!(parse_gateway_owners(&text), table.stored.owners);
 
-        let request = StreamRequest { page: PAGE, name, is_guest: false, is_gateway: true };
+        let request =
+            StreamRequest { page: PAGE, name, is_guest: false, is_gateway: true, pass_key: None };
         assert_eq!(
             table.admit_stream(VisitingNode::Other(gateway), &request),
             Err(StreamRefusal::NotShared)

@@ -13,7 +13,7 @@ use djdns_api::features::services::{
 };
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_network::Peer;
-use djdns_node::Node;
+use djdns_node::{Node, log::former_names};
 use djdns_os::{
     clock, runtime,
     runtime::{AbortOnDropTask, spawn_blocking},
@@ -247,6 +247,7 @@ pub(crate) async fn open_service(
     // A connection runs on the runtime that opens it.
     let opening = peers.runtime.spawn(async move {
         let network = shared.network().ok_or(ServiceError::PeersOff)?;
+        refuse_former_member(shared.node.clone(), target.clone()).await?;
         let reach = |key| -> BoxFuture<'static, Option<Peer>> {
             Box::pin(connect_to_sharing_node(shared.clone(), key, target.page))
         };
@@ -259,6 +260,18 @@ pub(crate) async fn open_service(
     // A visitor who has left must not take a stream.
     let mut opening = AbortOnDropTask(opening);
     (&mut opening.0).await.unwrap_or(Err(ServiceError::PeersOff))
+}
+
+/// Keeps a visit from the machine of a removed member, also before her name has ended.
+async fn refuse_former_member(node: Arc<Node>, target: ServiceTarget) -> Result<(), ServiceError> {
+    let machine = PublicKey::admit(target.node).map_err(|_| ServiceError::InvalidKey)?;
+    let is_closed = move || {
+        let Some(page) = node.page(&target.page) else { return false };
+        let owner = target.name.relative_to(page.page().name());
+        owner.is_ok_and(|owner| former_names::is_closed(&node, &page, &owner, &machine))
+    };
+    let is_closed = spawn_blocking(is_closed).await.map_err(|_| ServiceError::Busy)?;
+    if is_closed { Err(ServiceError::FormerMember) } else { Ok(()) }
 }
 
 /// [`PeersContext::connect_by_key`] with the node's beacon in the page of its service.

@@ -148,6 +148,9 @@ impl ServiceError {
             ServiceError::PeersOff => {
                 "The daemon is still starting, or runs with `--listen off`. `djdns status --details` shows which"
             }
+            ServiceError::FormerMember => {
+                "It opens again if a member lists that machine, or if the members vote for a change of this name"
+            }
             ServiceError::InvalidKey => {
                 "`djdns share` on the machine with the service proposes a correct record"
             }

@@ -21,7 +21,7 @@ use tokio::{sync::watch, time::timeout};
 
 use super::{ServiceConnections, ServiceStream, StreamCounter, StreamGuard};
 use crate::{
-    CallerKind, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
+    CallerKind, GatewayVisitor, ServiceError, ServiceTarget, StreamRefusal, StreamRequest,
     limits::{
         SERVICE_DIALED_NODES_MAX, SERVICE_GATEWAY_CONNECTIONS, SERVICE_IDLE_TIMEOUT,
         SERVICE_OPEN_TIMEOUT, SERVICE_REDIAL_TIMEOUT, SERVICE_STREAMS_MAX, STREAMS_PER_SERVICE_MAX,
@@ -71,15 +71,22 @@ pub(crate) async fn open_service(
     purpose: StreamPurpose,
     reach: ConnectPeerFn<'_>,
 ) -> Result<ServiceStream, ServiceError> {
-    if !matches!(caller, CallerKind::Gateway { .. }) {
+    if !matches!(caller, CallerKind::Gateway(_)) {
         return open_service_in_lane(network, ConnectionLane::Own, target, caller, purpose, reach)
             .await;
     }
 
     for lane in (0..SERVICE_GATEWAY_CONNECTIONS).map(ConnectionLane::Gateway) {
-        match open_service_in_lane(network, lane, target, caller, purpose, reach).await {
-            Err(ServiceError::Busy) => {}
-            opened => return opened,
+        let open = |caller| open_service_in_lane(network, lane, target, caller, purpose, reach);
+        let mut opened = open(caller).await;
+        // A node of version 0.10 refuses the key of a pass. A later node is stricter without the key, so this opens nothing more there.
+        if matches!(opened, Err(ServiceError::NoGateway))
+            && matches!(caller, CallerKind::Gateway(GatewayVisitor::Member(_)))
+        {
+            opened = open(CallerKind::Gateway(GatewayVisitor::AnyMember)).await;
+        }
+        if !matches!(opened, Err(ServiceError::Busy)) {
+            return opened;
         }
     }
     Err(ServiceError::Busy)

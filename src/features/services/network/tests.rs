@@ -179,7 +179,7 @@ async fn a_gateway_has_connections_of_its_own() {
     let alice = node(1);
     let bob = node(2);
     let (listener, _revoke) = share(&bob, &alice).await;
-    let gateway = CallerKind::Gateway { has_pass: true };
+    let gateway = CallerKind::Gateway(crate::GatewayVisitor::AnyMember);
 
     let mut streams = Vec::new();
     for _ in 0..SERVICE_GATEWAY_CONNECTIONS * SERVICE_STREAMS_MAX as usize {

@@ -198,11 +198,10 @@ async fn serve_stream(
 async fn read_request(recv: &mut RecvStream) -> Option<(StreamPurpose, StreamRequest)> {
     let mut head = [0; StreamRequest::HEAD_BYTES];
     recv.read_exact(&mut head).await.ok()?;
-    let [.., length] = head;
-    let mut name = vec![0; usize::from(length)];
-    recv.read_exact(&mut name).await.ok()?;
+    let mut tail = vec![0; StreamRequest::tail_bytes(&head)];
+    recv.read_exact(&mut tail).await.ok()?;
     let purpose = StreamPurpose::take_from_flags(&mut head[0]);
-    Some((purpose, StreamRequest::decode(&head, &name)?))
+    Some((purpose, StreamRequest::decode(&head, &tail)?))
 }
 
 /// How the copying to the visitor has ended.

@@ -1,6 +1,6 @@
 //! Asks the machines that share the start page's services whether they admit this gateway (W7).
 
-use djdns_services::{CallerKind, ServiceError};
+use djdns_services::{CallerKind, GatewayVisitor, ServiceError};
 use djdns_web::{WebDestination, WebName};
 use futures_util::future::join_all;
 use tokio::time::timeout;
@@ -35,16 +35,19 @@ pub(super) async fn check_services(passes: &PassService, listed: &[WebName]) -> 
 
 async fn check_service(passes: &PassService, service: &WebName) -> Availability {
     let WebDestination::Service(record) = &service.destination else { return Availability::Open };
-    let caller = CallerKind::Gateway { has_pass: true };
+    let caller = CallerKind::Gateway(GatewayVisitor::AnyMember);
     let shared = service_target(record, service);
     let request =
         djdns_services::daemon::fetch_allowed_origins(&passes.node, &passes.daemon, shared, caller);
 
     match timeout(START_PAGE_CHECK_TIMEOUT, request).await {
         Ok(Ok(_) | Err(ServiceError::Busy)) => Availability::Open,
-        Ok(Err(ServiceError::NoGateway | ServiceError::OldNode | ServiceError::InvalidKey)) => {
-            Availability::Closed
-        }
+        Ok(Err(
+            ServiceError::NoGateway
+            | ServiceError::OldNode
+            | ServiceError::InvalidKey
+            | ServiceError::FormerMember,
+        )) => Availability::Closed,
         Ok(Err(_)) | Err(_) => Availability::Offline,
     }
 }
