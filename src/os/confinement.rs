@@ -36,7 +36,7 @@ pub enum ConfinementGap {
     Filter { can_signal: bool },
     /// The supervision of system calls.
     Supervision { can_signal: bool },
-    /// The system call with which the supervisor connects the sockets of a task. Tasks without the network still run.
+    /// The system call with which the supervisor connects the sockets of a task. Tasks without the network and ports still run.
     Connections,
     /// The system has no means at all.
     System,
@@ -45,13 +45,29 @@ pub enum ConfinementGap {
 /// The permissions of a program.
 pub struct ConfinementRules {
     pub files: FileAccess,
-    pub has_network: bool,
-    /// The TCP ports of djdns to which it may connect.
-    pub open_ports: Vec<u16>,
+    pub network: NetworkAccess,
     /// The kernel refuses to make a file longer than this.
     pub file_bytes: u64,
     /// The kernel refuses to start many more threads and processes than this, unless the user is root.
     pub threads: u64,
+}
+
+/// Where a program may connect to.
+#[derive(Clone, Debug, Default)]
+pub struct NetworkAccess {
+    /// Whether it reaches other machines, and this machine's nameserver.
+    pub has_network: bool,
+    /// The ports of this machine that its owner has named.
+    pub local_ports: Vec<u16>,
+    /// The ports on which djdns answers DNS queries. Its other TCP ports stay closed, even if they are named.
+    pub dns_ports: Vec<u16>,
+}
+
+impl NetworkAccess {
+    /// Whether the program may create a TCP socket.
+    pub fn has_sockets(&self) -> bool {
+        self.has_network || !self.local_ports.is_empty()
+    }
 }
 
 /// The paths of a task.

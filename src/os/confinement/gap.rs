@@ -28,7 +28,7 @@ impl ConfinementGap {
             ConfinementGap::Connections => {
                 return advice!(
                     "this machine runs no task that may use the network, because it cannot confine its connections";
-                    "Give the agent --no-network, or let the service or container allow the system call pidfd_getfd"
+                    "Give the agent --no-network and --no-allow-port, or let the service or container allow the system call pidfd_getfd"
                 );
             }
             ConfinementGap::System => UNSUPPORTED_REASON,

@@ -8,6 +8,9 @@
 //!
 //! So the first version of Landlock gives the same guarantees as the newest. If [`ConfinementSupport`] misses a mechanism, no program starts.
 //!
+//! With the network, the program reaches other machines, this machine's nameserver, and the TCP sockets on which it listens itself. Any
+//! other port of this machine has to be named. Broadcast and multicast would arrive here too, so they are refused.
+//!
 //! The program can connect to a Unix socket only where it may write, and never to an abstract socket. It cannot use namespaces,
 //! io_uring, System V IPC, extended attributes, fanotify, Unix datagram sockets or 32-bit programs. In a container that does not let
 //! the supervisor connect sockets, it has no network and no Unix sockets.
@@ -24,6 +27,7 @@ use std::{
         unix::{net::UnixStream, process::CommandExt},
     },
     process::Command,
+    sync::mpsc,
     thread,
 };
 
@@ -44,6 +48,7 @@ mod file_calls;
 mod filter;
 mod paths;
 mod processes;
+mod send_calls;
 mod socket_calls;
 mod supervisor;
 mod support;
@@ -76,14 +81,16 @@ pub fn start(command: &mut Command, rules: ConfinementRules) -> io::Result<Confi
     // Processes whose parent ends become children of this one, so that none escapes.
     set_child_subreaper(Some(getpid()))?;
     let support = ConfinementSupport::get();
-    let (None, Some(landlock)) = (support.find_gap(rules.has_network), support.landlock) else {
+    let (None, Some(landlock)) = (support.find_gap(rules.network.has_sockets()), support.landlock)
+    else {
         return Err(io::Error::other("this machine cannot confine it"));
     };
     let mut ruleset = Some(rules.files.build_landlock_ruleset(landlock)?);
     let filter = filter::SeccompFilter::new(&filter::FilterRequirements {
         landlock,
         can_connect: support.can_connect,
-        has_network: rules.has_network,
+        has_sockets: rules.network.has_sockets(),
+        has_network: rules.network.has_network,
         has_split_folders: rules.files.has_split_folders(),
     });
     let limits = [
@@ -105,20 +112,31 @@ pub fn start(command: &mut Command, rules: ConfinementRules) -> io::Result<Confi
             let most = Some(getrlimit(resource).maximum.map_or(most, |hard| hard.min(most)));
             let _ = setrlimit(resource, Rlimit { current: most, maximum: most });
         }
-        if let Some(ruleset) = ruleset.take() {
-            ruleset.restrict_self().map_err(io::Error::other)?;
-        }
-        match filter.install()? {
-            Some(listener) => send_descriptor(&sender, &listener),
-            None => Ok(()),
-        }
+        // The filter may hand sendmsg to the supervisor, which does not run yet. So a thread without the filter sends the listener.
+        thread::scope(|scope| {
+            let (listeners, installed) = mpsc::channel();
+            let sender = &sender;
+            let send = move || {
+                installed.iter().try_for_each(|listener| send_descriptor(sender, &listener))
+            };
+            let courier = thread::Builder::new().spawn_scoped(scope, send)?;
+            if let Some(ruleset) = ruleset.take() {
+                ruleset.restrict_self().map_err(io::Error::other)?;
+            }
+            if let Some(listener) = filter.install()? {
+                listeners.send(listener).map_err(io::Error::other)?;
+            }
+            drop(listeners);
+            courier.join().map_err(|_| io::Error::other("the listener was not sent"))?
+        })
     };
-    // SAFETY: this process has one thread, so the child inherits no lock that is held, and may allocate.
+    // SAFETY: this process has one thread, so the child inherits no lock that is held, and may allocate and start a thread.
     let child = unsafe { command.pre_exec(confine) }.spawn()?;
     let processes = ConfinedProcesses::for_program(&child);
-    let ConfinementRules { files, open_ports, file_bytes, .. } = rules;
+    let ConfinementRules { files, network, file_bytes, .. } = rules;
+    let sockets = socket_calls::SocketGuard::new(network);
     let listener = receive_descriptor(&receiver)?;
-    supervisor::start(listener, supervisor::SupervisorRules { files, open_ports, file_bytes })?;
+    supervisor::start(listener, supervisor::SupervisorRules { files, sockets, file_bytes })?;
     Ok(processes)
 }
 

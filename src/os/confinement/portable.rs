@@ -39,7 +39,7 @@ impl ConfinementSupport {
     }
 
     /// For a node whose agents got their programs on Linux.
-    pub fn find_gap(&self, _has_network: bool) -> Option<ConfinementGap> {
+    pub fn find_gap(&self, _has_sockets: bool) -> Option<ConfinementGap> {
         Some(ConfinementGap::System)
     }
 }
@@ -50,6 +50,10 @@ pub struct FileAccess;
 impl FileAccess {
     pub fn new(_: &TaskPaths<'_>) -> FileAccess {
         FileAccess
+    }
+
+    pub fn may_read(&self, _: &Path) -> bool {
+        false
     }
 }
 

@@ -18,12 +18,30 @@ const ADDRESS_BYTES: usize = 8;
 /// The kernel sends at most this much in one datagram.
 const DATAGRAM_BYTES_MAX: usize = 32 * 1024;
 
-/// Whether packets to this address stay on this machine: an interface has it, or a local route covers it.
+/// Where the packets to an address arrive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RouteKind {
+    /// On this machine: an interface has the address, or a local route covers it.
+    Local,
+    Remote,
+    /// At several machines, which may include this one.
+    Group,
+}
+
+/// Whether packets to this address stay on this machine.
 pub fn is_local(address: IpAddr) -> bool {
+    find_route_kind(address) == Some(RouteKind::Local)
+}
+
+/// `None` if there is no route, or the kernel does not say.
+pub(crate) fn find_route_kind(address: IpAddr) -> Option<RouteKind> {
     /// The offset of `rtm_type` in `struct rtmsg`.
     const TYPE: usize = 7;
-    request_route(address.to_canonical()).is_some_and(|route| {
-        matches!(route.get(TYPE), Some(&(libc::RTN_LOCAL | libc::RTN_ANYCAST)))
+    let address = address.to_canonical();
+    Some(match *request_route(address)?.get(TYPE)? {
+        libc::RTN_LOCAL | libc::RTN_ANYCAST => RouteKind::Local,
+        libc::RTN_UNICAST if !address.is_multicast() => RouteKind::Remote,
+        _ => RouteKind::Group,
     })
 }
 

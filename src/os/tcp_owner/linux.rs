@@ -6,6 +6,7 @@
 use std::{
     io,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    os::fd::OwnedFd,
 };
 
 use rustix::net::{
@@ -28,6 +29,11 @@ struct SocketOwnerInfo {
 pub struct ListenerId(u64);
 
 impl ListenerId {
+    /// The id of an open socket.
+    pub(crate) fn for_socket(socket: &OwnedFd) -> io::Result<ListenerId> {
+        Ok(ListenerId(rustix::fs::fstat(socket)?.st_ino))
+    }
+
     /// Whether this process has the socket, or another visible process of the same program. Reads many files.
     pub fn is_of_this_program(self) -> bool {
         port_owner::is_held_by_program("self", self.0)

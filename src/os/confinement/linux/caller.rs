@@ -64,24 +64,34 @@ impl InterceptedSyscall {
 
     /// Copies the bytes to which an argument points.
     pub(crate) fn bytes(&self, index: usize, count: usize) -> io::Result<Vec<u8>> {
-        let bytes = self.read(index, count)?;
+        self.bytes_at(self.arguments[index], count)
+    }
+
+    /// Copies bytes of the caller's memory.
+    pub(crate) fn bytes_at(&self, address: u64, count: usize) -> io::Result<Vec<u8>> {
+        let bytes = if count == 0 { Vec::new() } else { self.read(address, count)? };
         if bytes.len() == count { Ok(bytes) } else { Err(Errno::FAULT.into()) }
     }
 
     /// Copies the string to which an argument points.
     pub(crate) fn text(&self, index: usize) -> io::Result<PathBuf> {
-        let bytes = self.read(index, libc::PATH_MAX as usize)?;
+        let bytes = self.read(self.arguments[index], libc::PATH_MAX as usize)?;
         let length = bytes.iter().position(|byte| *byte == 0).ok_or(Errno::NAMETOOLONG)?;
         Ok(OsStr::from_bytes(&bytes[..length]).into())
     }
 
     /// Copies up to `count` bytes: fewer at the end of a mapping.
-    fn read(&self, index: usize, count: usize) -> io::Result<Vec<u8>> {
+    fn read(&self, address: u64, count: usize) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; count];
         let memory = File::open(self.entry("mem"))?;
-        let copied = memory.read_at(&mut bytes, self.arguments[index]).map_err(|_| Errno::FAULT)?;
+        let copied = memory.read_at(&mut bytes, address).map_err(|_| Errno::FAULT)?;
         bytes.truncate(copied);
         Ok(bytes)
+    }
+
+    /// The caller's memory. The file stays with this process, even if another process gets its id.
+    pub(crate) fn open_memory_for_writing(&self) -> io::Result<File> {
+        File::options().write(true).open(self.entry("mem"))
     }
 
     /// The path by which the supervisor reaches what the caller means. `folder` is a descriptor or `AT_FDCWD`.
@@ -97,14 +107,19 @@ impl InterceptedSyscall {
         if path.as_os_str().is_empty() { base } else { base.join(path) }
     }
 
-    /// A copy of one of the caller's descriptors.
+    /// A copy of the descriptor that an argument names.
     pub(crate) fn descriptor(&self, index: usize) -> io::Result<OwnedFd> {
+        self.copy_descriptor(self.int_argument(index))
+    }
+
+    /// A copy of one of the caller's descriptors.
+    pub(crate) fn copy_descriptor(&self, number: c_int) -> io::Result<OwnedFd> {
         let process = self.status("Tgid", 10)?.cast_signed();
         let process = pidfd_open(Pid::from_raw(process).ok_or(Errno::SRCH)?, PidfdFlags::empty())?;
-        if self.int_argument(index) < 0 {
+        if number < 0 {
             return Err(Errno::BADF.into());
         }
-        Ok(pidfd_getfd(process, self.int_argument(index), PidfdGetfdFlags::empty())?)
+        Ok(pidfd_getfd(process, number, PidfdGetfdFlags::empty())?)
     }
 
     /// The mode of a new file: an argument, less the caller's umask.

@@ -55,6 +55,8 @@ pub(super) struct FilterRequirements {
     /// The version of Landlock.
     pub landlock: u32,
     pub can_connect: bool,
+    /// Whether the program has TCP, for the network or for ports of this machine.
+    pub has_sockets: bool,
     pub has_network: bool,
     /// Whether a permitted folder has a hidden path below it.
     pub has_split_folders: bool,
@@ -180,13 +182,13 @@ impl SeccompFilter {
                 self.rule(socket, &is_local, SeccompAction::Allow);
             }
         }
-        if needs.has_network {
+        if needs.has_sockets {
             for family in [libc::AF_INET, libc::AF_INET6] {
-                self.rule(
-                    socket,
-                    &[is(0, family), masked_argument_equals(1, TYPE_MASK, libc::SOCK_DGRAM)],
-                    SeccompAction::Allow,
-                );
+                if needs.has_network {
+                    let is_udp =
+                        [is(0, family), masked_argument_equals(1, TYPE_MASK, libc::SOCK_DGRAM)];
+                    self.rule(socket, &is_udp, SeccompAction::Allow);
+                }
                 for protocol in [0, libc::IPPROTO_TCP] {
                     let is_tcp = [
                         is(0, family),
@@ -213,6 +215,22 @@ impl SeccompFilter {
                 &[argument_has_any_bit(flags, libc::MSG_FASTOPEN)],
                 SeccompAction::Fail(libc::EOPNOTSUPP),
             );
+        }
+        if needs.has_sockets {
+            self.rule(libc::SYS_listen, &[], SeccompAction::Supervise);
+        }
+        // A datagram can name its destination without connect.
+        if needs.has_network {
+            self.rule(libc::SYS_sendto, &[argument_differs(5, 0)], SeccompAction::Supervise);
+            self.rules(&[libc::SYS_sendmsg, libc::SYS_sendmmsg], &[], SeccompAction::Supervise);
+        }
+        // Through the loopback interface, every IPv4 address leads to this machine.
+        for (level, option) in [
+            (libc::SOL_SOCKET, libc::SO_BINDTODEVICE),
+            (libc::SOL_SOCKET, libc::SO_BINDTOIFINDEX),
+            (libc::IPPROTO_IP, libc::IP_UNICAST_IF),
+        ] {
+            self.rule(libc::SYS_setsockopt, &[is(1, level), is(2, option)], refused);
         }
         // With it, a program of the same user gets a share of the daemon's DNS queries.
         let shares_port = [is(1, libc::SOL_SOCKET), is(2, libc::SO_REUSEPORT)];

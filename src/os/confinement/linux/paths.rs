@@ -134,7 +134,8 @@ impl FileAccess {
         self.has_root && (path.parent().is_none() || path == Path::new("/dev"))
     }
 
-    pub(super) fn may_read(&self, path: &Path) -> bool {
+    /// Whether the file at a real path may be read.
+    pub fn may_read(&self, path: &Path) -> bool {
         path.starts_with(&self.folder)
             || self.is_replaced_by_entries(path)
             || (is_below(path, &self.read) || is_below(path, &self.write)) && !self.is_hidden(path)

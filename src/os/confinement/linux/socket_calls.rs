@@ -1,58 +1,172 @@
-//! Connects the sockets of a confined program, except to djdns and to services that would start a program for it.
+//! Connects the sockets of a confined program to what its owner has allowed, and never to djdns or to services that would start a
+//! program for it.
 
 use std::{
+    collections::VecDeque,
     ffi::OsStr,
     io,
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6, UdpSocket},
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6},
     os::{fd::OwnedFd, unix::ffi::OsStrExt},
     path::Path,
+    sync::Mutex,
 };
 
+use djdns_base::util::mutex::lock;
 use rustix::{
     io::Errno,
     net::{
-        SocketAddrUnix, SocketType, connect, connect_unspec, netlink::SocketAddrNetlink,
-        sockopt::socket_type,
+        AddressFamily, SocketAddrUnix, SocketType, connect, connect_unspec, listen,
+        netlink::SocketAddrNetlink,
+        sockopt::{socket_domain, socket_type},
     },
 };
+use socket2::SockRef;
 
 use super::{
     caller::{InterceptedSyscall, ResolvedFile, SyscallReply},
     paths::{FileAccess, descriptor_path},
 };
-use crate::tcp_owner;
+use crate::{
+    confinement::NetworkAccess,
+    interfaces::{self, RouteKind},
+    tcp_owner::{self, ListenerId},
+};
 
 /// The size of `struct sockaddr_storage`.
-const ADDRESS_BYTES_MAX: usize = 128;
+pub(super) const ADDRESS_BYTES_MAX: usize = 128;
+/// The port of the nameservers in `/etc/resolv.conf`.
+const NAMESERVER_PORT: u16 = 53;
+/// Linux gives the loopback interface this index in every network namespace.
+const LOOPBACK_INTERFACE: u32 = 1;
+/// The newest listening sockets of a program that are remembered (choice: its default limit of open files).
+const OWN_LISTENERS_MAX: usize = 1024;
 
-/// Performs connect(2), which may block. `open_ports` are the TCP ports of djdns that the program may use.
-pub(super) fn perform_connect(
-    call: &InterceptedSyscall,
-    access: &FileAccess,
-    open_ports: &[u16],
-) -> io::Result<SyscallReply> {
-    let length =
-        usize::try_from(call.int_argument(2)).ok().filter(|length| *length <= ADDRESS_BYTES_MAX);
-    let bytes = call.bytes(1, length.ok_or(Errno::INVAL)?)?;
-    let (family, rest) = bytes.split_first_chunk::<2>().ok_or(Errno::INVAL)?;
-    let socket = call.descriptor(0)?;
-    match libc::c_int::from(u16::from_ne_bytes(*family)) {
-        libc::AF_UNIX => connect_unix_socket(call, access, &socket, rest)?,
-        family @ (libc::AF_INET | libc::AF_INET6) => {
-            let address =
-                parse_socket_address(family == libc::AF_INET6, rest).ok_or(Errno::INVAL)?;
-            let is_checked = socket_type(&socket)? == SocketType::STREAM
-                && !open_ports.contains(&address.port());
-            if is_checked && leads_to_djdns(address) {
-                return Err(Errno::ACCESS.into());
+/// A `struct sockaddr`.
+pub(super) enum Destination<'a> {
+    Internet(SocketAddr),
+    /// The name of a Unix socket.
+    Unix(&'a [u8]),
+    /// Any netlink address stands for the kernel.
+    Kernel,
+    Unspecified,
+}
+
+impl Destination<'_> {
+    pub(super) fn parse(bytes: &[u8]) -> Result<Destination<'_>, Errno> {
+        let (family, rest) = bytes.split_first_chunk::<2>().ok_or(Errno::INVAL)?;
+        match libc::c_int::from(u16::from_ne_bytes(*family)) {
+            family @ (libc::AF_INET | libc::AF_INET6) => {
+                let address = parse_socket_address(family == libc::AF_INET6, rest);
+                address.map(Destination::Internet).ok_or(Errno::INVAL)
             }
-            connect(&socket, &address)?;
+            libc::AF_UNIX => Ok(Destination::Unix(rest)),
+            libc::AF_NETLINK => Ok(Destination::Kernel),
+            libc::AF_UNSPEC => Ok(Destination::Unspecified),
+            _ => Err(Errno::AFNOSUPPORT),
         }
-        libc::AF_NETLINK => connect(&socket, &SocketAddrNetlink::new(0, 0))?,
-        libc::AF_UNSPEC => connect_unspec(&socket)?,
-        _ => return Err(Errno::AFNOSUPPORT.into()),
     }
-    Ok(SyscallReply::Done)
+}
+
+/// Decides which addresses a program reaches.
+pub(super) struct SocketGuard {
+    access: NetworkAccess,
+    /// The TCP sockets on which the program has listened. Its processes may connect to each other.
+    own_listeners: Mutex<VecDeque<ListenerId>>,
+}
+
+impl SocketGuard {
+    pub(super) fn new(access: NetworkAccess) -> SocketGuard {
+        SocketGuard { access, own_listeners: Mutex::default() }
+    }
+
+    /// Performs connect(2), which may block.
+    pub(super) fn perform_connect(
+        &self,
+        call: &InterceptedSyscall,
+        files: &FileAccess,
+    ) -> io::Result<SyscallReply> {
+        let length = usize::try_from(call.int_argument(2)).ok();
+        let length = length.filter(|length| *length <= ADDRESS_BYTES_MAX).ok_or(Errno::INVAL)?;
+        let bytes = call.bytes(1, length)?;
+        let socket = call.descriptor(0)?;
+        match Destination::parse(&bytes)? {
+            Destination::Internet(address) => {
+                self.check_destination(&socket, address)?;
+                connect(&socket, &address)?;
+            }
+            Destination::Unix(name) => connect_unix_socket(call, files, &socket, name)?,
+            Destination::Kernel => connect(&socket, &SocketAddrNetlink::new(0, 0))?,
+            Destination::Unspecified => connect_unspec(&socket)?,
+        }
+        Ok(SyscallReply::Done)
+    }
+
+    /// Performs listen(2). A program without the network must not get it from a machine that connects to it.
+    pub(super) fn perform_listen(&self, call: &InterceptedSyscall) -> io::Result<SyscallReply> {
+        let socket = call.descriptor(0)?;
+        let is_tcp = socket_domain(&socket)? != AddressFamily::UNIX;
+        if is_tcp && !self.access.has_network {
+            return Err(Errno::ACCESS.into());
+        }
+
+        // The program can connect as soon as the socket listens.
+        let mut listeners = lock(&self.own_listeners);
+        listen(&socket, call.int_argument(1))?;
+        if is_tcp {
+            listeners.truncate(OWN_LISTENERS_MAX - 1);
+            listeners.push_front(ListenerId::for_socket(&socket)?);
+        }
+        Ok(SyscallReply::Done)
+    }
+
+    /// Fails unless the program may connect this socket to the address, or send a datagram there.
+    pub(super) fn check_destination(
+        &self,
+        socket: &OwnedFd,
+        address: SocketAddr,
+    ) -> io::Result<()> {
+        // The scope of an IPv6 address binds a socket to that interface, also if its call then fails.
+        let interface = SockRef::from(socket).device_index_v4()?;
+        let is_looped = interface.is_some_and(|index| index.get() == LOOPBACK_INTERFACE);
+        let is_permitted = match interfaces::find_route_kind(address.ip()) {
+            Some(RouteKind::Remote) => self.access.has_network,
+            Some(RouteKind::Local) => {
+                self.is_local_port_open(address, socket_type(socket)? == SocketType::STREAM)?
+            }
+            Some(RouteKind::Group) => false,
+            None => return Err(Errno::NETUNREACH.into()),
+        };
+        if is_permitted && !is_looped { Ok(()) } else { Err(Errno::ACCESS.into()) }
+    }
+
+    fn is_local_port_open(&self, address: SocketAddr, is_tcp: bool) -> Result<bool, Errno> {
+        let NetworkAccess { has_network, local_ports, dns_ports } = &self.access;
+        let port = address.port();
+        if *has_network && port == NAMESERVER_PORT {
+            return Ok(true);
+        }
+
+        let is_named = local_ports.contains(&port);
+        if !is_tcp || dns_ports.contains(&port) {
+            return Ok(is_named);
+        }
+
+        let address = match address.ip().to_canonical() {
+            ip if ip.is_ipv4() => SocketAddr::new(ip, port),
+            _ => address,
+        };
+        Ok(match tcp_owner::listener(address) {
+            // The daemon is this process's parent.
+            Ok(Some(listener)) if is_named => {
+                !listener.is_of_program(std::os::unix::process::parent_id())
+            }
+            Ok(Some(listener)) => lock(&self.own_listeners).contains(&listener),
+            Ok(None) if is_named => true,
+            // Programs poll for a server that they have just started, and try the next address after this error.
+            Ok(None) => return Err(Errno::CONNREFUSED),
+            Err(_) => false,
+        })
+    }
 }
 
 /// Connects to a Unix socket where the program may write. An abstract address has no such place.
@@ -95,26 +209,6 @@ fn parse_socket_address(is_ipv6: bool, bytes: &[u8]) -> Option<SocketAddr> {
     };
     let scope = scope.first_chunk::<4>().map_or(0, |scope| u32::from_ne_bytes(*scope));
     Some(SocketAddrV6::new(ip, port, 0, scope).into())
-}
-
-/// Whether the daemon, which is this process's parent, or another djdns would accept a connection. In doubt it would.
-fn leads_to_djdns(address: SocketAddr) -> bool {
-    let mut source = match address.ip().to_canonical() {
-        ip if ip.is_ipv4() => SocketAddr::new(ip, address.port()),
-        _ => address,
-    };
-    let listener = tcp_owner::listener(source);
-    source.set_port(0);
-    // A listener on all addresses is also found for an address of another machine.
-    let is_remote = || {
-        UdpSocket::bind(source).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
-    };
-    match listener {
-        Ok(None) => false,
-        _ if is_remote() => false,
-        Ok(Some(listener)) => listener.is_of_program(std::os::unix::process::parent_id()),
-        Err(_) => true,
-    }
 }
 
 #[cfg(test)]

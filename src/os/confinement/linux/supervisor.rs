@@ -18,16 +18,17 @@ use super::{
     caller::{InterceptedSyscall, SyscallReply},
     file_calls::FileSyscall,
     paths::FileAccess,
-    processes, socket_calls,
+    processes, send_calls,
+    socket_calls::SocketGuard,
 };
 
-/// Connections that are being made at a time, each by a thread (choice: more than a download manager makes).
-const CONCURRENT_CONNECTS_MAX: usize = 128;
+/// Calls that connect or send at a time, each in a thread (choice: more than a download manager makes).
+const BLOCKING_CALLS_MAX: usize = 128;
 
 /// The access that the supervisor permits.
 pub(super) struct SupervisorRules {
     pub files: FileAccess,
-    pub open_ports: Vec<u16>,
+    pub sockets: SocketGuard,
     pub file_bytes: u64,
 }
 
@@ -50,7 +51,10 @@ impl Supervisor {
             // The caller may have been interrupted meanwhile.
             let Ok((id, call)) = self.receive() else { continue };
             match call.number {
-                libc::SYS_connect => self.connect(id, call),
+                libc::SYS_connect | libc::SYS_sendto | libc::SYS_sendmsg | libc::SYS_sendmmsg => {
+                    self.perform_in_thread(id, call);
+                }
+                libc::SYS_listen => self.reply(id, self.rules.sockets.perform_listen(&call)),
                 _ => self.reply(id, self.handle_syscall(&call)),
             }
         }
@@ -86,14 +90,19 @@ impl Supervisor {
         Ok(SyscallReply::Continue)
     }
 
-    fn connect(self: &Arc<Self>, id: u64, call: InterceptedSyscall) {
+    /// Performs a call on a socket, which may block.
+    fn perform_in_thread(self: &Arc<Self>, id: u64, call: InterceptedSyscall) {
         let supervisor = self.clone();
-        let connect = move || {
-            let SupervisorRules { files, open_ports, .. } = &supervisor.rules;
-            supervisor.reply(id, socket_calls::perform_connect(&call, files, open_ports));
+        let perform = move || {
+            let SupervisorRules { files, sockets, .. } = &supervisor.rules;
+            let reply = match call.number {
+                libc::SYS_connect => sockets.perform_connect(&call, files),
+                _ => send_calls::perform_send(&call, sockets),
+            };
+            supervisor.reply(id, reply);
         };
-        if Arc::strong_count(self) > CONCURRENT_CONNECTS_MAX
-            || thread::Builder::new().spawn(connect).is_err()
+        if Arc::strong_count(self) > BLOCKING_CALLS_MAX
+            || thread::Builder::new().spawn(perform).is_err()
         {
             self.reply(id, Err(Errno::AGAIN.into()));
         }

@@ -52,7 +52,7 @@ impl ConfinementSupport {
     }
 
     /// The first missing means that a task needs.
-    pub fn find_gap(&self, has_network: bool) -> Option<ConfinementGap> {
+    pub fn find_gap(&self, has_sockets: bool) -> Option<ConfinementGap> {
         let can_signal = self.landlock < Some(LANDLOCK_SIGNAL_VERSION);
         if self.landlock.is_none() {
             Some(ConfinementGap::Landlock { is_forbidden: self.is_landlock_forbidden })
@@ -61,7 +61,7 @@ impl ConfinementSupport {
         } else if !self.can_supervise {
             Some(ConfinementGap::Supervision { can_signal })
         } else {
-            (has_network && !self.can_connect).then_some(ConfinementGap::Connections)
+            (has_sockets && !self.can_connect).then_some(ConfinementGap::Connections)
         }
     }
 }
