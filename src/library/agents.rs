@@ -92,7 +92,7 @@ impl Client {
         djdns_agents::client::permissions::agent_permissions(&mut self.0, name)
     }
 
-    /// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access to files.
+    /// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access.
     ///
     /// A value that began as [`AgentPermissions::default`] changes only the fields that you have set. To lift a restriction or to
     /// empty a list, edit the value from [`Client::agent_permissions`], which replaces every field.
@@ -109,8 +109,11 @@ impl Client {
 
     /// Gives a task to an agent with this capability, and returns without waiting for the result.
     ///
+    /// The agent's owner can read the input. So the task goes to an agent of the user or of a member of her clubs, unless
+    /// [`TaskOptions::to`] names another. The agent of a former member gets no task.
+    ///
     /// # Errors
-    /// If no daemon runs, no agent has the capability, or the input is unreadable or too large.
+    /// If no daemon runs, no such agent has the capability, or the input is unreadable or too large.
     pub fn start_task(
         &mut self,
         capability: &str,

@@ -56,6 +56,10 @@ pub enum InternalProblem {
     ///
     /// Remedy: To open an agent again, run `djdns agent restrict NAME --only-from anyone`.
     AgentsClosed { names: Vec<String> },
+    /// An update has taken the network and their program's folder from the tasks of agents. `djdns status` shows this once.
+    ///
+    /// Remedy: Run `djdns agent restrict NAME` with `--network`, `--allow-port` or `--allow-read` for what a program needs.
+    AgentsRestricted { names: Vec<String> },
     /// A name leads to this machine, but its service is no longer shared, because the name was withdrawn or removed meanwhile.
     ///
     /// Remedy: Share it again with the command in the message, or run `djdns unshare`.

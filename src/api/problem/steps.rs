@@ -406,9 +406,11 @@ fn help_for_internal(problem: &InternalProblem) -> ProblemHelp {
         NotCarriedOver(_) | OutdatedLink(_) | AwaitingNews { .. } => WAITING,
         RootNamesHidden { .. } | LastGoodSettings { .. } | HomeNetwork(_) => change_settings(),
         // An agent is a program that its owner has set up with commands.
-        AgentsPaused { .. } | AgentsClosed { .. } | Nameserver(_) | Uncertifiable(_) => {
-            ADMINISTRATOR
-        }
+        AgentsPaused { .. }
+        | AgentsClosed { .. }
+        | AgentsRestricted { .. }
+        | Nameserver(_)
+        | Uncertifiable(_) => ADMINISTRATOR,
     }
 }
 

@@ -1,4 +1,4 @@
-//! The sentences about agents that an update has paused or closed.
+//! The sentences about agents that an update has paused, closed or restricted.
 
 use djdns_base::util::advice::{Advice, advice};
 
@@ -7,6 +7,14 @@ pub(super) fn describe_paused_agents(names: &[String]) -> Advice {
         "these agents run no tasks until you choose what they may write: {}", names.join(", ");
         "They were made with djdns 0.2, whose tasks could write all your files\n\
          `djdns agent restrict NAME` confines an agent like a new one. Add --allow-read or --allow-write for further folders"
+    )
+}
+
+pub(super) fn describe_restricted_agents(names: &[String]) -> Advice {
+    advice!(
+        "since the update, these agents have only what you allow them: {}", names.join(", ");
+        "Their tasks get no network, no port of this machine, and no file beside their program\n\
+         If a program needs these, run `djdns agent restrict NAME` with --network, --allow-port or --allow-read"
     )
 }
 

@@ -212,6 +212,7 @@ fn describe_internal_problem(
         Grants(problem) => problem.advice(command, people),
         AgentsPaused { names } => super::confinement::describe_paused_agents(names),
         AgentsClosed { names } => super::confinement::describe_closed_agents(names),
+        AgentsRestricted { names } => super::confinement::describe_restricted_agents(names),
         ShareEnded { service, cause } => cause.advice(service, command),
         Seats(problem) => problem.advice(people),
         Trust(problem) => problem.advice(people),

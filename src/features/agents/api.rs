@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub use self::reports::{
     Agent, AgentMessage, AgentOffer, Delivery, DeliveryState, Mailbox, Task, TaskStatus,
 };
-use super::{Attachment, policy::Policy};
+use super::Attachment;
 
 /// Why a request about agents has failed.
 #[derive(Debug)]
@@ -30,6 +30,15 @@ pub(crate) enum AgentError {
     },
     NotOffered {
         capability: String,
+    },
+    /// Only agents that the user has to name offer the capability.
+    OfferedByStrangers {
+        capability: String,
+        names: Vec<String>,
+    },
+    /// The agent runs on the machine of a person who has left the club.
+    OfFormerMember {
+        name: String,
     },
     UnknownTask {
         prefix: String,
@@ -76,20 +85,12 @@ pub struct NewProgram {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NewTask {
     pub from: Option<String>,
-    /// The agent that is to do it. None: any that offers the capability.
+    /// The agent that is to do it. None: any of the user or of her clubs' members that offers the capability.
     pub to: Option<String>,
     pub capability: String,
     pub input: Attachment,
     /// Seconds until the result is of no use.
     pub within: u64,
-}
-
-/// The permissions of an agent's tasks.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct PolicyReport {
-    pub policy: Policy,
-    /// Whether tasks read the folder of the program, and not only its file.
-    pub reads_program_folder: bool,
 }
 
 /// The sender of a message or a task.

@@ -39,6 +39,14 @@ pub(crate) struct Task {
     pub only: Option<Recipient>,
 }
 
+/// Why a task is taken back from an agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Withdrawal {
+    FormerMember,
+    /// The user has not named the agent, and it is neither hers nor a member's.
+    NotNamed,
+}
+
 /// The reason of a task that has reached its deadline.
 const DEADLINE_REASON: &str = "no agent completed the task in time";
 
@@ -119,10 +127,43 @@ impl Agents {
         self.asked.insert(asked.id, Arc::new(asked));
     }
 
-    /// Gives open tasks to the next agents where that is due. `offers`: agents that offer a capability.
+    /// Takes open tasks back from the agents that may not have them. [`Agents::advance`] then chooses other agents.
+    pub(crate) fn withdraw_tasks(
+        &mut self,
+        find_withdrawal: &dyn Fn(&Agents, &RequestedTask, &Recipient) -> Option<Withdrawal>,
+        now: Timestamp,
+    ) {
+        let open = self.asked.values().filter(|asked| !asked.state.is_final());
+        for asked in open.cloned().collect::<Vec<_>>() {
+            for past in
+                asked.attempts.iter().filter(|past| !past.state.is_some_and(TaskState::is_final))
+            {
+                let Some(why) = find_withdrawal(self, &asked, &past.to) else { continue };
+                let waiting = self.outgoing(&past.task);
+                // Stopping an agent that has the input already would protect nothing. A former member must not deliver a result either.
+                if waiting.is_none() && why == Withdrawal::NotNamed {
+                    continue;
+                }
+
+                // A message is encrypted just before it first leaves this node.
+                if waiting.is_none_or(|message| message.sealed.is_some()) {
+                    self.send_cancel(&asked, past, now);
+                }
+                self.drop_outgoing(&past.task);
+                self.record_attempt_state(
+                    &asked.id,
+                    &past.task,
+                    TaskState::Canceled,
+                    &why.to_string(),
+                );
+            }
+        }
+    }
+
+    /// Gives open tasks to the next agents where that is due. `offers`: the agents that may get a task with a capability.
     pub(crate) fn advance(
         &mut self,
-        offers: &dyn Fn(&str) -> Vec<Recipient>,
+        offers: &dyn Fn(&Agents, &str) -> Vec<Recipient>,
         random: &mut dyn FnMut() -> [u8; 32],
         now: u64,
     ) {
@@ -143,7 +184,7 @@ impl Agents {
             };
             let mut next = match &asked.only {
                 Some(only) => vec![only.clone()],
-                None => offers(&asked.capability),
+                None => offers(self, &asked.capability),
             };
             next.retain(|recipient| !tried(recipient));
             // An agent of this node gets it when its inbox has space.
@@ -218,7 +259,9 @@ impl Agents {
             return;
         }
         let words = match asked.attempts.last() {
-            None => format!("no agent listed in this node's pages offers `{}`", asked.capability),
+            None => {
+                format!("no agent of yours or of your clubs' members offers `{}`", asked.capability)
+            }
             Some(last) => last.describe_outcome(),
         };
         self.end_sent_task(asked, TaskState::Failed, &words, now);
@@ -240,11 +283,16 @@ impl Agents {
         }
     }
 
-    /// Takes the report of an agent about a task that it got. Others are not believed.
+    /// Takes the report of an agent about a task that it got. Others are not believed, nor is one from which the task was withdrawn.
     pub(super) fn on_task_report(&mut self, from: &PublicKey, report: &Report, now: Timestamp) {
         let raw = from.raw();
         let is_its = |asked: &&Arc<RequestedTask>| {
-            asked.attempts.iter().any(|past| past.task == report.task && past.to.agent == raw)
+            let mut attempts = asked.attempts.iter();
+            attempts.any(|past| {
+                past.task == report.task
+                    && past.to.agent == raw
+                    && past.state != Some(TaskState::Canceled)
+            })
         };
         let Some(asked) = self.asked.values().find(is_its).cloned() else { return };
         let id = asked.id;

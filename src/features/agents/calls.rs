@@ -3,7 +3,10 @@
 use djdns_api::control::call::declare_calls;
 use djdns_base::{id::Id, key::RawKey};
 
-use super::{api::*, policy::PolicyChange};
+use super::{
+    api::*,
+    policy::{Policy, PolicyChange},
+};
 
 declare_calls! {
     /// Creates an agent. The change applies to the default policy.
@@ -11,8 +14,8 @@ declare_calls! {
     /// Reports the settings of an agent, after replacing them by `new`.
     ConfigureAgent { name: String, new: Option<Box<NewAgent>> } -> Box<NewAgent>;
     /// Reports the policy of an agent with a program, after a change.
-    ChangeAgentPolicy { name: String, change: Option<PolicyChange> } -> PolicyReport;
-    /// Notes that `status` has named the agents that a migration has closed.
+    ChangeAgentPolicy { name: String, change: Option<PolicyChange> } -> Policy;
+    /// Notes that `status` has named the agents that a migration has closed or restricted.
     MarkClosingsReported -> ();
     /// The user's agents on this node.
     ListAgents -> Vec<Agent>;

@@ -46,7 +46,7 @@ use super::{
     client::{
         AgentOffer, AgentOptions, AgentProgram,
         messages::{AgentMessage, Delivery, DeliveryState, Mailbox},
-        permissions::AgentPermissions,
+        permissions::{AgentPermissions, PermissionChange},
         tasks::{Task, TaskInput, TaskOptions, TaskStatus},
     },
     limits::MESSAGE_TEXT_BYTES_MAX,
@@ -100,9 +100,9 @@ enum AgentSubcommand {
     ///
     /// The agent works for the members of its page, or without a page for this machine. --only-from changes that.
     ///
-    /// Each task is confined: it reads the system and the program's folder, and writes only its own temporary folder. In or
-    /// above a home folder it reads only the program's file. It never gets the keys or data of djdns. Only Linux with Landlock and
-    /// seccomp can confine tasks, so --run is refused elsewhere.
+    /// Each task is confined: it reads the system and the program's file, writes only its own temporary folder, and has no
+    /// network. --allow-read, --allow-write, --network and --allow-port give it more, but never the keys or data of djdns. Only
+    /// Linux with Landlock and seccomp can confine tasks, so --run is refused elsewhere.
     #[command(
         after_help = "EXAMPLE\n  djdns agent new modeller --page lab.ct --capability cad.model --run ./model.sh"
     )]
@@ -199,7 +199,8 @@ enum AgentSubcommand {
     },
     /// Give a task to an agent, and wait for its result.
     ///
-    /// The task goes to an agent that offers the capability, and to another agent if the first fails or is late.
+    /// The task goes to an agent of yours or of your clubs' members that offers the capability, and to another such agent if the
+    /// first fails or is late. Any other agent gets it only with --to, because an agent's owner can read the input.
     /// Input and result are encrypted in transit.
     #[command(after_help = "EXAMPLE\n  djdns agent ask cad.model --input part.json -o out.stl")]
     #[command(add = prints::<TaskResultJson>().or::<TaskJson>("with --no-wait"))]
@@ -212,7 +213,7 @@ enum AgentSubcommand {
         /// Write the result to this file [default: standard output]
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
-        /// Only this agent: its name in a page, or its key
+        /// Only this agent, also if it is a stranger's: its name in a page, or its key
         #[arg(long, value_name = "AGENT")]
         to: Option<String>,
         /// Give up after this time [default: 1h]
@@ -277,9 +278,9 @@ impl AgentCommand {
                 casting,
             } => {
                 let permissions: AgentPermissions = permissions.into();
-                if run.is_none() && permissions != AgentPermissions::default() {
+                if run.is_none() && permissions.to_change() != PermissionChange::default() {
                     return Err(ClientError::invalid(
-                        "--allow-read, --allow-write, --no-network and --only-from apply to tasks, so they need --run",
+                        "the options for files, the network, ports and senders apply to tasks, so they need --run",
                     ));
                 }
                 let program = run.map(AgentProgram::new).map(|default| AgentProgram {
@@ -293,8 +294,8 @@ impl AgentCommand {
                 create_agent(context, &name, &options, &casting)
             }
             AgentSubcommand::Show { name } => {
-                let report = send_policy_request(context, &name, None)?;
-                permissions::print_permissions(context, report)
+                let policy = send_policy_request(context, &name, None)?;
+                permissions::print_permissions(context, policy)
             }
             AgentSubcommand::Restrict(restrict) => restrict.run(context),
             AgentSubcommand::Edit(edit) => edit.run(context),

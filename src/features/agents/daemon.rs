@@ -12,7 +12,7 @@ use std::{
     thread,
 };
 
-use djdns_api::text::plain_text::sanitize;
+use djdns_api::text::{plain_text::sanitize, shell_word::shell_quote};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_content::limits::*;
 use djdns_node::Node;
@@ -33,7 +33,7 @@ use super::{
     limits::{ATTACHMENT_INLINE_BYTES_MAX, JOBS_AT_ONCE, REPORT_WORDS_BYTES_MAX},
 };
 use crate::node::{
-    agent_state, has_agents, look_after_agents, time_until_task_due,
+    agent_state, has_agents, look_after_agents, recipients::is_former_machine, time_until_task_due,
     unconfirmed::is_agent_unconfirmed, with_agents,
 };
 
@@ -45,7 +45,7 @@ pub mod secrets;
 use confine::{INPUT_FILE, STDERR_FILE, STDOUT_FILE};
 use fetch::fetch_attachment;
 pub(crate) use launch::TaskLauncher;
-use launch::remove_folder;
+use launch::{list_closed_neighbours, remove_folder};
 
 /// The exit status by which a program says that it needs another input (`EX_DATAERR` of sysexits.h).
 const NEEDS_INPUT_EXIT_CODE: i32 = 65;
@@ -95,7 +95,11 @@ fn start_ready_jobs(
         let running: Vec<Id> = lock(busy).iter().copied().collect();
         let now = node.now();
         let next = with_agents(node, |agents| {
-            agents.reject_unauthorized_tasks(&|| node.current_pages(), Timestamp(now));
+            agents.reject_unauthorized_tasks(
+                &|| node.current_pages(),
+                &|page, machine| is_former_machine(node, page, machine),
+                Timestamp(now),
+            );
             agents.reject_tasks_of_closed_agents(
                 &|own| is_agent_unconfirmed(node, own),
                 Timestamp(now),
@@ -204,7 +208,7 @@ fn run_job_in_folder(
     // The agent may have come from another machine, or the kernel may have changed.
     let agent = PublicKey::from_prevalidated(job.agent);
     let policy = with_agents(node, |agents| agents.policy(&agent)).map_err(io::Error::other)?;
-    if let Some(gap) = ConfinementSupport::get().find_gap(!policy.is_offline) {
+    if let Some(gap) = ConfinementSupport::get().find_gap(policy.has_sockets()) {
         return failed(&confinement::refusal().unwrap_or_else(|| gap.advice().fact));
     }
     let is_wanted = || with_agents(node, |agents| agents.is_wanted(id)).unwrap_or(true);
@@ -262,15 +266,39 @@ fn run_job_in_folder(
             let state = TaskState::InputRequired;
             Ok(Outcome { state, note: words.clone(), words, result: None })
         }
-        ended => {
-            let words = match ended {
-                Ok(status) => format!("the agent's program ended with exit status {status}"),
-                Err(_) if said.trim().is_empty() => "the agent's program was killed".to_owned(),
-                Err(_) => sanitize(said.trim()),
+        Ok(status) => {
+            let mut words = format!("the agent's program ended with exit status {status}");
+            // The kernel does not say which file it has denied, so the program's errors have to.
+            let closed = list_closed_neighbours(&program.path, &policy);
+            if !closed.is_empty() {
+                words += ". If it needs a file beside the program, its owner opens that with --allow-read";
+            }
+            let mut note = note(&words);
+            if let Some(path) = find_named_path(&closed, &errors) {
+                let path = sanitize(&path.to_string_lossy());
+                note += &format!("\nit may need --allow-read {}", shell_quote(&path));
+            }
+            Ok(Outcome { state: TaskState::Failed, note, words, result: None })
+        }
+        Err(_) => {
+            let words = match said.trim() {
+                "" => "the agent's program was killed".to_owned(),
+                said => sanitize(said),
             };
             Ok(Outcome { state: TaskState::Failed, note: note(&words), words, result: None })
         }
     }
+}
+
+/// The last of these paths that a program's errors name in full.
+fn find_named_path<'a>(paths: &'a [PathBuf], errors: &str) -> Option<&'a PathBuf> {
+    let find_end = |path: &'a PathBuf| {
+        let text = path.to_str()?;
+        let end = errors.rfind(text)? + text.len();
+        let is_whole = !errors[end..].starts_with(|next: char| next.is_alphanumeric());
+        is_whole.then_some((end, path))
+    };
+    paths.iter().filter_map(find_end).max().map(|(_, path)| path)
 }
 
 /// The first bytes of a text file, or its last ones, as many as fit in a report.

@@ -20,15 +20,17 @@ use super::{
     RequestedTask, TaskState,
     api::{
         Agent, AgentError, AgentMessage, AgentOffer, Delivery, DeliveryState, Mailbox, NewAgent,
-        NewProgram, NewTask, PolicyReport, Task, TaskStatus,
+        NewProgram, NewTask, Task, TaskStatus,
     },
     attachment::PLAIN_BYTES_MAX,
     calls,
-    daemon::launch::find_program_folder,
     limits::{JOB_BYTES_MIN, JOB_OUTPUT},
-    node::ListedAgent,
+    node::{
+        ListedAgent,
+        recipients::{AgentOwner, Recipients},
+    },
     own::Program,
-    policy::{PolicyChange, Sender},
+    policy::{Policy, PolicyChange, Sender},
 };
 use crate::{
     node::{advance_tasks, agent_state, agents_in_pages, recipient, refresh_agents, with_agents},
@@ -251,14 +253,14 @@ fn get_or_change_policy(
     user: RequestingUser,
     name: &str,
     change: Option<PolicyChange>,
-) -> Result<PolicyReport, Failure> {
+) -> Result<Policy, Failure> {
     let name = find_local_name(node, name)?;
     let agent = update_agents(node, |agents| find_owned_agent(agents, user, &name).cloned())?;
-    let Some(program) = &agent.program else {
+    if agent.program.is_none() {
         return Err(Failure::refused(format!(
             "the agent `{name}` has no program, so it takes no tasks"
         )));
-    };
+    }
     if let Some(change) = change {
         check_system_supported()?;
         if !user.is_operator() {
@@ -270,9 +272,7 @@ fn get_or_change_policy(
         with_agents(node, |agents| agents.change_policy(&agent, change))?;
     }
 
-    let policy = with_agents(node, |agents| agents.policy(&agent.public()))?;
-    let reads_program_folder = find_program_folder(&program.path, &policy).is_some();
-    Ok(PolicyReport { policy, reads_program_folder })
+    with_agents(node, |agents| agents.policy(&agent.public()))
 }
 
 /// A page lists one agent at a name.
@@ -360,10 +360,7 @@ fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<Agent>, Fail
 }
 
 fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<AgentOffer>, Failure> {
-    let listed = agents_in_pages(node);
-    let is_meant = |agent: &&ListedAgent| {
-        capability.is_none_or(|wanted| agent.entry.capabilities.iter().any(|name| name == wanted))
-    };
+    let recipients = Recipients::load(node);
     with_agents(node, |agents| {
         let offer = |agent: &ListedAgent| {
             let key = agent.entry.agent;
@@ -378,9 +375,10 @@ fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<AgentOffer>,
                 capabilities: agent.entry.capabilities.clone(),
                 description: words.unwrap_or_default(),
                 is_own: agents.own_agent(&key).is_some(),
+                is_trusted: recipients.find_owner(agents, agent) == AgentOwner::Trusted,
             }
         };
-        let mut offers: Vec<AgentOffer> = listed.iter().filter(is_meant).map(offer).collect();
+        let mut offers = Vec::from_iter(recipients.offering(capability).into_iter().map(offer));
         offers.sort_by(|left, other| left.name.cmp(&other.name));
         offers
     })
@@ -484,17 +482,15 @@ fn resolve_recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
         })?;
         return Ok(Recipient { agent: key.raw(), name: key.stub(), hints });
     }
+    // First, because a stranger's page can have the name of an agent of this node.
+    if let Ok(key) = with_agents(node, |agents| agents.named(to).map(OwnAgent::public))? {
+        return Ok(Recipient { agent: key.raw(), name: to.to_owned(), hints: Vec::new() });
+    }
     let name = to_ascii(to).and_then(|ascii| Name::parse(&ascii)).map(|name| name.to_string());
     let name =
         name.map_err(|error| Failure::refused(format!("`{to}` is not a valid name: {error}")))?;
-    if let Some(agent) = listed.iter().find(|agent| agent.name == name.trim_end_matches('.')) {
-        return Ok(recipient(node, agent));
-    }
-    let own = with_agents(node, |agents| agents.named(to).map(OwnAgent::public))?;
-    match own {
-        Ok(key) => Ok(Recipient { agent: key.raw(), name: to.to_owned(), hints: Vec::new() }),
-        Err(_) => Err(AgentError::NotListed { name: to.to_owned() }.into()),
-    }
+    let agent = listed.iter().find(|agent| agent.name == name.trim_end_matches('.'));
+    Ok(recipient(node, agent.ok_or_else(|| AgentError::NotListed { name: to.to_owned() })?))
 }
 
 /// How many other nodes keep a message. If only this node has it, it has not been sent yet.
@@ -595,9 +591,7 @@ fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<Task, F
         return Err(Failure::refused("the input is too long"));
     }
     let only = to.map(|to| resolve_recipient(node, &to)).transpose()?;
-    if only.is_none() && find_offers(node, Some(&capability))?.is_empty() {
-        return Err(not_offered_error(&capability));
-    }
+    list_candidates(node, only.as_ref(), &capability)?;
     let from = find_or_create_sender(node, user, from.as_deref())?;
     if let Some(content) = input.content() {
         // Until now it counts as added by a person.
@@ -612,30 +606,29 @@ fn start_task(node: &Node, user: RequestingUser, new: NewTask) -> Result<Task, F
     find_task_by_id_prefix(node, user, &id.to_string())
 }
 
-fn not_offered_error(capability: &str) -> Failure {
-    AgentError::NotOffered { capability: capability.to_owned() }.into()
+/// The agents that may get a new task. Fails if there is none.
+fn list_candidates(
+    node: &Node,
+    named: Option<&Recipient>,
+    capability: &str,
+) -> Result<Vec<RawKey>, Failure> {
+    let recipients = Recipients::load(node);
+    Ok(with_agents(node, |agents| recipients.list_candidates(agents, named, capability))??)
 }
 
 /// The longest input that any agent for a task may take. A card does not state the agent's limit, so an agent of another
 /// node may take all that the protocol allows.
 fn input_bytes_max(node: &Node, to: Option<&str>, capability: &str) -> Result<u64, Failure> {
-    let candidates: Vec<PublicKey> = match to {
-        Some(to) => vec![PublicKey::from_prevalidated(resolve_recipient(node, to)?.agent)],
-        None => {
-            let listed = agents_in_pages(node).into_iter().map(|agent| agent.entry);
-            let offering =
-                listed.filter(|entry| entry.capabilities.iter().any(|name| name == capability));
-            offering.map(|entry| entry.agent).collect()
-        }
-    };
+    let named = to.map(|to| resolve_recipient(node, to)).transpose()?;
+    let candidates = list_candidates(node, named.as_ref(), capability)?;
     let longest = with_agents(node, |agents| {
-        let limit = |key| match agents.own_agent(key) {
+        let limit = |key: &RawKey| match agents.own_agent(&PublicKey::from_prevalidated(*key)) {
             Some(own) => own.program.as_ref().map_or(JOB_OUTPUT, |program| program.output),
             None => PLAIN_BYTES_MAX,
         };
         candidates.iter().map(limit).max()
     })?;
-    Ok(longest.ok_or_else(|| not_offered_error(capability))?.min(PLAIN_BYTES_MAX))
+    Ok(longest.unwrap_or_default().min(PLAIN_BYTES_MAX))
 }
 
 fn report_sent_task(node: &Node, agents: &Agents, asked: &RequestedTask) -> Task {

@@ -3,7 +3,8 @@
 //! An agent signs its card itself, so the card alone could name any node. A card has no field for the signature, and older
 //! nodes refuse further fields. So its two halves travel as capabilities, which no node shows or acts on.
 //!
-//! An agent with more than 14 capabilities has no space for them. `--only-from` then admits it only by its own key.
+//! An agent with more than 14 capabilities has no space for them. `--only-from` then admits it only by its own key, and it gets
+//! tasks of other machines only with `--to`.
 
 use data_encoding::BASE64URL_NOPAD;
 use djdns_base::{

@@ -55,7 +55,7 @@ struct Agents;
 
 impl NodeFeature for Agents {
     fn migration_steps(&self) -> &'static [MigrationStep] {
-        &[store::migration::CLOSE_STORED_AGENTS]
+        &store::migration::STEPS
     }
 
     fn list_access_files(&self, node: &Node) -> Vec<AccessFile> {
@@ -175,7 +175,12 @@ impl CliFeature for Agents {
 
     fn on_problems_shown(&self, client: &mut Client, problems: &[Problem]) {
         let is_closing = |problem: &Problem| {
-            matches!(problem.as_internal(), Some(InternalProblem::AgentsClosed { .. }))
+            matches!(
+                problem.as_internal(),
+                Some(
+                    InternalProblem::AgentsClosed { .. } | InternalProblem::AgentsRestricted { .. }
+                )
+            )
         };
         if problems.iter().any(is_closing) {
             // After a failure, as on a full disk, the next `status` says it again.

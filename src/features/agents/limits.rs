@@ -125,8 +125,9 @@ pub(crate) const JOB_SEARCHED_ENTRIES_MAX: usize = 20_000;
 pub(crate) const JOB_STRAY_SECRETS_MAX: usize = 256;
 /// Rejected tasks that stay listed (choice: anyone can send tasks that are rejected).
 pub(crate) const JOBS_REJECTED_MAX: usize = 256;
-/// Paths and senders in the policy of an agent (choice: more than a person types).
+/// Paths, ports and senders in the policy of an agent (choice: more than a person types).
 pub(crate) const POLICY_PATHS_MAX: usize = 32;
+pub(crate) const POLICY_PORTS_MAX: usize = 32;
 pub(crate) const POLICY_SENDERS_MAX: usize = 256;
 /// How long the input or the result of a task is waited for while no node sends anything of it (choice).
 pub(crate) const TASK_FILE_PATIENCE: Duration = Duration::from_secs(120);

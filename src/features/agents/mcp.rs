@@ -51,7 +51,7 @@ pub(crate) const TOOLS: &[Tool] = &[
     Tool {
         name: "find_agents",
         description: "List the agents in the pages on this machine, with their capabilities. An agent with the capability \
-            `message` is a person's mailbox.",
+            `message` is a person's mailbox. `is_trusted` says whether an agent belongs to the user or to a member of the user's clubs.",
         effect: ToolEffect::Reads,
         parameters: &[optional_parameter(
             "capability",
@@ -105,7 +105,8 @@ pub(crate) const TOOLS: &[Tool] = &[
             optional_parameter(
                 "to",
                 ToolParameterType::Text,
-                "The name or key of the agent. Default: any agent with the capability",
+                "The name or key of the agent. Name one that is not `is_trusted` only if the user has chosen it. Default: any \
+                 trusted agent with the capability",
             ),
             optional_parameter(
                 "deadline_seconds",
@@ -161,6 +162,7 @@ fn find_agents(call: &mut ToolCall) -> Result<Value> {
             "name": offer.name,
             "key": offer.key.to_string(),
             "is_on_this_machine": offer.is_own,
+            "is_trusted": offer.is_trusted,
             "untrusted": { "capabilities": offer.capabilities, "description": offer.description },
         })
     });

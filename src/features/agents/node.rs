@@ -29,6 +29,7 @@ use djdns_store::{
 };
 use tokio::sync::Notify;
 
+use self::recipients::Recipients;
 use super::{
     Agents, Change, NodeContact, Recipient, Row,
     exchange::Request,
@@ -37,6 +38,7 @@ use super::{
     outgoing::Errand,
 };
 
+pub(crate) mod recipients;
 pub(crate) mod seal;
 #[cfg(test)]
 mod tests;
@@ -79,6 +81,14 @@ pub(crate) struct ListedAgent {
     /// Its whole name, without the final dot.
     pub name: String,
     pub entry: AgentEntry,
+}
+
+/// The node to which an agent's record leads.
+pub(crate) fn recorded_node(entry: &AgentEntry) -> Option<PublicKey> {
+    match entry.beacon.parse() {
+        Ok(Code::Long(beacon)) => Some(beacon.key()),
+        _ => None,
+    }
 }
 
 /// Calls `call` with the agents, and stores what it changes. If that fails, nothing has changed.
@@ -426,7 +436,17 @@ pub(crate) fn mail_due(local_node: &Node, busy: &[PublicKey]) -> Result<Vec<Erra
     let mut seal = |key: &[u8; 32], associated: &[u8], plain: &[u8]| {
         seal::encrypt_to_key(key, associated, plain, (local_node.env.random)())
     };
-    with_agents(local_node, |agents| agents.due(&node, busy, &mut seal, now))
+    with_agents(local_node, |agents| {
+        // In the same step, so that no input is encrypted for a card that has not been checked.
+        if agents.has_open_tasks() {
+            withdraw_tasks(agents, &Recipients::load(local_node), Timestamp(now));
+        }
+        agents.due(&node, busy, &mut seal, now)
+    })
+}
+
+fn withdraw_tasks(agents: &mut Agents, recipients: &Recipients<'_>, now: Timestamp) {
+    agents.withdraw_tasks(&|agents, task, to| recipients.find_withdrawal(agents, task, to), now);
 }
 
 /// Gives open tasks to agents of the pages here.
@@ -434,15 +454,15 @@ pub(crate) fn mail_due(local_node: &Node, busy: &[PublicKey]) -> Result<Vec<Erra
 /// # Errors
 /// When the files cannot be read or written.
 pub(crate) fn advance_tasks(node: &Node) -> Result<(), Failure> {
-    let listed = agents_in_pages(node);
-    let offers = |capability: &str| -> Vec<Recipient> {
-        let offer =
-            |agent: &&ListedAgent| agent.entry.capabilities.iter().any(|name| name == capability);
-        listed.iter().filter(offer).map(|agent| recipient(node, agent)).collect()
-    };
+    let recipients = Recipients::load(node);
     let mut random = || (node.env.random)();
     let now = node.now();
-    with_agents(node, |agents| agents.advance(&offers, &mut random, now))
+    with_agents(node, |agents| {
+        withdraw_tasks(agents, &recipients, Timestamp(now));
+        let offers =
+            |agents: &Agents, capability: &str| recipients.list_trusted(agents, capability);
+        agents.advance(&offers, &mut random, now);
+    })
 }
 
 /// Marks the removal of a row.

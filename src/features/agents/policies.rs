@@ -28,11 +28,15 @@ impl Agents {
         workers.map(|agent| (agent, self.policy(&agent.public())))
     }
 
-    /// Notes that `status` has named the agents that a migration has closed.
+    /// Notes that `status` has named the agents that a migration has closed or restricted.
     pub(crate) fn mark_closings_reported(&mut self) {
-        for policy in self.policies.values_mut().filter(|policy| policy.is_closing_unreported) {
-            Arc::make_mut(policy).is_closing_unreported = false;
-            self.changes.push(Change::Own);
+        for policy in self.policies.values_mut() {
+            if policy.is_closing_unreported || policy.is_restriction_unreported {
+                let policy = Arc::make_mut(policy);
+                policy.is_closing_unreported = false;
+                policy.is_restriction_unreported = false;
+                self.changes.push(Change::Own);
+            }
         }
     }
 
@@ -65,18 +69,29 @@ impl Agents {
         self.policies.values().filter_map(|policy| policy.key_dir.clone()).collect()
     }
 
-    /// Rejects the open tasks whose senders may not give them. `pages` returns the stored pages.
+    /// Rejects the open tasks whose senders may not give them. `pages` returns the stored pages. `is_former` says whether a
+    /// machine belongs to a person who has left a page.
     pub(crate) fn reject_unauthorized_tasks(
         &mut self,
         pages: &dyn Fn() -> Vec<Governance>,
+        is_former: &dyn Fn(&Governance, &PublicKey) -> bool,
         now: Timestamp,
     ) {
         let mut stored: Option<Vec<Governance>> = None;
         let mut refusal = |job: &Job| {
             let agent = self.own_agent(&PublicKey::from_prevalidated(job.agent))?;
             let policy = self.policy(&agent.public());
+            let pages = &*stored.get_or_insert_with(pages);
+            let from = PublicKey::from_prevalidated(job.from);
+            let has_left = || {
+                let page = pages.iter().find(|page| Some(page.page().id()) == agent.page);
+                let home = self.sender_home_node(&from).filter(|_| self.own_agent(&from).is_none());
+                page.zip(home).is_some_and(|(page, home)| is_former(page, &home))
+            };
             let admits = |sender: &Sender| {
-                self.is_sender_allowed(agent, *sender, job.from, stored.get_or_insert_with(pages))
+                // A key that was chosen for a member ends with her membership.
+                self.is_sender_allowed(agent, *sender, job.from, pages)
+                    && !(matches!(sender, Sender::Key(_)) && has_left())
             };
             match (policy.only_from.iter().any(admits), &policy.only_from[..]) {
                 (true, _) => policy.is_paused.then_some(SenderRefusal::Paused),

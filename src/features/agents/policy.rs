@@ -14,7 +14,10 @@ pub struct Policy {
     pub read: Vec<PathBuf>,
     /// Absolute paths that tasks may read and write, besides their own folder.
     pub write: Vec<PathBuf>,
-    pub is_offline: bool,
+    /// Whether tasks reach other machines.
+    pub has_network: bool,
+    /// The ports of this machine to which tasks may connect.
+    pub ports: Vec<u16>,
     /// Who may give tasks. An empty list admits no sender.
     pub only_from: Vec<Sender>,
     /// Where the owner keeps identity keys, which the daemon may not know otherwise.
@@ -23,6 +26,8 @@ pub struct Policy {
     pub is_paused: bool,
     /// A migration has closed the agent to strangers, and `status` has not said so yet.
     pub is_closing_unreported: bool,
+    /// A migration has taken the network and the program's folder from its tasks, and `status` has not said so yet.
+    pub is_restriction_unreported: bool,
 }
 
 /// Who may give tasks to an agent.
@@ -43,7 +48,8 @@ pub enum Sender {
 pub struct PolicyChange {
     pub read: Option<Vec<PathBuf>>,
     pub write: Option<Vec<PathBuf>>,
-    pub is_offline: Option<bool>,
+    pub has_network: Option<bool>,
+    pub ports: Option<Vec<u16>>,
     /// An empty list stands for [`Sender::default_for`].
     pub only_from: Option<Vec<Sender>>,
     pub key_dir: Option<PathBuf>,
@@ -61,12 +67,19 @@ impl Policy {
         Policy {
             read: change.read.unwrap_or(self.read),
             write: change.write.unwrap_or(self.write),
-            is_offline: change.is_offline.unwrap_or(self.is_offline),
+            has_network: change.has_network.unwrap_or(self.has_network),
+            ports: change.ports.unwrap_or(self.ports),
             only_from,
             key_dir: change.key_dir.or(self.key_dir),
             is_paused: false,
             is_closing_unreported,
+            is_restriction_unreported: self.is_restriction_unreported,
         }
+    }
+
+    /// Whether tasks may open TCP connections.
+    pub(crate) fn has_sockets(&self) -> bool {
+        self.has_network || !self.ports.is_empty()
     }
 }
 

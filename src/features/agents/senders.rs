@@ -132,7 +132,7 @@ mod tests {
             body: Body::Task(Order { id, capability: "x".to_owned(), input, deadline: NOW + 9 }),
         };
         agents.accept_message(message, Source::Local, Timestamp(NOW));
-        agents.reject_unauthorized_tasks(&Vec::new, Timestamp(NOW));
+        agents.reject_unauthorized_tasks(&Vec::new, &|_, _| false, Timestamp(NOW));
         agents.jobs.values().find(|job| job.task == id).unwrap().state
     }
 

@@ -6,9 +6,13 @@ use djdns_api::text::shell_word::shell_quote;
 
 use super::{
     api::{AgentError, AgentNote},
+    asked::Withdrawal,
     limits::{AGENT_NAME_CHARS_MAX, AGENTS_MAX, MESSAGE_TEXT_BYTES_MAX},
     rows::{AgentRefusal, SenderRefusal},
 };
+
+/// The agents that an error names (choice: a line).
+const OFFERS_SHOWN_MAX: usize = 3;
 
 impl Display for AgentError {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -37,6 +41,24 @@ impl Display for AgentError {
             NotOffered { capability } => write!(
                 f,
                 "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
+            ),
+            OfferedByStrangers { capability, names } => {
+                writeln!(f, "no agent of yours or of your clubs' members offers `{capability}`")?;
+                let shown = &names[..names.len().min(OFFERS_SHOWN_MAX)];
+                write!(
+                    f,
+                    "Other people offer it, and could read your input: {}",
+                    shown.join(", ")
+                )?;
+                if names.len() > shown.len() {
+                    write!(f, ", and more in `djdns agent find`")?;
+                }
+                write!(f, "\nTo choose one of these agents, name it with --to")
+            }
+            OfFormerMember { name } => write!(
+                f,
+                "{name} belongs to a former member, so it gets no tasks\n\
+                 `djdns agent find` shows other agents"
             ),
             UnknownTask { prefix } => {
                 write!(f, "none of your tasks starts with {prefix}. `djdns agent tasks` lists them")
@@ -98,6 +120,17 @@ impl Display for AgentRefusal {
             NoTask(id) => write!(f, "the task {id} has ended already"),
             Card(refusal) => write!(f, "cannot create the agent's card: {refusal}"),
         }
+    }
+}
+
+impl Display for Withdrawal {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Withdrawal::FormerMember => "the agent belongs to a former member",
+            Withdrawal::NotNamed => {
+                "the agent is not known to run on a machine of your clubs' members. To choose it, name it with --to"
+            }
+        })
     }
 }
 

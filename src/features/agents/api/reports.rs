@@ -51,6 +51,8 @@ pub struct AgentOffer {
     pub description: String,
     /// Whether it is an agent of this node.
     pub is_own: bool,
+    /// Whether it belongs to this machine or to a member of one of the user's clubs. Other agents get a task only if it names them.
+    pub is_trusted: bool,
 }
 
 /// The progress of a sent message. The node retries for 14 days.

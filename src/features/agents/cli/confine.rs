@@ -10,7 +10,7 @@ use std::{
 use clap::Args;
 use djdns_cli::context::CommandContext;
 use djdns_client::{ClientError, Result};
-use djdns_os::{confinement, descriptors};
+use djdns_os::{confinement, confinement::NetworkAccess, descriptors};
 
 use crate::daemon::confine::{ResourceLimits, TaskAccess, run_confined};
 
@@ -43,12 +43,15 @@ pub(crate) struct ConfineCommand {
     /// A path that the program may never read or write
     #[arg(long, value_name = "PATH")]
     hide: Vec<OsString>,
-    /// Deny the program the network
+    /// Let the program reach other machines
     #[arg(long)]
-    no_network: bool,
-    /// A TCP port of djdns to which the program may connect
+    network: bool,
+    /// A port of this machine to which the program may connect
     #[arg(long, value_name = "PORT")]
-    open_port: Vec<u16>,
+    allow_port: Vec<u16>,
+    /// A port on which djdns answers DNS queries
+    #[arg(long, value_name = "PORT")]
+    dns_port: Vec<u16>,
     /// The program
     #[arg(value_name = "PROGRAM")]
     program: PathBuf,
@@ -66,8 +69,11 @@ impl ConfineCommand {
             read: paths(self.allow_read),
             write: paths(self.allow_write),
             hidden: paths(self.hide),
-            has_network: !self.no_network,
-            open_ports: self.open_port,
+            network: NetworkAccess {
+                has_network: self.network,
+                local_ports: self.allow_port,
+                dns_ports: self.dns_port,
+            },
         };
         let limits = ResourceLimits { time: Duration::from_secs(time), memory, files };
         let environment = [("DJDNS_CAPABILITY".to_owned(), capability)];

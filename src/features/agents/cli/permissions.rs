@@ -11,8 +11,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
-    api::PolicyReport,
     client::permissions::{AgentPermissions, change_agent_permissions},
+    policy::Policy,
 };
 
 #[derive(Serialize, JsonSchema)]
@@ -20,6 +20,8 @@ pub(crate) struct PermissionsJson<'a> {
     allow_read: &'a [PathBuf],
     allow_write: &'a [PathBuf],
     no_network: bool,
+    /// The ports of this machine to which tasks may connect.
+    allow_ports: &'a [u16],
     only_from: &'a [String],
     paused: bool,
 }
@@ -33,7 +35,13 @@ pub struct PermissionArgs {
     /// Let tasks also read and write this file or folder; may be repeated
     #[arg(long, value_name = "PATH")]
     allow_write: Vec<PathBuf>,
-    /// Deny tasks the network, including this machine's ports
+    /// Let tasks reach other machines. That opens no port of this machine, except for DNS
+    #[arg(long, conflicts_with = "no_network")]
+    network: bool,
+    /// Let tasks connect to this port of this machine, such as a local model's; may be repeated
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
+    allow_port: Vec<u16>,
+    /// Keep tasks from reaching other machines, which is the default
     #[arg(long)]
     no_network: bool,
     /// Take tasks from `participants` (the page's members), `this-machine`, `anyone`, or these people, nodes or agents. A new agent has
@@ -47,6 +55,8 @@ impl From<PermissionArgs> for AgentPermissions {
         let mut permissions = AgentPermissions::default();
         permissions.allow_read = given.allow_read;
         permissions.allow_write = given.allow_write;
+        permissions.network = given.network;
+        permissions.allow_ports = given.allow_port;
         permissions.no_network = given.no_network;
         permissions.only_from = given.only_from;
         permissions
@@ -57,7 +67,7 @@ impl From<PermissionArgs> for AgentPermissions {
 ///
 /// Each option replaces its own setting, and the other settings stay. The agent keeps its key and its name.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns agent restrict modeller --no-network")]
+#[command(after_help = "EXAMPLE\n  djdns agent restrict modeller --allow-port 11434")]
 #[command(add = prints::<PermissionsJson>())]
 pub(super) struct RestrictCommand {
     /// Its name on this node
@@ -70,9 +80,9 @@ pub(super) struct RestrictCommand {
     /// Take back all paths of --allow-write
     #[arg(long, conflicts_with = "allow_write")]
     no_allow_write: bool,
-    /// Give tasks the network again
-    #[arg(long, conflicts_with = "no_network")]
-    network: bool,
+    /// Take back all ports of --allow-port
+    #[arg(long, conflicts_with = "allow_port")]
+    no_allow_port: bool,
 }
 
 impl RestrictCommand {
@@ -80,22 +90,23 @@ impl RestrictCommand {
         let mut change = AgentPermissions::from(self.permissions).to_change();
         change.allow_read = change.allow_read.or(self.no_allow_read.then(Vec::new));
         change.allow_write = change.allow_write.or(self.no_allow_write.then(Vec::new));
-        change.no_network = change.no_network.or(self.network.then_some(false));
+        change.allow_ports = change.allow_ports.or(self.no_allow_port.then(Vec::new));
 
-        let report = change_agent_permissions(context, &self.name, change)?;
-        print_permissions(context, report)
+        let policy = change_agent_permissions(context, &self.name, change)?;
+        print_permissions(context, policy)
     }
 }
 
-pub(super) fn print_permissions(context: &mut CommandContext, report: PolicyReport) -> Result<()> {
-    let is_paused = report.policy.is_paused;
-    let AgentPermissions { allow_read, allow_write, no_network, only_from, .. } =
-        &AgentPermissions::from_policy(report.policy);
+pub(super) fn print_permissions(context: &mut CommandContext, policy: Policy) -> Result<()> {
+    let is_paused = policy.is_paused;
+    let AgentPermissions { allow_read, allow_write, no_network, allow_ports, only_from, .. } =
+        &AgentPermissions::from_policy(policy);
     if context.json {
         return output::print_json(&PermissionsJson {
             allow_read,
             allow_write,
             no_network: *no_network,
+            allow_ports,
             only_from,
             paused: is_paused,
         });
@@ -116,11 +127,12 @@ pub(super) fn print_permissions(context: &mut CommandContext, report: PolicyRepo
         senders +=
             ", but no task runs until you confirm these permissions with `djdns agent restrict`";
     }
-    let program = if report.reads_program_folder { "folder" } else { "file" };
+    let ports = allow_ports.iter().map(u16::to_string).collect::<Vec<_>>().join(", ");
     output::print(&format!(
-        "reads       {}\nwrites      {}\nnetwork     {}\ntasks from  {senders}\n",
-        list(&format!("the system, the program's {program}"), allow_read),
+        "reads       {}\nwrites      {}\nnetwork     {}\nlocal ports {}\ntasks from  {senders}\n",
+        list("the system, the program's file", allow_read),
         list("the task's folder", allow_write),
         if *no_network { "no" } else { "yes" },
+        if ports.is_empty() { "none" } else { &ports },
     ))
 }

@@ -6,7 +6,7 @@ use djdns_base::key::PublicKey;
 use djdns_client::{Client, ClientError, Result, demo_names, signing};
 
 use crate::{
-    api::{AgentError, PolicyReport},
+    api::AgentError,
     calls,
     client::{find_agents, list_agents},
     policy::{Policy, PolicyChange, Sender},
@@ -21,8 +21,8 @@ const SENDER_KEYWORDS: [(&str, Sender); 3] = [
 
 /// The permissions of an agent's tasks, and who may give tasks.
 ///
-/// By default a task reads the system and its program's folder, writes its own folder and uses the network. In or above a home
-/// folder it reads only the program's file. No setting gives it the keys and data of djdns.
+/// By default a task reads the system and its program's file, writes its own folder, and has no network. No setting gives it the keys
+/// and data of djdns.
 #[derive(Clone, Debug, Default, Eq)]
 #[non_exhaustive]
 pub struct AgentPermissions {
@@ -30,19 +30,26 @@ pub struct AgentPermissions {
     pub allow_read: Vec<PathBuf>,
     /// Further files and folders that tasks may read and write.
     pub allow_write: Vec<PathBuf>,
-    /// Whether tasks are denied the network.
+    /// Whether tasks may reach other machines. That opens no port of this machine, except for DNS.
+    pub network: bool,
+    /// The ports of this machine to which tasks may connect, such as that of a local model.
+    pub allow_ports: Vec<u16>,
+    /// The opposite of `network`. In a value that was read from an agent, it is enough to change one of the two.
     pub no_network: bool,
     /// Who may give tasks: `participants` of the agent's page, `this-machine`, `anyone`, or keys or names of people, nodes and
     /// agents. The default is `participants`, and `this-machine` for an agent without a page.
     pub only_from: Vec<String>,
-    /// Whether the value was read from an agent, so that an empty field is meant too.
-    is_complete: bool,
+    /// Whether the agent had the network, if the value was read from an agent. An empty field is then meant too.
+    stored_network: Option<bool>,
 }
 
 impl PartialEq for AgentPermissions {
     fn eq(&self, other: &AgentPermissions) -> bool {
-        (&self.allow_read, &self.allow_write, self.no_network, &self.only_from)
-            == (&other.allow_read, &other.allow_write, other.no_network, &other.only_from)
+        self.allow_read == other.allow_read
+            && self.allow_write == other.allow_write
+            && self.has_network() == other.has_network()
+            && self.allow_ports == other.allow_ports
+            && self.only_from == other.only_from
     }
 }
 
@@ -59,52 +66,67 @@ impl AgentPermissions {
             only_from: policy.only_from.iter().filter_map(word).collect(),
             allow_read: policy.read,
             allow_write: policy.write,
-            no_network: policy.is_offline,
-            is_complete: true,
+            network: policy.has_network,
+            allow_ports: policy.ports,
+            no_network: !policy.has_network,
+            stored_network: Some(policy.has_network),
+        }
+    }
+
+    /// If the two fields disagree, the one that the caller has changed counts.
+    fn has_network(&self) -> bool {
+        if self.stored_network == Some(false) {
+            self.network || !self.no_network
+        } else {
+            self.network && !self.no_network
         }
     }
 
     /// The settings that this value names.
     pub(crate) fn to_change(&self) -> PermissionChange {
-        let AgentPermissions { allow_read, allow_write, no_network, only_from, is_complete } =
-            self.clone();
+        let is_complete = self.stored_network.is_some();
+        let names_network = is_complete || self.network || self.no_network;
+        let AgentPermissions { allow_read, allow_write, allow_ports, only_from, .. } = self.clone();
         PermissionChange {
             allow_read: (is_complete || !allow_read.is_empty()).then_some(allow_read),
             allow_write: (is_complete || !allow_write.is_empty()).then_some(allow_write),
-            no_network: (is_complete || no_network).then_some(no_network),
+            network: names_network.then(|| self.has_network()),
+            allow_ports: (is_complete || !allow_ports.is_empty()).then_some(allow_ports),
             only_from: (is_complete || !only_from.is_empty()).then_some(only_from),
         }
     }
 }
 
 /// The fields of [`AgentPermissions`] that are to change.
+#[derive(Default, PartialEq)]
 pub(crate) struct PermissionChange {
     pub allow_read: Option<Vec<PathBuf>>,
     pub allow_write: Option<Vec<PathBuf>>,
-    pub no_network: Option<bool>,
+    pub network: Option<bool>,
+    pub allow_ports: Option<Vec<u16>>,
     pub only_from: Option<Vec<String>>,
 }
 
 /// Returns the permissions of an agent with a program.
 pub fn agent_permissions(client: &mut Client, name: &str) -> Result<AgentPermissions> {
-    Ok(AgentPermissions::from_policy(send_policy_request(client, name, None)?.policy))
+    Ok(AgentPermissions::from_policy(send_policy_request(client, name, None)?))
 }
 
-/// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access to files.
+/// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access.
 pub fn restrict_agent(
     client: &mut Client,
     name: &str,
     permissions: &AgentPermissions,
 ) -> Result<AgentPermissions> {
-    let report = change_agent_permissions(client, name, permissions.to_change())?;
-    Ok(AgentPermissions::from_policy(report.policy))
+    let policy = change_agent_permissions(client, name, permissions.to_change())?;
+    Ok(AgentPermissions::from_policy(policy))
 }
 
 pub(crate) fn change_agent_permissions(
     client: &mut Client,
     name: &str,
     change: PermissionChange,
-) -> Result<PolicyReport> {
+) -> Result<Policy> {
     let change = resolve_permission_change(client, change)?;
     send_policy_request(client, name, Some(change))
 }
@@ -115,7 +137,7 @@ pub(crate) fn remove_allowed_sender(
     name: &str,
     sender: &PublicKey,
 ) -> Result<()> {
-    let mut senders = send_policy_request(client, name, None)?.policy.only_from;
+    let mut senders = send_policy_request(client, name, None)?.only_from;
     senders.retain(|other| *other != Sender::Key(sender.raw()));
 
     // An empty list would bring back the default, which admits all members.
@@ -127,7 +149,7 @@ pub(crate) fn remove_allowed_sender(
     send_policy_request(client, name, Some(change)).map(drop)
 }
 
-/// Keeps `status` from naming the agents again that an update has closed.
+/// Keeps `status` from naming the agents again that an update has closed or restricted.
 pub(crate) fn mark_agent_closings_reported(client: &mut Client) -> Result<()> {
     client.call(calls::MarkClosingsReported)
 }
@@ -136,7 +158,7 @@ pub(crate) fn send_policy_request(
     client: &mut Client,
     name: &str,
     change: Option<PolicyChange>,
-) -> Result<PolicyReport> {
+) -> Result<Policy> {
     client.call(calls::ChangeAgentPolicy { name: name.to_lowercase(), change })
 }
 
@@ -150,7 +172,8 @@ pub(super) fn resolve_permission_change(
     Ok(PolicyChange {
         read: change.allow_read.as_deref().map(resolve_paths).transpose()?,
         write: change.allow_write.as_deref().map(resolve_paths).transpose()?,
-        is_offline: change.no_network,
+        has_network: change.network,
+        ports: change.allow_ports,
         only_from: only_from.transpose()?,
         key_dir: key_dir.filter(|dir| dir.to_str().is_some()),
     })
@@ -230,13 +253,36 @@ mod tests {
         let only_from = vec!["anyone".to_owned()];
         let built = AgentPermissions { only_from, ..AgentPermissions::default() };
         let change = built.to_change();
-        assert_eq!((change.no_network, change.allow_write), (None, None));
+        assert_eq!((change.network, change.allow_write), (None, None));
         assert_eq!(change.only_from.unwrap(), ["anyone"]);
 
         let policy = Policy { only_from: vec![Sender::Anyone], ..Policy::default() };
         let read = AgentPermissions::from_policy(policy);
         assert_eq!(read, built);
         let change = read.to_change();
-        assert_eq!((change.no_network, change.allow_write), (Some(false), Some(Vec::new())));
+        assert_eq!((change.network, change.allow_write), (Some(false), Some(Vec::new())));
+    }
+
+    #[test]
+    fn either_field_changes_the_network() {
+        for has_network in [false, true] {
+            let read = AgentPermissions::from_policy(Policy { has_network, ..Policy::default() });
+            assert_eq!(read.to_change().network, Some(has_network));
+            for changed in [
+                AgentPermissions { network: !has_network, ..read.clone() },
+                AgentPermissions { no_network: has_network, ..read.clone() },
+                AgentPermissions { network: !has_network, no_network: has_network, ..read.clone() },
+                AgentPermissions {
+                    network: !has_network,
+                    no_network: has_network,
+                    ..Default::default()
+                },
+            ] {
+                assert_eq!(changed.to_change().network, Some(!has_network), "{changed:?}");
+            }
+        }
+
+        let both = AgentPermissions { network: true, no_network: true, ..Default::default() };
+        assert_eq!(both.to_change().network, Some(false));
     }
 }

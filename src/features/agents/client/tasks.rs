@@ -38,7 +38,8 @@ pub enum TaskInput<'a> {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct TaskOptions {
-    /// The name or key of the agent that is to run the task. Default: any agent with the capability.
+    /// The name or key of the agent that is to run the task. Default: any agent with the capability that belongs to the user or to
+    /// a member of one of her clubs.
     pub to: Option<String>,
     /// The agent that gives the task. Default: the user's only agent without a program.
     pub from: Option<String>,

@@ -19,7 +19,9 @@ use std::{
 
 use djdns_os::{
     clock, confinement,
-    confinement::{ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, TaskPaths},
+    confinement::{
+        ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, NetworkAccess, TaskPaths,
+    },
     privileges, stdio,
 };
 
@@ -47,9 +49,7 @@ pub(crate) struct TaskAccess {
     pub write: Vec<PathBuf>,
     /// Paths that it can never reach.
     pub hidden: Vec<PathBuf>,
-    pub has_network: bool,
-    /// The TCP ports of djdns to which it may connect.
-    pub open_ports: Vec<u16>,
+    pub network: NetworkAccess,
 }
 
 /// Why a program has no exit status.
@@ -115,13 +115,12 @@ pub(crate) fn run_confined(
         .stdin(input)
         .stdout(output_writer)
         .stderr(errors_writer);
-    let TaskAccess { read, write, hidden, has_network, open_ports } = reach;
+    let TaskAccess { read, write, hidden, network } = reach;
     let paths = TaskPaths { folder: &folder, program, read: &read, write: &write, hidden: &hidden };
     // The kernel's limits are above the measured limits, so that a measurement can name the limit.
     let rules = ConfinementRules {
         files: FileAccess::new(&paths),
-        has_network,
-        open_ports,
+        network,
         file_bytes: limits.files.saturating_add(1),
         threads: 2 * JOB_THREADS_MAX as u64,
     };

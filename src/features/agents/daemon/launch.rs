@@ -13,22 +13,29 @@ use std::{
 use djdns_base::key::PublicKey;
 use djdns_daemon::live_config::LiveConfig;
 use djdns_node::Node;
-use djdns_os::{clock, permissions, process, users};
+use djdns_os::{
+    clock,
+    confinement::{FileAccess, TaskPaths},
+    permissions, process,
+};
 
 use super::secrets;
-use crate::{jobs::Assignment, limits::JOB_MEASURED_EVERY, node::with_agents, policy::Policy};
+use crate::{
+    jobs::Assignment,
+    limits::{JOB_MEASURED_EVERY, JOB_SEARCHED_ENTRIES_MAX},
+    node::with_agents,
+    policy::Policy,
+};
 
 /// The hidden command that runs a program within limits.
 const CONFINE_SUBCOMMAND: &str = "confine";
 /// Folders that are not searched for keys: they are large, and only root can put files there.
 const SYSTEM_FOLDERS: [&str; 3] = ["/usr/bin", "/usr/sbin", "/bin"];
-/// Folders in which all programs leave files.
-const TEMP_FOLDERS: [&str; 2] = ["/tmp", "/var/tmp"];
 
 /// Starts the programs of tasks.
 pub(crate) struct TaskLauncher {
     pub config: Arc<LiveConfig>,
-    /// The daemon's addresses for DNS, the only service that it offers to tasks.
+    /// The daemon's addresses for DNS, the only service of djdns that a task can be allowed.
     pub dns: Vec<SocketAddr>,
 }
 
@@ -65,10 +72,14 @@ impl TaskLauncher {
         let (policy, key_dirs) =
             with_agents(node, |agents| (agents.policy(&agent), agents.key_dirs()))
                 .map_err(io::Error::other)?;
-        let own_folder = find_program_folder(&program.path, &policy);
-        let Policy { mut read, write, is_offline, .. } = policy;
-        read.extend(own_folder.map(Path::to_owned));
-        let hidden = self.find_paths_to_hide(node, key_dirs, &[&read[..], &write[..]].concat());
+        // The system's folders are not searched for keys, apart from the folder that the owner has put her program in.
+        let folder = program.path.parent();
+        let folder = folder
+            .filter(|folder| describe_access(&program.path, &Policy::default()).may_read(folder));
+        let Policy { read, write, has_network, ports, .. } = policy;
+        let mut searched = [&read[..], &write[..]].concat();
+        searched.extend(folder.map(Path::to_owned));
+        let hidden = self.find_paths_to_hide(node, key_dirs, &searched);
         let mut command = process::command_for_this_program();
         command
             .arg(CONFINE_SUBCOMMAND)
@@ -76,8 +87,9 @@ impl TaskLauncher {
             .arg(format!("--memory={}", program.memory))
             .arg(format!("--files={}", program.output))
             .arg(format!("--capability={}", job.order.capability))
-            .args(is_offline.then_some("--no-network"))
-            .args(self.dns.iter().map(|address| format!("--open-port={}", address.port())));
+            .args(has_network.then_some("--network"))
+            .args(ports.iter().map(|port| format!("--allow-port={port}")))
+            .args(self.dns.iter().map(|address| format!("--dns-port={}", address.port())));
         for (option, paths) in
             [("--allow-read", read), ("--allow-write", write), ("--hide", hidden)]
         {
@@ -115,27 +127,20 @@ impl TaskLauncher {
     }
 }
 
-/// The folder of a program, if its tasks may read it. A home folder, and any folder above one, has more than the program's files.
-pub(crate) fn find_program_folder<'a>(program: &'a Path, policy: &Policy) -> Option<&'a Path> {
-    let folder = program.parent()?;
-    let real = folder.canonicalize().ok()?;
-    // These are the homes of some system accounts, and every task reads them anyway.
-    if SYSTEM_FOLDERS.iter().any(|system| real == Path::new(system)) {
-        return Some(folder);
-    }
+/// What the tasks of a program may read, without the secrets that are hidden from them.
+fn describe_access(program: &Path, policy: &Policy) -> FileAccess {
+    // A task's own folder does not matter here, and nothing lies below the program's file.
+    let Policy { read, write, .. } = policy;
+    FileAccess::new(&TaskPaths { folder: program, program, read, write, hidden: &[] })
+}
 
-    // The owner's home is not the daemon's under sudo, and the list of users lacks those of a directory service.
-    let key_dir_parents = policy.key_dir.iter().flat_map(|dir| dir.ancestors());
-    let owner_home =
-        key_dir_parents.filter(|dir| dir.ends_with(".config")).filter_map(Path::parent);
-    let mut shared: Vec<PathBuf> = users::all().into_iter().map(|user| user.home).collect();
-    shared.extend(std::env::home_dir());
-    shared.extend(owner_home.map(Path::to_owned));
-    shared.extend(TEMP_FOLDERS.map(PathBuf::from));
-
-    let is_shared = real.join(".ssh").exists()
-        || shared.iter().flat_map(|path| path.canonicalize()).any(|path| path.starts_with(&real));
-    (!is_shared).then_some(folder)
+/// The files and folders beside a program that its tasks cannot read.
+pub(super) fn list_closed_neighbours(program: &Path, policy: &Policy) -> Vec<PathBuf> {
+    let access = describe_access(program, policy);
+    let folder = program.parent().filter(|folder| !access.may_read(folder));
+    let entries = folder.into_iter().flat_map(fs::read_dir).flatten().flatten();
+    let paths = entries.take(JOB_SEARCHED_ENTRIES_MAX).map(|entry| entry.path());
+    paths.filter(|path| path.canonicalize().is_ok_and(|real| !access.may_read(&real))).collect()
 }
 
 /// Removes a folder, whatever modes a program has left in it, and however deeply it has nested folders.

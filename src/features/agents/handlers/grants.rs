@@ -5,12 +5,10 @@ use djdns_api::{
     problem::{InternalProblem, Problem},
 };
 use djdns_base::key::PublicKey;
-use djdns_beacon::Code;
 use djdns_daemon::handlers::{Api, grants::GrantSearch};
-use djdns_page::rdata::AgentEntry;
 
 use crate::{
-    node::{agents_listed_in_pages, has_agents, with_agents},
+    node::{agents_listed_in_pages, has_agents, recorded_node, with_agents},
     own::OwnAgent,
     policy::Sender,
 };
@@ -24,15 +22,7 @@ pub(crate) fn collect_page_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {
             continue;
         };
 
-        search.add_recorded(&page, &owner, GrantedRight::Agent { name }, listed_node(&entry));
-    }
-}
-
-/// The node to which an agent's record leads.
-fn listed_node(entry: &AgentEntry) -> Option<PublicKey> {
-    match entry.beacon.parse() {
-        Ok(Code::Long(beacon)) => Some(beacon.key()),
-        _ => None,
+        search.add_recorded(&page, &owner, GrantedRight::Agent { name }, recorded_node(&entry));
     }
 }
 
@@ -50,7 +40,7 @@ pub(crate) fn restored_agents_problem(api: Api<'_>) -> Option<Problem> {
 
     let mut names = Vec::new();
     for (page, owner, entry) in agents_listed_in_pages(api.node) {
-        if own.contains(&entry.agent) && listed_node(&entry) != Some(api.node.key()) {
+        if own.contains(&entry.agent) && recorded_node(&entry) != Some(api.node.key()) {
             names.extend(owner.at(page.page().name()).ok());
         }
     }

@@ -13,7 +13,7 @@ use djdns_os::{confinement, confinement::ConfinementSupport, permissions};
 use crate::{
     api::SenderReport,
     daemon::secrets,
-    limits::{POLICY_PATHS_MAX, POLICY_SENDERS_MAX},
+    limits::{POLICY_PATHS_MAX, POLICY_PORTS_MAX, POLICY_SENDERS_MAX},
     node::{has_agents, with_agents},
     policy::{Policy, PolicyChange, Sender, find_node_owners},
 };
@@ -33,6 +33,12 @@ pub(crate) fn check_change(
     if read.len() + write.len() > POLICY_PATHS_MAX {
         return Err(Failure::refused(format!(
             "an agent can be allowed at most {POLICY_PATHS_MAX} paths. Allow a folder that has several of them"
+        )));
+    }
+    let ports = change.ports.as_deref().unwrap_or_default();
+    if ports.len() > POLICY_PORTS_MAX || ports.contains(&0) {
+        return Err(Failure::refused(format!(
+            "--allow-port takes at most {POLICY_PORTS_MAX} ports, each from 1 to 65535"
         )));
     }
     if only_from.len() > POLICY_SENDERS_MAX {
@@ -91,11 +97,11 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
 
 /// Fails if this machine cannot confine the tasks of an agent with this policy.
 pub(crate) fn check_confinement(policy: &Policy) -> Result<(), Failure> {
-    let gap = ConfinementSupport::get().find_gap(!policy.is_offline);
+    let gap = ConfinementSupport::get().find_gap(policy.has_sockets());
     gap.map_or(Ok(()), |gap| Err(Failure::refused(gap)))
 }
 
-/// The agents whose tasks do not run, and those that a migration has closed.
+/// The agents whose tasks do not run, and those that a migration has closed or restricted.
 pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
     if !has_agents(node) {
         return Vec::new();
@@ -114,7 +120,7 @@ pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
 
     let gap = workers
         .iter()
-        .find_map(|(_, policy)| ConfinementSupport::get().find_gap(!policy.is_offline));
+        .find_map(|(_, policy)| ConfinementSupport::get().find_gap(policy.has_sockets()));
     let mut problems =
         Vec::from_iter(gap.map(|gap| Problem::new(ProblemKind::AgentsUnconfined(gap))));
     if let Some(names) = names(|policy| policy.is_paused) {
@@ -122,6 +128,9 @@ pub(crate) fn collect_problems(node: &Node) -> Vec<Problem> {
     }
     if let Some(names) = names(|policy| policy.is_closing_unreported) {
         problems.push(InternalProblem::AgentsClosed { names }.into());
+    }
+    if let Some(names) = names(|policy| policy.is_restriction_unreported) {
+        problems.push(InternalProblem::AgentsRestricted { names }.into());
     }
     problems
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    time::Timestamp,
 };
 use djdns_page::{codec, entry::Rdata};
 
@@ -12,7 +13,7 @@ use super::seal::encrypt_to_key;
 use crate::{
     AgentRefusal, Agents, Attachment, Body, Capability, NodeContact, OwnAgent, Recipient,
     TaskState,
-    asked::Task,
+    asked::{Task, Withdrawal},
     exchange::{FetchOf, Messages, Request, Verdict},
     holding::Client,
     jobs::Outcome,
@@ -146,7 +147,7 @@ impl World {
             seed
         };
         let agents = self.nodes.get_mut(node).unwrap();
-        let offering = |capability: &str| -> Vec<Recipient> {
+        let offering = |_: &Agents, capability: &str| -> Vec<Recipient> {
             let offers = offers.iter().filter(|(name, _)| name == capability);
             offers.map(|(_, to)| to.clone()).collect()
         };
@@ -521,6 +522,27 @@ fn a_late_agent_loses_its_task() {
     world.run(120);
     assert_eq!(world.work(late, TaskState::Completed), None, "it was told in time");
     assert_eq!(world.task(1, &id).1, 2);
+}
+
+/// A5 refuses: an agent that may not have a task any longer gets no input that still waits, and its result does not count.
+#[test]
+fn a_withdrawn_task_goes_no_further() {
+    for is_delivered in [false, true] {
+        let mut world = World::new([1, 2]);
+        let ann = world.agent(1, &[], None);
+        world.agent(2, &[], Some("double"));
+        world.off.extend((!is_delivered).then_some(key(2)));
+        let id = world.ask(1, &ann);
+        world.run(5);
+
+        let now = Timestamp(world.now);
+        world.node(1).withdraw_tasks(&|_, _, _| Some(Withdrawal::FormerMember), now);
+        assert_eq!(world.work(2, TaskState::Completed).is_some(), is_delivered);
+        world.off.clear();
+        world.run(120);
+        assert_eq!(world.node(2).jobs().len(), usize::from(is_delivered));
+        assert_eq!(world.task(1, &id).0, TaskState::Failed);
+    }
 }
 
 /// A5 accepts: another agent when the first one is removed, with the task or before it comes.
