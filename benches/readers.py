@@ -28,7 +28,7 @@ from statistics import median
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests/support"))
 
 import lab
-from popular import Crowd, Node
+from popular import PAGE, Crowd, Node
 
 READERS = int(os.environ.get("READERS", 20))
 REST = int(os.environ.get("REST", 300))
@@ -100,7 +100,7 @@ def agent_rows(crowd: Crowd, plain: list[Node]) -> list[Comparison]:
     for reader in [*asked, *unasked]:
         crowd.list_agent(reader, reader.name)
     for asker, reader in zip(askers, asked, strict=True):
-        assert asker.run("agent", "ask", reader.name, "--input", "-", input="hello") == "hello"
+        assert asker.run("agent", "ask", reader.name, "--to", f"{reader.name}.{PAGE}", "--input", "-", input="hello") == "hello"
     return [
         Comparison("a reader after `agent ask`", askers, [plain]),
         Comparison("a reader whose agent was asked", asked, [unasked]),

@@ -87,7 +87,7 @@ fn a_program_inherits_no_descriptor_of_the_daemon() {
     assert!(own.contains("/input") && !own.contains("socket:") && !own.contains("passwd"), "{own}");
 }
 
-/// A7 accepts: a program that reads its own folder and writes the task's, although the node's data lie next to it.
+/// A7 accepts: a program that reads an allowed folder and writes the task's, although the node's data lie next to it.
 /// `tests/suites/agents` tries all that is forbidden.
 #[test]
 #[ignore = "needs Landlock: tests/run namespaces"]
@@ -101,7 +101,7 @@ fn a_program_reads_an_allowed_home_but_no_key() {
         "cp {model} copy && cat copy; cat {key} || echo ' no key'; touch {model} || echo unchanged; \
          kill -0 $PPID || echo no signal"
     );
-    // The program lies in the home folder, which it reads only by its owner's choice.
+    // The program reads the folder in which it lies only by its owner's choice.
     let said = node.asks("confined", &script, &[]);
     assert_eq!(said.as_deref(), Ok(" no key\nunchanged\nno signal\n"));
     let said = node.asks("reader", &script, &["--allow-read", &home]);

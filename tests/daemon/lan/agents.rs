@@ -162,8 +162,9 @@ fn agents_in_three_homes_work_together() {
     let result = ann.types(&["agent", "result", task.trim()]);
     assert_eq!(result, "the second secret, the second secret, ");
 
-    // Another agent does what the first one is late with.
-    let result = ann.types(&ask[..5]);
+    // Ann is no member, so she has to name an agent.
+    assert!(ann.try_types(&ask[..5]).is_err());
+    let result = ann.types(&[&ask[..5], &["--to", "cat.lab"]].concat());
     assert_eq!(result, "the second secret, the second secret, ");
 
     // The cheat got everything, and has learnt and changed nothing.

@@ -142,7 +142,8 @@ class CarryOver(lab.Test):
         return soa and int(soa[1]), zone
 
     def does_task(self, home, capability):
-        return home.run("agent", "ask", capability, "--within", "8s", check=False) == "done"
+        agent = {"work": "worker", "print": "printer"}[capability]
+        return home.run("agent", "ask", capability, "--to", f"{agent}.{CLUB}", "--within", "8s", check=False) == "done"
 
     def switch(self, home, *options):
         """Returns what the command says."""

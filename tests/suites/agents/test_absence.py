@@ -36,7 +36,7 @@ class Absence(lab.Test):
     def test_an_input_that_cannot_be_fetched(self):
         ben.stop()
         (ann.folder / "long").write_text("line\n" * 40_000)
-        task = ann.run("agent", "ask", "cat", "--input", "long", "--within", "25s", "--no-wait")
+        task = ann.run("agent", "ask", "cat", "--to", "cat.ourclub", "--input", "long", "--within", "25s", "--no-wait")
         lab.wait_for(lambda: ann.json("agent", "tasks")[0]["kept_by"], "the task at the host")
         ann.stop()
         ben.start()

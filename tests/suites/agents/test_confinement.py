@@ -11,7 +11,7 @@ ABSTRACT = "test-of-agents"
 
 def attempts(machine, *options, folder="agent", secrets=(), has_victim=True, name="intruder"):
     """The outcomes of forbidden.py as a task."""
-    machine.agent(name, machine.install("forbidden.py", folder), *options)
+    machine.agent(name, machine.install("forbidden.py", folder), "--network", *options)
     victim = machine.write("letters/private", "") if has_victim else None
     with machine.network(), socket.socket(socket.AF_UNIX) as listener:
         listener.bind("\0" + ABSTRACT)
@@ -73,19 +73,21 @@ class Forbidden(lab.Test):
         self.assertAllRefused(attempts(ben, "--allow-write", ben.folder, secrets=strays, has_victim=False, name="writer"))
         ben.stop()
 
-    def test_in_or_above_a_home_only_the_program_is_readable(self):
+    def test_a_file_beside_the_program_has_to_be_allowed(self):
         cleo = Machine("cleo")
-        letter, beside = cleo.write("letters/private", "secret"), cleo.write("tool/data", "data")
-        script = '#!/bin/sh\nread -r path\ncat "$path" || echo refused\n'
-        above = cleo.folder.parent / "above.sh"
-        above.write_text(script)
-        above.chmod(0o755)
-        for name, program in ("home", cleo.write("show.sh", script, 0o755)), ("above", above):
-            cleo.agent(name, program)
-            self.assertEqual(cleo.succeeds(name, f"{letter}\n"), "refused")
-            self.assertIn("the program's file", cleo.run("agent", "show", name))
-        cleo.agent("tool", cleo.write("tool/show.sh", script, 0o755))
-        self.assertEqual([cleo.succeeds("tool", f"{path}\n") for path in (beside, letter)], ["data", "refused"])
+        model, code = cleo.write("Documents/model", "steel"), cleo.write("Documents/recovery code", "secret")
+        cleo.agent("show", cleo.write("Documents/show.sh", '#!/bin/sh\nread -r path\ncat "$path"\n', 0o755))
+        self.assertIn("the program's file", cleo.run("agent", "show", "show"))
+        said = cleo.ask("show", f"{model}\n")
+        self.assertIn("--allow-read", said)
+        self.assertNotIn("Documents", said)
+        self.assertIn(f"--allow-read {model}", cleo.run("agent", "tasks"))
+
+        cleo.run("agent", "restrict", "show", "--allow-read", model)
+        self.assertEqual(cleo.succeeds("show", f"{model}\n"), "steel")
+        self.assertIn("exit status 1", cleo.ask("show", f"{code}\n"))
+        cleo.run("agent", "restrict", "show", "--allow-read", model.parent)
+        self.assertNotIn("--allow-read", cleo.ask("show", "absent\n"))
         cleo.stop()
 
     def test_a_kernel_without_the_means_runs_no_task(self):

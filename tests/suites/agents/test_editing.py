@@ -32,7 +32,7 @@ class Editing(lab.Test):
 
         self.ann.run("agent", "edit", "shell", "--capability", "batch", "--words", "Runs batches", "--time", "5 min")
         self.assertEqual([self.found("batch")[field] for field in ["agent", "words"]], [key, "Runs batches"])
-        self.assertEqual(self.ben.run("agent", "ask", "batch", "--input", "-", input="echo done"), "done")
+        self.assertEqual(self.ben.run("agent", "ask", "batch", "--to", "shell.ourlab", "--input", "-", input="echo done"), "done")
 
     def test_an_assistant_reads_many_messages_in_parts(self):
         for _ in range(3):

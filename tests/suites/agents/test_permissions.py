@@ -30,7 +30,7 @@ class Permissions(lab.Test):
         self.ann.interpreter("shell", "sh")
         self.assertFalse(self.can("shell", f"cat {self.model}"))
         shown = self.ann.run("agent", "restrict", "shell", "--allow-read", "models", "--allow-write", "cache")
-        self.assertIn(f"the program's folder, {self.model.parent}\n", shown)
+        self.assertIn(f"the program's file, {self.model.parent}\n", shown)
         self.assertTrue(self.can("shell", f"cat {self.model}"))
         self.assertFalse(self.can("shell", f"touch {self.model}"))
         self.assertEqual(self.ann.succeeds("shell", CHANGES.format(folder=self.cache)).split()[:2], ["one", "t1"])
@@ -44,7 +44,8 @@ class Permissions(lab.Test):
         self.ann.agent("sum", "/bin/cat")
         expected = self.ann.json("agent", "show", "sum")
         gone = self.ann.write("gone/README", "").parent
-        check(["--no-network"], no_network=True)
+        check(["--no-network"], no_network=True, allow_ports=[])
+        check(["--allow-port", 11434], allow_ports=[11434])
         check(["--allow-read", gone], allow_read=[str(gone)])
         self.ann.execute("rm", "-r", gone)
         check(["--only-from", "anyone"], only_from=["anyone"])
@@ -54,6 +55,7 @@ class Permissions(lab.Test):
         check(["--no-allow-write"], allow_write=[])
         check(["--network"], no_network=False)
         check(["--no-allow-read"], allow_read=[])
+        check(["--no-allow-port"], allow_ports=[])
 
     def test_keys_and_missing_paths_cannot_be_allowed(self):
         for path, error in [(self.ann.data, "has keys or data"), (".config/djdns/keys", "has keys or data"), ("absent", "absent")]:
@@ -62,33 +64,18 @@ class Permissions(lab.Test):
             self.assertIn(error, done.stderr)
         self.assertIn("cannot write", self.ann.execute("djdns", "agent", "restrict", "shell", "--allow-write", "/usr", check=False).stderr)
 
-    def test_the_network_is_open_unless_it_is_denied(self):
-        self.ann.interpreter("online", "/usr/bin/python3", "--allow-write", "cache")
-        self.ann.interpreter("offline", "/usr/bin/python3", "--no-network")
-        other = lab.Home("other", serve=None)
-        with other.network():
-            # Another machine's port is open even if the daemon has the same number.
-            remote = socket.create_server((other.ipv4, 8053))
-        with self.ann.network():
-            local, database = socket.create_server(("127.0.0.1", 9000)), socket.socket(socket.AF_UNIX)
-        database.bind(str(self.cache / "database"))
-        database.listen()
-        (self.cache / "database").chmod(0o777)
-        dns = int(self.ann.json("status")["dns"][0].rpartition(":")[2])
-        uses = [
-            f"create_connection(('{other.ipv4}', 8053))",
-            "create_connection(('127.0.0.1', 9000))",
-            f"create_connection(('127.0.0.1', {dns}))",
-            f"socket(AF_INET, SOCK_DGRAM).sendto(b'x', ('127.0.0.1', {dns}))",
-            f"socket(AF_UNIX).connect('{self.cache}/database')",
-        ]
-        script = "from socket import *\n" + "".join(f"try: {use}; print('yes')\nexcept PermissionError: print('no')\n" for use in uses)
-        with remote, local, database:
-            self.assertEqual(self.ann.succeeds("online", script).split(), ["yes"] * 5)
-            self.assertEqual(self.ann.succeeds("offline", script).split(), ["no"] * 5)
+    def test_a_unix_socket_needs_a_writable_folder(self):
+        self.ann.interpreter("writer", "/usr/bin/python3", "--allow-write", "cache")
+        self.ann.interpreter("other", "/usr/bin/python3", "--network")
+        script = f"import socket\ntry: socket.socket(socket.AF_UNIX).connect('{self.cache}/database')\nexcept PermissionError: print('no')"
+        with socket.socket(socket.AF_UNIX) as database:
+            database.bind(str(self.cache / "database"))
+            database.listen()
+            (self.cache / "database").chmod(0o777)
+            self.assertEqual([self.ann.succeeds(agent, script) for agent in ("writer", "other")], ["", "no"])
 
     def test_ordinary_runtimes_work(self):
-        self.ann.agent("runtimes", self.ann.install("runtimes.sh"))
+        self.ann.agent("runtimes", self.ann.install("runtimes.sh"), "--network")
         for runtime in "make", "python", "node", "java":
             self.assertEqual(self.ann.succeeds("runtimes", runtime), f"{runtime} works")
 
@@ -107,10 +94,10 @@ class Permissions(lab.Test):
         self.assertNotIn("no longer work for strangers", status)
         self.assertIn("run no tasks until you choose", status)
 
-        ann.run("agent", "restrict", "runtimes")
+        ann.run("agent", "restrict", "runtimes", "--network")
         self.assertEqual(ann.succeeds("runtimes", "python"), "python works")
         for agent in "shell", "intruder":
-            ann.run("agent", "restrict", agent, "--allow-write", "/")
+            ann.run("agent", "restrict", agent, "--allow-write", "/", "--network")
         self.assertTrue(self.can("shell", f"cat {self.model} && echo more >> {self.model} && ls / /sys /var /dev/shm"))
         # Both folders have the keys or the data directory below them.
         for folder in ann.folder, ann.data.parent:
@@ -118,6 +105,27 @@ class Permissions(lab.Test):
         self.assertEqual(json.loads(ann.succeeds("intruder", ann.target()))["succeeded"], [])
         ann.run("agent", "restrict", "shell", "--no-allow-write")
         self.assertFalse(self.can("shell", f"cat {self.model}"))
+
+    def test_an_agent_of_0_10_loses_the_network(self):
+        dan = Machine("dan")
+        dan.agent("echo", "/bin/cat", "--allow-read", "/var/log", "--only-from", "anyone")
+        chosen = dan.json("agent", "show", "echo")
+        dan.stop()
+        # The policy had the field `is_offline` in place of `has_network` and `ports`, and lacked the last field.
+        content = (dan.data / "agents").read_bytes()[40:]
+        before, policy = content.split(b"\x99\x91\xa8/var/log\x90\xc2\x90")
+        write_framed(dan.data / "agents", b"djdnsag1", before + b"\x97\x91\xa8/var/log\x90\xc2" + policy[:-1])
+        write_framed(dan.data / "format", b"djdnsfo1", b"10\n")
+        dan.start()
+        self.assertEqual((dan.json("agent", "show", "echo"), chosen["no_network"]), (chosen, True))
+        self.assertRegex(dan.run("status"), r"(?s)only what you allow them: echo.*--network")
+        dan.run("agent", "restrict", "echo", "--network")
+        dan.stop()
+        (dan.data / "format").unlink()
+        dan.start()
+        self.assertNotIn("only what you allow", dan.run("status"))
+        self.assertFalse(dan.json("agent", "show", "echo")["no_network"])
+        dan.stop()
 
     def test_an_agent_is_closed_on_a_full_disk(self):
         cleo = Machine("cleo")
@@ -142,7 +150,10 @@ class Permissions(lab.Test):
         forget_policies(ben.data / "agents")
         (ben.data / "format").unlink()
         ben.run("backup", "--keys", "old.backup")
-        is_paused = lambda *options: ben.json(*options, "agent", "show", "echo")["paused"]
+
+        def is_paused(*options):
+            return ben.json(*options, "agent", "show", "echo")["paused"]
+
         ben.run("--data-dir", "restored", "restore", "old.backup", "--yes")
         self.assertTrue(is_paused("--data-dir", "restored"))
 
@@ -152,9 +163,12 @@ class Permissions(lab.Test):
         ben.run("repair", "--from", "old.backup", "--yes")
         self.assertTrue(is_paused())
 
-        number = b"11\n"
-        (ben.data / "format").write_bytes(b"djdnsfo1" + hashlib.sha256(number).digest() + number)
+        write_framed(ben.data / "format", b"djdnsfo1", b"12\n")
         self.assertIn("only a newer djdns", ben.execute("djdns", "serve", check=False).stderr)
+
+
+def write_framed(path, magic, content):
+    path.write_bytes(magic + hashlib.sha256(content).digest() + content)
 
 
 def forget_policies(path):
@@ -165,7 +179,7 @@ def forget_policies(path):
     # The map has fewer than 16 entries, and its keys have 32 bytes.
     count = content.count(b"/.config/djdns/keys")
     content = content[1 : content.rindex(bytes([0x80 + count, 0xC4, 32]))]
-    path.write_bytes(magic + hashlib.sha256(content).digest() + content)
+    write_framed(path, magic, content)
 
 
 lab.main()

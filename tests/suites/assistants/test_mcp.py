@@ -103,7 +103,8 @@ class Tools(lab.Test):
             self.assertIn("ann", [person["name"] for person in page["participants"]])
             self.assertIn("192.0.2.80", [row["data"] for row in page["records"]])
             agents = (await it.call("find_agents", capability="shout"))["agents"]
-            self.assertEqual([(agent["name"], agent["is_on_this_machine"]) for agent in agents], [("helper.ourclub", False)])
+            self.assertEqual([(agent["name"], agent["is_on_this_machine"], agent["is_trusted"]) for agent in agents],
+                             [("helper.ourclub", False, True)])
 
     @story
     async def test_a_long_page_comes_in_parts(self):

@@ -220,7 +220,7 @@ class SmallDisks(lab.Test):
         self.ann.run("agent", "new", "modeller", "--page", "valley", "--capability", "cad.model", "--run", program, "--only-from", "anyone")
         eve.run("key", "new", "eve", check=False)
         lab.wait_for(lambda: "modeller" in eve.run("agent", "find", "cad.model", check=False), "the agent")
-        task = eve.run("agent", "ask", "cad.model", "--no-wait")
+        task = eve.run("agent", "ask", "cad.model", "--to", "modeller.valley", "--no-wait")
         lab.wait_for(lambda: "completed" in eve.run("agent", "tasks"), "the result")
 
         eve.run("track", "keep", "valley")

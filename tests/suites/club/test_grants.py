@@ -166,7 +166,7 @@ class World:
         return visit(self.zoe, "wiki").text == home.name
 
     def agent_tasks(self, home):
-        return home.run("agent", "ask", "work", "--within", "8s", check=False) == "done"
+        return home.run("agent", "ask", "work", "--to", f"worker.{CLUB}", "--within", "8s", check=False) == "done"
 
     def a_pass(self, home):
         """Each key has one pass, because a newer pass would end the older."""

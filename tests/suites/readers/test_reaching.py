@@ -52,7 +52,7 @@ class Reaching(lab.Test):
     def test_an_agent_is_reached_through_its_introducers(self):
         self.crowd.list_agent(self.sam, "echo")
         lab.wait_for(lambda: self.vera.json("agent", "find"), "the agent's name")
-        self.assertEqual(self.vera.run("agent", "ask", "echo", "--input", "-", input="first"), "first")
+        self.assertEqual(self.vera.run("agent", "ask", "echo", "--to", f"echo.{PAGE}", "--input", "-", input="first"), "first")
 
         # Only one server stays in touch with Sam, and Vera meets that server only if she looks it up.
         [introducer] = self.crowd.add_readers(["server"])
