@@ -439,7 +439,8 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
         servers.first().cloned().or(address.map(address_for_this_machine).map(url))
     {
         lines.push(format!("Subsonic players: server {server}, user {user}, password {password}"));
-        lines.push(format!("other players open a playlist: {server}/playlist/PAGE.m3u8"));
+        let query = crate::http::access::format_password_query(&password);
+        lines.push(format!("other players open a playlist: {server}/playlist/PAGE.m3u8{query}"));
     }
     if let [_, more @ ..] = &servers[..]
         && !more.is_empty()

@@ -10,6 +10,7 @@ use std::{
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use djdns_api::{
+    control::socket_path,
     features::music::MusicProblem,
     problem::{BindFailure, Problem},
 };
@@ -21,7 +22,7 @@ use djdns_dns::Access;
 use djdns_http::{Http, RunningServer};
 use djdns_node::Node;
 use djdns_os::{
-    random,
+    control_socket, random,
     runtime::{spawn_blocking, spawn_blocking_with_permit},
 };
 use djdns_page::rdata::Track;
@@ -175,6 +176,10 @@ impl Library for NodeLibrary {
 
     fn password(&self) -> Option<String> {
         player_password(&self.node).ok().filter(|_| !is_player_password_unconfirmed(&self.node))
+    }
+
+    fn is_operator(&self, peer: SocketAddr, local: SocketAddr) -> bool {
+        control_socket::is_open_to_tcp_client(&socket_path(self.node.data_dir()), peer, local)
     }
 }
 

@@ -1,6 +1,7 @@
-"""Another account and another machine use every server of a daemon that is open to them, and learn no page id."""
+"""Another account and another machine use every server of a daemon that is open to them, and learn no page id. Music needs its password."""
 
 import base64
+import re
 import socket
 import struct
 import wave
@@ -100,12 +101,38 @@ class PageIds(lab.Test):
             for path in "/", "/nothing":
                 self.fetch(8055, path, "-H", f"Host: {name}.localhost")
 
+    def test_music_needs_the_password(self):
+        server = "http://127.0.0.1:8054"
+        password = self.ann.json("track", "player")["password"]
+        song = "/content/" + self.ann.curl(f"{server}/tracks").json()[0]["content_hash"]
+        discover = ["/discover", "-d", '{"peer": {"peer_id": "x", "host": "x", "port": 1}}']
+        for path, *options in ["/tracks"], ["/peers"], ["/playlist/ourclub.m3u8"], [song], [song, "-I"], discover:
+            for query, login, status in (
+                ("", [], 401), ("?apiKey=", [], 401), ("?apiKey=guess", [], 401), ("", ["-u", "djdns:guess"], 401),
+                (f"?apiKey={password}", [], 200), (f"?u=djdns&p={password}", [], 200), ("", ["-u", f"djdns:{password}"], 200),
+            ):
+                statuses = [response.status for response in self.fetch(8054, path + query, *options, *login)]
+                self.assertEqual(statuses, [status] * 2, (path, query, login))
+        self.assertEqual([response.status for response in self.fetch(8054, "/ping")], [200] * 2)
+
+        for user in "daemon", "root":
+            self.assertEqual(self.ann.curl(server + song, user=user).status, 200)
+            self.assertNotIn(password, self.ann.curl(f"{server}/playlist/ourclub.m3u8", user=user).text)
+        for header in "Host: dns.example.org", "X-Forwarded-For: 203.0.113.9":
+            self.assertEqual(self.ann.curl(server + song, "-H", header).status, 401)
+
+    def test_the_printed_playlist_plays_on_another_machine(self):
+        playlist = re.search(r"playlist: (\S+)", self.ann.run("track", "player"))[1].replace("PAGE", "ourclub")
+        song = self.eve.curl(playlist).text.splitlines()[-1]
+        self.assertEqual(self.eve.curl(song).body, (self.ann.folder / "song.wav").read_bytes())
+
     def test_the_music_server_has_no_ids(self):
-        track = self.fetch(8054, "/tracks")[0].json()[0]
-        for path in "/peers", "/playlist/ourclub.m3u8", f"/content/{track['content_hash']}", "/nothing":
-            self.fetch(8054, path)
-        self.fetch(8054, "/discover", "-d", '{"peer": {"peer_id": "x", "host": "x", "port": 1}}')
         login = self.ann.json("track", "player")
+        basic = "-u", f"{login['user']}:{login['password']}"
+        track = self.fetch(8054, "/tracks", *basic)[0].json()[0]
+        for path in "/peers", "/playlist/ourclub.m3u8", f"/content/{track['content_hash']}", "/nothing":
+            self.fetch(8054, path, *basic)
+        self.fetch(8054, "/discover", *basic, "-d", '{"peer": {"peer_id": "x", "host": "x", "port": 1}}')
         for call in "getMusicFolders", "getIndexes", "getArtists", "getPlaylists", "getAlbumList2", "getRandomSongs", "search3":
             for response in self.fetch(8054, f"/rest/{call}?u={login['user']}&p={login['password']}&v=1.16.1&c=test&type=newest&query="):
                 self.assertIn('status="ok"', response.text)

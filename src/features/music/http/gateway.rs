@@ -2,6 +2,7 @@
 
 use std::{
     future::Future,
+    net::SocketAddr,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -42,6 +43,10 @@ pub trait Library: Send + Sync + 'static {
     }
     /// The password of players.
     fn password(&self) -> Option<String>;
+    /// Whether the program that has connected from `peer` to `local` may send commands to the daemon. May block.
+    fn is_operator(&self, _peer: SocketAddr, _local: SocketAddr) -> bool {
+        false
+    }
 }
 
 /// The bytes of one content.

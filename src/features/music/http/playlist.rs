@@ -5,7 +5,14 @@ use std::fmt::Write;
 use crate::library::{AlbumRelease, ListedTrack, Shelf};
 
 /// Writes the playlist of a page, by its name, or of an album, by the first digits of its id. `None` if there is neither.
-pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<String> {
+///
+/// The address of each song begins with `base`, and ends with `query`.
+pub(crate) fn format_playlist(
+    name: &str,
+    base: &str,
+    query: &str,
+    shelf: &Shelf,
+) -> Option<String> {
     let is_meant = |album: &&AlbumRelease| {
         album
             .page
@@ -30,7 +37,7 @@ pub(crate) fn format_playlist(name: &str, base: &str, shelf: &Shelf) -> Option<S
             let names = names.map(|name| to_single_line(name)).collect::<Vec<_>>().join(" - ");
             let seconds = track.duration;
             let content = track.content;
-            let _ = writeln!(text, "#EXTINF:{seconds},{names}\n{base}/content/{content}");
+            let _ = writeln!(text, "#EXTINF:{seconds},{names}\n{base}/content/{content}{query}");
         }
     }
     (!albums.is_empty()).then_some(text)

@@ -2,8 +2,8 @@
 //!
 //! It has its own listener and runs on the shared runtime, so that a song neither waits for DNS nor delays it. Content that is still
 //! being fetched is sent as it comes. Only requests that name this machine are answered, and none that a web site makes:
-//! it could read through a browser here what is listed. Players sign in by [`super::subsonic`], from anywhere that the
-//! access list has.
+//! it could read through a browser here what is listed. [`super::access`] says who needs the password. Players of
+//! [`super::subsonic`] always sign in, from anywhere that the access list has.
 //!
 //! Conditional requests and ranges work. A file's entity tag is its hash, and HEAD fetches nothing from peers.
 
@@ -23,7 +23,7 @@ use djdns_http::{
     range,
     range::{EntityTag, RangeOutcome},
 };
-use djdns_os::runtime::Spawner;
+use djdns_os::runtime::{Spawner, spawn_blocking};
 use djdns_page::rdata::Track;
 use http_body_util::BodyExt;
 use hyper::{
@@ -38,6 +38,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use serde::{Deserialize, Serialize};
 
 use super::{
+    access::{MusicAccess, password_needed_response},
     gateway::{
         Answer, Content, Library, PeerRow, add_cache_headers, build_response,
         not_modified_response, plain_text_response, precondition_failed_response, send,
@@ -131,7 +132,7 @@ async fn serve_connection(
         async move {
             let mut answer = match request.uri().path().starts_with("/rest/") {
                 true => server.serve(request).await,
-                false => serve_request(request, here, &server).await,
+                false => serve_request(request, from, here, &server).await,
             };
             if let Content::Stream(stream) = answer.body_mut() {
                 stream.slot = Some(slot);
@@ -152,6 +153,7 @@ async fn serve_connection(
 
 async fn serve_request(
     request: Request<Incoming>,
+    from: SocketAddr,
     here: SocketAddr,
     server: &subsonic::SubsonicServer,
 ) -> Answer {
@@ -161,7 +163,18 @@ async fn serve_request(
     }
     let (parts, body) = request.into_parts();
     let is_read = [Method::GET, Method::HEAD].contains(&parts.method);
+    if is_read && path == "/ping" {
+        return plain_text_response(StatusCode::OK, "pong\n");
+    }
+
     let library = server.library.clone();
+    let checked = spawn_blocking(move || {
+        let access = MusicAccess::for_request(&parts, from, here, &*library)?;
+        Some((access, parts, library))
+    });
+    let Ok(Some((access, parts, library))) = checked.await else {
+        return password_needed_response();
+    };
     match &*path {
         "/discover" if parts.method == Method::POST => {
             let body = read_body(body).await;
@@ -171,7 +184,6 @@ async fn serve_request(
         }
         "/discover" => method_not_allowed_response("POST"),
         _ if !is_read => method_not_allowed_response("GET, HEAD"),
-        "/ping" => plain_text_response(StatusCode::OK, "pong\n"),
         "/peers" => {
             // `peers` reads the library. No worker is held while the peers reply.
             let rebuild = move || {
@@ -183,14 +195,21 @@ async fn serve_request(
         }
         _ => {
             server
-                .respond_on_worker_thread(move || serve_library_request(&parts, here, &*library))
+                .respond_on_worker_thread(move || {
+                    serve_library_request(&parts, here, &access, &*library)
+                })
                 .await
         }
     }
 }
 
 /// Responds to a GET or HEAD that reads the library, which is rebuilt first if a page has changed.
-fn serve_library_request(parts: &Parts, here: SocketAddr, library: &dyn Library) -> Answer {
+fn serve_library_request(
+    parts: &Parts,
+    here: SocketAddr,
+    access: &MusicAccess,
+    library: &dyn Library,
+) -> Answer {
     let path = parts.uri.path();
     match path {
         "/tracks" => {
@@ -213,7 +232,7 @@ fn serve_library_request(parts: &Parts, here: SocketAddr, library: &dyn Library)
             None => {
                 match path.strip_prefix("/playlist/").and_then(|name| name.strip_suffix(".m3u8")) {
                     Some(name) => apply_etag_conditions(
-                        serve_playlist(name, parts, here, &library.shelf()),
+                        serve_playlist(name, parts, here, access, &library.shelf()),
                         &parts.headers,
                     ),
                     None => plain_text_response(
@@ -272,13 +291,19 @@ fn track_rows(shelf: &Shelf) -> Vec<TrackListJson<'_>> {
     tracks.filter(|track| is_audio(&track.media_type)).map(TrackListJson::from_track).collect()
 }
 
-fn serve_playlist(name: &str, request: &Parts, here: SocketAddr, shelf: &Shelf) -> Answer {
+fn serve_playlist(
+    name: &str,
+    request: &Parts,
+    here: SocketAddr,
+    access: &MusicAccess,
+    shelf: &Shelf,
+) -> Answer {
     let host = request.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let is_https =
         request.extensions.get::<ReverseProxyMarker>().is_some_and(|proxy| proxy.is_https);
     let scheme = if is_https { "https" } else { "http" };
     let base = format!("{scheme}://{}", host.map_or_else(|| here.to_string(), str::to_owned));
-    match playlist::format_playlist(name, &base, shelf) {
+    match playlist::format_playlist(name, &base, &access.url_query(), shelf) {
         Some(text) => build_response(StatusCode::OK, "audio/x-mpegurl; charset=utf-8", text.into()),
         None => {
             plain_text_response(StatusCode::NOT_FOUND, "No page or album here has this name.\n")

@@ -15,7 +15,7 @@
 //! JSON or JSONP. The extensions are `apiKeyAuthentication`, `formPost`, `indexBasedQueue` and `topSongsByArtistId`. `maxBitRate`,
 //! `format` and `size` are ignored. Lists of artists have the album artists, and a search also finds the other artists.
 
-mod auth;
+pub(super) mod auth;
 mod browse;
 pub(crate) mod call;
 pub(crate) mod items;

@@ -41,8 +41,13 @@ pub(super) fn sign_in(query: &Query, password: Option<&str>) -> SubsonicResult {
     }
 }
 
+/// Whether the parameters of a request sign it in.
+pub(crate) fn has_password(query: &Query, password: &str) -> bool {
+    sign_in(query, Some(password)).is_ok()
+}
+
 /// Compares in a time that does not depend on where the texts differ.
-fn constant_time_eq(one: &str, other: &str) -> bool {
+pub(crate) fn constant_time_eq(one: &str, other: &str) -> bool {
     let differing = one.bytes().zip(other.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b));
     one.len() == other.len() && differing == 0
 }
