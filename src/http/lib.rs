@@ -59,6 +59,9 @@ use crate::limits::{
     HTTP_HEADERS_MAX, HTTP_REQUEST_BYTES_MAX,
 };
 
+/// The header `Server` of the console and the status server. A daemon recognises their ports by it, if another account runs them.
+pub const SERVER_NAME: &str = "djdns";
+
 /// The content of the HTTP server, built on request.
 pub trait StatusProvider: Send + Sync {
     /// Whether the program that has connected from `peer` to `local` may send commands to the daemon.
@@ -261,7 +264,11 @@ async fn serve_connection(
         let site = site.clone();
         let endpoint = routes.endpoint.clone();
         let [here, client] = [here, client].map(|address| address.ip().to_canonical());
-        async move { Ok::<_, Infallible>(dispatch_request(site, endpoint, request, here, client).await) }
+        async move {
+            let mut response = dispatch_request(site, endpoint, request, here, client).await;
+            response.headers_mut().insert(header::SERVER, HeaderValue::from_static(SERVER_NAME));
+            Ok::<_, Infallible>(response)
+        }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())

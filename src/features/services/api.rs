@@ -56,6 +56,14 @@ pub(crate) enum ShareError {
 /// Fails if a djdns process has the port. Both the daemon and the command check this, since a daemon without privileges
 /// cannot see the sockets of another user's console.
 pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
+    if local_listeners(share).any(ListenerId::is_of_this_program) {
+        return Err(ShareError::OwnPort(share.url().port));
+    }
+    Ok(())
+}
+
+/// The sockets of this machine to which a share leads, in the order in which they are tried. May block.
+pub(crate) fn local_listeners(share: &Share) -> impl Iterator<Item = ListenerId> {
     let url = share.url();
     let addresses = match url.host {
         UrlHost::Address(address) if interfaces::is_local(address) => {
@@ -64,12 +72,7 @@ pub(crate) fn reject_djdns_port(share: &Share) -> Result<(), ShareError> {
         host if host.is_localhost() => tcp_owner::loopback(url.port).to_vec(),
         _ => Vec::new(),
     };
-    let mut listeners =
-        addresses.into_iter().filter_map(|address| tcp_owner::listener(address).ok()?);
-    if listeners.any(ListenerId::is_of_this_program) {
-        return Err(ShareError::OwnPort(url.port));
-    }
-    Ok(())
+    addresses.into_iter().filter_map(|address| tcp_owner::listener(address).ok()?)
 }
 
 /// A share, and whether visitors can use it.

@@ -8,7 +8,7 @@ pub(crate) mod trials;
 
 use djdns_api::{
     failure::Failure,
-    features::services::share::Share,
+    features::services::{share::Share, visit::ServiceFault},
     problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
 };
 use djdns_daemon::handlers::{Api, registry::Handlers, resolve};
@@ -25,6 +25,7 @@ use super::{
     calls,
     limits::{SERVICE_GATEWAYS_MAX, SERVICE_ORIGINS_MAX},
     peers::connector::ShareConnector,
+    visit::Visit,
 };
 use crate::node::{shared_services, unconfirmed::confirm_repeated_share};
 
@@ -39,6 +40,12 @@ pub(crate) fn register(handlers: &mut Handlers) {
         let share = trials::block_on(cx.api, Box::pin(pinning))??;
         let visit =
             trials::block_on(cx.api, Box::pin(trials::try_share(cx.node, &connector, &share)))?;
+        // Only the trial recognises the console of another account. Without a daemon, a program may share a port of its own.
+        if let Some(Visit::Fails(ServiceFault::OwnPort(port))) = visit
+            && cx.api.daemon.is_some()
+        {
+            return Err(ShareError::OwnPort(port).into());
+        }
         Ok(ShareReport { visit, ..report_share(cx.node, share) })
     });
     handlers.add(|cx, calls::StartShare { share, proposer, visit }| {

@@ -70,26 +70,30 @@ impl LocalServiceHost {
         }
     }
 
-    /// Whether a share is closed because its application skips its login. An application that has not been reached yet is tried first.
-    async fn is_closed_for_login(&self, share: &Share) -> bool {
-        if share.is_unchecked || share.allows_skipped_login {
-            return false;
+    /// Fails if a share's application skips its login, or is djdns itself. A program that has not been tried yet is tried first.
+    async fn check_application(&self, share: &Share) -> Result<(), ServiceFault> {
+        if share.is_unchecked {
+            return Ok(());
         }
 
-        let last = self.visits.for_share(share);
-        let is_reached =
-            |visit: &Visit| !visit.fault().is_some_and(ServiceFault::is_connection_failure);
-        let visit = match last.filter(is_reached) {
-            Some(visit) => visit,
-            None => {
+        let visits = self.visits.clone();
+        let tried = share.clone();
+        let visit = match spawn_blocking(move || visits.find_valid_trial(&tried)).await {
+            Ok(Some(visit)) => visit,
+            _ => {
                 let connector = self.connector.clone();
-                let visit =
-                    ShareTrial { connector, share: share.clone(), node: self.node }.run().await;
+                let trial = ShareTrial { connector, share: share.clone(), node: self.node };
+                let visit = trial.run(&self.visits).await;
                 self.visits.record_visit(share, visit.clone(), clock::monotonic_now());
                 visit
             }
         };
-        visit == Visit::Fails(ServiceFault::SkipsLogin)
+        match visit {
+            Visit::Fails(fault @ (ServiceFault::SkipsLogin | ServiceFault::OwnPort(_))) => {
+                Err(fault)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Admits a stream and connects it.
@@ -109,8 +113,11 @@ impl LocalServiceHost {
             (false, false) => &self.strangers,
         };
         let permit = limit.clone().try_acquire_owned().map_err(|_| StreamRefusal::Busy)?;
-        if Box::pin(self.is_closed_for_login(&share)).await {
-            return Err(StreamRefusal::NotShared);
+        self.visits.forget_trial_if_unreached(&share);
+        match Box::pin(self.check_application(&share)).await {
+            // The proxy of a URL checks each of its connections, and explains this fault.
+            Err(ServiceFault::OwnPort(_)) if share.proxy.is_some() => {}
+            checked => checked.map_err(|_| StreamRefusal::NotShared)?,
         }
         let socket = match share.proxy.clone() {
             Some(proxy) => {
@@ -180,6 +187,8 @@ impl ProxiedApplication for SharedUrlApplication {
 
     fn connect(&self) -> BoxFuture<'_, Result<Box<dyn AsyncStream>, ServiceFault>> {
         Box::pin(async move {
+            // A stream can outlast the program that it met first.
+            self.host.check_application(&self.share).await?;
             let connected = self.host.connector.open_url(&self.proxy).await;
             let visits = &self.host.visits;
             match &connected {

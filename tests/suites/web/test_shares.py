@@ -20,14 +20,23 @@ NAME = "app.ourclub"
 APP = f"http://{NAME}.localhost:8055"
 
 
-def listen(home, port, handler):
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = True
+
+    def stop(self):
+        self.shutdown()
+        self.server_close()
+
+
+def listen(home, port, handler, address="127.0.0.1"):
     with home.network():
-        server = socketserver.ThreadingTCPServer(("127.0.0.1", port), handler)
+        server = Server((address, port), handler)
     server.daemon_threads, server.handle_error = True, lambda *_: None
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+    return server
 
 
-def stand_in(home, port, respond):
+def stand_in(home, port, respond, address="127.0.0.1"):
     """A web application. `respond(request)` returns a status, a text and headers."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -42,7 +51,11 @@ def stand_in(home, port, respond):
         def log_message(self, *_):
             pass
 
-    listen(home, port, Handler)
+    return listen(home, port, Handler, address)
+
+
+def trusts_loopback(request):
+    return (200, "settings") if request.client_address[0].startswith("127.") else (401, "log in")
 
 
 def serve_dns(home):
@@ -289,7 +302,46 @@ class Shares(lab.Test):
         self.assertEqual(self.ann.json("share", "list"), before)
 
         self.assertNotIn("warning", self.share(9008, "--yes"))
-        self.assertEqual((self.state(), self.ben.curl(APP).text), ("ready, no login below .localhost", "welcome"))
+        self.assertEqual((self.state(), self.ben.curl(APP).text), ("ready, skips its login", "welcome"))
+
+    def test_trust_in_loopback_needs_consent(self):
+        before = self.ann.json("share", "list")
+        for port, address in (9020, "0.0.0.0"), (9021, "127.0.0.1"):
+            stand_in(self.ann, port, trusts_loopback, address)
+            self.assertRefused("without a login", port)
+            self.assertRefused("without a login", f"http://localhost:{port}")
+        # Only the visitors of a port can leave the forwarding headers out.
+        stand_in(self.ann, 9022, lambda request: (401, "log in") if "X-Forwarded-For" in request.headers else trusts_loopback(request))
+        self.assertRefused("without a login", 9022)
+        self.assertEqual(self.ann.json("share", "list"), before)
+
+        self.share("http://localhost:9022")
+        self.assertEqual((self.state(), self.ben.curl(APP).text), ("ready", "log in"))
+        self.share(9020, "--yes")
+        self.assertEqual((self.state(), self.ben.curl(APP).text), ("ready, skips its login", "settings"))
+
+    def test_another_program_at_the_network_address_is_not_tried(self):
+        stand_in(self.ann, 9023, lambda _: (200, "for all"))
+        stand_in(self.ann, 9023, lambda _: (401, "log in"), self.ann.ipv4)
+        self.share(9023)
+        self.assertEqual((self.state(), self.ben.curl(APP).text), ("ready", "for all"))
+
+    def test_another_program_on_the_port_is_tried_before_its_first_visitor(self):
+        for port, place in (9024, 9024), (9025, "http://localhost:9025"):
+            requests = []
+            server = stand_in(self.ann, port, lambda request, requests=requests: requests.append(request) or (401, "log in"))
+            self.share(place)
+            requests.clear()
+            self.assertEqual(([self.ben.curl(APP).text for _ in range(2)], len(requests)), (["log in"] * 2, 2))
+
+            server.stop()
+            server = stand_in(self.ann, port, trusts_loopback)
+            self.assertEqual(self.ben.curl(APP).status, 503)
+            self.assertIn("would skip its login", self.status())
+
+            server.stop()
+            stand_in(self.ann, port, lambda _: (200, "for all"))
+            self.assertEqual(self.ben.curl(APP).text, "for all")
 
     def test_an_application_that_starts_later_is_tried_before_its_first_visitor(self):
         has_password = []
@@ -337,6 +389,25 @@ class Shares(lab.Test):
         response = self.ann.curl(APP)
         self.assertEqual(response.status, 502)
         self.assertNotIn(self.nas.ipv4, response.text)
+
+
+class ConsoleOfAnotherAccount(lab.Test):
+    def test_its_port_is_refused_although_the_daemon_cannot_see_its_process(self):
+        home = lab.Home("cleo", user="daemon")
+        lab.Club("ourclub", home)
+        home.run("share", 8060, "--at", NAME)
+        data = ["--data-dir", home.folder / ".local/share/djdns"]
+        console = home.spawn("djdns", "open", "--print", "--port", 8060, *data, user="root", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        self.addCleanup(console.communicate)
+        self.addCleanup(console.kill)
+        self.assertIn(b":8060/", console.stdout.readline())
+
+        request = b"GET / HTTP/1.1\r\nHost: localhost:8060\r\n\r\n"
+        self.assertEqual(home.execute("djdns", "pipe", NAME, input=request, text=False, check=False).stdout, b"")
+        self.assertIn("belongs to djdns itself", home.run("status", check=False))
+        for place in 8060, "http://localhost:8060":
+            done = home.execute("djdns", "share", place, "--at", "other.ourclub", check=False)
+            self.assertEqual((done.returncode, "belongs to djdns itself" in done.stderr), (1, True), done.stderr)
 
 
 lab.main()

@@ -24,6 +24,7 @@ use djdns_page::{name::Name, record::RecordType};
 use djdns_sites::console::server::check_web_name;
 
 use super::VIEW;
+use crate::api::reject_djdns_port;
 use crate::client::{
     ShareChange, ShareOptions, SharedService, find_club_above, share_service, shared_services,
     unshare,
@@ -150,8 +151,9 @@ fn share_again(form: &mut FormSubmission<'_>) -> FormParseResult {
         let earlier = earlier
             .map_or_else(|| Share::of_port(name.clone(), port), |service| service.share().clone());
         let club = admits_club.then(|| find_club_above(client, &name)).transpose()?;
-        let shared =
-            share_service(client, Share { port, club, ..earlier }, None).at_field("port")?;
+        let share = Share { port, club, ..earlier };
+        reject_djdns_port(&share).map_err(ClientError::refused).at_field("port")?;
+        let shared = share_service(client, share, None).at_field("port")?;
         warn_if_not_listening(client, &shared.service);
         Ok(format!("This machine shares port {port} as {}.", display_domain(&name)))
     })

@@ -1,7 +1,7 @@
 //! Tries the shares of this machine: for a command, and in the daemon for the list of problems (W4).
 //!
 //! The daemon tries each share when it starts, and reports a failure as a problem until a later trial succeeds. A login (401) and a
-//! missing front page (404) count as success. A trial cannot see whether the application gives visitors from 127.0.0.1 special rights.
+//! missing front page (404) count as success.
 //!
 //! In JSON, a web application that was tried has the field `works`, and `problem` if that is false. A shared URL has the fields `url`,
 //! `host`, `omits_forwarding` and `pin`, and its `port` is 0.
@@ -36,11 +36,8 @@ pub(super) async fn try_share(
     if share.is_unchecked {
         return None;
     }
-    Some(
-        ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() }
-            .run()
-            .await,
-    )
+    let trial = ShareTrial { connector: connector.clone(), share: share.clone(), node: node.key() };
+    Some(trial.run(&shared_services(node).visits).await)
 }
 
 /// Tries shares, and notes the visits in the node.

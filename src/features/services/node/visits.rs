@@ -1,22 +1,27 @@
 //! Remembers the last visit to each share, so that the list of problems need not wait for a service (W4).
 
-use std::{collections::BTreeMap, sync::Mutex};
+pub(crate) mod conditions;
+
+use std::{collections::BTreeMap, num::NonZeroUsize, sync::Mutex};
 
 use djdns_api::features::services::{share::Share, visit::ServiceFault};
 use djdns_base::{time::Tick, util::mutex::lock};
 use djdns_os::tcp_owner;
 use djdns_page::name::Name;
+use lru::LruCache;
 use tokio::sync::Notify;
 
+use self::conditions::TrialConditions;
 use crate::{
-    limits::{TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_INTERVAL_AFTER_SUCCESS},
+    limits::{SERVICES_MAX, TRIAL_INTERVAL_AFTER_FAILURE, TRIAL_INTERVAL_AFTER_SUCCESS},
     visit::Visit,
 };
 
 /// The last visits, at most one for each shared name. They are not stored.
-#[derive(Default)]
 pub(crate) struct LastVisits {
     last: Mutex<BTreeMap<Name, LastVisit>>,
+    /// The last trials, which decide whether visitors are admitted. A share is tried before it is stored.
+    trials: Mutex<LruCache<Name, LastTrial>>,
     /// Wakes the task that repeats the trials that are due.
     pub wanted: Notify,
 }
@@ -28,7 +33,45 @@ struct LastVisit {
     at: Tick,
 }
 
+#[derive(Clone)]
+struct LastTrial {
+    share: Share,
+    conditions: TrialConditions,
+    visit: Visit,
+}
+
+impl Default for LastVisits {
+    fn default() -> LastVisits {
+        let names = NonZeroUsize::new(SERVICES_MAX).unwrap_or(NonZeroUsize::MIN);
+        LastVisits {
+            last: Mutex::default(),
+            trials: Mutex::new(LruCache::new(names)),
+            wanted: Notify::new(),
+        }
+    }
+}
+
 impl LastVisits {
+    pub(crate) fn record_trial(&self, share: &Share, conditions: TrialConditions, visit: Visit) {
+        let trial = LastTrial { share: share.clone(), conditions, visit };
+        lock(&self.trials).put(share.name.clone(), trial);
+    }
+
+    /// The result of the last trial of a share, unless another program listens now. May block.
+    pub(crate) fn find_valid_trial(&self, share: &Share) -> Option<Visit> {
+        let trial = lock(&self.trials).get(&share.name)?.clone();
+        (trial.share == *share && trial.conditions.still_hold(share)).then_some(trial.visit)
+    }
+
+    /// Has a share tried again if its server was not reached last time. That is the only sign of a restart on another machine.
+    pub(crate) fn forget_trial_if_unreached(&self, share: &Share) {
+        let is_unreached =
+            |visit: Visit| visit.fault().is_some_and(ServiceFault::is_connection_failure);
+        if self.for_share(share).is_none_or(is_unreached) {
+            lock(&self.trials).pop(&share.name);
+        }
+    }
+
     /// Whether a program listens on the port of a share. For a URL: whether no connection is known to have failed. May block.
     pub(crate) fn is_listening(&self, share: &Share) -> bool {
         if share.proxy.is_none() {

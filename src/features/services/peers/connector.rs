@@ -32,7 +32,11 @@ use djdns_web::{http::AsyncStream, limits::ORIGIN_KEEPALIVE, origin::is_never_re
 use lru::LruCache;
 use rustls::pki_types::UnixTime;
 use socket2::{SockRef, TcpKeepalive};
-use tokio::{net::TcpStream, sync::Semaphore, time::timeout};
+use tokio::{
+    net::{TcpSocket, TcpStream},
+    sync::Semaphore,
+    time::timeout,
+};
 
 use crate::{
     http::tls,
@@ -40,7 +44,7 @@ use crate::{
         SERVICE_ADDRESSES_MAX, SERVICE_CONNECT_TIMEOUT, SERVICE_LOOKUPS_MAX,
         SERVICE_REQUEST_TIMEOUT, SERVICES_MAX,
     },
-    node::{UpstreamResolveFn, shared_services},
+    node::{UpstreamResolveFn, shared_services, visits::conditions::find_network_address},
 };
 
 /// Opens the connections of shares. A clone shares what is known about listeners.
@@ -50,6 +54,8 @@ pub(crate) struct ShareConnector {
     resolver: Arc<OnceLock<UpstreamResolveFn>>,
     /// The listener that was checked last at each address, and whether it is one of djdns.
     checked: Arc<Mutex<LruCache<SocketAddr, (ListenerId, bool)>>>,
+    /// Whether connections to loopback come from another address of this machine, and no others are made.
+    avoids_loopback: bool,
 }
 
 impl ShareConnector {
@@ -59,13 +65,27 @@ impl ShareConnector {
             view: node.view().clone(),
             resolver: shared_services(node).resolver.clone(),
             checked: Arc::new(Mutex::new(LruCache::new(addresses))),
+            avoids_loopback: false,
+        }
+    }
+
+    /// A connector that shows how a server on loopback treats other machines.
+    pub(crate) fn avoiding_loopback(&self) -> ShareConnector {
+        ShareConnector { avoids_loopback: true, ..self.clone() }
+    }
+
+    async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
+        if self.avoids_loopback {
+            connect_from_network_address(address).await
+        } else {
+            sockets::connect(address).await
         }
     }
 
     /// Connects to a port of the loopback address.
     pub(crate) async fn open_port(&self, port: u16) -> Result<TcpStream, ServiceFault> {
         for address in tcp_owner::loopback(port) {
-            if let Ok(socket) = sockets::connect(address).await {
+            if let Ok(socket) = self.connect(address).await {
                 return self.check_new_connection(socket, address).await;
             }
         }
@@ -106,7 +126,7 @@ impl ShareConnector {
     async fn connect_to_any_address(&self, url: &ServiceUrl) -> Result<TcpStream, ServiceFault> {
         let mut fault = ServiceFault::NoAddress;
         for address in self.permitted_addresses(url).await? {
-            let connected = timeout(SERVICE_CONNECT_TIMEOUT, sockets::connect(address)).await;
+            let connected = timeout(SERVICE_CONNECT_TIMEOUT, self.connect(address)).await;
             match connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                 Ok(socket) => return self.check_new_connection(socket, address).await,
                 Err(error) => fault = unreachable_fault(&error),
@@ -197,6 +217,25 @@ impl ShareConnector {
         lock(&self.checked).put(address, (listener, is_own));
         Ok(is_own)
     }
+}
+
+/// Connects to the listener at a loopback address, from an address of this machine that is not loopback.
+async fn connect_from_network_address(address: SocketAddr) -> io::Result<TcpStream> {
+    let find_ends = move || {
+        let source = find_network_address(address.ip()).filter(|_| address.ip().is_loopback())?;
+        // Windows does not connect from that address to loopback. But another program may have the port at that address.
+        let direct = SocketAddr::new(source, address.port());
+        let is_same_listener =
+            tcp_owner::listener(direct).ok()? == Some(tcp_owner::listener(address).ok()??);
+        Some((source, if is_same_listener { direct } else { address }))
+    };
+    let (source, target) =
+        spawn_blocking(find_ends).await?.ok_or(io::ErrorKind::AddrNotAvailable)?;
+
+    let socket = if source.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.bind(SocketAddr::new(source, 0))?;
+    // A firewall may drop such packets.
+    timeout(SERVICE_CONNECT_TIMEOUT, socket.connect(target)).await?
 }
 
 /// The addresses of a host name. Blocks. Fails if a page answers for the name or for an alias on its way, since a vote could

@@ -2,6 +2,8 @@
 //!
 //! A trial requests the front page under both of the gateway's addresses, and follows the redirects that stay in the
 //! application. After an error it varies the request, to learn which header the application objects to. It only sends GET.
+//!
+//! Visitors reach a program on this machine from loopback. So a trial also comes from another address, to see whether that spares them a login.
 
 use djdns_api::features::services::{
     share::{Proxy, Share},
@@ -9,7 +11,8 @@ use djdns_api::features::services::{
     visit::{KnownApplication, Rejection, ServiceFault},
 };
 use djdns_base::key::PublicKey;
-use djdns_http::upstream::BackendConnection;
+use djdns_http::{SERVER_NAME, upstream::BackendConnection};
+use djdns_os::runtime::spawn_blocking;
 use djdns_web::http::{AsyncStream, body::from_bytes, headers::get_str};
 use http_body_util::BodyExt;
 use hyper::{Request, header};
@@ -18,11 +21,13 @@ use url::{Position, Url};
 
 use super::connector::ShareConnector;
 use crate::{
+    api::local_listeners,
     http::heads::HeaderRewriter,
     limits::{
         TRIAL_BODY_BYTES_MAX, TRIAL_GREETING_TIMEOUT, TRIAL_REDIRECTS_MAX, TRIAL_RESPONSE_TIMEOUT,
         TRIAL_TIMEOUT,
     },
+    node::visits::{LastVisits, conditions::TrialConditions},
     share::VisitorIdentity,
     visit::{StatusClass, Visit},
 };
@@ -46,6 +51,11 @@ impl FrontPageResponse {
     fn is_open(&self) -> bool {
         !self.is_login && StatusClass::from_status(self.status) != StatusClass::Error
     }
+
+    /// Whether the application keeps the visitor out.
+    fn is_guarded(&self) -> bool {
+        self.is_login || self.status == 403
+    }
 }
 
 /// Why a visit has no page.
@@ -67,9 +77,18 @@ pub(crate) struct ShareTrial {
 }
 
 impl ShareTrial {
-    pub(crate) async fn run(self) -> Visit {
+    /// Tries the share, and notes in `visits` for which program the result holds.
+    pub(crate) async fn run(self, visits: &LastVisits) -> Visit {
+        // They come first, so that a program that starts during the trial does not count as tried.
+        let share = self.share.clone();
+        let conditions = spawn_blocking(move || TrialConditions::observe(&share)).await;
+
         let visit = timeout(TRIAL_TIMEOUT, Box::pin(self.diagnose())).await;
-        visit.unwrap_or_else(|_| self.classify_missing_response(Visit::Silent))
+        let visit = visit.unwrap_or_else(|_| self.classify_missing_response(Visit::Silent));
+        if let Ok(conditions) = conditions {
+            visits.record_trial(&self.share, conditions, visit.clone());
+        }
+        visit
     }
 
     async fn diagnose(&self) -> Visit {
@@ -120,7 +139,8 @@ impl ShareTrial {
             self.fetch_front_page(proxy, GATEWAY_URL_FORMS[0]).await?,
             self.fetch_front_page(proxy, GATEWAY_URL_FORMS[1]).await?,
         ];
-        let skips_login = self.skips_login(proxy, &pages).await;
+        let skips_login = self.trusts_local_headers(proxy, &pages).await
+            || Box::pin(self.trusts_loopback(proxy, &pages)).await;
         if skips_login && !self.share.allows_skipped_login {
             return Ok(Visit::Fails(ServiceFault::SkipsLogin));
         }
@@ -165,14 +185,14 @@ impl ShareTrial {
         Ok(Visit::Fails(ServiceFault::Rejected(rejection)))
     }
 
-    /// Whether the application lets visitors in only because it takes them for local users. `pages` are its responses below
-    /// `.localhost` and with https.
-    async fn skips_login(&self, proxy: &Proxy, pages: &[FrontPageResponse; 2]) -> bool {
+    /// Whether the application lets visitors in only because their headers are those of local users. `pages` are its responses
+    /// below `.localhost` and with https.
+    async fn trusts_local_headers(&self, proxy: &Proxy, pages: &[FrontPageResponse; 2]) -> bool {
         let [local, remote] = pages;
         if !local.is_open() {
             return false;
         }
-        if remote.is_login || remote.status == 403 {
+        if remote.is_guarded() {
             return true;
         }
 
@@ -183,6 +203,32 @@ impl ShareTrial {
                 .fetch_front_page(&plain, GATEWAY_URL_FORMS[1])
                 .await
                 .is_ok_and(|page| page.is_login)
+    }
+
+    /// Whether the application lets visitors in only because their connections come from loopback.
+    async fn trusts_loopback(&self, proxy: &Proxy, pages: &[FrontPageResponse; 2]) -> bool {
+        // The form with https looks least like a local user.
+        if let Some(open) = pages.iter().rposition(FrontPageResponse::is_open)
+            && self.guards_other_addresses(proxy, GATEWAY_URL_FORMS[open]).await
+        {
+            return true;
+        }
+
+        // A shared port passes any bytes on, so its visitors can leave out the headers that show them to be remote.
+        let bare = proxy.with_header_options(true, true);
+        self.share.proxy.is_none()
+            && self
+                .fetch_front_page(&bare, GATEWAY_URL_FORMS[0])
+                .await
+                .is_ok_and(|page| page.is_open())
+            && self.guards_other_addresses(&bare, GATEWAY_URL_FORMS[0]).await
+    }
+
+    /// Whether the application keeps out a request from an address that is not loopback. False if none can be made.
+    async fn guards_other_addresses(&self, proxy: &Proxy, form: GatewayUrlForm<'_>) -> bool {
+        let connector = self.connector.avoiding_loopback();
+        let trial = ShareTrial { connector, share: self.share.clone(), node: self.node };
+        trial.fetch_front_page(proxy, form).await.is_ok_and(|page| page.is_guarded())
     }
 
     /// Fails if the server speaks first, as ssh and mail servers do. They would log a request as an attack.
@@ -242,6 +288,12 @@ impl ShareTrial {
                 Err(_) => return Err(TrialFailure::Timeout),
             };
             let (head, mut body) = response.into_parts();
+            // The system does not show a daemon the programs of other accounts, such as a user's console.
+            if get_str(&head.headers, "server") == Some(SERVER_NAME)
+                && local_listeners(&self.share).next().is_some()
+            {
+                return Err(TrialFailure::Fault(ServiceFault::OwnPort(proxy.url.port)));
+            }
             let location =
                 get_str(&head.headers, "location").filter(|_| head.status.is_redirection());
             let next = location.and_then(|url| {

@@ -25,7 +25,7 @@ impl Visit {
         use ServiceFault::*;
         let state = match self {
             Visit::Works => "ready",
-            Visit::SkipsLogin => "ready, no login below .localhost",
+            Visit::SkipsLogin => "ready, skips its login",
             Visit::OtherProtocol => "ready, not HTTP",
             Visit::Silent => "listens, no HTTP response",
             Visit::Fails(NotListening) => "nothing listens",

@@ -12,7 +12,7 @@ pub fn describe_skipped_login(share: &Share) -> Advice {
     let visitors = if share.is_public { "Everybody who uses djdns" } else { "Every member" };
     advice!(
         "the application at {} lets visitors in without a login", share.describe_port_or_url();
-        "It takes visitors of {}.localhost for local users. {visitors} could use it as you do\n\
+        "It takes visitors of {} for local users. {visitors} could use it as you do\n\
          Set a password in the application, and turn off the setting that lets local users in without it",
         share.name.to_host()
     )
