@@ -212,11 +212,13 @@ impl OpenSite {
 
     /// Fetches a range of a missing part after all bytes for which a person waits, until the result is dropped.
     pub fn read_ahead(&self, part: SitePart, range: &Range<usize>) -> Option<PartReadAhead> {
-        if site_store(&self.parts.node).has(&part) || built_in::find_part(&part).is_some() {
+        if self.parts.has(&part) || built_in::find_part(&part).is_some() {
             return None;
         }
         let fetch = self.parts.join_or_start_fetch(self.root, part).ok()?;
-        Some(PartReadAhead { _want: fetch.want(range, Urgency::Ahead), _fetch: fetch })
+        // The blocks of a part stay in memory until it is whole.
+        let rest = fetch.want(&(0..part.size as usize), Urgency::Background);
+        Some(PartReadAhead { _wants: [fetch.want(range, Urgency::Ahead), rest], _fetch: fetch })
     }
 
     /// The bytes that are needed for a read. A small file is checked as a whole.
@@ -254,7 +256,7 @@ fn check_and_cut(
 
 /// Keeps a part on its way to a reader.
 pub struct PartReadAhead {
-    _want: WantGuard,
+    _wants: [WantGuard; 2],
     _fetch: Arc<PartFetch>,
 }
 
@@ -262,6 +264,7 @@ pub struct PartReadAhead {
 struct PartLoader {
     node: Arc<Node>,
     peers: Arc<PeersHandle>,
+    /// All visitors share this memory.
     cached: Mutex<SizedLruCache<SitePart, Bytes>>,
     verified: verified::VerifiedFiles,
     fetches: fetches::RunningFetches,
@@ -274,6 +277,11 @@ impl PartLoader {
             Some(bytes) => Ok(bytes),
             None => Box::pin(self.fetch_whole(site, part, Urgency::Waiting)).await,
         }
+    }
+
+    /// Whether a part is on the disk or in memory.
+    fn has(&self, part: &SitePart) -> bool {
+        site_store(&self.node).has(part) || lock(&self.cached).get(part).is_some()
     }
 
     /// A part from memory or from the disk.
@@ -331,17 +339,20 @@ impl PartLoader {
             }
             return Ok(bytes.slice(read.range.clone()));
         }
-        // Another fetch may have ended since the caller looked.
-        if site_store(&self.node).has(&part)
-            && let Some(bytes) = self.get_local(part).await
-        {
-            return Ok(bytes.slice(read.range.clone()));
-        }
+        loop {
+            // Another fetch may have ended since the last look.
+            if self.has(&part)
+                && let Some(bytes) = self.get_local(part).await
+            {
+                return Ok(bytes.slice(read.range.clone()));
+            }
 
-        let fetch = self.join_or_start_fetch(site, part)?;
-        let bytes = fetch.read(read).await.map_err(SiteError::Unavailable)?;
-        self.fetches.complete_later(part, &fetch);
-        Ok(bytes)
+            let fetch = self.join_or_start_fetch(site, part)?;
+            if let Some(bytes) = fetch.read(read).await.map_err(SiteError::Unavailable)? {
+                self.fetches.complete_later(part, &fetch);
+                return Ok(bytes);
+            }
+        }
     }
 
     fn join_or_start_fetch(
@@ -362,12 +373,15 @@ impl PartLoader {
         Ok(self.fetches.join_or_start(part, start).ok_or(SiteRefusal::Manifest)?)
     }
 
-    /// Keeps the verified bytes of a part. May block.
+    /// Keeps the verified bytes of a part: on the disk, or else in memory. May block.
     fn store(&self, part: SitePart, bytes: &Bytes) {
         if let Err(error) = write_fetched_site_part(&self.node, part, bytes) {
             tracing::debug!("a part of a site is served without being stored: {error}");
         }
-        self.add_to_cache(part, bytes);
+        // A film that is read ahead must not displace the parts that visitors have asked for.
+        if !site_store(&self.node).has(&part) {
+            self.add_to_cache(part, bytes);
+        }
     }
 }
 

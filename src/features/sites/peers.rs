@@ -3,7 +3,7 @@
 use std::{
     collections::BTreeSet,
     ops::Range,
-    sync::{Arc, Mutex, OnceLock},
+    sync::{Arc, Mutex, OnceLock, Weak},
 };
 
 use bytes::Bytes;
@@ -38,12 +38,39 @@ struct SoughtSites(Mutex<BTreeSet<Id>>);
 pub(crate) type StorePartFn = Box<dyn Fn(&Bytes) + Send + Sync>;
 
 /// A part that is being fetched, as far as its readers want it.
+///
+/// Once the part is whole, only the reads that wait for it hold its bytes. So a paused visitor, who keeps the fetches of her next parts,
+/// holds none of them in memory.
 pub(crate) struct PartFetch {
     peers: Arc<PeersContext>,
     /// The root of the site's manifest.
     site: Id,
     download: PieceDownload,
-    whole: Arc<OnceLock<Bytes>>,
+    handover: Arc<Mutex<PartHandover>>,
+}
+
+/// Passes a whole part to the reads that wait for it.
+#[derive(Default)]
+struct PartHandover {
+    is_done: bool,
+    /// The waiting reads own this slot.
+    slot: Weak<OnceLock<Bytes>>,
+}
+
+impl PartHandover {
+    /// The slot that will get the part. `None` if that has happened, and no read has it any more.
+    fn subscribe(&mut self) -> Option<Arc<OnceLock<Bytes>>> {
+        let slot = self.slot.upgrade().or_else(|| (!self.is_done).then(Arc::default))?;
+        self.slot = Arc::downgrade(&slot);
+        Some(slot)
+    }
+
+    fn deliver(&mut self, bytes: Bytes) {
+        self.is_done = true;
+        if let Some(slot) = self.slot.upgrade() {
+            slot.get_or_init(|| bytes);
+        }
+    }
 }
 
 /// What a reader wants of a part.
@@ -58,7 +85,7 @@ pub(crate) struct PartRead {
 
 struct PartSink {
     part: SitePart,
-    whole: Arc<OnceLock<Bytes>>,
+    handover: Arc<Mutex<PartHandover>>,
     store: StorePartFn,
 }
 
@@ -69,7 +96,7 @@ impl PieceSink for PartSink {
         }
         let bytes = Bytes::copy_from_slice(bytes);
         (self.store)(&bytes);
-        self.whole.get_or_init(|| bytes);
+        lock(&self.handover).deliver(bytes);
         SinkOutcome::Stored
     }
 }
@@ -83,22 +110,23 @@ impl PartFetch {
         store: StorePartFn,
     ) -> Option<PartFetch> {
         let tree = Tree::new(part.size.into(), vec![part.root])?;
-        let whole = Arc::new(OnceLock::new());
-        let sink = Box::new(PartSink { part, whole: whole.clone(), store });
+        let handover = Arc::new(Mutex::default());
+        let sink = Box::new(PartSink { part, handover: handover.clone(), store });
         let download = PieceDownload::start(&peers.shared, site, tree, Pieces::none(1), sink);
-        Some(PartFetch { peers: peers.shared.clone(), site, download, whole })
+        Some(PartFetch { peers: peers.shared.clone(), site, download, handover })
     }
 
     pub(crate) fn is_whole(&self) -> bool {
-        self.whole.get().is_some()
+        lock(&self.handover).is_done
     }
 
     pub(crate) fn want(&self, range: &Range<usize>, urgency: Urgency) -> WantGuard {
         self.download.want(range.start as u64..range.end as u64, urgency)
     }
 
-    /// Waits for verified bytes. Works on any runtime.
-    pub(crate) async fn read(&self, read: &PartRead) -> Result<Bytes, MissingPart> {
+    /// Waits for verified bytes. Works on any runtime. `None` if the part was whole before the read began.
+    pub(crate) async fn read(&self, read: &PartRead) -> Result<Option<Bytes>, MissingPart> {
+        let Some(whole) = lock(&self.handover).subscribe() else { return Ok(None) };
         let PartRead { range, least, urgency, has_begun } = read;
         let mut changes = self.download.changes();
         let mut want = None;
@@ -107,8 +135,8 @@ impl PartFetch {
 
         loop {
             let blocks = self.download.read_blocks(range.start as u64..range.end as u64, *least);
-            if let Some(bytes) = blocks.or_else(|| Some(self.whole.get()?.slice(range.clone()))) {
-                return Ok(bytes);
+            if let Some(bytes) = blocks.or_else(|| Some(whole.get()?.slice(range.clone()))) {
+                return Ok(Some(bytes));
             }
             want.get_or_insert_with(|| self.want(&(range.start..range.start + least), *urgency));
 
@@ -186,6 +214,19 @@ mod tests {
                 .is_err()
         };
         (1..).find(gives_up).unwrap()
+    }
+
+    #[test]
+    fn only_waiting_reads_hold_a_whole_part() {
+        let bytes = Bytes::from(vec![7; 100]);
+        let mut handover = PartHandover::default();
+        let slots = [handover.subscribe().unwrap(), handover.subscribe().unwrap()];
+        handover.deliver(bytes.clone());
+        assert!(slots.iter().all(|slot| slot.get() == Some(&bytes)));
+
+        drop(slots);
+        assert!(bytes.is_unique());
+        assert!(handover.subscribe().is_none());
     }
 
     #[test]

@@ -38,7 +38,10 @@ impl RunningFetches {
         start: impl FnOnce() -> Option<PartFetch>,
     ) -> Option<Arc<PartFetch>> {
         let mut running = lock(&self.running);
-        if let Some(fetch) = running.get(&part).and_then(Weak::upgrade) {
+        // A fetch that is over has nothing to give: its part has been dropped again, for lack of space.
+        if let Some(fetch) = running.get(&part).and_then(Weak::upgrade)
+            && !fetch.is_whole()
+        {
             return Some(fetch);
         }
 
