@@ -37,13 +37,13 @@ pub trait PeerFeature: Sync {
         Vec::new()
     }
 
-    /// The size of a content of one piece that a feature stores outside the content store.
-    fn piece_size(&self, _node: &Node, _root: &Id) -> Option<u32> {
+    /// The size of a content of one piece that a feature stores outside the content store, if this peer may have it.
+    fn piece_size(&self, _node: &Node, _peer: &PublicKey, _root: &Id) -> Option<u32> {
         None
     }
 
     /// The bytes of such a content.
-    fn read_piece(&self, _node: &Node, _root: Id, _size: u32) -> Option<Vec<u8>> {
+    fn read_piece(&self, _node: &Node, _root: &Id) -> Option<Vec<u8>> {
         None
     }
 

@@ -11,7 +11,7 @@ use djdns_api::{
     sentence::ChangeReview,
     timeline::ProposedEntry,
 };
-use djdns_base::{features::Feature, id::Id};
+use djdns_base::{features::Feature, id::Id, key::PublicKey};
 use djdns_cli::{
     context::commands,
     hooks::{CliFeature, CommandSet},
@@ -39,13 +39,13 @@ use djdns_peers::hooks::PeerFeature;
 use maud::Html;
 
 use super::{
-    SitePart, cli, console,
+    cli, console,
     daemon::{SiteManager, hosting},
     handlers, store,
 };
 use crate::node::{
-    has_own_sites, listed_sites, mark_page_sites_changed, move_sites_to_successor, read_site_part,
-    set_site_settings, site_store,
+    has_own_sites, listed_sites, mark_page_sites_changed, may_send_site_part,
+    move_sites_to_successor, read_site_part, set_site_settings, site_store,
 };
 
 /// The entry for the list of features.
@@ -93,12 +93,13 @@ impl PeerFeature for Sites {
         sites.iter().filter(|site| site.record.root == *content).map(|site| site.page).collect()
     }
 
-    fn piece_size(&self, node: &Node, root: &Id) -> Option<u32> {
-        Some(site_store(node).find(root)?.size)
+    fn piece_size(&self, node: &Node, peer: &PublicKey, root: &Id) -> Option<u32> {
+        let part = site_store(node).find(root)?;
+        may_send_site_part(node, peer, root).then_some(part.size)
     }
 
-    fn read_piece(&self, node: &Node, root: Id, size: u32) -> Option<Vec<u8>> {
-        read_site_part(node, &SitePart { root, size })
+    fn read_piece(&self, node: &Node, root: &Id) -> Option<Vec<u8>> {
+        read_site_part(node, &site_store(node).find(root)?)
     }
 }
 

@@ -15,6 +15,7 @@
 #![warn(clippy::unwrap_used, unreachable_pub)]
 
 mod api;
+mod audience;
 pub mod built_in;
 pub mod calls;
 mod changes;

@@ -25,6 +25,8 @@ pub(crate) const SITE_PART_DISK_BYTES_MIN: u64 = 4 * KIB as u64;
 pub(crate) const SITE_PREVIOUS_VERSIONS_MAX: usize = 2;
 /// How long a node keeps a version that is no longer served or proposed (choice: a holiday).
 pub(crate) const SITE_UNUSED_RETENTION: Duration = Duration::from_secs(30 * 86_400);
+/// How long any peer still gets a version that is no longer served or proposed (choice: a download that has begun can end).
+pub(crate) const SITE_REPLACED_PUBLIC_PERIOD: Duration = Duration::from_secs(86_400);
 /// How long a version that was published here and is not proposed is never removed for space (choice: time to store it).
 pub(crate) const SITE_DRAFT_PROTECTION_PERIOD: Duration = Duration::from_secs(3600);
 /// Changes of a name that are searched for earlier versions of its site (choice: a lookup each).

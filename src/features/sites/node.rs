@@ -1,13 +1,13 @@
 //! The sites that pages list, and the versions of them that this node keeps (W1).
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     mem,
     sync::{Mutex, MutexGuard, OnceLock},
 };
 
 use djdns_api::failure::Failure;
-use djdns_base::{id::Id, time::Timestamp, util::mutex::lock};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_config::sites::SiteSettings;
 use djdns_content::budget::RetentionPriority;
 use djdns_governance::{Governance, State, operation::Register};
@@ -18,7 +18,9 @@ use djdns_store::files::SITE_VERSIONS;
 use tokio::sync::Notify;
 
 use super::{
-    Manifest, SitePart, built_in, retention,
+    Manifest, SitePart,
+    audience::VersionAudience,
+    built_in, retention,
     retention::{ListedVersion, RetainedVersion},
     store::{PartStore, SiteStoreError, decode_versions},
 };
@@ -42,6 +44,8 @@ pub(crate) struct SiteState {
     pages: Mutex<SitesByPage>,
     /// Read at the first use. Lock it before `pages`.
     kept: Mutex<Option<RetainedSites>>,
+    /// The sorted roots of the parts of kept versions, as far as requests of peers have needed them. Lock it after `kept`.
+    part_roots: Mutex<HashMap<SiteRecord, Box<[Id]>>>,
     /// Notified when a page or the settings have changed.
     wake: Notify,
     /// Notified when a stored part turned out to be damaged.
@@ -193,6 +197,48 @@ pub(crate) fn retained_site_versions(node: &Node, page: Id, owner: &Owner) -> Ve
     versions.filter(|version| version.page == page && version.owner == *owner).cloned().collect()
 }
 
+/// Whether a peer may have a part: it has to belong to a kept version whose audience includes the peer. May block.
+pub(crate) fn may_send_site_part(node: &Node, peer: &PublicKey, root: &Id) -> bool {
+    let now = node.timestamp();
+    let is_for_peer = |version: &RetainedVersion| {
+        let page = node.page(&version.page);
+        let is_current = page.as_ref().is_some_and(|page| is_current_version(page, version));
+        match VersionAudience::for_version(version, is_current, now) {
+            VersionAudience::AnyPeer => true,
+            // The keys of a demonstration are public, and prove nothing.
+            VersionAudience::Members => page.is_some_and(|page| {
+                !page.page().is_demonstration() && page.is_members_machine(peer)
+            }),
+        }
+    };
+    find_versions_with_part(node, root).iter().any(is_for_peer)
+}
+
+/// Whether a version is the site of its name, as ratified or as sealed.
+fn is_current_version(page: &Governance, version: &RetainedVersion) -> bool {
+    let sealed = page.page().entry(&version.owner).and_then(|entry| entry.sets.site_record());
+    [sealed, page.ratified(&version.owner).0.site_record()].contains(&Some(version.record))
+}
+
+/// The kept versions that have a part, or whose manifest it is.
+fn find_versions_with_part(node: &Node, root: &Id) -> Vec<RetainedVersion> {
+    let kept = lock_retained_sites(node);
+    let mut part_roots = lock(&site_state(node).part_roots);
+    let has_part = |version: &&RetainedVersion| {
+        let record = &version.record;
+        // A reader fetches a manifest only with its first visit, so a missing manifest is looked for again.
+        if !part_roots.contains_key(record)
+            && let Some(manifest) = site_store(node).read_manifest(record)
+        {
+            let roots: BTreeSet<Id> = manifest.parts().map(|part| part.root).collect();
+            part_roots.insert(*record, roots.into_iter().collect());
+        }
+        record.root == *root
+            || part_roots.get(record).is_some_and(|roots| roots.binary_search(root).is_ok())
+    };
+    kept.iter().flat_map(|kept| &kept.versions).filter(has_part).cloned().collect()
+}
+
 /// Whether a page has versions that were published here.
 pub(crate) fn has_own_sites(node: &Node, page: &Id) -> bool {
     let kept = lock_retained_sites(node);
@@ -273,6 +319,11 @@ pub(crate) fn update_site_retention(node: &Node) -> SiteHostingPlan {
             versions.iter().map(|version| (version.record, priority(version))).collect();
         if kept.priorities.as_ref() != Some(&priorities) && node.store.check_same_dir().is_ok() {
             site_store(node).retain_versions(&priorities, keeps_all);
+        }
+        if kept.priorities.as_ref() != Some(&priorities) {
+            let records: BTreeSet<&SiteRecord> =
+                priorities.iter().map(|(record, _)| record).collect();
+            lock(&site_state(node).part_roots).retain(|record, _| records.contains(record));
         }
         let expiries =
             versions.iter().filter_map(RetainedVersion::expires_at).filter(|at| *at > now);

@@ -90,7 +90,8 @@ impl fmt::Display for SiteActionError {
             }
             VersionMissing { daemon_runs } => {
                 let remedy = if *daemon_runs {
-                    "No machine that is on has it. Try again when more members' machines are on"
+                    "No machine that is on offers it. A day after a version was replaced, only members get it\n\
+                     Try again when more members' machines are on"
                 } else {
                     "To fetch it from other machines, start the daemon with `djdns serve`, and try again"
                 };

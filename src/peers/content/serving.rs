@@ -40,7 +40,9 @@ impl PeersContext {
 
         Some(match Request::decode(request)? {
             Request::Holding(HoldingOf { root, hashes }) => codec::encode(
-                &self.local_piece_availability(&root, hashes).unwrap_or_else(HeldPieces::none),
+                &self
+                    .local_piece_availability(peer, &root, hashes)
+                    .unwrap_or_else(HeldPieces::none),
             ),
             Request::Piece(wanted) => self.answer_piece_request(peer, wanted).encode(),
             Request::Blocks(wanted) => self.answer_blocks_request(peer, wanted).encode(),
@@ -77,11 +79,16 @@ impl PeersContext {
         Inventory { keeps: offer.copies > 0 && !offer.is_full, held: Rdata(held.bits().into()) }
     }
 
-    fn local_piece_availability(&self, root: &Id, hashes: bool) -> Option<HeldPieces> {
+    fn local_piece_availability(
+        &self,
+        peer: &PublicKey,
+        root: &Id,
+        hashes: bool,
+    ) -> Option<HeldPieces> {
         if let Some((_, held)) = self.node.content().ok()?.by_root(root) {
             return Some(HeldPieces::of(&held.tree, &Pieces::all(count(held.tree.size())), hashes));
         }
-        if let Some(size) = self.find_part_size(root) {
+        if let Some(size) = self.find_part_size(peer, root) {
             let tree = Tree::new(size.into(), vec![*root])?;
             return Some(HeldPieces::of(&tree, &Pieces::all(1), hashes));
         }
@@ -92,14 +99,16 @@ impl PeersContext {
 
     fn answer_piece_request(&self, peer: &PublicKey, wanted: PieceOf) -> PieceAnswer {
         let PieceOf { root, piece, count } = wanted;
-        let Some(size) = self.find_size_if_held(&root, piece) else { return PieceAnswer::Absent };
+        let Some(size) = self.find_size_if_held(peer, &root, piece) else {
+            return PieceAnswer::Absent;
+        };
         let bytes = (piece..piece + count).map(|piece| length(size, piece)).sum();
         self.send_within_limit(peer, bytes, || self.read_pieces(&root, piece, count))
     }
 
     fn answer_blocks_request(&self, peer: &PublicKey, wanted: BlocksOf) -> PieceAnswer {
         let BlocksOf { root, range, can_wait } = wanted;
-        let Some(size) = self.find_size_if_held(&root, range.piece) else {
+        let Some(size) = self.find_size_if_held(peer, &root, range.piece) else {
             return PieceAnswer::Absent;
         };
         if range.first + range.count > BlockRange::whole(size, range.piece).count {
@@ -141,24 +150,25 @@ impl PeersContext {
         PieceAnswer::Bytes(bytes)
     }
 
-    /// The size of a content, if this node has one of its pieces.
-    fn find_size_if_held(&self, root: &Id, piece: u32) -> Option<u64> {
+    /// The size of a content, if this node has one of its pieces, and the peer may have it.
+    fn find_size_if_held(&self, peer: &PublicKey, root: &Id, piece: u32) -> Option<u64> {
         let stored = self
             .node
             .content()
             .ok()
             .and_then(|store| store.by_root(root))
             .map(|(_, held)| held.tree.size());
-        let size = stored.or_else(|| self.find_part_size(root).map(u64::from)).or_else(|| {
-            let partial = self.find_transfer_by_root(root)?.partial.get()?.clone();
-            partial.pieces().has(piece).then(|| partial.tree.size())
-        });
+        let size =
+            stored.or_else(|| self.find_part_size(peer, root).map(u64::from)).or_else(|| {
+                let partial = self.find_transfer_by_root(root)?.partial.get()?.clone();
+                partial.pieces().has(piece).then(|| partial.tree.size())
+            });
         size.filter(|size| piece < count(*size))
     }
 
-    /// The size of a content of one piece that a feature stores.
-    fn find_part_size(&self, root: &Id) -> Option<u32> {
-        hooks::features(&self.node).find_map(|feature| feature.piece_size(&self.node, root))
+    /// The size of a content of one piece that a feature offers to a peer.
+    fn find_part_size(&self, peer: &PublicKey, root: &Id) -> Option<u32> {
+        hooks::features(&self.node).find_map(|feature| feature.piece_size(&self.node, peer, root))
     }
 
     /// A piece with the hashes of its blocks. A slow peer asks for one piece up to 64 times.
@@ -187,9 +197,8 @@ impl PeersContext {
             };
         whole
             .or_else(|| {
-                let size = self.find_part_size(root).filter(|_| piece == 0)?;
-                hooks::features(&self.node)
-                    .find_map(|feature| feature.read_piece(&self.node, *root, size))
+                let mut features = hooks::features(&self.node).filter(|_| piece == 0);
+                features.find_map(|feature| feature.read_piece(&self.node, root))
             })
             .or_else(|| {
                 let arriving = self.find_transfer_by_root(root)?;
