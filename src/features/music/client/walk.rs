@@ -79,14 +79,10 @@ impl MusicFileScan {
     /// Takes a file or searches a folder. Returns why not, if it is or has music.
     fn scan_entry(&mut self, path: &Path, depth: usize) -> Option<String> {
         let name = path.file_name()?.to_string_lossy();
-        // macOS keeps the attributes of `Song.mp3` in `._Song.mp3`.
-        if name.starts_with("._")
-            && has_extension_in(path, SUPPORTED_EXTENSIONS)
-            && tags::check_is_music(path).is_ok()
-        {
-            self.add_candidate(path);
-            return None;
-        } else if name.starts_with("._") && !path.is_dir() || name == ".AppleDouble" {
+        // macOS keeps the attributes of `Song.mp3` in `._Song.mp3`, which is not worth a remark.
+        let has_attributes =
+            name.starts_with("._") && !path.is_dir() && tags::check_is_music(path).is_err();
+        if has_attributes || name == ".AppleDouble" {
             return None;
         }
         if is_hidden(&name) {
@@ -145,15 +141,10 @@ pub(crate) fn has_music_file_name(path: &Path) -> bool {
         && !is_hidden(&path.file_name().unwrap_or_default().to_string_lossy())
 }
 
-/// Whether a program made this file or folder: `.git`, `.Trash-1000`, `.stversions`. People named `...And Justice for All`
-/// and `.38 Special`.
+/// Whether a file manager hides this file or folder, so that its owner may not know of it.
 fn is_hidden(name: &str) -> bool {
-    let is_word =
-        |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && !rest.contains(' ');
-    name.strip_prefix('.').is_some_and(is_word)
-        // Android's trash, and the trash and snapshots of Windows and of network drives.
-        || name.starts_with(".trashed-")
-        || ["$RECYCLE.BIN", "#recycle", "#snapshot", "@Recycle"].contains(&name)
+    // The trash and snapshots of Windows and of network drives have no dot.
+    name.starts_with('.') || ["$RECYCLE.BIN", "#recycle", "#snapshot", "@Recycle"].contains(&name)
 }
 
 /// Whether a file is called like music, or a folder has such a file. Links to folders are not followed.
@@ -187,8 +178,9 @@ mod tests {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, bytes).unwrap();
         };
-        let taken = ["...And More/01.MP3", ".38 Special/01.mp3", "A/...Again.mp3", "A/._.mp3"];
-        taken.iter().for_each(|name| write(name, &song));
+        let taken = ["A/01.MP3", "And More.../01.mp3"];
+        let hidden = [".2024 diary/01.mp3", "A/.1.mp3", "A/._.mp3", "A/.voice memo.mp3"];
+        taken.iter().chain(&hidden).for_each(|name| write(name, &song));
         for name in
             [".Trash-1000/files/old.mp3", ".given/01.mp3", "A/01.mp3.part", &format!("{deep}x.mp3")]
         {
@@ -211,6 +203,7 @@ mod tests {
         assert_eq!(named, ["A/02.wma", "A/03.mod", deep.trim_end_matches('/')]);
         assert!(walk.left_out[0].1.contains("WMA") && walk.left_out[1].1.contains("MOD"));
         let passed: Vec<String> = walk.passed_over.iter().map(|(path, _)| short(path)).collect();
-        assert_eq!(passed, [".Trash-1000", "A/01.mp3.part"]);
+        let expected = [&[".2024 diary", ".Trash-1000"][..], &hidden[1..], &["A/01.mp3.part"]];
+        assert_eq!(passed, expected.concat());
     }
 }
