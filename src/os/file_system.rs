@@ -19,7 +19,7 @@ mod windows;
 use std::{
     fs::{self, File},
     io::{self, ErrorKind},
-    path::Path,
+    path::{Path, PathBuf},
     thread,
     time::Duration,
 };
@@ -56,6 +56,42 @@ pub fn open_unless_link(path: &Path) -> io::Result<File> {
         libc::O_NOFOLLOW | libc::O_NONBLOCK | libc::O_NOCTTY,
     );
     options.read(true).open(path)
+}
+
+/// Creates a private file in a folder, which has no name and vanishes when it is closed. Returns it with the path by which this process
+/// reaches it. Only Linux can do that, and not on FAT or network shares (`O_TMPFILE` in open(2)).
+pub(crate) fn create_unnamed(folder: &Path) -> io::Result<(File, PathBuf)> {
+    #[cfg(target_os = "linux")]
+    {
+        use std::os::{fd::AsRawFd, unix::fs::OpenOptionsExt};
+
+        let mut options = super::permissions::private_options();
+        let file = options.write(true).custom_flags(libc::O_TMPFILE).open(folder)?;
+        let path = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
+        // Without /proc, the file could never get a name.
+        path.metadata()?;
+        Ok((file, path))
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let _ = folder;
+        Err(ErrorKind::Unsupported.into())
+    }
+}
+
+/// Gives a file of [`create_unnamed`] a name that nothing has yet.
+pub(crate) fn link_unnamed(unnamed: &Path, to: &Path) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{AtFlags, CWD, linkat};
+
+        Ok(linkat(CWD, unnamed, CWD, to, AtFlags::SYMLINK_FOLLOW)?)
+    }
+    #[cfg(not(target_os = "linux"))]
+    {
+        let _ = (unnamed, to);
+        Err(ErrorKind::Unsupported.into())
+    }
 }
 
 /// Gives a file the SELinux label of the file that it is to replace. Most machines have no labels.

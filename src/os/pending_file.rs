@@ -1,17 +1,17 @@
 //! Writes a file outside the data directory without harm to the files that are already there.
 //!
 //! The bytes go to `NAME.PROCESS-COUNT.djdns-partial`, which gets its name when it is complete. The writer locks that file, so
-//! the next writer of `NAME` can tell what an interrupted command has left, and removes it.
+//! the next writer in that folder can tell what an interrupted command has left, and removes it. On Linux a file with secrets has no
+//! name until it is complete, so that an interrupted command leaves nothing.
 //!
 //! A command replaces a file of the user only if she has named that file:
 //!
 //! | command | if the file exists |
 //! |---|---|
-//! | `page export -o FILE`, `agent ask -o FILE`, `agent result -o FILE` | it is replaced, and keeps its permissions |
-//! | `track get -o FILE` | the same, after the user's consent |
+//! | `page export`, `agent ask`, `agent result` and `track get` with `-o FILE` | it is replaced after consent, and keeps its permissions. An earlier export needs no consent, and a key stays |
 //! | `track get -o FOLDER` | an equal file is skipped. If another file has a track's name, nothing is written |
 //! | `site get` | the folder has to be new or empty |
-//! | `backup` | it is replaced only with `--force`. A symbolic link stays, and its target is replaced |
+//! | `backup` | it is replaced only with `--force`, and a key stays. A symbolic link stays, and its target is replaced |
 //! | `key export -o FILE` | the command fails |
 //! | `man --dir`, `menu`, `autostart` | only a file that djdns wrote is replaced. On Windows, `menu` replaces the shortcut named djdns |
 
@@ -43,7 +43,8 @@ pub struct PendingFile {
     file: File,
     partial: PathBuf,
     path: PathBuf,
-    has_other_writer: bool,
+    /// The path by which this process reaches a file that has no name yet.
+    unnamed: Option<PathBuf>,
 }
 
 /// The [`CreateFileFn`] for a file with the user's default permissions.
@@ -54,16 +55,9 @@ pub fn create_with_default_mode(path: &Path) -> io::Result<File> {
 impl PendingFile {
     /// Begins a file that inherits nothing from an earlier file at `path`.
     pub fn begin(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-
-        let stem = shorten_file_name(path);
-        let has_other_writer = remove_leftovers(&stem);
+        remove_leftovers(path);
         for _ in 0..NAME_TRIES_MAX {
-            let count = COUNT.fetch_add(1, Ordering::Relaxed);
-            let mut partial = stem.as_os_str().to_owned();
-            partial.push(format!(".{}-{count}{PARTIAL_SUFFIX}", process::id()));
-            let partial = PathBuf::from(partial);
-
+            let partial = next_partial_path(path);
             let file = match create(&partial) {
                 Ok(file) => file,
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
@@ -73,10 +67,23 @@ impl PendingFile {
             // Until the file is locked, another writer may take it for a leftover. Not every file system has locks.
             let is_taken = matches!(file_system::try_lock(&file), Err(TryLockError::WouldBlock));
             if !is_taken && partial.exists() {
-                return Ok(PendingFile { file, partial, path: path.to_owned(), has_other_writer });
+                return Ok(PendingFile { file, partial, path: path.to_owned(), unnamed: None });
             }
         }
         Err(io::Error::other("no name is free for the unfinished file"))
+    }
+
+    /// Begins a file that only this user can read. Where the file system allows it, the file vanishes with a process that is killed.
+    pub fn begin_secret(path: &Path) -> io::Result<PendingFile> {
+        let Ok((file, unnamed)) = file_system::create_unnamed(parent_folder(path)) else {
+            return PendingFile::begin(path, permissions::create_personal);
+        };
+        remove_leftovers(path);
+
+        // A replacement has the name of an unfinished file for a moment, and must not be taken for a leftover then.
+        let _ = file_system::try_lock(&file);
+        let partial = next_partial_path(path);
+        Ok(PendingFile { file, partial, path: path.to_owned(), unnamed: Some(unnamed) })
     }
 
     /// Writes a whole file with this mode, whatever the umask is. Only its name is still missing, so a full disk shows here.
@@ -126,19 +133,14 @@ impl PendingFile {
         Ok(())
     }
 
-    /// Whether another command was writing the same path when this file was begun.
-    pub fn has_other_writer(&self) -> bool {
-        self.has_other_writer
-    }
-
     /// Whether only its owner can read the file.
     pub fn is_private(&self) -> bool {
-        permissions::is_private(&self.partial)
+        permissions::is_private(self.partial_path())
     }
 
     /// Where the file is until it is finished.
     pub fn partial_path(&self) -> &Path {
-        &self.partial
+        self.unnamed.as_deref().unwrap_or(&self.partial)
     }
 
     /// Chooses another path in the same folder.
@@ -152,6 +154,10 @@ impl PendingFile {
     /// `AlreadyExists`, or the system's error.
     pub fn finish_new(&self) -> io::Result<()> {
         file_system::sync(&self.file)?;
+        if let Some(unnamed) = &self.unnamed {
+            file_system::link_unnamed(unnamed, &self.path)?;
+            return self.sync_folder();
+        }
         file_system::rename_new(&self.partial, &self.path)?;
 
         // The old name may remain as a hard link, and the file may hold a secret.
@@ -165,6 +171,10 @@ impl PendingFile {
     /// Gives the file its name, in place of an earlier file. Use this only for a file that the user has named, or that djdns wrote.
     pub fn finish_replacing(&self) -> io::Result<()> {
         file_system::sync(&self.file)?;
+        // A link cannot replace a file.
+        if let Some(unnamed) = &self.unnamed {
+            file_system::link_unnamed(unnamed, &self.partial)?;
+        }
         file_system::rename(&self.partial, &self.path)?;
         self.sync_folder()
     }
@@ -301,30 +311,43 @@ fn shorten_file_name(path: &Path) -> PathBuf {
     path.with_file_name(&name[..name.floor_char_boundary(STEM_BYTES_MAX)])
 }
 
-/// Removes the unfinished versions of `path` that no command is writing. Returns whether a command is writing a version.
-fn remove_leftovers(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let mut has_writer = false;
+fn next_partial_path(path: &Path) -> PathBuf {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
 
-    for entry in fs::read_dir(parent_folder(path)).into_iter().flatten().flatten() {
-        if !is_partial_file_of(&entry.file_name().to_string_lossy(), &name) {
-            continue;
-        }
-        let Ok(file) = file_system::open_unless_link(&entry.path()) else { continue };
-        match file_system::try_lock(&file) {
-            Err(TryLockError::WouldBlock) => has_writer = true,
-            // Without locks, removing a file that is in use only makes its writer fail.
-            _ => drop(fs::remove_file(entry.path())),
-        }
-    }
-    has_writer
+    let count = COUNT.fetch_add(1, Ordering::Relaxed);
+    let mut partial = shorten_file_name(path).into_os_string();
+    partial.push(format!(".{}-{count}{PARTIAL_SUFFIX}", process::id()));
+    partial.into()
 }
 
-fn is_partial_file_of(partial: &str, name: &str) -> bool {
-    let middle = partial.strip_prefix(name).and_then(|rest| rest.strip_suffix(PARTIAL_SUFFIX));
-    let numbers = middle.and_then(|middle| middle.strip_prefix('.')?.split_once('-'));
+/// Removes the unfinished files beside `path` that no command is writing, whatever their names were to be.
+fn remove_leftovers(path: &Path) {
+    let own = shorten_file_name(path);
+    let own = own.file_name().unwrap_or_default().to_string_lossy();
 
-    numbers.is_some_and(|(id, count)| id.parse::<u32>().is_ok() && count.parse::<u32>().is_ok())
+    for entry in fs::read_dir(parent_folder(path)).into_iter().flatten().flatten() {
+        let name = entry.file_name();
+        let name = name.to_string_lossy();
+        let Some(stem) = parse_partial_name(&name) else { continue };
+        let Ok(file) = file_system::open_unless_link(&entry.path()) else { continue };
+
+        let is_leftover = match file_system::try_lock(&file) {
+            Ok(()) => true,
+            Err(TryLockError::WouldBlock) => false,
+            // Without locks, removing a file that is in use makes its writer fail. Only a writer of the same file would lose anyway.
+            Err(TryLockError::Error(_)) => stem == own,
+        };
+        if is_leftover {
+            let _ = fs::remove_file(entry.path());
+        }
+    }
+}
+
+/// The `NAME` of an unfinished file. `None` for any other file.
+fn parse_partial_name(partial: &str) -> Option<&str> {
+    let (stem, numbers) = partial.strip_suffix(PARTIAL_SUFFIX)?.rsplit_once('.')?;
+    let (id, count) = numbers.split_once('-')?;
+    (id.parse::<u32>().is_ok() && count.parse::<u32>().is_ok()).then_some(stem)
 }
 
 /// The folder of a file. It is `.` for a bare name.
@@ -370,15 +393,14 @@ mod tests {
     }
 
     #[test]
-    fn only_leftovers_of_the_same_file_are_removed() {
+    fn only_leftovers_are_removed() {
         let dir = tempfile::tempdir().unwrap();
-        let kept = ["a.1-0.partial", "a.b.1-0.djdns-partial", "a.djdns-partial", "a.partial"];
-        for name in kept.into_iter().chain(["a.1-0.djdns-partial"]) {
+        let kept = ["a.1-0.partial", "a.djdns-partial", "a.partial"];
+        for name in kept.into_iter().chain(["a.1-0.djdns-partial", "b.c.1-0.djdns-partial"]) {
             fs::write(dir.path().join(name), "old").unwrap();
         }
 
         let pending = PendingFile::begin(&dir.path().join("a"), create_with_default_mode).unwrap();
-        assert!(!pending.has_other_writer());
         drop(pending);
         assert_eq!(names(dir.path()), kept);
     }
@@ -389,7 +411,6 @@ mod tests {
         let path = dir.path().join("a");
         let mut first = PendingFile::begin(&path, create_with_default_mode).unwrap();
         let mut second = PendingFile::begin(&path, create_with_default_mode).unwrap();
-        assert!(second.has_other_writer());
 
         first.write_all(b"first").unwrap();
         second.write_all(b"second").unwrap();
@@ -398,6 +419,28 @@ mod tests {
 
         drop((first, second));
         assert_eq!(fs::read(&path).unwrap(), b"first");
+        assert_eq!(names(dir.path()), ["a"]);
+    }
+
+    #[test]
+    fn a_secret_gets_its_name_when_it_is_complete() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        let has_unnamed_files = file_system::create_unnamed(dir.path()).is_ok();
+        let begin = |text: &[u8]| {
+            let mut pending = PendingFile::begin_secret(&path).unwrap();
+            pending.write_all(text).unwrap();
+            assert!(pending.is_private());
+            pending
+        };
+
+        let first = begin(b"first");
+        assert_eq!(names(dir.path()).is_empty(), has_unnamed_files);
+        first.finish_new().unwrap();
+        drop(first);
+        assert_eq!(begin(b"second").finish_new().unwrap_err().kind(), ErrorKind::AlreadyExists);
+        begin(b"third").finish_replacing().unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"third");
         assert_eq!(names(dir.path()), ["a"]);
     }
 

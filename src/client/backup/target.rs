@@ -6,7 +6,7 @@ use std::{
     path::{MAIN_SEPARATOR, Path, PathBuf, is_separator},
 };
 
-use djdns_os::{file_system, pending_file, pending_file::PendingFile, permissions};
+use djdns_os::{file_system, pending_file, pending_file::PendingFile};
 
 use crate::{ClientError, Result, limits::BACKUP_CHUNK_BYTES};
 
@@ -32,7 +32,7 @@ impl BackupDestination {
     /// Opens this path.
     ///
     /// # Errors
-    /// When the file exists and may not be replaced, another backup writes it, or the system refuses.
+    /// When the file exists and may not be replaced, or the system refuses.
     pub(crate) fn open(path: &Path, replaces: bool) -> Result<BackupDestination> {
         let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
         let target = |sink: BackupSink, path: PathBuf| BackupDestination {
@@ -68,13 +68,7 @@ impl BackupDestination {
         } else {
             path.to_owned()
         };
-        let file = PendingFile::begin(&real, permissions::create_personal).map_err(failed)?;
-        if file.has_other_writer() {
-            return Err(ClientError::refused(format!(
-                "another backup is being written to {}. Wait until it is done",
-                path.display()
-            )));
-        }
+        let file = PendingFile::begin_secret(&real).map_err(failed)?;
         Ok(target(BackupSink::File(file), real))
     }
 
@@ -190,6 +184,8 @@ fn already_exists_error(path: &Path) -> ClientError {
 
 #[cfg(test)]
 mod tests {
+    use djdns_os::permissions;
+
     use super::*;
 
     fn said(outcome: Result<BackupDestination>) -> String {
@@ -224,8 +220,9 @@ mod tests {
         // Left by a backup that was killed.
         fs::write(dir.path().join("b.1-0.djdns-partial"), "old").unwrap();
         let first = BackupDestination::open(&path, false).unwrap();
-        assert!(said(BackupDestination::open(&path, false)).contains("another backup"));
-        fs::write(&path, "new").unwrap();
+        let mut second = BackupDestination::open(&path, false).unwrap();
+        second.write_all(b"new").unwrap();
+        second.finish().unwrap();
         assert!(first.finish().unwrap_err().to_string().contains("exists already"));
         assert_eq!(fs::read(&path).unwrap(), b"new");
     }

@@ -317,7 +317,7 @@ pub(crate) fn write_secret(path: &Path, text: &str) -> io::Result<()> {
         return Err(io::Error::new(io::ErrorKind::InvalidFilename, reason));
     }
 
-    let mut file = PendingFile::begin(path, permissions::create_personal)?;
+    let mut file = PendingFile::begin_secret(path)?;
     file.write_all(text.as_bytes())?;
     file.finish_new()
 }
