@@ -4,11 +4,14 @@ use std::path::PathBuf;
 
 use crate::json::contract::prints;
 use clap::Args;
-use djdns_client::{Result, notices::settings::NoticeSettings};
+use djdns_client::{Result, notices::settings::NoticeSettings, secrets::SecretKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{beginning, context::CommandContext, output, watch::NoticeTargetArgs};
+use super::{
+    beginning, context::CommandContext, output, secret_output::SecretOutput,
+    watch::NoticeTargetArgs,
+};
 
 /// Start djdns and its notices, now and at each login.
 ///
@@ -70,10 +73,11 @@ impl AutostartCommand {
             );
         }
         if context.json {
-            return output::print_json(&AutostartJson {
-                entries: context.login_entries()?,
-                settings: shown,
-            });
+            let report = AutostartJson { entries: context.login_entries()?, settings: shown };
+            if report.settings.url.is_some() {
+                return SecretOutput::open(SecretKind::NoticeAddress).print_json(&report);
+            }
+            return output::print_json(&report);
         }
         Ok(())
     }

@@ -10,15 +10,18 @@ use crate::json::contract::prints;
 use clap::Args;
 use djdns_client::{
     BackupContents, BackupOptions, ClientError, Result, limits::BACKUP_CHUNK_BYTES,
+    secrets::SecretKind,
 };
-use djdns_os::{file_system, stdio};
+use djdns_os::file_system;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{
     context::CommandContext,
     out::is_stdout_path,
-    output, stats,
+    output,
+    secret_output::SecretOutput,
+    stats,
     table::{TextTable, label_cell, text_cell},
 };
 
@@ -54,7 +57,7 @@ pub(crate) struct BackupCommand {
     /// Leave out the music
     #[arg(long)]
     no_music: bool,
-    /// Replace an existing file
+    /// Replace an existing file, unless it is a key
     #[arg(long)]
     force: bool,
 }
@@ -194,7 +197,7 @@ fn open_binary_stdout() -> Result<BufWriter<File>> {
              Give a file name, or pipe the backup to a program: `djdns backup - | …`",
         ));
     }
-    let out = stdio::output_file();
+    let out = SecretOutput::open(SecretKind::Backup).into_file();
     let out =
         out.map_err(|error| ClientError::from_file_error("written", Path::new("-"), &error))?;
     Ok(BufWriter::with_capacity(BACKUP_CHUNK_BYTES, out))

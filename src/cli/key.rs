@@ -12,6 +12,7 @@ use clap::{Args, Subcommand};
 use djdns_client::{
     ClientError, Identity, Passphrase, QuestionKind, Result,
     keys::{retired::review::TheftAnswers, ring::Keyring},
+    secrets::SecretKind,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -19,6 +20,7 @@ use serde::Serialize;
 use super::{
     context::CommandContext,
     output::{self, TextColor},
+    secret_output::SecretOutput,
     table::{TextTable, label_cell, text_cell},
 };
 
@@ -218,8 +220,7 @@ impl KeyCommand {
             }
             KeySubcommand::Export { name, output: None } => {
                 let text = context.export_key(&name)?;
-                output::make_output_private();
-                output::print(&text)
+                SecretOutput::open(SecretKind::IdentityKey).print(&text)
             }
             KeySubcommand::Export { name, output: Some(path) } => {
                 context.export_key_to(&name, &path)?;

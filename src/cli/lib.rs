@@ -73,6 +73,7 @@ mod resolve;
 mod restore;
 mod retry;
 mod seats;
+pub mod secret_output;
 mod sentences;
 mod serve;
 mod set;

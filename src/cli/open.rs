@@ -5,7 +5,7 @@ use std::{net::Ipv4Addr, sync::Arc};
 use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::problem::BindFailure;
-use djdns_client::{ClientError, Result, parse};
+use djdns_client::{ClientError, Result, parse, secrets::SecretKind};
 use djdns_console::server::ConsoleSite;
 use djdns_http::{Admits, Http, RunningServer};
 use djdns_os::{browser, browser::LocalhostSupport, clock, process::start_browser};
@@ -13,7 +13,7 @@ use djdns_page::name::Name;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{context::CommandContext, hooks::CliFeature, output};
+use super::{context::CommandContext, hooks::CliFeature, output, secret_output::SecretOutput};
 use crate::limits::{CONSOLE_IDLE, CONSOLE_REQUEST_TIME};
 
 #[derive(Serialize, JsonSchema)]
@@ -85,9 +85,10 @@ impl OpenCommand {
             .map_err(|error| ClientError::refused(format!("the console cannot start: {error}")))?;
         let address = format!("http://{}/{}", serving.address(), site.login_path());
         if context.json {
-            output::print_json(&OpenJson { name: None, url: address })?;
-        } else {
-            self.open_or_print_url(context, &address)?;
+            let report = OpenJson { name: None, url: address };
+            SecretOutput::open(SecretKind::ConsoleAddress).print_json(&report)?;
+        } else if !self.try_browser(context, &address)? {
+            SecretOutput::open(SecretKind::ConsoleAddress).print(&format!("{address}\n"))?;
         }
         context.show_note("the console is open until you press Ctrl-C");
         while site.idle_time() < CONSOLE_IDLE {
@@ -143,6 +144,14 @@ impl OpenCommand {
 
     /// Opens an address in the browser, or else prints it. Returns whether a browser was started.
     fn open_or_print_url(&self, context: &CommandContext, address: &str) -> Result<bool> {
+        if self.try_browser(context, address)? {
+            return Ok(true);
+        }
+        output::print(&format!("{address}\n")).map(|()| false)
+    }
+
+    /// Opens an address in the browser. Returns false if the address has to be printed.
+    fn try_browser(&self, context: &CommandContext, address: &str) -> Result<bool> {
         if !self.print {
             if start_browser(address) {
                 return Ok(true);
@@ -156,7 +165,7 @@ impl OpenCommand {
                 "no browser could be started. Open this address in a browser on this machine:",
             );
         }
-        output::print(&format!("{address}\n")).map(|()| false)
+        Ok(false)
     }
 }
 

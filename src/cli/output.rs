@@ -18,7 +18,7 @@ use djdns_api::text::{shell_word::shell_quote, truncate_with_length};
 use djdns_client::{ClientError, Result, json};
 use djdns_daemon::{log_buffer::LogBuffer, log_output::LogOutput};
 use djdns_node::flow;
-use djdns_os::{permissions, platform::Platform, process, stdio, terminal::TerminalOutput};
+use djdns_os::{platform::Platform, process, stdio, terminal::TerminalOutput};
 use indicatif::{ProgressBar, ProgressStyle};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -152,16 +152,6 @@ pub(crate) fn print_bytes(bytes: &[u8]) -> Result<()> {
             false => ClientError::refused(format!("cannot write to standard output: {error}")),
         }
     })
-}
-
-/// Closes the file to other users if standard output is redirected to one. Call it before a secret is printed.
-///
-/// A shell creates such a file with the user's umask, which usually lets everyone read it.
-pub fn make_output_private() {
-    let Ok(file) = stdio::output_file() else { return };
-    let Some(metadata) = file.metadata().ok().filter(std::fs::Metadata::is_file) else { return };
-    // The user has chosen the place, which may have no permissions, like a USB stick.
-    let _ = permissions::set_mode(&file, permissions::mode(&metadata) & 0o700);
 }
 
 /// Prints one JSON value on a line. Its command has to declare the type, as [`contract`](super::json::contract) says.

@@ -13,12 +13,17 @@ use djdns_base::{features::FeatureList, id::Id};
 use djdns_page::name::Name;
 
 use super::Client;
-use crate::{Result, options::SystemOptions};
+use crate::{Result, SecretText, options::SystemOptions, secrets::SecretKind};
 
 /// The part of a feature in the client's actions.
 pub trait ClientFeature: Sync {
     /// The paths in a data directory that a backup saves besides the declared files. A daemon may be running.
     fn backup_paths(&self, _data_dir: &Path) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The secrets that the feature keeps in a data directory, as it prints them. No site may have them. A daemon may be running.
+    fn secrets(&self, _data_dir: &Path) -> Vec<(SecretKind, SecretText)> {
         Vec::new()
     }
 

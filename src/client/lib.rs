@@ -61,11 +61,13 @@ mod question;
 mod remarks;
 mod reopen;
 pub mod repair;
+pub mod replaced_file;
 
 mod restart;
 mod restore;
 pub mod returning;
 pub mod review;
+pub mod secrets;
 pub mod session;
 pub mod settings_file;
 mod sign_options;

@@ -10,11 +10,12 @@ use djdns_api::{
 use djdns_client::{
     ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
     keys::{copies, retired::review::TheftAnswers},
+    secrets::SecretKind,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::{context::CommandContext, output};
+use crate::{context::CommandContext, output, secret_output::SecretOutput};
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct RecoveryCodeJson<'a> {
@@ -49,15 +50,15 @@ pub(crate) struct KeyProposalJson {
 /// Prints the recovery code of a key.
 pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&str>) -> Result<()> {
     let code = context.recovery_code(name)?;
-    output::make_output_private();
+    let out = SecretOutput::open(SecretKind::RecoveryCode);
     if context.json {
         let key = code.key.to_string();
         let text = code.code.as_str();
-        return output::print_json(&RecoveryCodeJson { name: &code.name, key, code: text });
+        return out.print_json(&RecoveryCodeJson { name: &code.name, key, code: text });
     }
     context.show_note("write this recovery code on paper, and keep it away from this machine:");
-    output::print_bytes(code.code.as_bytes())?;
-    output::print("\n")?;
+    out.print(&code.code)?;
+    out.print("\n")?;
     context.show_note(
         "anyone who has the code can vote as you, so show it to no one\n\
          On a new machine, run `djdns join INVITATION --recover` with any invitation to your club",

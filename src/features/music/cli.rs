@@ -16,8 +16,9 @@ use djdns_cli::{
     context::CommandContext,
     output,
     propose::{ProposerArgs, batch},
+    secret_output::SecretOutput,
 };
-use djdns_client::{Client, ClientError, Result};
+use djdns_client::{Client, ClientError, Result, secrets::SecretKind};
 use djdns_daemon::certificate::machine_addresses;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -424,9 +425,10 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
     let url = |address: SocketAddr| format!("http://{address}");
     let servers: Vec<String> =
         address.into_iter().flat_map(addresses_for_other_devices).map(url).collect();
+    let out = SecretOutput::open(SecretKind::PlayerPassword);
     if context.json {
         let login = PlayerLogin { address, user, password };
-        return output::print_json(&PlayerJson { login, servers, gateway });
+        return out.print_json(&PlayerJson { login, servers, gateway });
     }
     if address.is_none() && gateway.is_none() {
         return Err(ClientError::refused(
@@ -452,7 +454,7 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
             "phones, from anywhere: server {gateway}, user {user}, password on that page with a pass from `djdns gateway pass`"
         ));
     }
-    output::print(&(lines.join("\n") + "\n"))?;
+    out.print(&(lines.join("\n") + "\n"))?;
     if servers.is_empty() && gateway.is_none() {
         let port = address.map_or(0, |address| address.port());
         context.show_note(format!("only this machine can use this address\n\

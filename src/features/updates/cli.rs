@@ -10,9 +10,10 @@ use djdns_api::grants::StoredAccess;
 use djdns_base::{time::date, util::plural::join_displayed};
 use djdns_cli::json::contract::prints;
 use djdns_cli::{
-    args, context::CommandContext, output, output::TerminalStyle, table, table::TextTable,
+    args, context::CommandContext, output, output::TerminalStyle, secret_output::SecretOutput,
+    table, table::TextTable,
 };
-use djdns_client::{Name, RecordType, Result};
+use djdns_client::{Name, RecordType, Result, secrets::SecretKind};
 use djdns_os::interfaces::default_routes;
 use recipes::DaemonEndpoints;
 use schemars::JsonSchema;
@@ -106,9 +107,9 @@ impl CreateSecretCommand {
                 new.grant.zone
             ));
         }
-        output::make_output_private();
+        let out = SecretOutput::open(SecretKind::UpdateSecret);
         if context.json {
-            return output::print_json(&NewSecretJson {
+            return out.print_json(&NewSecretJson {
                 grant: secret_to_json(&new.grant),
                 secret: &new.secret,
                 algorithm: recipes::TSIG_ALGORITHM,
@@ -122,7 +123,7 @@ impl CreateSecretCommand {
         }
         let sections =
             recipes.iter().map(|recipe| format!("\n# {}\n{}", recipe.heading, recipe.lines));
-        output::print(&(format_new_secret(&new) + &sections.collect::<String>()))
+        out.print(&(format_new_secret(&new) + &sections.collect::<String>()))
     }
 }
 

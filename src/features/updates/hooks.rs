@@ -1,12 +1,13 @@
 //! The parts of dynamic updates in the layers of the core.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 use djdns_base::{features::Feature, id::Id};
 use djdns_cli::{
     context::commands,
     hooks::{CliFeature, CommandSet},
 };
+use djdns_client::{SecretText, hooks::ClientFeature, secrets::SecretKind};
 use djdns_daemon::{
     handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
     hooks::{DaemonFeature, ListenerExtensions},
@@ -19,13 +20,17 @@ use djdns_os::runtime::Spawner;
 use djdns_page::change::RecordUpdate;
 
 use super::{cli, daemon, handlers};
-use crate::node::{apply_updates, credentials::list_secret_access};
+use crate::node::{
+    apply_updates,
+    credentials::{list_secret_access, read_passwords},
+};
 
 /// The entry for the list of features.
 pub const FEATURE: Feature = &[
     &(&Updates as &dyn NodeFeature),
     &(&Updates as &dyn DaemonFeature),
     &(&Updates as &dyn HandlerFeature),
+    &(&Updates as &dyn ClientFeature),
     &(&Updates as &dyn CliFeature),
 ];
 
@@ -68,6 +73,13 @@ impl HandlerFeature for Updates {
 
     fn add_local_grants(&self, api: Api<'_>, search: &mut GrantSearch<'_>) {
         handlers::collect_grants(api, search);
+    }
+}
+
+impl ClientFeature for Updates {
+    fn secrets(&self, data_dir: &Path) -> Vec<(SecretKind, SecretText)> {
+        let passwords = read_passwords(data_dir).into_iter();
+        passwords.map(|password| (SecretKind::UpdateSecret, password)).collect()
     }
 }
 

@@ -5,8 +5,8 @@ use std::io::{self, IsTerminal};
 use clap::Args;
 use djdns_base::time::Timestamp;
 use djdns_cli::json::contract::prints;
-use djdns_cli::{args::SignerArgs, context::CommandContext, output, qr};
-use djdns_client::Result;
+use djdns_cli::{args::SignerArgs, context::CommandContext, qr, secret_output::SecretOutput};
+use djdns_client::{Result, secrets::SecretKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -55,24 +55,19 @@ impl PassCommand {
         let link = pass.link.as_str();
         let expires = pass.expires;
         let header = pass.header.as_str();
-        output::make_output_private();
+        let out = SecretOutput::open(SecretKind::Pass);
         if context.json {
-            return output::print_json(&PassJson {
-                domain: domain.to_host(),
-                link,
-                header,
-                expires,
-            });
+            return out.print_json(&PassJson { domain: domain.to_host(), link, header, expires });
         }
         if self.qr || io::stdout().is_terminal() {
-            output::print(&qr::draw(link, context.style)?)?;
+            out.print(&qr::draw(link, context.style)?)?;
         }
 
         if self.header {
-            output::print(&format!("{header}\n"))?;
+            out.print(&format!("{header}\n"))?;
             context.show_note(header_advice(link, expires));
         } else {
-            output::print(&format!("{link}\n"))?;
+            out.print(&format!("{link}\n"))?;
             context.show_note(new_pass_advice(expires));
         }
         Ok(())

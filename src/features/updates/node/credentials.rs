@@ -4,6 +4,7 @@
 
 use std::{
     collections::BTreeMap,
+    path::Path,
     sync::{Arc, Mutex},
 };
 
@@ -12,7 +13,11 @@ use djdns_api::{failure::Failure, grants::StoredAccess};
 use djdns_base::{id::Id, limits::NOTE_BYTES_MAX, util::mutex::lock};
 use djdns_node::{Node, hooks::AccessFile, name_keys::NameKey, sentence};
 use djdns_page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType};
-use djdns_store::files::UPDATE_SECRETS;
+use djdns_store::{
+    atomic_file,
+    disk::RealDisk,
+    files::{FileFormat, UPDATE_SECRETS},
+};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -156,13 +161,26 @@ fn valid_credentials(node: &Node) -> Result<CredentialsById, Failure> {
 }
 
 fn read_credentials(node: &Node) -> Result<CredentialsById, Failure> {
+    decode_credentials(&node.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?)
+}
+
+/// The passwords in a data directory that need not be open. A file that cannot be read has none.
+pub(crate) fn read_passwords(data_dir: &Path) -> Vec<Zeroizing<String>> {
+    let FileFormat::Framed(magic) = UPDATE_SECRETS.format else { return Vec::new() };
+    let bytes = atomic_file::read(&RealDisk, &data_dir.join(UPDATE_SECRETS.name), &magic);
+    let bytes = Zeroizing::new(bytes.ok().flatten().unwrap_or_default());
+
+    let all = decode_credentials(&bytes).unwrap_or_default();
+    all.values().map(|credential| credential.password()).collect()
+}
+
+fn decode_credentials(bytes: &[u8]) -> Result<CredentialsById, Failure> {
     let damaged = || Failure::from(SecretError::FileDamaged);
-    let bytes = node.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?;
     if bytes.is_empty() {
         return Ok(CredentialsById::new());
     }
     let rows: Vec<StoredCredential> =
-        codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
+        codec::decode(bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
     let entry = |StoredCredential { id, secret, page, zone, name, types, created }| {
         let secret = Zeroizing::new(secret.0.into_vec());
         let credential = Credential { id, secret, page, zone, name, types, created };
