@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_client::{ClientError, Result};
+use djdns_client::{Client, ClientError, Result, replaced_file::EarlierOutputFn};
 use djdns_os::pending_file::{PendingFile, create_with_default_mode, leads_to_stdout};
 
 use super::output;
@@ -33,15 +33,41 @@ pub fn is_stdout_path(path: &Path) -> bool {
     path.as_os_str() == "-" || leads_to_stdout(path)
 }
 
-impl OutputDestination {
-    /// Opens standard output for none or a path that [`is_stdout_path`], or else this path, which the user has named. An earlier file is replaced.
+/// The place that the user has named for an output, after the check of what is there. Every `-o` that can replace a file needs one.
+pub struct OutputPlace {
+    /// `None` for standard output.
+    path: Option<PathBuf>,
+    /// Whether a file was there. A file that appears later has no consent.
+    replaces: bool,
+}
+
+impl OutputPlace {
+    /// Checks a path as [`Client::check_replaceable`] does. No path, or one that [`is_stdout_path`], means standard output.
+    ///
+    /// # Errors
+    /// If the file there must not be replaced.
+    pub fn check(
+        client: &Client,
+        path: Option<&Path>,
+        is_earlier_output: EarlierOutputFn<'_>,
+        yes: bool,
+    ) -> Result<OutputPlace> {
+        let Some(path) = path.filter(|path| !is_stdout_path(path)) else {
+            return Ok(OutputPlace { path: None, replaces: false });
+        };
+        let replaces = path.is_file();
+        if replaces {
+            client.check_replaceable(path, is_earlier_output, yes)?;
+        }
+        Ok(OutputPlace { path: Some(path.to_owned()), replaces })
+    }
+
+    /// Begins the output.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn open(path: Option<&Path>) -> Result<OutputDestination> {
-        let Some(path) = path.filter(|path| !is_stdout_path(path)) else {
-            return Ok(OutputDestination::Stdout);
-        };
+    pub fn open(&self) -> Result<OutputDestination> {
+        let Some(path) = self.path.as_deref() else { return Ok(OutputDestination::Stdout) };
         let failed = |error: io::Error| ClientError::from_file_error("written", path, &error);
         match fs::metadata(path) {
             Ok(present) if !present.is_file() => {
@@ -57,10 +83,12 @@ impl OutputDestination {
         Ok(OutputDestination::File {
             path: path.to_owned(),
             file: BufWriter::new(file),
-            replaces: true,
+            replaces: self.replaces,
         })
     }
+}
 
+impl OutputDestination {
     /// Begins a file whose name djdns has chosen. [`OutputDestination::finish`] fails if anything has that name.
     ///
     /// # Errors
@@ -124,7 +152,29 @@ impl Write for OutputDestination {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::features::FeatureList;
+    use djdns_client::Options;
+
     use super::*;
+
+    fn check(path: &Path) -> Result<OutputPlace> {
+        let client = Client::new(FeatureList::EMPTY, Options::default());
+        OutputPlace::check(&client, Some(path), &|_| true, false)
+    }
+
+    fn open(path: &Path) -> Result<OutputDestination> {
+        check(path)?.open()
+    }
+
+    #[test]
+    fn a_file_that_appears_after_the_check_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
+        let place = check(&path).unwrap();
+        fs::write(&path, "mine").unwrap();
+        assert!(place.open().unwrap().finish().is_err());
+        assert_eq!(fs::read(&path).unwrap(), b"mine");
+    }
 
     #[test]
     #[cfg(unix)]
@@ -136,12 +186,12 @@ mod tests {
         let mode = |mode| fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
         fs::write(&path, "secret").unwrap();
         mode(0o600);
-        let mut out = OutputDestination::open(Some(&path)).unwrap();
+        let mut out = open(&path).unwrap();
         out.write(b"new").unwrap();
         out.finish().unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         mode(0o400);
-        assert!(OutputDestination::open(Some(&path)).is_err());
+        assert!(open(&path).is_err());
         assert_eq!(fs::read(&path).unwrap(), b"new");
     }
 
@@ -151,7 +201,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let at = |name: &str| dir.path().join(name);
         let export = |to: &Path, text: &[u8]| {
-            let mut out = OutputDestination::open(Some(to)).unwrap();
+            let mut out = open(to).unwrap();
             out.write(text).unwrap();
             out.finish().unwrap();
         };
@@ -162,13 +212,10 @@ mod tests {
             assert!(fs::symlink_metadata(at("link")).unwrap().is_symlink());
         }
         std::os::unix::fs::symlink("circle", at("circle")).unwrap();
-        assert!(OutputDestination::open(Some(&at("circle"))).is_err());
-        assert!(OutputDestination::open(Some(dir.path())).is_err());
+        assert!(open(&at("circle")).is_err());
+        assert!(open(dir.path()).is_err());
         let null = Path::new("/dev/null");
-        assert!(matches!(
-            OutputDestination::open(Some(null)),
-            Ok(OutputDestination::Through { .. })
-        ));
+        assert!(matches!(open(null), Ok(OutputDestination::Through { .. })));
         let pipe = at("pipe");
         assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
         let reader = std::thread::spawn({
@@ -183,11 +230,11 @@ mod tests {
     fn an_exported_file_is_complete_or_absent() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("page.zone");
-        let mut out = OutputDestination::open(Some(&path)).unwrap();
+        let mut out = open(&path).unwrap();
         out.write(b"half").unwrap();
         drop(out);
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
-        let mut out = OutputDestination::open(Some(&path)).unwrap();
+        let mut out = open(&path).unwrap();
         out.write(b"whole").unwrap();
         out.finish().unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"whole");

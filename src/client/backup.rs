@@ -52,6 +52,7 @@ use crate::{
     Client, ClientError, ProgressReporter, Result,
     hooks::ClientFeature,
     keys::{copies, known::KnownKeys, people::AddressBook, ring::Keyring},
+    secrets::{SecretKind, SecretSearch},
     user_files::{try_read_file, user_file_path},
 };
 
@@ -97,6 +98,12 @@ impl Client {
     /// Writes a backup to a new file that only the user can read. The file appears when it is complete.
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
         let mut target = BackupDestination::open(file, options.force)?;
+        if options.force && file.is_file() {
+            // The keys of an earlier backup are compared below.
+            let is_backup =
+                |head: &[u8]| SecretSearch::identify_file("", head) == Some(SecretKind::Backup);
+            self.check_replaceable(file, &is_backup, true)?;
+        }
         let selection = BackupSelection::new(self, options, target.is_private())?;
         let written =
             selection.write(self, &mut target).map_err(|failed| failed.into_client_error(file))?;

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use crate::json::contract::prints;
 use clap::{Args, ValueEnum, builder::ArgPredicate};
 use djdns_api::draft::PageSelector;
-use djdns_client::pages::export::ExportedPage;
+use djdns_client::pages::export::{ExportedPage, is_export};
 use djdns_client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file};
 
 use super::visit;
-use crate::{args, context::CommandContext, out::OutputDestination};
+use crate::{args, context::CommandContext, out::OutputPlace};
 
 /// Write a page to a file.
 ///
@@ -53,6 +53,9 @@ pub(crate) struct ExportPageCommand {
     /// Write to this file instead of standard output
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
+    /// Replace the file even if it is no earlier export. A key is never replaced
+    #[arg(long)]
+    yes: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -85,7 +88,8 @@ impl ExportPageCommand {
         if self.since.is_some() && format != ExportFormat::Bundle {
             return Err(ClientError::invalid("--since writes a bundle. Omit --format and --json"));
         }
-        let mut out = OutputDestination::open(self.output.as_deref())?;
+        let place = OutputPlace::check(context, self.output.as_deref(), &is_export, self.yes)?;
+        let mut out = place.open()?;
         if matches!(format, ExportFormat::Bundle | ExportFormat::Snapshot) && out.is_terminal() {
             return Err(ClientError::refused(
                 "a bundle is binary and cannot be shown on a terminal\nWrite it to a file with `-o FILE`",

@@ -82,6 +82,13 @@ impl Client {
     }
 }
 
+/// Whether a file with this beginning is an export of any page, in any format.
+pub fn is_export(head: &[u8]) -> bool {
+    let keys = head.split(|byte| *byte == b'"').skip(1).step_by(2).take(4).collect::<Vec<_>>();
+    let is_json = head.starts_with(b"{") && matches!(keys[..], [b"page", _, b"serial", b"records"]);
+    is_json || bundle::is_bundle(head) || zonefile::is_export(head)
+}
+
 /// The caller's writer. A [`ClientError`] inside its errors is passed on unchanged.
 pub(crate) struct ExportWriter<'a>(pub &'a mut dyn Write);
 

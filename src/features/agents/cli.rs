@@ -27,7 +27,7 @@ use djdns_cli::{
     input,
     input::open_input,
     json::proposals::ProposalJson,
-    out::OutputDestination,
+    out::{OutputDestination, OutputPlace},
     output,
     output::{TextColor, sanitize},
     propose,
@@ -213,6 +213,9 @@ enum AgentSubcommand {
         /// Write the result to this file [default: standard output]
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
+        /// Replace the file if it exists. A key is never replaced
+        #[arg(long)]
+        yes: bool,
         /// Only this agent, also if it is a stranger's: its name in a page, or its key
         #[arg(long, value_name = "AGENT")]
         to: Option<String>,
@@ -243,6 +246,9 @@ enum AgentSubcommand {
         /// Write the result to this file [default: standard output]
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
+        /// Replace the file if it exists. A key is never replaced
+        #[arg(long)]
+        yes: bool,
     },
     /// Cancel a task that your agents sent or received.
     #[command(after_help = "EXAMPLE\n  djdns agent cancel 4c5d6e")]
@@ -312,9 +318,9 @@ impl AgentCommand {
             AgentSubcommand::Inbox { agent, all, .. } => {
                 print_inbox(context, agent.as_deref(), all)
             }
-            AgentSubcommand::Ask { capability, input, output, to, within, no_wait, from } => {
+            AgentSubcommand::Ask { capability, input, output, yes, to, within, no_wait, from } => {
                 context.require_daemon()?;
-                check_output_path(output.as_deref())?;
+                let output = check_output_path(context, output.as_deref(), yes)?;
                 let is_pipe = stdio::is_input_piped();
                 if input.is_none() && is_pipe {
                     context.show_note("standard input is not used. To use it, add `--input -`");
@@ -343,8 +349,8 @@ impl AgentCommand {
                 print_removed(context, count, "task")
             }
             AgentSubcommand::Tasks { clear: false } => print_tasks(context),
-            AgentSubcommand::Result { id, output } => {
-                check_output_path(output.as_deref())?;
+            AgentSubcommand::Result { id, output, yes } => {
+                let output = check_output_path(context, output.as_deref(), yes)?;
                 let task = read_task(context, &id)?;
                 wait_and_write_result(context, task, output)
             }
@@ -360,17 +366,22 @@ impl AgentCommand {
     }
 }
 
-/// Refuses a path at which no file can be written, before an agent works for it.
-fn check_output_path(path: Option<&Path>) -> Result<()> {
-    let Some(path) = path.filter(|path| path.as_os_str() != "-") else { return Ok(()) };
+/// Refuses a path at which no file can or may be written, before an agent works for it.
+fn check_output_path(
+    client: &Client,
+    path: Option<&Path>,
+    yes: bool,
+) -> Result<Option<OutputPlace>> {
+    let Some(path) = path else { return Ok(None) };
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    match path.is_dir() || folder.is_some_and(|folder| !folder.is_dir()) {
-        true => Err(ClientError::invalid(format!(
+    if path.as_os_str() != "-" && (path.is_dir() || folder.is_some_and(|folder| !folder.is_dir())) {
+        return Err(ClientError::invalid(format!(
             "{} cannot be written: name a file in an existing directory",
             path.display()
-        ))),
-        false => Ok(()),
+        )));
     }
+    // A result can be any bytes, so an earlier result looks like any other file.
+    OutputPlace::check(client, Some(path), &|_| false, yes).map(Some)
 }
 
 /// Says how many things are removed.
@@ -600,7 +611,7 @@ pub(crate) struct TaskResultJson<'a> {
 fn wait_and_write_result(
     context: &mut CommandContext,
     task: Task,
-    output: Option<PathBuf>,
+    output: Option<OutputPlace>,
 ) -> Result<()> {
     let mut last = String::new();
     let mut note_change = |client: &Client, task: &Task| {
@@ -625,7 +636,7 @@ fn wait_and_write_result(
     let result: Option<Attachment> = task.result.clone();
     match &result {
         Some(result) if !context.json || output.is_some() => {
-            write_result(context, result, output.as_deref())?;
+            write_result(context, result, output.as_ref())?;
         }
         _ => {}
     }
@@ -657,12 +668,12 @@ fn wait_and_write_result(
 fn write_result(
     context: &mut CommandContext,
     result: &Attachment,
-    path: Option<&Path>,
+    place: Option<&OutputPlace>,
 ) -> Result<()> {
-    if path.is_none() && io::stdout().is_terminal() {
+    if place.is_none() && io::stdout().is_terminal() {
         return print_short_result(result);
     }
-    let mut out = OutputDestination::open(path)?;
+    let mut out = place.map_or(Ok(OutputDestination::Stdout), OutputPlace::open)?;
     read_attachment(context, result, &mut |bytes| out.write(bytes))?;
     out.finish()
 }

@@ -9,10 +9,10 @@ use std::{
 use djdns_base::id::{Id, sha256::Hasher};
 use djdns_cli::{
     context::CommandContext,
-    out::{OutputDestination, is_stdout_path},
+    out::{OutputDestination, OutputPlace, is_stdout_path},
     output,
 };
-use djdns_client::{ClientError, Result, Risk};
+use djdns_client::{ClientError, Result};
 
 use crate::{
     api::Download,
@@ -25,7 +25,7 @@ enum Destination {
     Store,
     Stdout,
     /// The file that the user has named, which may be replaced.
-    Named(PathBuf),
+    Named(PathBuf, OutputPlace),
     /// A free name in the folder that the user has named.
     New(PathBuf),
     /// This file already has the track's bytes.
@@ -83,7 +83,7 @@ fn fetch_track(
     let out = match destination {
         Destination::Store | Destination::Equal(_) => None,
         Destination::Stdout => Some(OutputDestination::Stdout),
-        Destination::Named(path) => Some(OutputDestination::open(Some(path.as_path()))?),
+        Destination::Named(_, place) => Some(place.open()?),
         Destination::New(path) => Some(OutputDestination::create_new(path)?),
     };
     if let Some(mut out) = out {
@@ -97,7 +97,7 @@ fn fetch_track(
         Destination::Store => {
             context.show_note(format!("{title} is on this machine, and players can open it"));
         }
-        Destination::Named(path) | Destination::New(path) => {
+        Destination::Named(path, _) | Destination::New(path) => {
             context.show_note(format!("{title} is written to {}", path.display()));
         }
         Destination::Equal(path) => {
@@ -131,12 +131,8 @@ fn destination_for_named_file(
     track: &Track,
     yes: bool,
 ) -> Result<Destination> {
-    let has_bytes = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
-    if has_bytes && !yes && !file_matches_track(path, track) {
-        let fact = format!("{} exists, and has other contents", path.display());
-        context.require_consent(&Risk::new(fact, "Replace it?"), false)?;
-    }
-    Ok(Destination::Named(path.to_owned()))
+    let place = OutputPlace::check(context, Some(path), &|_| file_matches_track(path, track), yes)?;
+    Ok(Destination::Named(path.to_owned(), place))
 }
 
 /// Whether a path leads to a regular file with the bytes of a track.
