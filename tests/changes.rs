@@ -30,6 +30,7 @@ mod changes {
     mod references;
     mod removals;
     mod requests;
+    mod secrets;
     mod seeds;
     mod shares;
     mod subpages;

@@ -5,7 +5,7 @@ use std::{
     fs,
     os::unix::fs::PermissionsExt,
     path::PathBuf,
-    process::{Child, Output, Stdio},
+    process::{Child, Command, Output, Stdio},
 };
 
 use data_encoding::HEXLOWER_PERMISSIVE;
@@ -66,10 +66,14 @@ impl Club {
 
     pub fn attempt_on(&mut self, machine: &str, line: &str) -> Output {
         self.commands.push(format!("djdns --data-dir {machine} {line}"));
+        self.command_on(machine, line).output().unwrap()
+    }
 
+    pub fn command_on(&self, machine: &str, line: &str) -> Command {
         let mut command = self.home.program(&program());
         command.current_dir(self.path("")).envs(self.clock.environment()).stderr(Stdio::piped());
-        command.args(["--data-dir", machine]).args(line.split_whitespace()).output().unwrap()
+        command.args(["--data-dir", machine]).args(line.split_whitespace());
+        command
     }
 
     /// The file of a person's key.

@@ -1,4 +1,4 @@
-//! A share ends with its name, and no vote opens it again. A site has no secrets.
+//! A share ends with its name, and no vote opens it again.
 
 use super::club::{Club, items, text};
 
@@ -189,25 +189,4 @@ fn a_service_that_moves_stays_until_the_move_is_final() {
     club.seal();
     club.carry("host", "server");
     assert_eq!([shared(&mut club, "server"), shared(&mut club, "host")], ["", "films"]);
-}
-
-#[test]
-fn a_site_with_secrets_is_refused() {
-    let mut club = Club::new(1, WWW, "");
-    let material = "MC4CAQAwBQYDK2VwBCIEIAcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcH";
-    let pem = |label: &str| format!("-----BEGIN {label}-----\n{material}\n-----END {label}-----\n");
-    let code = club.run("key code ann");
-    club.write("site/index.html", "hello");
-    club.write("site/cert.pem", &pem("CERTIFICATE"));
-    club.write("site/tls/example.pem", &pem("PRIVATE KEY"));
-    club.write("site/notes.txt", &format!("my code is {code}."));
-
-    let publish = "site publish site blog.ourclub --as ann";
-    club.says(publish, 1, "tls/example.pem has a private key");
-    let publish = format!("{publish} --allow-secret tls/example.pem");
-    club.says(&publish, 1, "notes.txt has a recovery code");
-    assert_eq!(club.zone(), WWW);
-
-    club.run(&format!("{publish} --allow-secret site/notes.txt"));
-    assert!(club.zone().contains("blog SITE"));
 }

@@ -15,7 +15,8 @@
   /** The upload that is being sent. */
   let current = null;
 
-  const isHidden = (name) => name.startsWith('.') && name !== '.well-known';
+  // djdns publishes no .htaccess, but has to see its access rules in order to ask about them.
+  const isHidden = (name) => name.startsWith('.') && !['.well-known', '.htaccess'].includes(name);
   const nounOf = (form) => form.dataset.upload === 'file' ? 'file' : 'folder';
     const total = (files) => files.reduce((sum, { file }) => sum + file.size, 0);
   const counted = (count, noun) => `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;

@@ -50,8 +50,10 @@ enum SiteSubcommand {
     ///
     /// Voters see which files change, and can open a preview. Keep `djdns serve` running until another host of the page
     /// has fetched the files. Everything in the folder becomes public, except symbolic links, the files of file managers,
-    /// and names that begin with a dot; `.well-known` is included. A folder with a private key or a recovery code is refused.
-    /// Other records of the name stay.
+    /// and names that begin with a dot; `.well-known` is included. Other records of the name stay.
+    ///
+    /// The command refuses a file that has a secret, such as a key or a password, an archive that it cannot search, and a
+    /// file that fewer users can read than the start page. It asks before it drops access rules, such as those of `.htaccess`.
     ///
     /// The command names the other hosts that the files mention, links that lead nowhere, and the lines of `_redirects` and
     /// `_headers` that are not supported.
@@ -71,10 +73,10 @@ enum SiteSubcommand {
         /// Check the folder, its links and its rules. Store and propose nothing
         #[arg(long)]
         dry_run: bool,
-        /// Publish the folder even if that undoes the work of other members
+        /// Publish the folder even if that undoes the work of other members, or drops access rules
         #[arg(long)]
         yes: bool,
-        /// Publish this file although it has a private key or a recovery code, such as an example. May be repeated
+        /// Publish this file although it may be secret. A subfolder allows its private files and its archives. May be repeated
         #[arg(long, value_name = "FILE")]
         allow_secret: Vec<PathBuf>,
         #[command(flatten)]

@@ -1,5 +1,7 @@
 //! Publishes folders as sites, lists sites, and removes them (W1).
 
+mod access_rules;
+mod exposure;
 pub(crate) mod folder;
 pub(crate) mod get;
 mod secret_search;
@@ -61,10 +63,10 @@ pub struct PublishOptions {
     pub propose: ProposeOptions,
     /// Only checks and hashes the folder. Nothing is stored or proposed, and no key is unlocked.
     pub dry_run: bool,
-    /// Consents to undoing the work of other members that the folder lacks.
+    /// Consents to undoing the work of other members that the folder lacks, and to dropping access rules such as those of `.htaccess`.
     pub yes: bool,
-    /// Files that are published although they have a private key or a recovery code, such as an example. Each path is relative to the
-    /// folder, or to the working directory.
+    /// Files that are published although they have a secret, are archives that cannot be searched, or are more private than the start
+    /// page. A subfolder allows the last two for its files. Each path is relative to the folder, or to the working directory.
     pub allowed_secrets: Vec<PathBuf>,
 }
 
@@ -105,12 +107,13 @@ pub fn publish_site(
     let folder = SiteFolder::scan(path)?;
     let mut own = secrets::known_secret_paths(&client.data_dir()?);
     own.extend(client.key_dir().ok());
-    folder.refuse_secrets(&own)?;
+    folder.refuse_own_directories(&own)?;
     let place = locate_site(client, name)?;
     check_conflicting_records(client, name, &place)?;
     // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
     client.release_data_dir();
-    folder.refuse_secret_files(&options.allowed_secrets)?;
+    exposure::refuse_exposed_files(client, &folder, &options.allowed_secrets)?;
+    exposure::confirm_dropped_rules(client, &folder, options)?;
     let findings = SiteFindings::from_files(&folder.files, &mut |file, range, bytes| {
         folder.read_file_range(file, range, bytes)
     });

@@ -10,10 +10,17 @@ pub const SITE_PART_BYTES_MAX: usize = 512 * KIB;
 /// Bytes of a manifest, which is fetched as one piece.
 pub(crate) const SITE_MANIFEST_BYTES_MAX: usize = CONTENT_PIECE_BYTES;
 
-/// Bytes of an unpacked archive that are searched for secrets (choice: seconds of work for a file that unpacks without end).
-pub(crate) const SITE_UNPACKED_BYTES_MAX: u64 = 1024 * MIB as u64;
-/// Layers of archives and compression that are searched for secrets (choice: a compressed tar file in a ZIP archive).
-pub(crate) const SITE_ARCHIVE_DEPTH_MAX: usize = 3;
+/// Bytes that all archives of a small site may unpack to in the search for secrets (choice: seconds of work for files that never end).
+pub(crate) const SITE_UNPACKED_BYTES_BASE: u64 = 1024 * MIB as u64;
+/// Further unpacked bytes for each byte of the site (choice: a large site of ordinary archives is searched to its end).
+pub(crate) const SITE_UNPACKED_RATIO_MAX: u64 = 4;
+/// Bytes that a file in an archive counts for at least (choice: searching as many bytes takes as long as beginning a file).
+pub(crate) const SITE_ARCHIVE_ENTRY_BYTES_MIN: u64 = 4 * KIB as u64;
+/// Bytes of a ZIP archive inside another archive, which is searched in memory (choice: office documents fit).
+pub(crate) const SITE_INNER_ZIP_BYTES_MAX: u64 = 64 * MIB as u64;
+/// Layers of archives and compression that are searched for secrets (choice: a document in a compressed tar file in a ZIP archive, and
+/// one more).
+pub(crate) const SITE_ARCHIVE_DEPTH_MAX: usize = 5;
 
 /// Bytes of memory for the indexes of open sites (choice: four of the largest sites, or thousands of small sites).
 pub(crate) const SITE_OPEN_BYTES_MAX: usize = 64 * MIB;

@@ -25,7 +25,7 @@ use djdns_page::{name::Name, rdata, rdata::Style, record::RecordType};
 use super::{
     api::{
         SiteVersion, VersionState,
-        error::{SecretKind, SiteActionError, SiteNote},
+        error::{SiteActionError, SiteNote},
     },
     findings::{BadLink, BasePath, MisnamedFile},
     limits::SITE_NOTE_ITEMS_MAX,
@@ -73,7 +73,6 @@ impl fmt::Display for SiteActionError {
                 folder.display(),
                 if *has_left_out { "Hidden files and links are not published. " } else { "" }
             ),
-            HasSecrets(files) => describe_secret_files(files),
             NoSite { name } => {
                 format!("{} has no site\n`djdns site list` shows all sites", display_domain(name))
             }
@@ -103,26 +102,6 @@ impl fmt::Display for SiteActionError {
         };
         f.write_str(&text)
     }
-}
-
-fn describe_secret_files(files: &[(String, SecretKind)]) -> String {
-    let mut text = "the folder has secrets, so nothing was published\n\
-        Everybody who has the page could read them, even before the vote:\n"
-        .to_owned();
-    for (path, kind) in files.iter().take(SITE_NOTE_ITEMS_MAX) {
-        let what = match kind {
-            SecretKind::PrivateKey => "a private key",
-            SecretKind::RecoveryCode => "a recovery code",
-            SecretKind::OwnData => "keys or data of djdns",
-        };
-        text += &format!("  {} has {what}\n", sanitize(path));
-    }
-    if files.len() > SITE_NOTE_ITEMS_MAX {
-        text += &format!("  and {} more\n", files.len() - SITE_NOTE_ITEMS_MAX);
-    }
-
-    text + "Move such files out of the folder\n\
-        If a file is meant to be public, name it with `djdns site publish --allow-secret FILE`"
 }
 
 display_advice!(SiteNote<'_>);
@@ -198,6 +177,10 @@ fn format_item_lines<T>(all: &ListExcerpt<T>, describe: &dyn Fn(&T) -> String) -
     let lines = first.chain((more > 0).then(|| format!("and {more} more")));
     join_displayed(lines.map(|line| "  ".to_owned() + &sanitize(&line).replace('\n', " ")), "\n")
 }
+
+/// What a publisher can do if her folder has files that may be secret.
+pub(crate) const EXPOSED_FILES_REMEDY: &str = "Move such files out of the folder\n\
+    If a file is meant to be public, name it with `djdns site publish --allow-secret FILE`";
 
 /// What a publisher can do if her folder undoes another member's work.
 pub(crate) fn older_folder_remedy(name: &Name) -> String {

@@ -79,6 +79,22 @@ class Uploads(lab.Test):
         self.assertNotIn("secret.ourclub", self.home.run("site", "list"))
         ann.go("page?id=ourclub")
 
+    def test_a_folder_with_an_access_rule_needs_consent(self):
+        ann, folder = self.ann, site(self.home, "With a login")
+        (folder / ".htaccess").write_text("Require valid-user\n")
+        ann.go("page?id=ourclub")
+        ann.click("Add a site")
+        ann.drop(folder, ".drop")
+        ann.type("Name", "board")
+        ann.click("Propose the site")
+        ann.sees("has access rules", ".htaccess, line 1")
+        self.assertNotIn("board.ourclub", self.home.run("site", "list"))
+
+        ann.click("Yes, go on")
+        ann.sees("You proposed")
+        self.assertEqual([self.get(path, "board").status for path in ("", ".htaccess")], [200, 404])
+        ann.go("page?id=ourclub")
+
     def test_a_chosen_folder_replaces_the_site(self):
         ann = self.ann
         ann.click("Edit www.ourclub")

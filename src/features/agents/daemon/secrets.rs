@@ -28,7 +28,7 @@ const SYSTEM_SECRET_PATHS: [&str; 4] =
 const HOME_SECRET_PATHS: [&str; 2] = [".config/djdns", ".local/share/djdns"];
 /// How a key file begins, the name with which a backup begins, and the files of name keys, update secrets, agents and the
 /// players' password.
-pub const SECRET_FILE_PREFIXES: [&[u8]; 6] =
+const SECRET_FILE_PREFIXES: [&[u8]; 6] =
     [b"djdns-key ", b"djdns-backup\0", b"djdnsnk1", b"djdnsus1", b"djdnsag1", b"djdnspl1"];
 /// Keys without a signature.
 const KEY_FILE_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];
@@ -103,7 +103,7 @@ fn is_secret_by_name_and_content(file: &Path) -> bool {
 }
 
 /// Whether a regular file is a key, a backup, or a file of secrets from a data directory. It may be compressed with gzip.
-pub fn has_secret_content(file: &Path) -> bool {
+fn has_secret_content(file: &Path) -> bool {
     let head = |from: &mut dyn Read| {
         let mut head = Vec::new();
         // After an error the bytes so far still count.

@@ -18,15 +18,6 @@ use crate::{
     rules::IgnoredRule,
 };
 
-/// What makes a file too secret to publish.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SecretKind {
-    PrivateKey,
-    RecoveryCode,
-    /// A key, a backup or a file of secrets of djdns.
-    OwnData,
-}
-
 /// Why a site cannot be published, removed or copied.
 #[derive(Clone, Debug)]
 pub(crate) enum SiteActionError {
@@ -41,8 +32,6 @@ pub(crate) enum SiteActionError {
         folder: PathBuf,
         has_left_out: bool,
     },
-    /// The paths of the files within the folder.
-    HasSecrets(Vec<(String, SecretKind)>),
     NoSite {
         name: Name,
     },
@@ -65,9 +54,7 @@ impl From<SiteActionError> for Failure {
     fn from(error: SiteActionError) -> Failure {
         use SiteActionError::*;
         match error {
-            Excluded { .. } | EmptyFolder { .. } | HasSecrets(_) | ArchiveTooLarge => {
-                Failure::refused(error)
-            }
+            Excluded { .. } | EmptyFolder { .. } | ArchiveTooLarge => Failure::refused(error),
             VersionMissing { .. } => Failure::unreachable(error),
             _ => Failure::not_found(error),
         }

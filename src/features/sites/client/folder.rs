@@ -19,7 +19,6 @@ use djdns_client::{ClientError, Result};
 use djdns_console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX};
 use djdns_os::file_system;
 
-use super::secret_search::find_secret;
 use crate::{api::error::SiteActionError, check_path, layout::SourceFile};
 
 /// A file or a folder that a site does not include.
@@ -49,7 +48,7 @@ pub enum LeftOutReason {
 /// The files of a folder.
 #[derive(Debug)]
 pub(super) struct SiteFolder {
-    dir: PathBuf,
+    pub dir: PathBuf,
     /// Sorted by path.
     pub files: Vec<SourceFile>,
     pub left_out: Vec<LeftOut>,
@@ -82,16 +81,14 @@ impl SiteFolder {
         Ok(folder)
     }
 
-    /// Refuses a folder that contains one of djdns's own directories or lies inside it, or that has a copy of a secret.
-    pub(super) fn refuse_secrets(&self, own: &[PathBuf]) -> Result<()> {
+    /// Refuses a folder that contains one of djdns's own directories or lies inside it.
+    pub(super) fn refuse_own_directories(&self, own: &[PathBuf]) -> Result<()> {
         let failed = |error: io::Error| ClientError::from_file_error("read", &self.dir, &error);
         let dir = self.dir.canonicalize().map_err(failed)?;
         let mut own = own.iter().filter_map(|path| path.canonicalize().ok());
-        let mut paths = self.files.iter().map(|file| dir.join(&file.path));
         let found = own
             .find(|own| own.starts_with(&dir) || dir.starts_with(own))
-            .or_else(|| dir.ancestors().find(|dir| secrets::is_data_dir(dir)).map(Path::to_owned))
-            .or_else(|| paths.find(|path| secrets::has_secret_content(path)));
+            .or_else(|| dir.ancestors().find(|dir| secrets::is_data_dir(dir)).map(Path::to_owned));
         let Some(found) = found else { return Ok(()) };
         Err(ClientError::refused(format!(
             "the folder has keys or data of djdns, so nothing was published\n\
@@ -99,27 +96,6 @@ impl SiteFolder {
              Publish a folder that has only the site's files",
             found.display()
         )))
-    }
-
-    /// Refuses files with a private key or a recovery code, except the `allowed` files.
-    pub(super) fn refuse_secret_files(&self, allowed: &[PathBuf]) -> Result<()> {
-        let spellings = allowed.iter().flat_map(|path| [self.dir.join(path), path.clone()]);
-        let allowed: Vec<PathBuf> = spellings.filter_map(|path| path.canonicalize().ok()).collect();
-
-        let mut found = Vec::new();
-        for file in &self.files {
-            let path = self.dir.join(&file.path);
-            let secret = file_system::open_without_blocking(&path)
-                .and_then(|opened| find_secret(&mut opened.take(file.size)))
-                .map_err(|error| ClientError::from_file_error("read", &path, &error))?;
-
-            if let Some(kind) = secret
-                && !path.canonicalize().is_ok_and(|path| allowed.contains(&path))
-            {
-                found.push((file.path.clone(), kind));
-            }
-        }
-        if found.is_empty() { Ok(()) } else { Err(SiteActionError::HasSecrets(found).into()) }
     }
 
     /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
@@ -283,24 +259,12 @@ mod tests {
     /// W1 refuses: a folder with keys or data of djdns.
     #[test]
     fn a_folder_with_secrets_is_refused() {
-        use std::io::Write;
         let (dir, folder) = scan(&["index.html", ".config/djdns/djdns.toml", "keys.html"]);
         let dir = dir.path();
         let folder = folder.unwrap();
-        assert!(folder.refuse_secrets(&[dir.join("missing")]).is_ok());
+        assert!(folder.refuse_own_directories(&[dir.join("missing")]).is_ok());
         for own in [dir.join(".config/djdns"), dir.join("..")] {
-            assert!(folder.refuse_secrets(&[own]).is_err());
-        }
-        let mut zipped = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        zipped.write_all(b"djdns-backup\0 and more").unwrap();
-        let zipped = zipped.finish().unwrap();
-        for (name, bytes) in
-            [("a.txt", &b"djdns-key 1\n"[..]), ("b.gz", &zipped), ("node.key", b"0")]
-        {
-            fs::write(dir.join(name), bytes).unwrap();
-            let error = SiteFolder::scan(dir).unwrap().refuse_secrets(&[]).unwrap_err().to_string();
-            assert!(error.contains(name), "{error}");
-            fs::remove_file(dir.join(name)).unwrap();
+            assert!(folder.refuse_own_directories(&[own]).is_err());
         }
     }
 

@@ -1,273 +1,427 @@
-//! Searches a file of a site for private keys and recovery codes (W1).
+//! Searches the files of a site for secrets, also inside archives (W1).
 //!
-//! A key counts only with its key material, so a script or a manual that merely names a format passes. So do certificates and public
-//! keys. The search unpacks gzip, tar and ZIP, which includes office documents.
+//! The search unpacks tar, ZIP, which includes office documents, and the three codings in which a site may be precompressed: gzip,
+//! Brotli and Zstandard. Whatever it recognises as packed and cannot search to its end is a [`SearchGap`].
 
-use std::io::{self, BufRead, BufReader, Read};
-
-use djdns_agents::daemon::secrets::SECRET_FILE_PREFIXES;
-use djdns_base::limits::KIB;
-use djdns_client::keys::code::contains_recovery_code;
-use flate2::bufread::{DeflateDecoder, MultiGzDecoder};
-use memchr::memmem;
-
-use crate::{
-    api::error::SecretKind,
-    limits::{SITE_ARCHIVE_DEPTH_MAX, SITE_UNPACKED_BYTES_MAX},
+use std::{
+    cell::Cell,
+    io::{self, BufRead, BufReader, Cursor, Read, Seek},
 };
 
-/// Bytes that are searched at a time.
-const CHUNK_BYTES: u64 = 256 * KIB as u64;
-/// Bytes after a key's label in which its material begins (choice: room for the headers of an encrypted key). Chunks overlap by twice
-/// as much.
-const KEY_HEAD_BYTES: usize = 512;
-/// The shortest run of Base64 that counts as key material (choice: the 32 bytes of the smallest key take 43 characters).
-const KEY_MATERIAL_CHARS_MIN: usize = 40;
+use djdns_client::secrets::{SEARCH_CHUNK_BYTES, SecretKind, SecretSearch};
+use flate2::read::{DeflateDecoder, MultiGzDecoder};
+use ruzstd::decoding::StreamingDecoder;
+use zip::{CompressionMethod, ZipArchive};
 
-const ZIP_ENTRY_SIGNATURE: &[u8] = b"PK\x03\x04";
-const ZIP_HEADER_BYTES: usize = 30;
-const ZIP_DEFLATE_METHOD: u16 = 8;
+use crate::limits::{
+    SITE_ARCHIVE_DEPTH_MAX, SITE_ARCHIVE_ENTRY_BYTES_MIN, SITE_INNER_ZIP_BYTES_MAX,
+    SITE_UNPACKED_BYTES_BASE, SITE_UNPACKED_RATIO_MAX,
+};
 
-/// The first secret in a file.
-///
-/// # Errors
-/// If the file cannot be read. A damaged archive is searched as far as it can be unpacked.
-pub(super) fn find_secret(file: &mut dyn Read) -> io::Result<Option<SecretKind>> {
-    search(file, 0)
+/// Bytes that the decoder of Brotli reads at a time.
+const BROTLI_BUFFER_BYTES: usize = 8192;
+/// The first byte of a Brotli stream with a window of up to 1 GiB (RFC 9841), which browsers refuse too.
+const BROTLI_LARGE_WINDOW: u8 = 0x11;
+
+/// Why a file is published only if its owner names it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Exposure {
+    #[error("has {0}")]
+    Secret(SecretKind),
+    #[error("cannot be searched for secrets: {0}")]
+    Unsearched(SearchGap),
+    #[error("is readable by fewer users than the start page")]
+    Private,
 }
 
-fn search(file: &mut dyn Read, depth: usize) -> io::Result<Option<SecretKind>> {
-    let mut head = Vec::new();
-    let read = file.take(CHUNK_BYTES).read_to_end(&mut head);
-    if SECRET_FILE_PREFIXES.iter().any(|signature| head.starts_with(signature)) {
-        return Ok(Some(SecretKind::OwnData));
-    }
-    if is_binary_key(&head) {
-        return Ok(Some(SecretKind::PrivateKey));
-    }
-    if let Err(error) = read {
-        return search_plain(head, &mut io::empty())?.map(Some).ok_or(error);
-    }
-
-    let unpack = match &head[..] {
-        _ if depth == SITE_ARCHIVE_DEPTH_MAX => return search_plain(head, file),
-        [0x1f, 0x8b, ..] => search_gzip,
-        _ if head.starts_with(ZIP_ENTRY_SIGNATURE) => search_zip,
-        _ if head.get(257..262) == Some(b"ustar") => search_tar,
-        _ => return search_plain(head, file),
-    };
-    let archive = &mut BufReader::new(head.as_slice().chain(file));
-    Ok(unpack(archive, depth + 1).unwrap_or(None))
+/// Why an archive was not searched to its end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum SearchGap {
+    #[error("djdns does not unpack {0}")]
+    Format(&'static str),
+    #[error("an archive is damaged")]
+    Damaged,
+    #[error("it has more than {SITE_ARCHIVE_DEPTH_MAX} layers of archives")]
+    TooDeep,
+    #[error("the archives are too large when they are unpacked")]
+    TooLarge,
 }
 
-fn search_gzip(file: &mut dyn BufRead, depth: usize) -> io::Result<Option<SecretKind>> {
-    search(&mut MultiGzDecoder::new(file).take(SITE_UNPACKED_BYTES_MAX), depth)
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ArchiveFormat {
+    Gzip,
+    Brotli,
+    Zstandard,
+    Tar,
+    Zip,
+    /// A format that djdns cannot unpack, with its name.
+    Other(&'static str),
 }
 
-fn search_tar(file: &mut dyn BufRead, depth: usize) -> io::Result<Option<SecretKind>> {
-    for entry in tar::Archive::new(file).entries()? {
-        if let Some(kind) = search(&mut entry?, depth)? {
-            return Ok(Some(kind));
-        }
+/// The offset and the bytes by which each format is recognised.
+const SIGNATURES: [(usize, &[u8], ArchiveFormat); 24] = {
+    use ArchiveFormat::*;
+    [
+        (0, b"\x1f\x8b\x08", Gzip),
+        (0, b"\x28\xb5\x2f\xfd", Zstandard),
+        (0, b"PK\x03\x04", Zip),
+        (257, b"ustar", Tar),
+        (0, b"\xfd7zXZ\0", Other("xz")),
+        (0, b"\x5d\0\0\x80\0", Other("LZMA")),
+        (0, b"LZIP\x01", Other("lzip")),
+        (4, b"1AY&SY", Other("bzip2")),
+        (0, b"7z\xbc\xaf\x27\x1c", Other("7z")),
+        (0, b"Rar!\x1a\x07", Other("RAR")),
+        (0, b"\x04\x22\x4d\x18", Other("LZ4")),
+        (0, b"\x89LZO\0", Other("lzop")),
+        (0, b"\x50\x2a\x4d\x18", Other("pzstd")),
+        (0, b"\x1f\x9d\x90", Other("compress")),
+        (0, b"MSCF\0\0\0\0", Other("CAB")),
+        (0, b"!<arch>\n", Other("ar")),
+        (0, b"\xed\xab\xee\xdb", Other("RPM")),
+        (0, b"xar!\0", Other("xar")),
+        (0, b"hsqs", Other("SquashFS")),
+        (0x8001, b"CD001", Other("ISO 9660")),
+        (0, b"\x8c\x0d\x04", Other("OpenPGP")),
+        (0, b"age-encryption.org/", Other("age")),
+        (0, b"Salted__", Other("OpenSSL")),
+        (0, b"PK\x07\x08PK", Other("split ZIP")),
+    ]
+};
+
+/// The extensions of formats that have no fixed first bytes.
+const EXTENSIONS: [(&str, ArchiveFormat); 4] = [
+    ("br", ArchiveFormat::Brotli),
+    ("lzma", ArchiveFormat::Other("LZMA")),
+    ("cpio", ArchiveFormat::Other("cpio")),
+    ("dmg", ArchiveFormat::Other("DMG")),
+];
+
+impl ArchiveFormat {
+    fn detect(name: &str, head: &[u8]) -> Option<ArchiveFormat> {
+        let signed = SIGNATURES.iter().find(|(at, signature, _)| {
+            head.get(*at..).is_some_and(|bytes| bytes.starts_with(signature))
+        });
+        signed.map(|(.., format)| *format).or_else(|| {
+            let (_, extension) = name.rsplit_once('.').filter(|_| !head.is_empty())?;
+            let named = EXTENSIONS.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
+            named.map(|(_, format)| *format)
+        })
     }
-    Ok(None)
 }
 
-/// Reads the entries in the order of the file, without the directory at its end (PKWARE's APPNOTE.TXT, section 4.3.7).
-fn search_zip(file: &mut dyn BufRead, depth: usize) -> io::Result<Option<SecretKind>> {
-    let mut budget = SITE_UNPACKED_BYTES_MAX;
-    while budget > 0 {
-        // This also skips the sizes that some programs write after an entry.
-        let mut header = [0; ZIP_HEADER_BYTES];
-        file.read_exact(&mut header)?;
-        while !header.starts_with(ZIP_ENTRY_SIGNATURE) {
-            header.rotate_left(1);
-            file.read_exact(&mut header[ZIP_HEADER_BYTES - 1..])?;
-        }
+/// The search of one site. All its archives share one budget, so that no nesting and no number of files can multiply the work.
+pub(super) struct SiteSearch {
+    secrets: SecretSearch,
+    /// The bytes that may still be unpacked.
+    budget: Cell<u64>,
+    /// The first part of the current file that was not searched.
+    gap: Cell<Option<SearchGap>>,
+}
 
-        let field = |at: usize| u16::from_le_bytes([header[at], header[at + 1]]);
-        let size = u64::from(field(18)) | u64::from(field(20)) << 16;
-        let name_and_extra = u64::from(field(26)) + u64::from(field(28));
-        io::copy(&mut file.take(name_and_extra), &mut io::sink())?;
+type SearchResult = io::Result<Option<SecretKind>>;
 
-        let entry: Box<dyn Read> = match field(8) {
-            ZIP_DEFLATE_METHOD => Box::new(DeflateDecoder::new(&mut *file)),
-            _ => Box::new(file.take(size)),
+impl SiteSearch {
+    pub(super) fn new(secrets: SecretSearch, site_bytes: u64) -> SiteSearch {
+        let budget = SITE_UNPACKED_BYTES_BASE + SITE_UNPACKED_RATIO_MAX * site_bytes;
+        SiteSearch { secrets, budget: Cell::new(budget), gap: Cell::new(None) }
+    }
+
+    /// The first secret in a file, or else the first gap in its search.
+    ///
+    /// # Errors
+    /// If the file cannot be read.
+    pub(super) fn search_file(
+        &self,
+        path: &str,
+        file: &mut (impl Read + Seek),
+    ) -> io::Result<Option<Exposure>> {
+        self.gap.set(None);
+        let head = read_head(file)?;
+
+        // The directory of a ZIP archive is at its end, and only a file on disk can be read there without a copy in memory.
+        let secret = if ArchiveFormat::detect(path, &head) == Some(ArchiveFormat::Zip) {
+            self.note_damage(self.search_zip(file, 1))
+        } else {
+            self.search_from(path, head, file, 0)?
         };
-        let mut entry = entry.take(budget);
-        // An encrypted entry cannot be unpacked, but the next entry may be plain.
-        if let Ok(Some(kind)) = search(&mut entry, depth) {
+        Ok(secret.map(Exposure::Secret).or(self.gap.get().map(Exposure::Unsearched)))
+    }
+
+    /// Searches a file that lies inside `depth` layers.
+    fn search(&self, path: &str, file: &mut dyn Read, depth: usize) -> SearchResult {
+        self.spend(SITE_ARCHIVE_ENTRY_BYTES_MIN)?;
+        self.search_from(path, read_head(file)?, file, depth)
+    }
+
+    fn search_from(
+        &self,
+        path: &str,
+        head: Vec<u8>,
+        rest: &mut dyn Read,
+        depth: usize,
+    ) -> SearchResult {
+        let name = path.rsplit('/').next().unwrap_or(path);
+        if let Some(kind) = SecretSearch::identify_file(name, &head) {
             return Ok(Some(kind));
         }
-        budget = entry.limit();
+        let Some(format) = ArchiveFormat::detect(name, &head) else {
+            return match self.try_brotli(name, &head, depth) {
+                Some(kind) => Ok(Some(kind)),
+                None => self.secrets.find_in_stream(head, rest),
+            };
+        };
+        if depth == SITE_ARCHIVE_DEPTH_MAX {
+            return Ok(self.note_gap(SearchGap::TooDeep));
+        }
+
+        let unpacked_name = name.rsplit_once('.').map_or(name, |(stem, _)| stem);
+        let unpack = |decoder: &mut dyn Read| {
+            self.search(unpacked_name, &mut self.meter(decoder), depth + 1)
+        };
+        let file: &mut dyn Read = &mut head.as_slice().chain(rest);
+        let found = match format {
+            ArchiveFormat::Gzip => unpack(&mut MultiGzDecoder::new(file)),
+            ArchiveFormat::Brotli => {
+                decode_brotli(&head, file).and_then(|mut file| unpack(&mut file))
+            }
+            ArchiveFormat::Zstandard => search_zstandard_frames(file, &unpack),
+            ArchiveFormat::Tar => self.search_tar(file, depth + 1),
+            ArchiveFormat::Zip => self.search_inner_zip(file, depth + 1),
+            ArchiveFormat::Other(name) => Ok(self.note_gap(SearchGap::Format(name))),
+        };
+        Ok(self.note_damage(found))
+    }
+
+    /// Brotli has no signature, so the beginning of a binary file of an unknown type is tried. Other data fails soon, which is no gap.
+    fn try_brotli(&self, name: &str, head: &[u8], depth: usize) -> Option<SecretKind> {
+        let is_text = str::from_utf8(head).is_ok() && !head.contains(&0);
+        if is_text
+            || depth == SITE_ARCHIVE_DEPTH_MAX
+            || mime_guess::from_path(name).first_raw().is_some()
+        {
+            return None;
+        }
+
+        let gap = self.gap.get();
+        let mut source = head;
+        let mut decoder = decode_brotli(head, &mut source).ok()?;
+        let mut unpacked = Vec::new();
+        // After an error the bytes so far still count.
+        let _ = self.meter(&mut decoder).take(SEARCH_CHUNK_BYTES).read_to_end(&mut unpacked);
+        let found = self.search_from(name, unpacked, &mut io::empty(), depth + 1);
+        self.gap.set(gap);
+        found.ok()?
+    }
+
+    fn search_tar(&self, file: &mut dyn Read, depth: usize) -> SearchResult {
+        let mut archive = tar::Archive::new(file);
+        // Another archive may follow the end of the first.
+        archive.set_ignore_zeros(true);
+
+        // Raw entries are neither expanded nor held in memory, so they are no larger than the archive.
+        for entry in archive.entries()?.raw(true) {
+            let mut entry = entry?;
+            let path = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
+            if let Some(kind) = self.search(&path, &mut entry, depth)? {
+                return Ok(Some(kind));
+            }
+        }
+        Ok(None)
+    }
+
+    fn search_inner_zip(&self, file: &mut dyn Read, depth: usize) -> SearchResult {
+        let mut bytes = Vec::new();
+        file.take(SITE_INNER_ZIP_BYTES_MAX + 1).read_to_end(&mut bytes)?;
+        if bytes.len() as u64 > SITE_INNER_ZIP_BYTES_MAX {
+            return Ok(self.note_gap(SearchGap::TooLarge));
+        }
+        self.search_zip(&mut Cursor::new(bytes), depth)
+    }
+
+    fn search_zip(&self, file: &mut dyn SeekableFile, depth: usize) -> SearchResult {
+        let mut archive = ZipArchive::new(BufReader::new(file))?;
+        for index in 0..archive.len() {
+            let mut entry = archive.by_index_raw(index)?;
+            let path = String::from_utf8_lossy(entry.name_raw()).into_owned();
+            let method = entry.compression();
+            let is_encrypted = entry.encrypted();
+
+            // Entries can overlap, so their packed bytes count too.
+            let mut packed = self.meter(&mut entry);
+            let found = if is_encrypted {
+                self.note_gap(SearchGap::Format("encrypted ZIP"))
+            } else if method == CompressionMethod::STORE {
+                self.search(&path, &mut packed, depth)?
+            } else if method == CompressionMethod::DEFLATE {
+                self.search(&path, &mut self.meter(&mut DeflateDecoder::new(packed)), depth)?
+            } else {
+                self.note_gap(SearchGap::Format("ZIP with another method than Deflate"))
+            };
+            if found.is_some() {
+                return Ok(found);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Records the gap, in which no secret was found.
+    fn note_gap(&self, gap: SearchGap) -> Option<SecretKind> {
+        self.gap.set(self.gap.get().or(Some(gap)));
+        None
+    }
+
+    /// Turns the failure to unpack an archive into a gap.
+    fn note_damage(&self, found: SearchResult) -> Option<SecretKind> {
+        found.unwrap_or_else(|_| self.note_gap(SearchGap::Damaged))
+    }
+
+    fn spend(&self, bytes: u64) -> io::Result<()> {
+        self.budget.set(self.budget.get().saturating_sub(bytes));
+        if self.budget.get() == 0 {
+            self.note_gap(SearchGap::TooLarge);
+            return Err(io::ErrorKind::QuotaExceeded.into());
+        }
+        Ok(())
+    }
+
+    fn meter<'a>(&'a self, source: &'a mut dyn Read) -> MeteredReader<'a> {
+        MeteredReader { search: self, source }
+    }
+}
+
+trait SeekableFile: Read + Seek {}
+
+impl<T: Read + Seek> SeekableFile for T {}
+
+/// A reader whose bytes are taken from the budget.
+struct MeteredReader<'a> {
+    search: &'a SiteSearch,
+    source: &'a mut dyn Read,
+}
+
+impl Read for MeteredReader<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.source.read(buffer)?;
+        self.search.spend(count as u64)?;
+        Ok(count)
+    }
+}
+
+fn read_head(file: &mut dyn Read) -> io::Result<Vec<u8>> {
+    let mut head = Vec::new();
+    file.take(SEARCH_CHUNK_BYTES).read_to_end(&mut head)?;
+    Ok(head)
+}
+
+/// The decoder for a file that begins with `head`.
+fn decode_brotli<'a>(
+    head: &[u8],
+    file: &'a mut dyn Read,
+) -> io::Result<brotli_decompressor::Decompressor<&'a mut dyn Read>> {
+    if head.first() == Some(&BROTLI_LARGE_WINDOW) {
+        return Err(io::ErrorKind::InvalidData.into());
+    }
+    Ok(brotli_decompressor::Decompressor::new(file, BROTLI_BUFFER_BYTES))
+}
+
+/// A decoder reads one frame, and a file may have several.
+fn search_zstandard_frames(
+    file: &mut dyn Read,
+    search: &dyn Fn(&mut dyn Read) -> SearchResult,
+) -> SearchResult {
+    let mut file = BufReader::new(file);
+    while !file.fill_buf()?.is_empty() {
+        let mut frame = StreamingDecoder::new(&mut file).map_err(io::Error::other)?;
+        if let Some(kind) = search(&mut frame)? {
+            return Ok(Some(kind));
+        }
     }
     Ok(None)
-}
-
-/// Searches a file that is no archive, and begins with `chunk`.
-fn search_plain(mut chunk: Vec<u8>, rest: &mut dyn Read) -> io::Result<Option<SecretKind>> {
-    // PowerShell writes a command's output as UTF-16.
-    let is_utf16 = matches!(chunk[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
-    let is_text = is_utf16 || memchr::memchr(0, &chunk).is_none();
-
-    loop {
-        if is_utf16 {
-            chunk.retain(|byte| *byte != 0);
-        }
-        if has_private_key(&chunk) {
-            return Ok(Some(SecretKind::PrivateKey));
-        }
-        if is_text && contains_recovery_code(&chunk) {
-            return Ok(Some(SecretKind::RecoveryCode));
-        }
-
-        chunk.drain(..chunk.len().saturating_sub(2 * KEY_HEAD_BYTES));
-        if rest.take(CHUNK_BYTES).read_to_end(&mut chunk)? == 0 {
-            return Ok(None);
-        }
-    }
-}
-
-/// Whether a text has a private key of PEM, OpenSSH, OpenPGP, PuTTY or age.
-fn has_private_key(text: &[u8]) -> bool {
-    let after = |at: usize| &text[at..text.len().min(at + KEY_HEAD_BYTES)];
-
-    let has_armored_key = memmem::find_iter(text, "PRIVATE KEY").any(|at| {
-        // The longest label is "BEGIN SSH2 ENCRYPTED PRIVATE KEY".
-        let label = &text[at.saturating_sub("BEGIN SSH2 ENCRYPTED ".len())..at];
-        let body = &after(at)[..memmem::find(after(at), b"-END ").unwrap_or(after(at).len())];
-        memmem::find(label, b"BEGIN ").is_some() && has_key_material(body)
-    });
-    let has_age_key = memmem::find_iter(text, "AGE-SECRET-KEY-").any(|at| {
-        let key =
-            after(at).iter().take_while(|byte| byte.is_ascii_alphanumeric() || **byte == b'-');
-        key.count() >= "AGE-SECRET-KEY-".len() + KEY_MATERIAL_CHARS_MIN
-    });
-
-    has_armored_key
-        || has_age_key
-        || memmem::find_iter(text, "Private-Lines: ").any(|at| has_key_material(after(at)))
-}
-
-/// Whether a text has a long run of Base64 that is neither a word nor a row of placeholders.
-fn has_key_material(text: &[u8]) -> bool {
-    // JSON may have a backslash before each slash.
-    let mut runs = text.split(|byte| !byte.is_ascii_alphanumeric() && !b"+/\\".contains(byte));
-    runs.any(|run| {
-        let classes = [u8::is_ascii_digit, u8::is_ascii_uppercase, u8::is_ascii_lowercase];
-        run.len() >= KEY_MATERIAL_CHARS_MIN && classes.iter().all(|class| run.iter().any(class))
-    })
-}
-
-/// Whether a file is a private key in DER. Unlike a certificate or a public key, each form begins with a version number.
-fn is_binary_key(file: &[u8]) -> bool {
-    let ([0x30, 0x82, _, _, fields @ ..] | [0x30, 0x81, _, fields @ ..] | [0x30, _, fields @ ..]) =
-        file
-    else {
-        return false;
-    };
-    matches!(
-        fields,
-        // PKCS #8, PKCS #1, SEC 1 and PKCS #12.
-        [2, 1, 0 | 1, 0x30, _, 6, ..]
-            | [2, 1, 0, 2, 0x81 | 0x82, ..]
-            | [2, 1, 1, 4, 0x20 | 0x30 | 0x42, ..]
-            | [2, 1, 3, 0x30, 0x80 | 0x82, ..]
-    )
 }
 
 #[cfg(test)]
 mod tests {
     use std::io::Write;
 
-    use djdns_base::key::SecretKey;
-    use djdns_client::keys::code::format_recovery_code;
-    use flate2::{
-        Compression,
-        write::{DeflateEncoder, GzEncoder},
-    };
+    use flate2::{Compression, write::GzEncoder};
 
     use super::*;
 
-    const MATERIAL: &str = "MC4CAQAwBQYDK2VwBCIEIAcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcH";
+    const KEY: &[u8] = b"djdns-key 1\n";
+    const FOUND: Option<Exposure> = Some(Exposure::Secret(SecretKind::IdentityKey));
 
-    fn find(bytes: impl AsRef<[u8]>) -> Option<SecretKind> {
-        find_secret(&mut bytes.as_ref()).unwrap()
+    fn new_search() -> SiteSearch {
+        SiteSearch::new(SecretSearch::default(), 0)
     }
 
-    fn pem(label: &str) -> String {
-        format!("-----BEGIN {label}-----\n{MATERIAL}\n-----END {label}-----\n")
+    fn examine(search: &SiteSearch, bytes: &[u8]) -> Option<Exposure> {
+        search.search_file("file", &mut Cursor::new(bytes)).unwrap()
     }
 
-    /// W1 refuses: a private key in each format, anywhere in a file.
-    #[test]
-    fn private_keys_are_found() {
-        for text in [
-            pem("PRIVATE KEY"),
-            pem("OPENSSH PRIVATE KEY"),
-            pem("PGP PRIVATE KEY BLOCK"),
-            pem("CERTIFICATE") + &pem("RSA PRIVATE KEY"),
-            pem("PRIVATE KEY").replace('\n', "\\n"),
-            " ".repeat(CHUNK_BYTES as usize - 40) + &pem("EC PRIVATE KEY"),
-            format!("PuTTY-User-Key-File-3: ssh-ed25519\r\nPrivate-Lines: 1\r\n{MATERIAL}\r\n"),
-            format!("AGE-SECRET-KEY-1{}", "QP".repeat(29)),
-        ] {
-            assert_eq!(find(&text), Some(SecretKind::PrivateKey), "{}", text.trim());
-        }
-        let der = data_encoding::BASE64.decode(MATERIAL.as_bytes()).unwrap();
-        assert_eq!(find(der), Some(SecretKind::PrivateKey));
+    fn gzip(bytes: &[u8]) -> Vec<u8> {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        encoder.write_all(bytes).unwrap();
+        encoder.finish().unwrap()
     }
 
-    /// W1 accepts: public keys, and texts about private keys.
-    #[test]
-    fn other_files_pass() {
-        for text in [
-            pem("CERTIFICATE") + &pem("PUBLIC KEY"),
-            "-----BEGIN PRIVATE KEY-----\n…\n-----END PRIVATE KEY-----\n".to_owned()
-                + &pem("PUBLIC KEY"),
-            "key = '-----BEGIN RSA PRIVATE KEY-----\\n' + wrap(this.getPrivateBaseKeyB64())"
-                .to_owned(),
-            "Your key begins with AGE-SECRET-KEY-1.".to_owned(),
-            ["ABCDE"; 12].join("-"),
-            String::new(),
-        ] {
-            assert_eq!(find(&text), None, "{text}");
-        }
-    }
-
-    #[test]
-    fn a_recovery_code_is_found_in_each_spelling() {
-        let code = format_recovery_code(&SecretKey::from_seed(&[7; 32])).to_string();
-        let utf16 = format!("\u{feff}{code}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in [
-            format!("<p>paper {code} never</p>").into_bytes(),
-            code.to_lowercase().replace('-', " \r\n").into_bytes(),
-            code.replace('-', "").into_bytes(),
-            utf16,
-        ] {
-            assert_eq!(find(bytes), Some(SecretKind::RecoveryCode));
-        }
-    }
-
-    #[test]
-    fn archives_are_unpacked() {
-        let mut tar = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
-        for content in ["hello", "djdns-key 1\n"] {
+    fn tar(files: &[&[u8]]) -> Vec<u8> {
+        let mut archive = tar::Builder::new(Vec::new());
+        for file in files {
             let mut header = tar::Header::new_ustar();
-            header.set_size(content.len() as u64);
-            tar.append_data(&mut header, "file", content.as_bytes()).unwrap();
+            header.set_size(file.len() as u64);
+            archive.append_data(&mut header, "file", *file).unwrap();
         }
-        assert_eq!(find(tar.into_inner().unwrap().finish().unwrap()), Some(SecretKind::OwnData));
+        archive.into_inner().unwrap()
+    }
 
-        let zip_entry = |content: &str| {
-            let mut header = [ZIP_ENTRY_SIGNATURE, &[0; ZIP_HEADER_BYTES - 4]].concat();
-            header[8] = ZIP_DEFLATE_METHOD as u8;
-            let mut entry = DeflateEncoder::new(header, Compression::best());
-            entry.write_all(content.repeat(9).as_bytes()).unwrap();
-            [&entry.finish().unwrap()[..], b"PK\x07\x08 the sizes "].concat()
-        };
-        assert_eq!(find(zip_entry("hello")), None);
-        let zip = [zip_entry("hello"), zip_entry(&pem("PRIVATE KEY"))].concat();
-        assert_eq!(find(zip), Some(SecretKind::PrivateKey));
+    fn zip(file: &[u8]) -> Vec<u8> {
+        let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        archive.start_file("file", crate::zip::file_options(0)).unwrap();
+        archive.write_all(file).unwrap();
+        archive.finish().unwrap().into_inner()
+    }
+
+    #[test]
+    fn the_search_goes_on_after_a_gap_and_after_an_end() {
+        let search = new_search();
+        assert_eq!(examine(&search, &tar(&[b"\xfd7zXZ\0", KEY])), FOUND);
+        assert_eq!(examine(&search, &[tar(&[b"hello"]), tar(&[KEY])].concat()), FOUND);
+        assert_eq!(examine(&search, &gzip(&tar(&[b"hello", &zip(b"hello")]))), None);
+    }
+
+    /// W1 refuses: an archive that cannot be searched to its end.
+    #[test]
+    fn what_is_not_searched_is_a_gap() {
+        let nest = |layers| (0..layers).fold(b"hello".to_vec(), |bytes, _| gzip(&bytes));
+        let mut encrypted = zip(b"hello");
+        let directory = memchr::memmem::find(&encrypted, b"PK\x01\x02").unwrap();
+        encrypted[6] |= 1;
+        encrypted[directory + 8] |= 1;
+
+        assert_eq!(examine(&new_search(), &nest(SITE_ARCHIVE_DEPTH_MAX)), None);
+        for (bytes, gap) in [
+            (nest(SITE_ARCHIVE_DEPTH_MAX + 1), SearchGap::TooDeep),
+            (gzip(b"hello")[..15].to_vec(), SearchGap::Damaged),
+            (zip(b"hello")[..40].to_vec(), SearchGap::Damaged),
+            (encrypted, SearchGap::Format("encrypted ZIP")),
+            (zip(b"BZh91AY&SY"), SearchGap::Format("bzip2")),
+        ] {
+            assert_eq!(examine(&new_search(), &bytes), Some(Exposure::Unsearched(gap)));
+        }
+    }
+
+    #[test]
+    fn all_archives_share_one_budget() {
+        let inner = gzip(&[0; 100_000]);
+        let too_large = Some(Exposure::Unsearched(SearchGap::TooLarge));
+        let small_search = || SiteSearch { budget: Cell::new(250_000), ..new_search() };
+
+        assert_eq!(examine(&small_search(), &tar(&[&inner, &inner])), None);
+        assert_eq!(examine(&small_search(), &tar(&[&inner, &inner, &inner])), too_large);
+
+        let search = small_search();
+        assert_eq!([(); 3].map(|()| examine(&search, &inner)), [None, None, too_large]);
+        assert_eq!(examine(&search, KEY), FOUND);
     }
 }
