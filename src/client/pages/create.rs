@@ -88,9 +88,6 @@ impl Client {
         // A founder is alone only until the friends are admitted.
         let is_founding = founding::find_founder(participants.iter().copied()).is_some();
         let warning = survival::check_lock_risk(&powers, parameters).filter(|_| !is_founding);
-        if let Some(too_large) = survival::check_first_seal_size(&powers, parameters) {
-            self.warn_with_remedy(too_large);
-        }
         warn_of_same_name_pages(self, name)?;
         // Trusting the page gives its own warning.
         let is_due =
@@ -147,12 +144,15 @@ pub(super) fn check_name_exists_outside(name: &Name) -> Option<ActionNote> {
 /// The page's first statement, without the state root, which the node computes.
 ///
 /// # Errors
-/// If the participants or parameters are invalid.
+/// If the participants or parameters are invalid, or the page could never seal.
 pub(crate) fn build_genesis(
     name: Name,
     participants: Vec<(PublicKey, u32)>,
     parameters: Parameters,
 ) -> Result<Genesis> {
+    let powers: Vec<u32> = participants.iter().map(|(_, power)| *power).collect();
+    survival::check_first_seal_size(&powers, &parameters)?;
+
     let salt = Id::from_bytes(random::bytes());
     let raw = RawGenesis::new(name, roster_rows(participants), parameters, clock::now(), salt);
     Genesis::admit(raw).map_err(ClientError::refused)

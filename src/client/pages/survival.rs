@@ -11,6 +11,8 @@ use djdns_governance::{
 };
 use djdns_page::genesis::{Parameters, reaches};
 
+use crate::{ClientError, Result};
+
 /// The losses that a page survives in the worst case, when the most powerful participants fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Survival {
@@ -128,8 +130,8 @@ pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option
 /// The bytes of a presence with a name, a machine, and a lent vote and seat.
 const PRESENCE_BYTES: usize = 581;
 
-/// A warning for a page whose first seal could not hold the presences of a quorum (P5). `None` for other pages.
-pub(crate) fn check_first_seal_size(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
+/// Refuses a page whose first seal could not hold the presences of a quorum (P5).
+pub(crate) fn check_first_seal_size(powers: &[u32], parameters: &Parameters) -> Result<()> {
     let mut powers = powers.to_vec();
     powers.sort_by(|a, b| b.cmp(a));
 
@@ -141,13 +143,16 @@ pub(crate) fn check_first_seal_size(powers: &[u32], parameters: &Parameters) -> 
     }
 
     let listed = powers.len().min(SEAL_IDS_MAX);
-    (!fits_record(listed, signers, signers * PRESENCE_BYTES)).then(|| {
-        advice!(
-            "this page has too many founders, and will probably never make a change final";
-            "Its first seal has to hold the settings of {signers} members, and about 90,000 fit\n\
-             Found the page with fewer members, and admit the other members later"
-        )
-    })
+    if fits_record(listed, signers, signers * PRESENCE_BYTES) {
+        return Ok(());
+    }
+    Err(ClientError::refused(format!(
+        "nothing was founded, because a page with {} founders could never make a change final\n\
+         Its first seal has to hold the settings of {signers} members, and about 90,000 fit\n\
+         A page grows by votes: found it with fewer members, and admit the others after its first seal, \
+         with `djdns admit` or `djdns propose PAGE participant add`",
+        powers.len()
+    )))
 }
 
 fn total_power(powers: &[u32]) -> u64 {
@@ -191,9 +196,9 @@ mod tests {
     }
 
     #[test]
-    fn too_many_founders_get_a_warning() {
+    fn too_many_founders_are_refused() {
         let is_too_large =
-            |powers: &[u32]| check_first_seal_size(powers, &Parameters::default()).is_some();
+            |powers: &[u32]| check_first_seal_size(powers, &Parameters::default()).is_err();
         assert!(!is_too_large(&vec![1; 125_000]));
 
         let mut powers = vec![1; 140_000];
