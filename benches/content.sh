@@ -68,7 +68,7 @@ PYTHON
 
 node 10
 page=$(own "$scratch/10" page create tunes --participant demo:alice -q 2> /dev/null)
-own "$scratch/10" page join tunes "$page" > /dev/null 2>&1
+own "$scratch/10" page join tunes "$page" --replace > /dev/null 2>&1
 own "$scratch/10" track add "$scratch/Noise.wav" --page tunes --as demo:alice -q > /dev/null 2>&1
 sources=(--peer 127.0.0.1:6510)
 for n in 11 12 13; do

@@ -49,7 +49,7 @@ def main(albums):
         machine.start()
         with open(f"{scratch}/zone", "w") as file:
             file.writelines(zone(albums))
-        machine.run("page", "join", "tunes", machine.run("page", "create", "tunes", "--participant", "demo:alice", "--zone", file.name, "-q"))
+        machine.run("page", "join", "--replace", "tunes", machine.run("page", "create", "tunes", "--participant", "demo:alice", "--zone", file.name, "-q"))
         print(f"| {albums:,} albums, {albums * SONGS:,} songs | median ms | kB |\n|---|---|---|")
         status = json.loads(row(machine, "first request after a change of the music", "getScanStatus", rounds=1))
         assert status["subsonic-response"]["scanStatus"]["count"] == albums * SONGS, status

@@ -35,12 +35,16 @@ impl Client {
     /// Trusts a page for a name and all names below it, and waits up to a minute for the page to arrive.
     ///
     /// If the name comes from another page, the two pages are compared first. The other page is replaced only with
-    /// `replace`, or after [`Ui::confirm`](crate::client::Ui::confirm). A note warns if the page replaces names of the public
-    /// DNS or special names.
+    /// `replace`, or after [`Ui::confirm`](crate::client::Ui::confirm). The same consent is needed if the page replaces names of
+    /// the public DNS, or special names other than a reverse zone.
     ///
     /// # Errors
-    /// [`ClientError::WouldReplacePage`] without that consent. Also if the page was founded for another name.
+    /// [`ClientError::WouldReplacePage`] or [`ClientError::WouldReplacePublicNames`] without that consent. Also if the page was
+    /// founded for another name.
     pub fn trust_page(&mut self, name: &Name, page: Id, replace: bool) -> Result<TrustedPage> {
+        self.0.allow_creating_data_dir();
+        djdns_client::pages::anchor::check_name(name)?;
+        self.0.confirm_typed_name(name, replace)?;
         self.0.trust_page(name, page, replace)
     }
 

@@ -137,7 +137,7 @@ pub(crate) struct VerifyPageCommand {
 ///
 /// If the name already comes from another page, the new page is fetched first, and the command shows which members
 /// of the page in use have signed anything on it. It replaces that page only after a yes on a terminal, or with
-/// --replace. The same holds if a page of other people replaces names of the public DNS, or special names such as lan.
+/// --replace. The same holds if the page replaces names of the public DNS, or special names such as lan.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns page join ct 5f0c…64-digits…e1 12:9b41…64-digits…07")]
 #[command(add = prints::<PageJoinJson>())]
@@ -467,7 +467,7 @@ impl TrustPageCommand {
         let TrustPageCommand { name, page, known, replace, light } = self;
         check_name(&name)?;
         let page = lookup::find_by_id_prefix(context, &page)?;
-        context.confirm_joined_name(&name, page, replace)?;
+        context.confirm_typed_name(&name, replace)?;
         if let Some(known) = known {
             known_seal::require_known_seal(context, page, known, replace)?;
         }

@@ -11,7 +11,7 @@ use djdns_page::{
     outside_use::{OutsideUse, is_reverse_zone},
 };
 
-use crate::{Client, ClientError, QuestionKind, Result, Risk, signing};
+use crate::{Client, ClientError, QuestionKind, Result, Risk};
 
 impl Client {
     /// Gets the user's consent for a name that another person chose, if trusting a page for it would take over public or
@@ -27,20 +27,6 @@ impl Client {
     /// [`Client::confirm_name_takeover`] for a name that the user has typed. A reverse zone is not picked by accident.
     pub fn confirm_typed_name(&mut self, name: &Name, replace: bool) -> Result<()> {
         self.confirm_name_takeover(name, replace || is_reverse_zone(name))
-    }
-
-    /// [`Client::confirm_typed_name`] before a page is trusted by its id, unless the user herself decides where its names lead.
-    pub fn confirm_joined_name(&mut self, name: &Name, page: Id, replace: bool) -> Result<()> {
-        if replace || OutsideUse::for_name(name).is_none() {
-            return Ok(());
-        }
-
-        // A page that has not arrived has no known members.
-        let roster = self.page_info(&page.to_string()).map_or_default(|info| info.roster);
-        let own = self.readable_keys();
-        let is_member =
-            roster.iter().any(|seat| own.contains(&seat.key) || signing::is_demo_key(&seat.key));
-        self.confirm_typed_name(name, is_member)
     }
 
     /// Gets the user's consent before she founds a page whose name hides other names, or rules out https for good.

@@ -146,7 +146,8 @@ def site_opens():
 
 def join(name):
     zone = str(HERE.parents[1] / "cli" / "club.zone")
-    djdns("page", "join", name, djdns("-q", "page", "create", name, "--zone", zone, "--participant", "demo:alice").strip())
+    djdns("page", "join", name, djdns("-q", "page", "create", name, "--zone", zone, "--participant", "demo:alice").strip(),
+          "--replace")
 
 
 def daemon():

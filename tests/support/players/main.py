@@ -40,7 +40,7 @@ with nodes.scratch() as scratch:
     machine.start()
     validator = calls.Validator(machine, openapi)
     calls.without_music(validator)
-    machine.run("page", "join", "tunes", machine.run("page", "create", "tunes", "--participant", "demo:alice", "-q"))
+    machine.run("page", "join", "--replace", "tunes", machine.run("page", "create", "tunes", "--participant", "demo:alice", "-q"))
     machine.run("track", "add", scratch / "music", "--page", "tunes", "--as", "demo:alice")
     machine.wait_for(lambda: machine.call("getScanStatus")["scanStatus"]["count"] == len(songs), "the songs")
 
