@@ -256,6 +256,10 @@ pub enum AnswerReason {
         server: String,
         name: Name,
     },
+    /// The answering page, or a link on the way to it, is part of the demonstration.
+    Demonstration {
+        is_only_link: bool,
+    },
 }
 
 /// The result of DNSSEC validation.
@@ -278,6 +282,14 @@ pub enum DnssecVerdict {
 }
 
 impl NameExplanation {
+    /// Whether a page of the demonstration answers.
+    pub fn is_made_up(&self) -> bool {
+        let is_demonstration = |reason: &AnswerReason| {
+            matches!(reason, AnswerReason::Demonstration { is_only_link: false })
+        };
+        self.reasons.iter().any(is_demonstration)
+    }
+
     /// The operation that set the name's records, if they are final.
     pub fn set_by(&self) -> Option<Id> {
         self.reasons.iter().find_map(|reason| match reason {

@@ -39,7 +39,7 @@ pub struct NodeStatus {
     pub upstreams: Option<UpstreamStatus>,
     /// `None` without a daemon, or if peers are off.
     pub peers: Option<PeerSummary>,
-    /// Whether a page is trusted, and all trusted pages are available.
+    /// Whether all trusted pages are available. On a machine that has never had a real page, one has to be trusted.
     pub resolves: bool,
     pub pages: usize,
     pub entries: usize,

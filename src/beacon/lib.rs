@@ -29,6 +29,7 @@ pub mod hints;
 mod invitation;
 pub mod limits;
 mod pages;
+pub mod root_offer;
 pub mod scope;
 pub mod ticket;
 mod verified;

@@ -2,7 +2,6 @@
 
 use djdns_api::text::{display_domain, shell_word::shell_quote};
 use djdns_client::{Result, TrustedPage};
-use djdns_node::demo;
 
 use crate::{context::CommandContext, output};
 
@@ -35,12 +34,8 @@ pub(crate) fn print_trusted_page(context: &CommandContext, trusted: &TrustedPage
             true => format!("djdns page forget {} --untrust", shell_quote(name)),
             false => format!("djdns page join {} {before} --replace", shell_quote(name)),
         };
-        let source = match demo::is_demo_page(before) {
-            true => "the demonstration".to_owned(),
-            false => format!("the page {before}"),
-        };
         context.show_note(format!(
-            "until now these names came from {source}\nTo go back: `{way_back}`"
+            "until now these names came from the page {before}\nTo go back: `{way_back}`"
         ));
     }
     Ok(())

@@ -4,7 +4,6 @@ use crate::json::contract::prints;
 use crate::json::lookup::ExplanationJson;
 use clap::Args;
 use djdns_api::{
-    excerpt::{ExcerptQuery, ExcerptSubject},
     lookup::{AnswerReason, LookupResult, NameExplanation},
     problem::ProblemKind,
     sentence::ChangeReview,
@@ -108,6 +107,9 @@ impl ExplainCommand {
         let is_built_in =
             explanation.page.is_none() && explanation.code == Some(ResponseCode::NoError);
         let (paint, status) = match explanation.status {
+            AnswerStatus::Final if explanation.is_made_up() => {
+                (TextColor::Notice, "final in the demonstration")
+            }
             AnswerStatus::Final => (TextColor::Good, "final"),
             AnswerStatus::NotFinal => (TextColor::Notice, "not final yet"),
             AnswerStatus::Contested => (TextColor::Notice, "contested"),
@@ -297,14 +299,11 @@ fn is_bypassed_by_system(
     context: &mut CommandContext,
     explained: &NameExplanation,
 ) -> Result<bool> {
-    let Some(step) = &explained.page else { return Ok(false) };
-    let data_dir = context.data_dir()?;
-    if context.features().any(|feature| feature.is_nameserver(&data_dir))
-        || context.node_status()?.dns.iter().any(|address| address.port() == 53)
-    {
+    if explained.page.is_none() || explained.is_made_up() {
         return Ok(false);
     }
-    let excerpt = context
-        .fetch_page_excerpt(ExcerptQuery::only(&step.page.to_string(), ExcerptSubject::Overview));
-    Ok(!excerpt.is_ok_and(|excerpt| excerpt.page.is_some_and(|page| page.summary.demonstration)))
+    let data_dir = context.data_dir()?;
+    let is_nameserver = context.features().any(|feature| feature.is_nameserver(&data_dir))
+        || context.node_status()?.dns.iter().any(|address| address.port() == 53);
+    Ok(!is_nameserver)
 }

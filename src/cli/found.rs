@@ -15,7 +15,7 @@ use djdns_api::{
 use djdns_base::util::plural::format_count;
 use djdns_client::{
     AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
-    Result, founding::FoundingSpec, links::LinkSubmission, pages::lookup, participant,
+    Result, founding::FoundingSpec, links::LinkSubmission, participant,
     presence::parse_person_name, propose::hosts::SuffixPolicy,
 };
 use djdns_os::clock;
@@ -240,15 +240,6 @@ fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<boo
     let name = &founded.invitation.name;
     let parent = match context.find_parent_page(name)? {
         ParentPage::Stored { page, linked: None } => page,
-        ParentPage::None if is_below_demonstration(context, name)? => {
-            context.show_note(format!(
-                "{0} on this machine is only the demonstration, so a link there reaches no other machine\n\
-                 Your names resolve here without a link. To try a link: `{1} --as demo:alice`",
-                format_parent_name(name),
-                link_command("propose", name, founded.invitation.page)
-            ));
-            return Ok(false);
-        }
         ParentPage::None if !is_below_missing_link(context, name)? => return Ok(false),
         ParentPage::None | ParentPage::Unavailable => {
             context.show_note(format!(
@@ -278,14 +269,6 @@ fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<boo
     let command = link_command(verb, name, founded.invitation.page);
     context.show_note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
     Ok(false)
-}
-
-/// Whether the page directly above `name` is a demonstration. The demonstration's root is above every club, and does not count.
-fn is_below_demonstration(context: &mut CommandContext, name: &Name) -> Result<bool> {
-    let Some(above) = name.parent().filter(|above| !above.is_root()) else { return Ok(false) };
-
-    let pages = lookup::list_all_pages(context)?;
-    Ok(pages.iter().any(|page| page.name == above && page.demonstration && page.linked))
 }
 
 /// Whether this machine has the page two levels above `name`, and that page does not link the name's parent.

@@ -61,7 +61,7 @@ pub const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
             "uninstall",
         ],
     ),
-    ("Tools", &["commands", "completions", "man", "simulate"]),
+    ("Tools", &["commands", "completions", "man", "demo", "simulate"]),
 ];
 
 /// The commands of a group, in order.

@@ -37,6 +37,7 @@ mod config;
 mod connect;
 pub mod context;
 mod default_club;
+mod demo;
 mod explain;
 mod found;
 pub mod guesses;
@@ -211,6 +212,7 @@ commands! {
         Restore(restore::RestoreCommand),
         Repair(repair::RepairCommand),
         Uninstall(uninstall::UninstallCommand),
+        Demo(demo::DemoCommand),
         Simulate(simulate::SimulateCommand),
         Completions(shell::CompletionsCommand),
         Man(shell::ManCommand),

@@ -70,6 +70,11 @@ pub(crate) struct StatusCommand {
     check: bool,
 }
 
+/// For a machine on which an earlier version has answered the demonstration beside a real page.
+const DEMONSTRATION_STOPPED: &str = "\
+    note: the demonstration's made-up names no longer resolve, because this machine has a real page\n\
+    `djdns demo` starts the demonstration again";
+
 impl StatusCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if let Some(client) = client_of_last_good_settings(context) {
@@ -80,6 +85,10 @@ impl StatusCommand {
         }
 
         let (mut status, known) = context.user_status()?;
+
+        if !context.quiet && context.take_demonstration_notice() {
+            context.show_note(DEMONSTRATION_STOPPED);
+        }
 
         let light = context.light_copy_reports(None)?;
         if context.json {

@@ -68,7 +68,7 @@ fn render_founding_form(console: &mut Console<'_>, keys: &[OwnKey]) -> Html {
     }
 }
 
-fn checkbox(form: &FormState, name: &str, label: &str) -> Html {
+pub(crate) fn checkbox(form: &FormState, name: &str, label: &str) -> Html {
     html! { label .check { input type="checkbox" name=(name) checked[form.has_value(name, "on")]; (label) } }
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let reader_news = super::reader_news::extract_successor_notices(console, &mut report.problems);
     let portal = super::portal::extract_portal_notices(console, &mut report.problems);
     let pages = lookup::list_current_pages(console.client)?;
-    let has_demonstration = pages.iter().any(|page| page.demonstration);
+    let has_demonstration = pages.iter().any(|page| page.demonstration && page.linked);
     let is_pending =
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id.to_string());
     let own: Vec<&PageSummary> =
@@ -65,7 +65,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());
     let renewals = super::successors::render_undecided_cards(console);
     let main = html! {
-        @if is_new { (welcome::render_start_choices(has_demonstration)) } @else {
+        @if is_new { (welcome::render_start_choices()) } @else {
             (ui::page_header("Home", html! {}, html! {}))
             @if report.daemon.is_none() { (welcome::render_daemon_stopped_warning(console)) }
         }

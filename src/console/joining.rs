@@ -57,6 +57,10 @@ pub(crate) fn form_view(console: &mut Console<'_>, query: &FormFields) -> Consol
             (ui::labelled_field("Invitation", line, hint, form.show_field_error("line").unwrap_or_default()))
             (founding::own_name_field(console, &form, "name"))
             (super::seats::render_newcomer_loan_fields(&form))
+            details .fold open[form.has_value("follow-root", "on")] {
+                summary { "If the club is part of a hierarchy" }
+                div { (founding::checkbox(&form, "follow-root", "Follow its root page too, whose members then decide about further names")) }
+            }
             (form.render_signing_fields(keys))
             (welcome::render_daemon_start_note(console))
             div .buttons { button { "Join" } button .secondary name="only-follow" value="on" formnovalidate { "Only use its names" }

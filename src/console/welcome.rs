@@ -15,7 +15,7 @@ const DEMONSTRATION_PAGE: &str = "ff.ct.";
 const DEMONSTRATION_NAME: &str = "brickwindows.ff.ct";
 
 /// The top of the home view for a user without a page.
-pub(crate) fn render_start_choices(has_demonstration: bool) -> Html {
+pub(crate) fn render_start_choices() -> Html {
     let lead = html! {
         "Give your group its own names, such as www.ourclub, for its sites, services and music. "
         "You decide on them together, and they live on your own machines."
@@ -34,9 +34,7 @@ pub(crate) fn render_start_choices(has_demonstration: bool) -> Html {
         div .choices {
             (choice("found", Icon::People, "Found a club", "Choose a name, and get an invitation for your friends."))
             (choice("join", Icon::Invite, "Join a club", "Paste the invitation that a friend sent you."))
-            @if has_demonstration {
-                (choice("demonstration", Icon::Search, "Look at the demonstration", "Try names and votes in a made-up club."))
-            }
+            (choice("demonstration", Icon::Search, "Look at the demonstration", "Try names and votes in a made-up club."))
         }
     }
 }
@@ -53,8 +51,9 @@ pub(crate) fn demonstration_card() -> Html {
 /// Suggestions to try in the demonstration.
 pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let pages = lookup::list_all_pages(console.client)?;
-    let page =
-        pages.iter().find(|page| page.demonstration && page.name.to_string() == DEMONSTRATION_PAGE);
+    let page = pages.iter().find(|page| {
+        page.demonstration && page.linked && page.name.to_string() == DEMONSTRATION_PAGE
+    });
     let lead = html! {
         "alice, bob, carol, dave and erin are a made-up club. Their keys are public, so you can act as each of them. "
         "Nothing that you do here leaves this machine."
@@ -69,6 +68,11 @@ pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleVie
         )
     };
     let begin = html! { a .button href="found" { "Found a club" } a .button .secondary href="join" { "Join a club" } };
+    let start = html! {
+        @if console.keys.is_some() {
+            form method="post" action="do" { button name="act" value="start-demonstration" { "Start the demonstration" } }
+        }
+    };
     let main = html! {
         (ui::back_link("./", "Home"))
         (ui::page_header("Demonstration", lead, html! {}))
@@ -90,7 +94,7 @@ pub(crate) fn demonstration_view(console: &mut Console<'_>) -> Result<ConsoleVie
             }
             (ui::card("Ready for your own club?", html! {}, html! { div .buttons { (begin) } }))
         } @else {
-            (ui::empty_state(Icon::Search, "The demonstration was removed from this machine", "", begin))
+            (ui::empty_state(Icon::Search, "The demonstration is stopped", "Its made-up names do not resolve on this machine.", start))
         }
     };
     Ok(ConsoleView::new("Demonstration", main))

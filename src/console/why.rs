@@ -111,6 +111,9 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
 fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Html {
     let is_found = !resolved.records.is_empty();
     let (tone, state, meaning) = match explanation.status {
+        AnswerStatus::Final if explanation.is_made_up() => {
+            (StatusTone::Notice, "made up", "This answer comes from the demonstration.")
+        }
         AnswerStatus::Final => (StatusTone::Good, "final", "The members agreed on this answer."),
         AnswerStatus::NotFinal => (
             StatusTone::Notice,

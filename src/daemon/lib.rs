@@ -582,7 +582,7 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
 fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     tracing::info!(dns = %join_displayed(addresses, " and "), "ready");
     let status = api.node_status();
-    if status.root().is_none() || api.node.store.is_read_only() {
+    if (!status.resolves && status.root().is_none()) || api.node.store.is_read_only() {
         tracing::warn!("{}", problem::summarize_health(&status.problems));
     }
     if quiet {

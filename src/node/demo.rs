@@ -3,6 +3,8 @@
 //! Anyone can derive these keys from this file, so they protect nothing. The pages are embedded as bundles
 //! and pass the same checks as others. A test rebuilds them from the zone files beside them and compares.
 
+mod lifetime;
+
 use std::sync::LazyLock;
 
 use djdns_base::{

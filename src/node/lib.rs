@@ -428,9 +428,13 @@ impl Node {
         if node.env.demonstration
             && anchors_bytes.is_empty()
             && !node.store.is_file_lost(files::ANCHORS)
+            && !node.has_real_use_begun()
             && node.is_fresh_data_directory()?
         {
             node.install_demonstration()?;
+        }
+        if !node.is_loading_demonstration() {
+            node.stop_leftover_demonstration();
         }
         Ok(node)
     }

@@ -27,6 +27,13 @@ impl Node {
         (link.page == *page && !is_demonstration).then_some(parent)
     }
 
+    /// The real root page whose links lead to a subpage. Anchors on the way do not hide it.
+    pub fn find_root_above(&self, name: &Name, page: &Id) -> Option<Id> {
+        let parent = self.parent_of(name, page)?;
+        let above = name.parent()?;
+        if above.is_root() { Some(parent) } else { self.find_root_above(&above, &parent) }
+    }
+
     /// The first linked page at or above a name that is not stored.
     pub fn missing_link(&self, name: &Name) -> Option<MissingPage> {
         missing_link(&self.lock_state(), name)

@@ -83,6 +83,11 @@ impl Node {
         !self.loading.lock_pending().is_empty()
     }
 
+    /// Whether the log of a demonstration page is not read yet.
+    pub(crate) fn is_loading_demonstration(&self) -> bool {
+        self.loading.lock_pending().iter().any(crate::demo::is_demo_page)
+    }
+
     /// Returns when every log is read.
     pub fn wait_until_loaded(&self) {
         self.loading.wait_until_loaded();
@@ -93,6 +98,10 @@ impl Node {
         let pages = self.loading.lock_pending().clone();
         for page in &pages {
             self.load_deferred_page(page, progress);
+            // Commands wait for the last page, and have to find the anchors that stay.
+            if pages.last() == Some(page) {
+                self.stop_leftover_demonstration();
+            }
             self.loading.mark_loaded(page);
         }
     }

@@ -4,10 +4,7 @@ use djdns_api::report::replacement::NameSource;
 use djdns_base::id::Id;
 use djdns_page::name::{Name, Owner};
 
-use super::{
-    Node,
-    name_path::{pages_towards, responsible_page},
-};
+use super::{Node, name_path::responsible_page};
 use crate::demo;
 
 impl Node {
@@ -23,24 +20,7 @@ impl Node {
     /// The page that `page` would replace for a name, unless it is only a demonstration.
     pub fn page_replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
         let (current, _) = self.name_source(name)?;
-        (current != *page && !self.hides_only_demonstration(&current, name)).then_some(current)
-    }
-
-    /// Whether a new anchor for `name` would hide nothing but demonstration pages.
-    pub fn hides_only_demonstration(&self, current: &Id, name: &Name) -> bool {
-        let state = self.lock_state();
-        let whole = state.stored_pages().map(|(_, page)| page.page());
-        let real = whole.filter(|page| !page.is_demonstration());
-        let light = state.light.copies.iter().map(|(id, copy)| (*id, &copy.name));
-        let mut below = real
-            .map(|page| (page.id(), page.name()))
-            .chain(light)
-            .filter(|(_, below)| below.is_at_or_below(name));
-        let is_linked_through_current = below.any(|(id, below)| {
-            let path = pages_towards(&state, below);
-            path.contains(current) && path.last() == Some(&id)
-        });
-        demo::is_demo_page(current) && !is_linked_through_current
+        (current != *page && !demo::is_demo_page(&current)).then_some(current)
     }
 
     /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.

@@ -84,6 +84,13 @@ impl Node {
     /// Installs the demonstration, and trusts its root last. The next start recognises an
     /// interrupted one by the missing anchor, and finishes it.
     pub(crate) fn install_demonstration(&self) -> anyhow::Result<()> {
+        let root = self.store_demonstration()?;
+        Ok(self.join(&Name::root(), &root)?)
+    }
+
+    /// Stores the pages of the demonstration that are missing, and returns its root.
+    pub(crate) fn store_demonstration(&self) -> anyhow::Result<Id> {
+        let mut root = Id::ZERO;
         for bytes in demo::bundles() {
             let mut page_log = PageLog::default();
             for (kind, bytes) in bundle::read(bytes)? {
@@ -93,17 +100,18 @@ impl Node {
             let name = &genesis.raw().name;
 
             // A stored page stays, even if an earlier version has given it other contents.
-            let namesake = self.pages().into_iter().find(|page| page.page().name() == name);
-            let stored = namesake.map(|page| page.page().id());
+            let is_namesake =
+                |page: &Governance| page.page().is_demonstration() && page.page().name() == name;
+            let stored = self.pages().into_iter().find(is_namesake).map(|page| page.page().id());
             if stored.is_none() {
                 self.admit_demonstration(page_log, &mut |_, _, _| {})?;
             }
 
             if name.is_root() {
-                self.join(&Name::root(), &stored.unwrap_or(genesis.id()))?;
+                root = stored.unwrap_or(genesis.id());
             }
         }
-        Ok(())
+        Ok(root)
     }
 
     /// Reads and shows every page, except those whose logs are read later.

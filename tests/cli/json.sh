@@ -83,6 +83,7 @@ run page join other "$(field page_id)"
 djdns page export other --format bundle -o bundle
 run page carry bundle
 run page forget other --untrust --yes
+run demo
 run backup backup.tar --no-keys
 run key replace zoe --yes
 run status

@@ -63,7 +63,8 @@ fn data_of_the_release_opens_and_takes_changes() {
     serve.envs(released.clock.environment());
     let daemon = released.home.start_as(&mut serve);
     let resolver = daemon.resolver();
-    check(&resolver, "brickwindows.ff.ct.", &[[192, 0, 2, 42], [198, 51, 100, 42]]);
+    // The demonstration stops beside real pages, and the page that it links gets an anchor.
+    check(&resolver, "brickwindows.ff.ct.", &[]);
     check(&resolver, "www.club.ff.ct.", &[[192, 0, 2, 80]]);
     check(&resolver, "x.guests.club.ff.ct.", &[[192, 0, 2, 9]]);
     check(&resolver, "n777.many.", &[[192, 0, 2, 1]]);
@@ -81,8 +82,10 @@ fn data_of_the_release_opens_and_takes_changes() {
     let operation = released.run("set --page club.ff.ct after A 192.0.2.90 --as ann");
     released.run(&format!("vote club.ff.ct {} --approve --as ben", operation.trim()));
     check(&resolver, "after.club.ff.ct.", &[[192, 0, 2, 90]]);
+    released.run("demo");
     assert!(daemon.terminate().success());
     let daemon = released.home.start_as(&mut serve);
+    check(&daemon.resolver(), "brickwindows.ff.ct.", &[[192, 0, 2, 42], [198, 51, 100, 42]]);
     check(&daemon.resolver(), "after.club.ff.ct.", &[[192, 0, 2, 90]]);
     check(&daemon.resolver(), "n777.many.", &[[192, 0, 2, 1]]);
 }

@@ -1,9 +1,11 @@
 //! The notices before and during the founding of a page.
 
 use djdns_base::{
+    id::Id,
     key::PublicKey,
     util::{advice::Advice, people::DisplayNames, plural::format_count},
 };
+use djdns_governance::known_seal::KnownSeal;
 use djdns_page::{
     name::Name,
     outside_use::{OutsideUse, allows_https, is_reverse_zone},
@@ -96,4 +98,20 @@ pub fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
              To rename a page later, every member has to switch. A made-up name, such as ourclub, has no such limit"
         ),
     ))
+}
+
+/// Why a page with so many founders is refused. `signers` of them would have to sign its first seal.
+pub fn explain_too_many_founders(founders: usize, signers: usize) -> String {
+    format!(
+        "nothing was founded, because a page with {founders} founders could never make a change final\n\
+         Its first seal has to hold the settings of {signers} members, and about 90,000 fit\n\
+         A page grows by votes: found it with fewer members, and admit the others after its first seal, \
+         with `djdns admit` or `djdns propose PAGE participant add`"
+    )
+}
+
+/// How to follow the root page that an invitation offers.
+pub fn suggest_following_root(page: Id, seal: Option<KnownSeal>) -> String {
+    let seal = seal.map_or_default(|seal| format!(" {seal}"));
+    format!("To follow it: `djdns page join . {page}{seal}`")
 }

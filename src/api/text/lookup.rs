@@ -164,6 +164,14 @@ pub(crate) fn describe_reason(
             "the name server {server} also answers for {name}, which is outside its zone\n\
              Such records are ignored"
         ),
+        AnswerReason::Demonstration { is_only_link: false } => {
+            "this answer is made up: it comes from the demonstration, whose keys are public"
+                .to_owned()
+        }
+        AnswerReason::Demonstration { is_only_link: true } => {
+            "only the demonstration links this page, and that link exists on no other machine"
+                .to_owned()
+        }
         AnswerReason::FarWildcard => FAR_WILDCARD_NOTE.to_owned(),
         AnswerReason::Extended(text) => text.clone(),
         AnswerReason::Dnssec { verdict, zones } => {

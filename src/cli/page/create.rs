@@ -233,7 +233,8 @@ pub(crate) fn propose_or_suggest_link(
     let Some(parent) = parent else {
         let name = quote_page_name(name);
         context.show_note(format!("to use it on this machine: djdns page join {name} {page}"));
-        if lookup::list_all_pages(context)?.iter().any(|page| page.name == above) {
+        let pages = lookup::list_all_pages(context)?;
+        if pages.iter().any(|page| page.name == above && (page.linked || !page.demonstration)) {
             let above = above.to_string();
             let all = "for all users of the parent page";
             let is_stranger =

@@ -61,7 +61,7 @@ fn describe_deleted_page(forgotten: &ForgetReport) -> String {
 fn describe_unresolvable_names(forgotten: &ForgetReport) -> Option<String> {
     let back = match forgotten.demonstration {
         false => "The page is fetched again from a node that has it",
-        true => "A demonstration page is created again only in a new data directory (`--data-dir`)",
+        true => "`djdns demo` creates the page again",
     };
     if let Some(trusted) = &forgotten.trusted {
         return Some(format!(
@@ -103,10 +103,10 @@ mod tests {
         };
         let check = |trusted, linked, expect| check_of(false, trusted, linked, expect);
         check(None, false, None);
-        check_of(true, None, true, Some("only in a new data directory"));
+        check_of(true, None, true, Some("`djdns demo`"));
         check(None, true, Some("fetched again from a node that has it when a client queries"));
         check(Some("ct."), true, Some("fetched again from a node that has it.\nTo stop"));
-        check_of(true, Some("ct."), true, Some("only in a new data directory"));
+        check_of(true, Some("ct."), true, Some("`djdns demo`"));
     }
 
     #[test]

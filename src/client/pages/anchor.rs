@@ -14,6 +14,7 @@ use djdns_api::{
 };
 use djdns_base::id::Id;
 use djdns_discovery::limits::MEETING_PUNCH_DURATION;
+use djdns_node::demo;
 use djdns_os::clock;
 use djdns_page::name::Name;
 use djdns_peers::limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE};
@@ -36,7 +37,7 @@ pub struct TrustedPage {
     pub name: Name,
     /// The page id.
     pub page: Id,
-    /// The page that the name came from until now.
+    /// The real page that the name came from until now.
     pub replaced: Option<Id>,
     /// Whether the replaced page is above the name.
     #[doc(hidden)]
@@ -134,7 +135,8 @@ impl NewAnchor<'_> {
             name: self.name.clone(),
             page: self.page,
             joining,
-            replaced: Some(current),
+            // The demonstration is nothing to go back to.
+            replaced: Some(current).filter(|current| !demo::is_demo_page(current)),
             replaced_is_above,
         })
     }

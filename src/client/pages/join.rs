@@ -96,6 +96,7 @@ impl Client {
         let name = joined.trusted.name.clone();
         let anchor = NewAnchor { name: &name, page: joined.trusted.page, replaces: replace };
         anchor.wait_for_page(self, &mut joined.trusted, true)?;
+        self.offer_root(&name, line, false)?;
         Ok(joined)
     }
 

@@ -22,6 +22,9 @@ pub fn find_by_id_prefix(client: &mut Client, digits: &str) -> Result<Id> {
 pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
     let mut pages = list_all_pages(client)?;
     pages.retain(|page| page.name == *name);
+    if pages.iter().any(|page| !page.demonstration) {
+        pages.retain(|page| !page.demonstration);
+    }
 
     let name = display_domain(name);
     match &pages[..] {

@@ -2,6 +2,7 @@
 //!
 //! Computed from the participants' powers and the thresholds, before a page is founded.
 
+use djdns_api::text::founding::explain_too_many_founders;
 use djdns_base::util::{
     advice::{Advice, advice},
     plural::{format_count, format_percent},
@@ -146,13 +147,7 @@ pub(crate) fn check_first_seal_size(powers: &[u32], parameters: &Parameters) -> 
     if fits_record(listed, signers, signers * PRESENCE_BYTES) {
         return Ok(());
     }
-    Err(ClientError::refused(format!(
-        "nothing was founded, because a page with {} founders could never make a change final\n\
-         Its first seal has to hold the settings of {signers} members, and about 90,000 fit\n\
-         A page grows by votes: found it with fewer members, and admit the others after its first seal, \
-         with `djdns admit` or `djdns propose PAGE participant add`",
-        powers.len()
-    )))
+    Err(ClientError::refused(explain_too_many_founders(powers.len(), signers)))
 }
 
 fn total_power(powers: &[u32]) -> u64 {

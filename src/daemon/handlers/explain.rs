@@ -17,7 +17,7 @@ use djdns_dns::{
     suffix,
 };
 use djdns_governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register};
-use djdns_node::{Node, recovery::forks, root_names, select::find_answering_page};
+use djdns_node::{Node, demo, recovery::forks, root_names, select::find_answering_page};
 use djdns_page::{
     name::{Name, Owner},
     origin_version,
@@ -183,6 +183,11 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     }
     explain_entry(api, &governance, source, &mut explained);
     explain_ancestor_pages(node, &way, &mut explained);
+
+    let is_made_up = governance.page().is_demonstration();
+    if is_made_up || way.iter().any(|step| demo::is_demo_page(&step.page)) {
+        explained.reasons.push(AnswerReason::Demonstration { is_only_link: !is_made_up });
+    }
     explained
 }
 
@@ -348,7 +353,8 @@ fn explain_dnssec_chain(TrustChain { links, verdict }: TrustChain) -> AnswerReas
 
 /// A stored page that would answer the name if a link led to it.
 fn explain_unlinked_page(node: &Node, path: &QueryName) -> Option<AnswerReason> {
-    let pages = node.pages();
+    let mut pages = node.pages();
+    pages.retain(|page| !page.page().is_demonstration());
     let above = pages.iter().filter(|page| path.cut_at(page.page().name().wire()).is_some());
     let page = above.max_by_key(|page| page.page().name().wire().len())?.page();
     (!page.name().is_root() && !node.is_linked(page))

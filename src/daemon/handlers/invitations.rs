@@ -2,7 +2,9 @@
 
 use djdns_api::{control::calls, failure::Failure};
 use djdns_base::{id::Id, limits::PRESENCE_BEACON_BYTES_MAX};
-use djdns_beacon::{Invitation, hints::ConnectionHints, web_address::WebAddress};
+use djdns_beacon::{
+    Invitation, hints::ConnectionHints, root_offer::RootOffer, web_address::WebAddress,
+};
 use djdns_node::{dht_memory::PublicDhtPermission, known_seals};
 
 use super::{Api, registry::Handlers};
@@ -55,6 +57,11 @@ fn create_invitation(api: Api<'_>, page: &str) -> Result<(String, bool), Failure
         if hints.is_empty() { invitation.to_string() } else { format!("{invitation} {hints}") };
     if let Some(known) = known_seals::advertised_seal(api.node, &invitation.page) {
         line = format!("{line} {}", known.word());
+    }
+    if let Some(root) = api.node.find_root_above(&invitation.name, &invitation.page) {
+        let known = known_seals::advertised_seal(api.node, &root);
+        let offer = RootOffer { page: root, seal: known.map(|known| (known.height, known.id)) };
+        line = format!("{line} {offer}");
     }
     if let Some(address) = api.peers().and_then(|peers| peers.web_address_for(&held)) {
         line = format!("{line} {}", address.to_invitation_word());

@@ -90,7 +90,7 @@ pub fn claim_name(
     node.host_name_page(&key)?;
     node.follower.due.notify_one();
     if parent.is_none() {
-        node.join(name, &key.page())?;
+        node.trust_in_place_of_demonstration(name, &key.page(), || node.join(name, &key.page()))?;
     }
     Ok(report_claim(node, &key))
 }

@@ -135,8 +135,7 @@ fn find_anchor_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
     let peers = survey.api.peers();
     let mut problems = Vec::new();
-    // A page that is trusted by its own name needs no root.
-    if node.anchors().is_empty() {
+    if survey.lacks_anchors() {
         let remedy = Remedy::JoinPage { name: Name::root(), page: None };
         problems.push(Problem::new(ProblemKind::NoRoot).with_remedy(remedy));
     }

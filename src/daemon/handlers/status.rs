@@ -66,7 +66,7 @@ impl Api<'_> {
             secondaries: daemon.and_then(DaemonHandle::secondary_states),
             upstreams: daemon.map(DaemonHandle::upstreams),
             peers: survey.peers.clone(),
-            resolves: !anchors.is_empty() && survey.missing_anchors().next().is_none(),
+            resolves: !survey.lacks_anchors() && survey.missing_anchors().next().is_none(),
             pages: pages.len(),
             entries: pages.iter().map(|page| page.page().entry_count()).sum(),
             open_operations: survey.own.iter().map(count_open_operations).sum(),

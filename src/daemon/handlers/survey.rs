@@ -50,6 +50,13 @@ impl<'a> NodeSurvey<'a> {
         })
     }
 
+    /// Whether no page is trusted, and that is a fault. A machine that only hosts pages, or has left its club, needs no anchor.
+    pub(super) fn lacks_anchors(&self) -> bool {
+        let node = self.node;
+        node.anchors().is_empty()
+            && (!node.has_real_use_begun() || node.store.is_file_lost(djdns_store::files::ANCHORS))
+    }
+
     /// The pages in which the user may vote. Demonstration pages are left out.
     pub(crate) fn votable_pages(&self) -> impl Iterator<Item = &Governance> {
         self.own.iter().filter(|page| !page.page().is_demonstration())

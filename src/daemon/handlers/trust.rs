@@ -20,7 +20,7 @@ use djdns_governance::{
     operation::{Change, RosterChange, SetRoster},
     statement::Statement,
 };
-use djdns_node::{Node, Progress, log::replay, sentence};
+use djdns_node::{Node, Progress, demo, log::replay, sentence};
 use djdns_page::{Page, name::Name, record::RecordType};
 use djdns_peers::PeersService;
 use djdns_store::Cursor;
@@ -33,8 +33,14 @@ const LISTED_KEYS_MAX: usize = 12;
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::TrustPage { name, page }| {
-        trust_and_fetch_page(cx.api, name, page, cx.progress)
+        let api = cx.api;
+        let trust = || trust_and_fetch_page(api, name.clone(), page, cx.progress);
+        api.node.trust_in_place_of_demonstration(&name, &page, trust)
     });
+    handlers.add(|cx, calls::PrepareDemonstration| {
+        cx.node.prepare_demonstration().map_err(|error| Failure::refused(format!("{error:#}")))
+    });
+    handlers.add(|cx, calls::TakeDemonstrationNotice| Ok(cx.node.take_demonstration_notice()));
     handlers.add(|cx, calls::ComparePage { name, page }| {
         compare_with_current_page(cx.api, &name, page, cx.progress)
     });
@@ -84,7 +90,7 @@ fn compare_with_current_page(
 ) -> Result<Option<ReplacementComparison>, Failure> {
     let node = api.node;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
-    let needs_consent = |current: &Id| !node.hides_only_demonstration(current, name);
+    let needs_consent = |current: &Id| !demo::is_demo_page(current);
     if awaits_file_import(api, &page) && !other_source().is_some_and(|(id, _)| needs_consent(&id)) {
         return Ok(None);
     }
@@ -135,11 +141,11 @@ pub(crate) fn replace_trust_anchor(
     }
     node.make_anchor_permanent(name, page)?;
 
-    let Some(peers) = peers_to_fetch_from(api, name, &page)? else {
-        return node.join(name, &page);
-    };
-    node.set_anchor(name, Some(page))?;
-    peers.fetch_anchors();
+    let peers = peers_to_fetch_from(api, name, &page)?;
+    node.trust_in_place_of_demonstration(name, &page, || node.set_anchor(name, Some(page)))?;
+    if let Some(peers) = peers {
+        peers.fetch_anchors();
+    }
     Ok(())
 }
 

@@ -42,6 +42,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, FoundStagedPage| {
         let page = cx.node.found_page(mem::take(cx.session.transfer::<PageLog>()), cx.progress)?;
+        cx.node.stop_demonstration_after_founding(page.page().name());
         Ok(cx.api.page_row(&page))
     });
 }

@@ -34,6 +34,7 @@ const FILE_LOSS_CONSEQUENCES: &[(&[&str], &str)] = &[
     (&["web-addresses"], "They are learned again from peers. Where UDP is blocked, run `djdns connect URL`"),
     (&["link-hosts"], "They are learned again when they connect, or found in the DHT"),
     (&["parents"], "They are reported again at the next connection"),
+    (&["demonstration"], "A demonstration that you have started again stops at the next start"),
     (&["met"], "The node assumes that it has had a peer"),
     (&["asked"], "Pages that queries brought count as just queried"),
     (&["serials"], "The serials continue from the clock, or above those of the secondaries"),

@@ -42,6 +42,7 @@ files! {
     WEB_ADDRESSES = "web-addresses" Cache Framed(*b"djdnswa1"), Always, "the web addresses of other nodes";
     LINK_HOSTS = "link-hosts" Cache Framed(*b"djdnslh1"), Always, "the hosts of linked pages";
     PARENTS = "parents" Cache Framed(*b"djdnspr1"), Always, "the parents that other members have reported";
+    DEMONSTRATION = "demonstration" Cache Framed(*b"djdnsdm1"), Always, "whether a real page has stopped the demonstration";
     MET = "met" Cache Framed(*b"djdnsme1"), Always, "whether this node may have had a peer";
     ASKED = "asked" Cache Framed(*b"djdnsas1"), Always, "the times of the last queries";
     SERIALS = "serials" Cache Framed(*b"djdnsse1"), Always, "the serials of public domains";

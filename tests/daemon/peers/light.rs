@@ -55,7 +55,7 @@ fn a_light_copy_says_only_what_it_knows() {
     assert!(two.types(&["explain", "a.b.wild.club"]).contains("a wildcard further up"));
 }
 
-/// T2 refuses: an anchor that hides a light copy below the demonstration, without `--replace`.
+/// T2 accepts: an anchor above a light copy that the demonstration links. The copy gets an anchor of its own.
 #[test]
 fn an_anchor_hides_no_light_copy_by_mistake() {
     let one = Node::start(&[]);
@@ -67,8 +67,7 @@ fn an_anchor_hides_no_light_copy_by_mistake() {
     two.answers("www.club.ff.ct.", "192.0.2.80");
     assert!(two.types(&["page", "list"]).contains("light copy"));
     let rival = one.types(&["page", "create", "ct", "--participant", "demo:alice", "-q"]);
-    let said = two.try_types(&["page", "join", "ct", rival.trim()]).expect_err("it is refused");
-    assert!(said.contains("add --replace"), "{said}");
+    two.types(&["page", "join", "ct", rival.trim()]);
     two.answers("www.club.ff.ct.", "192.0.2.80");
 }
 

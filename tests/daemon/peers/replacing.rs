@@ -244,16 +244,19 @@ fn a_missing_page_keeps_its_name() {
     assert!(said.contains("missing or damaged"), "{said}");
 }
 
-/// T2 refuses: replacing a demonstration page through which another page is reached.
-/// T2 accepts: replacing any other demonstration page at once.
+/// T2 accepts: replacing a demonstration page at once. A real page that was reached through it gets an anchor.
 #[test]
-fn the_demonstration_guards_only_real_pages() {
-    let gus = Node::start(&[]);
-    let club = gus.founds_rival("club.ff.ct", &["demo:alice"]);
-    gus.changes("ff.ct", &["link", "club", &club]);
-    gus.answers("www.club.ff.ct", NEW);
-    gus.refuses(&["page", "join", "ct", &gus.founds_rival("ct", &["demo:carol"])]);
-    gus.types(&["page", "join", "music.ct", &gus.founds_rival("music.ct", &["demo:carol"])]);
+fn a_page_behind_the_demonstration_stays() {
+    for name in ["ourclub", "ct", "."] {
+        let (ida, gus) = two_nodes();
+        let club = gus.founds_rival("club.ff.ct", &["demo:alice"]);
+        gus.changes("ff.ct", &["link", "club", &club]);
+        gus.answers("www.club.ff.ct", NEW);
+
+        gus.types(&["page", "join", name, &ida.founds_rival(name, &["demo:carol"])]);
+        gus.answers("www.club.ff.ct", NEW);
+        assert!(gus.try_types(&["resolve", "mail.ct", "--offline"]).is_err(), "{name}");
+    }
 }
 
 /// P6 refuses: a link that leads back to a page above it.

@@ -37,6 +37,7 @@ class Fingerprints(lab.Test):
             self.assertTrue(self.has_ad(self.ben, "shell.ourclub", *options), options)
         self.assertTrue(self.has_ad(self.ben, "absent.ourclub"))
         self.assertFalse(self.has_ad(self.ben, "shell.ourclub", "+noadflag"))
+        self.ben.run("demo")
         self.assertFalse(self.has_ad(self.ben, "ct.", "SOA"))
 
     def test_ssh_after_system_enable(self):

@@ -57,6 +57,7 @@ class Life(lab.Test):
         self.assertNotIn("localhost", self.ann.transfer(DOMAIN))
 
     def test_the_key_copies_no_other_page(self):
+        self.ann.run("demo")
         self.assertIn("Transfer failed", self.ann.transfer("ff.ct"))
         self.assertIn("Transfer failed", self.ann.transfer(HOME))
         self.assertNotIn("ff.ct", self.knot.log() + self.nsd.log())

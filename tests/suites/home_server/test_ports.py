@@ -100,7 +100,7 @@ class PackageBesideDnsmasq(Case):
         self.assertIn("uses djdns at 127.0.0.1:5300", self.djdns("system status"))
 
     def test_a_missing_name_causes_no_loop(self):
-        for name in ("nothing.ourclub", "nothing.ct", "nothing.djdns.alt"):
+        for name in ("nothing.ourclub", "nothing.djdns.alt"):
             self.assertIn("NXDOMAIN", household.on_laptop(f"dig +time=2 +tries=1 @{SERVER} {name}"))
 
     def test_status_follows_the_pages(self):

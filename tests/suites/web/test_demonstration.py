@@ -80,6 +80,10 @@ class BesideAClub(lab.Test):
     def setUpClass(cls):
         cls.ann, cls.ben = lab.Home("ann"), lab.Home("ben")
         cls.club = lab.Club("ourclub", cls.ann, cls.ben)
+        cls.ann.run("demo")
+
+    def test_the_site_has_stopped_with_the_demonstration(self):
+        self.assertNotEqual(self.ben.curl(HELLO).status, 200)
 
     def test_the_site_opens_but_is_not_listed(self):
         self.assertEqual(sites(self.ann), [])

@@ -67,6 +67,7 @@ class Gateway(lab.Test):
             query.chmod(0o755)
             done = self.ann.execute("djdns", "open", "www.ourclub")
             self.assertEqual((done.stdout.strip(), "in Firefox or Chrome" in done.stderr), (f"browser at {WWW}", has_advice))
+        self.ann.run("demo")
         for name, words in (("nothing.ourclub", "no page has the name"), ("brickwindows.ff.ct", "does not lead to a site")):
             done = self.ann.execute("djdns", "open", name, check=False)
             self.assertEqual(done.returncode, 3)

@@ -251,6 +251,7 @@ class UsersDaemon(lab.Test):
         self.assertIn("on tour", self.fetch().text)
 
     def test_one_of_two_labels_is_turned_off(self):
+        self.eve.run("demo")
         self.assertEqual(json.loads(self.sudo("system", "https", "ct", "--json").stdout)["labels"], ["ct", "ourband"])
         context = ssl.create_default_context(cafile=self.eve.path("/usr/local/share/ca-certificates/djdns-ct.crt"))
         with self.eve.network():

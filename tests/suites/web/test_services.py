@@ -201,6 +201,7 @@ class Services(lab.Test):
         for port in (53, 8053, 8055, console_port):
             self.assertFails(self.ann, ["share", port, "--at", "own.ourclub", "--public"], 1, f"port {port} belongs to djdns itself")
         self.assertFails(self.ann, ["share", 80, "--at", "*.ourclub"], 1, "Choose a single name")
+        self.ann.run("demo")
         self.assertFails(self.ann, ["share", 80, "--at", "films.ff.ct"], 1, "whose keys are public")
         self.assertNotEqual(self.eve.execute("djdns", "share", 80, "--at", "eve.ourclub", check=False).returncode, 0)
         self.assertEqual(self.eve.json("share", "list"), [])

@@ -28,6 +28,10 @@ declare_calls! {
     ReadStatus -> NodeStatus;
     /// Confirms this machine's clock (S6).
     ConfirmClock -> ();
+    /// Stores the demonstration's missing pages before the user starts it again. Replies with its root.
+    PrepareDemonstration -> Id;
+    /// Whether a start has stopped the demonstration, and the user has not been told. It is true once.
+    TakeDemonstrationNotice -> bool;
     /// The counters of the daemon.
     ReadStats -> Box<Stats>;
     /// The counts of each hour of the last day.

@@ -60,7 +60,7 @@ impl Display for DaemonError {
 /// The warning at the start of a daemon whose root page is the demonstration.
 pub const DEMO_ROOT_WARNING: &str = "\
     The root page is the public demonstration. Its keys are public and everyone can vote,\n\
-    so do not rely on its names. `djdns page join . PAGE-ID` chooses another root page.";
+    so do not rely on its names. It stops with your first real page.";
 
 /// Why a daemon stops by itself.
 pub fn describe_replaced_data_dir(dir: &std::path::Path) -> String {

@@ -13,10 +13,7 @@ impl fmt::Display for PlanError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             PlanError::NoPage { name } => {
-                write!(
-                    f,
-                    "no page on this machine has the name {name}\n`djdns page list` shows the pages"
-                )
+                f.write_str(&crate::text::record_kinds::explain_name_outside_pages(name))
             }
             PlanError::PageMissing { name, page } => write!(
                 f,

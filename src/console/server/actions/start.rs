@@ -68,6 +68,14 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
                 Ok(describe_trusted_page(&client.trust_page(&name, page, replace)?))
             })
         }
+        "start-demonstration" => {
+            form.command.add_arguments(&["demo"]);
+            form.back = "demonstration".to_owned();
+            accept_with_action(|client, _| {
+                client.start_demonstration(false)?;
+                Ok("The demonstration's made-up names resolve on this machine.".to_owned())
+            })
+        }
         "host" => {
             let page = form.page_field()?;
             let old_node_lost = form.is_checked("old-node-lost");
@@ -512,6 +520,7 @@ fn follow_page(form: &mut FormSubmission<'_>) -> FormParseResult {
         }
         client.confirm_name_takeover(&name, false)?;
         let trusted = client.trust_and_start_fetch(&line, false)?.trusted;
+        client.offer_root(&name, &line, form.is_checked("follow-root"))?;
         // Home shows a page that has not arrived.
         form.back = if trusted.is_here() {
             build_url("page", &[("id", &page.to_string())])
@@ -565,6 +574,7 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
                 client.request_to_join(&joined.trusted, &options)?
             }
         };
+        client.offer_root(&page_name, &line, form.is_checked("follow-root"))?;
         let Some(request) = request else {
             return Ok(format!("You are already in {}.", display_page_name(&page_name)));
         };

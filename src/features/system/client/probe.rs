@@ -66,13 +66,16 @@ impl RunningDaemon {
     /// The top-level domains of its pages. Fails if the daemon has another version.
     pub(crate) fn list_domains(&self) -> Result<Vec<String>> {
         let anchors = self.read_status()?.anchors;
+        // A stored root that is not trusted, such as a stopped demonstration, gives no names.
+        let has_root = anchors.iter().any(|(name, _)| name.is_root());
         let anchors = anchors.iter().filter(|(name, _)| *name != Name::root());
         let mut domains: Vec<String> = anchors.map(|(name, _)| name.to_host()).collect();
 
         let mut after = None;
         loop {
             let call = calls::ReadContents { page: ".".to_owned(), height: None, after };
-            let Some(Ok((part, more))) = call_daemon_at(&self.data_dir, call) else { break };
+            let contents = has_root.then(|| call_daemon_at(&self.data_dir, call)).flatten();
+            let Some(Ok((part, more))) = contents else { break };
             for (owner, _) in part.entries.iter().filter(|(owner, _)| !owner.is_apex()) {
                 domains.extend(owner.to_string().rsplit('.').next().map(str::to_owned));
             }
