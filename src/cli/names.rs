@@ -89,7 +89,7 @@ enum NamesSubcommand {
         file: PathBuf,
         #[command(flatten)]
         dry_run: DryRunArgs,
-        /// Consent to deleting names, and to undoing the work of other members. Do not ask about an ending
+        /// Consent to deleting names, and to undoing the work of other members or of your other machines. Do not ask about an ending
         #[arg(long)]
         yes: bool,
         /// Also delete the sites, services, music, agents, beacons and granted names that a zone file lacks

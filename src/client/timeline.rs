@@ -19,13 +19,17 @@ pub(crate) mod folders;
 pub mod seen;
 
 use djdns_api::{
+    change::UndoneWork,
     control::calls,
     history::HistoryRow,
     lookup::NameExplanation,
     report::history::RowKind,
     review::FinalChange,
     sentence::ChangeReview,
-    text::{change::undone_work, sentence::words},
+    text::{
+        change::undone_work,
+        sentence::{ReaderContext, words},
+    },
     timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
 };
 use djdns_base::{id::Id, key::PublicKey, util::advice::Advice};
@@ -130,25 +134,45 @@ pub struct PossiblyStaleInput<'a> {
 }
 
 impl PossiblyStaleInput<'_> {
-    /// Gets consent if these entries would undo the work of other people.
+    /// Gets consent if these entries would undo the work of other people, or what the author has done on another machine.
     pub fn confirm_undone_work(
         self,
         client: &mut Client,
         entries: impl IntoIterator<Item = ProposedEntry>,
         is_given: bool,
     ) -> Result<()> {
-        let Some(facts) = self.describe_undone_work(client, entries) else { return Ok(()) };
+        let undone = self.find_undone_work(client, entries);
+        if undone.is_empty() {
+            return Ok(());
+        }
+
+        let is_all_own = undone.iter().all(|work| Some(work.author) == self.author);
+        let (whose, question) = if is_all_own {
+            (words!["that you made on another machine"], "Undo that work?")
+        } else {
+            (words!["by ", undone_work::format_authors(&undone)], "Undo their work?")
+        };
+
+        let known = KeyNames::load(client);
+        let reader = ReaderContext { people: known.people(), own: self.author };
+        let fact = words![self.subject, " would undo changes ", whose];
+        let mut facts = Advice::from(fact.line(reader));
+        for work in undone_work::describe_by_author(self.name, &undone) {
+            facts = facts.then(&words!["It undoes ", work].line(reader));
+        }
+        let facts = facts.then(&self.remedy);
+
         if is_given {
             client.show_note_of_kind(NoteKind::Result, &facts);
         }
-        client.require_consent(&Risk::new(facts, "Undo their work?"), is_given)
+        client.require_consent(&Risk::new(facts, question), is_given)
     }
 
-    fn describe_undone_work(
-        self,
+    fn find_undone_work(
+        &self,
         client: &mut Client,
         entries: impl IntoIterator<Item = ProposedEntry>,
-    ) -> Option<Advice> {
+    ) -> Vec<UndoneWork> {
         let mut entries = entries.into_iter().peekable();
         let mut undone = Vec::new();
         while entries.peek().is_some() {
@@ -161,17 +185,6 @@ impl PossiblyStaleInput<'_> {
             let Some(work) = client.call_if_possible(call) else { break };
             undone.extend(work);
         }
-        if undone.is_empty() {
-            return None;
-        }
-
-        let known = KeyNames::load(client);
-        let fact =
-            words![self.subject, " would undo changes by ", undone_work::format_authors(&undone)];
-        let mut advice = Advice::from(fact.line(known.reader()));
-        for work in undone_work::describe_by_author(self.name, &undone) {
-            advice = advice.then(&words!["It undoes ", work].line(known.reader()));
-        }
-        Some(advice.then(&self.remedy))
+        undone
     }
 }

@@ -139,7 +139,7 @@ impl Client {
 
     /// Compares a page with the text of a zone file (RFC 1035), and proposes the differences as a batch.
     ///
-    /// `file` names the text in messages; it is not read. Deleting names and undoing the work of other members need
+    /// `file` names the text in messages; it is not read. Deleting names and undoing the work of other members or machines need
     /// consent, by [`ApplyOptions::yes`] or from the [`Ui`](crate::client::Ui). The batch replaces the author's open changes from earlier zone files, and her open
     /// changes of the names at which the text differs from the served records.
     ///

@@ -264,6 +264,47 @@ fn an_older_folder_names_the_files_that_it_undoes() {
     club.says("inbox --as cleo", 0, &format!("This undoes {work}."));
 }
 
+/// Runs a command of Ann on her laptop, and makes the change final on the host.
+fn pass_from_laptop(club: &mut Club, line: &str) {
+    club.add_machine("laptop");
+    let id = club.run_on("laptop", line);
+    club.carry("laptop", "host");
+    club.run(&format!("vote ourclub {id} --as ben"));
+    club.seal();
+    club.carry("host", "laptop");
+}
+
+#[test]
+fn an_older_export_names_work_from_another_machine() {
+    let mut club = Club::new(2, &format!("{WWW}nas A 192.0.2.5\n"), "");
+    let export = club.run("page export ourclub") + "\n";
+    club.write("zone", &export);
+    pass(&mut club, "set --page ourclub nas A 192.0.2.6 --as ann", "ben");
+    pass_from_laptop(&mut club, "set --page ourclub www A 192.0.2.2 --as ann");
+
+    // Each machine names only what was done on the other.
+    let line = "names ourclub import zone --as ann";
+    club.says(line, 1, "this file would undo changes that you made on another machine");
+    club.says(line, 1, "It undoes your change of www.ourclub\n");
+    let refusal = String::from_utf8(club.attempt_on("laptop", line).stderr).unwrap();
+    assert_has(&refusal, &["It undoes your change of nas.ourclub\n"]);
+
+    club.run(&format!("{line} --yes"));
+    assert_lacks(&said(&mut club, "inbox --as ben"), "undoes");
+}
+
+#[test]
+fn an_older_folder_names_work_from_another_machine() {
+    let mut club = Club::new(2, WWW, "");
+    let line = publish(&mut club, "site", &[("index.html", "Friday")], "ann");
+    pass(&mut club, &line, "ben");
+    let later = publish(&mut club, "later", &[("index.html", "Sunday")], "ann");
+    pass_from_laptop(&mut club, &later);
+
+    club.says(&line, 1, "It undoes your change of blog.ourclub");
+    club.run(&format!("{line} --yes"));
+}
+
 #[test]
 fn revert_takes_the_version_of_a_site() {
     let mut club = Club::new(2, WWW, "");

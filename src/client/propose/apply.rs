@@ -37,7 +37,7 @@ pub struct ApplyOptions {
     pub propose: ProposeOptions,
     /// Only compares. Nothing is proposed, and no key is unlocked.
     pub dry_run: bool,
-    /// Consents to the deletion of names, and to undoing the work of other members.
+    /// Consents to the deletion of names, and to undoing the work of other members or of the user's other machines.
     pub yes: bool,
 }
 
@@ -265,7 +265,7 @@ fn diff_hosts_additions(
     Ok(difference)
 }
 
-/// Gets consent if the work of other members is missing from the file.
+/// Gets consent if the work of other members or machines is missing from the file.
 fn confirm_undone_work(
     client: &mut Client,
     plan: &EditPlan,

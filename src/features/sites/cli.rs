@@ -60,7 +60,7 @@ enum SiteSubcommand {
     ///
     /// To publish a new version, run the command again. Only the changed parts are transferred. `djdns propose PAGE
     /// revert ID` brings a version from `djdns site versions` back. If an older folder would undo another member's
-    /// change, the command names the files and asks.
+    /// change, or one that you made on another machine, the command names the files and asks.
     #[command(after_help = "EXAMPLE\n  djdns site publish public/ club.ff.ct --as alice")]
     #[command(add = prints::<PublishedJson>())]
     Publish {
@@ -73,7 +73,7 @@ enum SiteSubcommand {
         /// Check the folder, its links and its rules. Store and propose nothing
         #[arg(long)]
         dry_run: bool,
-        /// Publish the folder even if that undoes the work of other members, or drops access rules
+        /// Publish the folder even if that undoes the work of other members or of your other machines, or drops access rules
         #[arg(long)]
         yes: bool,
         /// Publish this file although it may be secret. A subfolder allows its private files and its archives. May be repeated

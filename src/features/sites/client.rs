@@ -63,7 +63,8 @@ pub struct PublishOptions {
     pub propose: ProposeOptions,
     /// Only checks and hashes the folder. Nothing is stored or proposed, and no key is unlocked.
     pub dry_run: bool,
-    /// Consents to undoing the work of other members that the folder lacks, and to dropping access rules such as those of `.htaccess`.
+    /// Consents to undoing the work of other members or machines that the folder lacks, and to dropping access rules such as
+    /// those of `.htaccess`.
     pub yes: bool,
     /// Files that are published although they have a secret, are archives that cannot be searched, or are more private than the start
     /// page. A subfolder allows the last two for its files. Each path is relative to the folder, or to the working directory.
@@ -291,7 +292,7 @@ fn proposal_unless_claimed(
     None
 }
 
-/// Gets consent if the work of other members is missing from the folder.
+/// Gets consent if the work of other members or machines is missing from the folder.
 fn confirm_undone_work(
     client: &mut Client,
     name: &Name,

@@ -25,6 +25,6 @@ declare_calls! {
     ReadEventCards { page: String, events: Vec<Id> } -> EventCards;
     /// The final changes that these keys have not seen, up to about `count` for each page.
     ListUnseenChanges { keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize } -> Vec<UnseenChanges<ChangeDetails>>;
-    /// The work of other people that a file or a folder of this author would undo.
+    /// The work of other people, and of her other machines, that a file or a folder of this author would undo.
     FindUndoneWork { page: Id, author: Option<PublicKey>, entries: Vec<ProposedEntry> } -> Vec<UndoneWork>;
 }

@@ -45,6 +45,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         let file = CandidateChange {
             people: author.iter().map(PublicKey::raw).collect(),
             is_file: true,
+            is_local: true,
             entries: entries
                 .into_iter()
                 .map(|entry| pair_with_served_version(&page, entry))
@@ -109,7 +110,7 @@ fn candidate_from_proposal(
     // An import is a batch, also if it changes one name.
     let is_file = statement.as_batch().is_some()
         || requests.iter().any(|request| is_zone_file_message(&request.words));
-    CandidateChange { people, is_file, entries }
+    CandidateChange { people, is_file, is_local: false, entries }
 }
 
 fn candidate_from_request(
@@ -118,8 +119,12 @@ fn candidate_from_request(
 ) -> Result<CandidateChange, Failure> {
     let stored =
         petition_changes::find_stored_petition(reviewer.api.node, reviewer.page, &change.id)?;
-    let mut proposed =
-        CandidateChange { people: vec![change.author], is_file: false, entries: Vec::new() };
+    let mut proposed = CandidateChange {
+        people: vec![change.author],
+        is_file: false,
+        is_local: false,
+        entries: Vec::new(),
+    };
     // Once a request is taken up, its proposal says what it undoes.
     let Some(stored) = stored.filter(|stored| stored.operation.is_none()) else {
         return Ok(proposed);

@@ -1,4 +1,4 @@
-//! Finds the work of other people that a proposal undoes, as an older zone file or an older folder of a site does.
+//! Finds the work that a proposal undoes, as an older zone file or an older folder of a site does.
 //!
 //! Each operation names the version that it replaces (G3), so the earlier versions of a name are a chain in the log. A proposal
 //! undoes the changes since a version if it has the records of that version.
@@ -10,11 +10,17 @@
 //! - A file of a site returns to an earlier version, or a file that another member has added is missing.
 //! - A file differs from another member's version of it, which is newer than the author's folder. Only the author knows that.
 //!
-//! Nothing is found if an author undoes her own change, or if she has edited an old copy of the same record, because the
-//! result is a new version. Neither is anything found if this machine can no longer get the earlier version of a site, or beyond the `UNDONE_`
-//! limits.
+//! What the author has changed on another machine counts like the work of another member. Only her own machine can tell, by the notes in
+//! its log, so voters are not warned of it.
+//!
+//! Nothing is found if an author undoes a change that she has made on this machine, or if she has edited an old copy of the same record,
+//! because the result is a new version. Neither is anything found if this machine can no longer get the earlier version of a site, or beyond
+//! the `UNDONE_` limits.
 
-use std::{cell::LazyCell, collections::HashMap};
+use std::{
+    cell::LazyCell,
+    collections::{BTreeMap, HashMap},
+};
 
 use djdns_api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry};
 use djdns_base::{
@@ -25,7 +31,13 @@ use djdns_governance::{
     Governance, operation::Change, owners, petition::citation::RequestCitation,
     statement::Statement,
 };
-use djdns_node::{Node, log::versions::EntryVersionLog};
+use djdns_node::{
+    Node,
+    log::{
+        replay::{Cause, NOTE, Note},
+        versions::EntryVersionLog,
+    },
+};
 use djdns_page::{
     delta::{EntryDelta, find_record_set},
     entry::{Rdata, RecordSet, RecordSets},
@@ -46,6 +58,8 @@ pub(super) struct CandidateChange {
     pub people: Vec<RawKey>,
     /// Whether records may be missing from it by oversight, as from a file. A command that removes records names them.
     pub is_file: bool,
+    /// Whether its author is about to propose it on this machine.
+    pub is_local: bool,
     /// Each entry with the version that it replaces.
     pub entries: Vec<(ProposedEntry, Id)>,
 }
@@ -61,7 +75,7 @@ pub(super) fn find_undone_work(
 
     let requesters = LazyCell::new(|| read_cited_requesters(api.node, page));
     let mut found = vec![Vec::new(); proposals.len()];
-    for EntryChangeChain { proposal, entry, changes } in &chains {
+    for EntryChangeChain { proposal, entry, changes, is_owned, own_elsewhere } in &chains {
         let proposed = &proposals[*proposal];
         let counts_removals = proposed.is_file && !is_renamed(proposed, entry, &changes[0].after);
 
@@ -77,7 +91,8 @@ pub(super) fn find_undone_work(
             // A member who grants a request is its author, but the work is the requester's.
             let EarlierChange { id, author, .. } = &changes[nth];
             let maker = requesters.get(&(*id, *author)).unwrap_or(author);
-            if !proposed.people.contains(&maker.raw()) {
+            let is_of_others = !is_owned && !proposed.people.contains(&maker.raw());
+            if is_of_others || own_elsewhere.contains(id) {
                 record_undone_work(&mut found[*proposal], *author, &entry.owner, files);
             }
         }
@@ -108,9 +123,39 @@ struct EntryChangeChain<'a> {
     proposal: usize,
     entry: &'a ProposedEntry,
     changes: Vec<EarlierChange>,
+    /// Whether the name belongs to the proposal's people. An owner decides about the changes that others have made to it.
+    is_owned: bool,
+    /// The changes that the author of a local proposal has made on another machine.
+    own_elsewhere: Vec<Id>,
 }
 
-/// The chains in which another person may have had a part.
+/// Tells the statements that were signed on this machine from those that came from peers or files.
+struct LocalStatements<'a> {
+    node: &'a Node,
+    page: Id,
+    /// The result for each change of the log that was read. All operations of a batch share one.
+    by_position: BTreeMap<Cursor, bool>,
+}
+
+impl LocalStatements<'_> {
+    fn contains(&mut self, statement: &Id) -> bool {
+        let store = &self.node.store;
+        let Some(position) = store.find_change_position(&self.page, statement) else {
+            return false;
+        };
+
+        *self.by_position.entry(position).or_insert_with(|| {
+            let Ok(Some((records, _))) = store.read_change(&self.page, position) else {
+                return false;
+            };
+            let before = records.iter().take_while(|record| record.id != *statement);
+            let note = before.filter(|record| record.kind == NOTE).last();
+            note.and_then(|note| Note::read(&note.bytes)?.cause()) == Some(Cause::Submitted)
+        })
+    }
+}
+
+/// The chains in which another person or another machine may have had a part.
 fn build_change_chains<'a>(
     node: &Node,
     page: &Governance,
@@ -118,14 +163,19 @@ fn build_change_chains<'a>(
 ) -> Vec<EntryChangeChain<'a>> {
     let mut chains = Vec::new();
     let mut searched = 0;
+    let mut local = LocalStatements { node, page: page.page().id(), by_position: BTreeMap::new() };
     for (proposal, proposed) in proposals.iter().enumerate() {
         let is_own = |key: &PublicKey| proposed.people.contains(&key.raw());
         for (entry, version) in &proposed.entries {
-            // The record of an owner follows its name, and an owner decides about her own names.
+            // The record of an owner follows its name.
             if *version == origin_version(&page.page().id(), &entry.owner)
                 || owners::owned_name_for_record(&entry.owner).is_some()
-                || owners::nearest_owner_key(page, &entry.owner).as_ref().is_some_and(is_own)
             {
+                continue;
+            }
+            let is_owned =
+                owners::nearest_owner_key(page, &entry.owner).as_ref().is_some_and(is_own);
+            if is_owned && !proposed.is_local {
                 continue;
             }
             if searched == UNDONE_NAMES_MAX {
@@ -134,8 +184,12 @@ fn build_change_chains<'a>(
             searched += 1;
 
             let changes = earlier_changes(node, page, *version);
-            if !changes.iter().all(|change| is_own(&change.author)) {
-                chains.push(EntryChangeChain { proposal, entry, changes });
+            let own = changes.iter().filter(|change| proposed.is_local && is_own(&change.author));
+            let own_elsewhere: Vec<Id> =
+                own.map(|change| change.id).filter(|id| !local.contains(id)).collect();
+            let has_others = !is_owned && changes.iter().any(|change| !is_own(&change.author));
+            if has_others || !own_elsewhere.is_empty() {
+                chains.push(EntryChangeChain { proposal, entry, changes, is_owned, own_elsewhere });
             }
         }
     }
