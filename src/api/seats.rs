@@ -27,6 +27,17 @@ pub struct NodePower {
     pub risk: Option<SingleNodeRisk>,
 }
 
+/// Whether another node of a page does its part, as far as this node can see.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NodeActivity {
+    /// Nothing shows that it runs.
+    Absent,
+    /// It runs, and no overdue seal lacks its vote.
+    Signing,
+    /// It runs, and has not signed an overdue seal.
+    Withholding,
+}
+
 /// What the loan of a seat would do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeatLoanPreview {
@@ -182,6 +193,8 @@ pub enum SeatProblem {
     /// The user has moved her seat to this machine, but the seal for that waits for her old machine, which is off. Only the client
     /// finds this problem.
     AwaitsOldMachine { page: Name },
+    /// The same, but the machine that still signs runs, and has not signed the overdue seal. Only the client finds this problem.
+    OldMachineWithholds { page: Name },
     /// A seat has moved from the machine of a restored backup to a machine that this node has not met.
     OnLaterMachine { page: Name, machine: String },
     /// A seat of the user is on a machine that is off: that of her former delegate, or one for which a seal waits. Only the client finds

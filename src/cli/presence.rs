@@ -49,10 +49,13 @@ pub(crate) struct HostCommand {
     /// The name that the other members see; `-` for none [default: your previous name, or your key's name]
     #[arg(long, value_name = "NAME", value_parser = parse_name_argument)]
     name: Option<String>,
-    /// Your previous node is permanently lost, so the new node signs without it. If the previous node still runs,
-    /// both may vote, and the page can fork
+    /// Your previous node is permanently lost, so the new node signs without it. This is refused while that node is seen to sign.
+    /// If it runs unseen, both may vote, and the page can fork
     #[arg(long)]
     old_node_lost: bool,
+    /// Replace a previous node that runs, but has not signed an overdue change, as a stolen machine may do
+    #[arg(long, requires = "old_node_lost")]
+    yes: bool,
     #[command(flatten)]
     author: SignerArgs,
 }
@@ -147,6 +150,7 @@ impl HostCommand {
             node: self.node.map(KeyRef::from),
             name: self.name.map(|name| if name == "-" { String::new() } else { name }),
             old_node_lost: self.old_node_lost,
+            yes: self.yes,
         };
         let is_here = options.node.is_none();
         let details = context.details;

@@ -2,6 +2,7 @@
 
 pub(super) mod merge;
 mod naming;
+mod old_node;
 pub mod seats;
 
 use djdns_api::{
@@ -49,8 +50,10 @@ pub struct HostOptions {
     pub node: Option<KeyRef>,
     /// The name that the other participants see; empty for no name. Default: the previous name, or the key's name.
     pub name: Option<String>,
-    /// The previous node is permanently lost, so the new node signs immediately. If both run, the page can fork.
+    /// The previous node is permanently lost, so the new node signs immediately. This is refused while that node is seen to sign.
     pub old_node_lost: bool,
+    /// Consents to replacing a previous node that runs, but has not signed an overdue seal. If both sign, the page can fork.
+    pub yes: bool,
 }
 
 /// Options of [`Client::delegate`].
@@ -122,6 +125,9 @@ impl Client {
         key: &SecretKey,
     ) -> Result<PresenceUpdate> {
         let named = resolve_node_option(self, page, options)?;
+        if options.old_node_lost {
+            old_node::check_old_nodes_lost(self, page, &key.public(), named, options.yes)?;
+        }
         let (updated, info) =
             self.set_sealing_node(page, options, named, key, HostingCause::Choice)?;
         self.show_hosting_advice(&info, updated.participant, named);

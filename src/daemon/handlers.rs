@@ -52,6 +52,7 @@ mod newcomers;
 pub mod news;
 mod node_state;
 mod objections;
+mod old_node;
 pub(crate) mod open_already;
 pub(crate) mod operations;
 mod overridden_votes;

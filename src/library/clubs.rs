@@ -178,7 +178,8 @@ impl Client {
     /// the options have only a new name. The first call of a newcomer who has chosen to lend makes that loan instead.
     ///
     /// # Errors
-    /// [`ClientError::NotParticipant`], or if the previous node may already have voted on the next seal.
+    /// [`ClientError::NotParticipant`], or if the previous node may already have voted on the next seal. With `old_node_lost`, if
+    /// that node still signs, and [`ClientError::NoConsent`] if it runs without signing an overdue seal.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
         self.0.host(page, options)
     }

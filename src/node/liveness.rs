@@ -57,6 +57,16 @@ impl NodeLiveness {
 }
 
 impl Node {
+    /// Whether a node has voted in the newest step of a page's next seal.
+    pub fn has_voted_in_newest_step(&self, page: &Governance, node: &PublicKey) -> bool {
+        let state = self.lock_state();
+        let height =
+            state.sealing_state(&page.page().id()).and_then(|sealing| sealing.open_height());
+        height.is_some_and(|height| {
+            height.is_above(page) && height.newest_voters().contains(&node.raw())
+        })
+    }
+
     /// The recent signatures of the nodes of a page.
     pub fn liveness(&self, page: &Governance) -> NodeLiveness {
         let now = self.timestamp();

@@ -86,6 +86,10 @@ pub enum ActionError {
     PersonAsNode {
         key: PublicKey,
     },
+    /// The node that a participant calls lost still signs.
+    OldNodeSigns {
+        name: Name,
+    },
     /// A second node of the participant could fork the page.
     NodeMayHaveVoted {
         name: Name,

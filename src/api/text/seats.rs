@@ -122,6 +122,15 @@ pub fn explain_seat_loan_unchanged(delegate: &str) -> Advice {
     advice!("your seat stays lent to {delegate}"; "--seat moves it with the vote, and --back returns it")
 }
 
+/// What is at stake if a member replaces a node that runs, but holds back its vote.
+pub fn describe_withholding_node(page: &Name) -> Advice {
+    advice!(
+        "your old machine still runs, but has not signed an overdue change of {}", display_domain(page);
+        "If it signs again, both machines vote for you, and the page can fork\n\
+         If you have that machine, switch it off first. If it was stolen, also replace your key"
+    )
+}
+
 pub fn describe_seat_return(page: &Name) -> Advice {
     advice!(
         "your seat returns to this machine with the next final change of {}", display_domain(page);
@@ -253,6 +262,12 @@ impl SeatProblem {
                 "your old machine still signs for you in {}, and it is off", display_domain(page);
                 "This machine takes over with the next final change, which may need the old machine. If you can, start it once more\n\
                  If it is gone for good: `djdns host {} --old-node-lost`",
+                quote_page_name(page)
+            ),
+            SeatProblem::OldMachineWithholds { page } => advice!(
+                "your old machine runs, but has not signed the change that moves your seat in {}", display_domain(page);
+                "It may be waiting for other machines. If you can, check it there\n\
+                 If it was stolen: `djdns host {} --old-node-lost`",
                 quote_page_name(page)
             ),
             SeatProblem::AwaitsOtherMachine { page } => advice!(

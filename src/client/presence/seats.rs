@@ -9,7 +9,8 @@ use djdns_api::{
     draft::Draft,
     problem::{InternalProblem, Problem},
     seats::{
-        DepartureForecast, DepartureKind, NodePower, SeatLoanPreview, SeatOverview, SeatProblem,
+        DepartureForecast, DepartureKind, NodeActivity, NodePower, SeatLoanPreview, SeatOverview,
+        SeatProblem,
     },
     text::{capitalize, seats as text},
 };
@@ -132,8 +133,11 @@ impl Client {
             .drafts_awaiting_previous_signer()
             .unwrap_or_default()
             .into_iter()
-            .filter(|draft| !is_reported(&draft.name));
-        problems.extend(awaiting.map(|draft| match draft.machine_handing_over() {
+            .filter(|(draft, _)| !is_reported(&draft.name));
+        problems.extend(awaiting.map(|(draft, activity)| match draft.machine_handing_over() {
+            _ if activity == NodeActivity::Withholding => {
+                SeatProblem::OldMachineWithholds { page: draft.name }
+            }
             Some(_) => SeatProblem::AwaitsOldMachine { page: draft.name },
             None => SeatProblem::AwaitsOtherMachine { page: draft.name },
         }));
@@ -154,8 +158,8 @@ impl Client {
             .collect()
     }
 
-    /// The drafts of the pages in which a seat of the user is on its way here, from a machine that is not connected.
-    fn drafts_awaiting_previous_signer(&mut self) -> Result<Vec<Draft>> {
+    /// The drafts of the pages in which a seat of the user is on its way here, from a machine that does not sign.
+    fn drafts_awaiting_previous_signer(&mut self) -> Result<Vec<(Draft, NodeActivity)>> {
         let mut drafts = Vec::new();
         for key in self.readable_keys() {
             let authors = self
@@ -164,13 +168,16 @@ impl Client {
                 .map(|page| (page.to_string(), key.raw()))
                 .collect();
             for draft in self.call(calls::PrepareDrafts { authors })?.into_iter().flatten() {
+                let Some(node) = draft.previous_signer() else { continue };
                 // Without peers, the old machine may be on.
-                if let Some(old) = draft.previous_signer()
-                    && self
-                        .connections(&DisplayNames::unnamed())?
-                        .is_some_and(|all| all.route(&old).is_none())
-                {
-                    drafts.push(draft);
+                if self.connections(&DisplayNames::unnamed())?.is_none() {
+                    continue;
+                }
+
+                let page = draft.page.to_string();
+                let activity = self.call(calls::seats::AssessNode { page, node })?;
+                if activity != NodeActivity::Signing {
+                    drafts.push((draft, activity));
                 }
             }
         }

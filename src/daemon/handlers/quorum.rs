@@ -27,7 +27,7 @@ use super::{Api, seal_progress::SealStatus};
 
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
 /// another room).
-const RECENTLY_SEEN_WINDOW: Duration = Duration::from_secs(60);
+pub(super) const RECENTLY_SEEN_WINDOW: Duration = Duration::from_secs(60);
 
 /// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]

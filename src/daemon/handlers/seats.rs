@@ -52,6 +52,9 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::AcceptForkRisk { page }| {
         cx.node.accept_fork_risk(&cx.api.select_or_fetch_page(&page)?.page().id())
     });
+    handlers.add(|cx, calls::AssessNode { page, node }| {
+        Ok(super::old_node::assess_node(cx.api, &cx.api.select_or_fetch_page(&page)?, &node))
+    });
     handlers.add(|cx, calls::ListVanishedMembers { page, author }| {
         Ok(departure::list_gone_members(cx.api, &cx.api.select_or_fetch_page(&page)?, author))
     });

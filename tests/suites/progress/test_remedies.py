@@ -121,7 +121,8 @@ class DelegateLost(Story):
         self.commands("ben", "Only a lender can move her seat")
         (host,) = self.commands("cleo", STILL_LENT)
         self.assertIn("--old-node-lost", host)
-        club["cleo"].must(*host)
+        # The crashed machine counts as running until its connection has timed out.
+        club.wait_for(lambda: club["cleo"].attempt(*host).returncode == 0, "Cleo's machine to take over")
         club.wait_until_sealed()
         self.assert_makes_progress()
 

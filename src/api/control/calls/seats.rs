@@ -4,7 +4,7 @@ use djdns_base::key::PublicKey;
 
 use crate::{
     control::call::declare_calls,
-    seats::{DepartureForecast, DepartureKind, SeatLoanPreview, SeatOverview},
+    seats::{DepartureForecast, DepartureKind, NodeActivity, SeatLoanPreview, SeatOverview},
 };
 
 declare_calls! {
@@ -17,6 +17,8 @@ declare_calls! {
         -> Option<Box<DepartureForecast>>;
     /// Lets the replacement of a lost node sign without the responses that it waits for (S5). Replies whether it was waiting.
     AcceptForkRisk { page: String } -> bool;
+    /// Whether a node that a member calls lost still signs (S2).
+    AssessNode { page: String, node: PublicKey } -> NodeActivity;
     /// The members who have vanished. With an author, all whose removal she has not approved yet, and otherwise only the first.
     ListVanishedMembers { page: String, author: Option<PublicKey> } -> Vec<PublicKey>;
 }

@@ -150,6 +150,13 @@ impl Display for ActionError {
                 "{key} is the key of a person, not of a node\n\
                  Run `djdns peers` on the other machine: its first line has the node key"
             ),
+            OldNodeSigns { name } => format!(
+                "your old machine still runs and signs for you in {0}, so it is not lost\n\
+                 A second machine that signs for you can fork the page\n\
+                 Run `djdns host {0}`, which moves your seat with the next final change\n\
+                 If the old machine has not signed that change after some minutes, call it lost again",
+                shell_quote(name)
+            ),
             NodeMayHaveVoted { name, node } => format!(
                 "the node {node} that you named before may have voted on the next final change of {0}\n\
                  A second vote for you can fork the page\n\
