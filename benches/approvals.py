@@ -56,6 +56,7 @@ def totals(daemon: subprocess.Popen[bytes]) -> tuple[float, float]:
 
 def measure(prepared: pathlib.Path, requests: int) -> list[float]:
     node = nodes.Node(shutil.copytree(prepared, prepared.with_name("copy")), settings=SETTINGS)
+    node.run("machines", "--old-machine", "gone")
     node.start()
     node.run("requests", "registry")
 

@@ -1,5 +1,6 @@
 //! The question after a data directory was copied: is the old machine gone (S5)?
 
+use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
 /// What a copied data directory waits for.
@@ -11,6 +12,14 @@ pub enum CopiedHomeStage {
     AwaitsRestart,
     /// This node has its new key, and is not listed as a member's machine yet.
     Unlisted,
+}
+
+/// The open step of a copied data directory, and what waits for it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyQuestion {
+    pub stage: CopiedHomeStage,
+    /// The pages on which this node signs nothing meanwhile, because it could fork them.
+    pub stopped_pages: Vec<Name>,
 }
 
 /// What the user says or has done about a copied data directory.

@@ -67,6 +67,8 @@ pub enum NewsKind {
     ContestedKey { member: PublicKey },
     /// A change waits for its seal, and too few machines are online. `offline` has some members whose machines are missing.
     MachineNeeded { own: Option<OwnSealingMachine>, offline: Vec<PublicKey> },
+    /// This machine's data is a copy, and it signs nothing on the page until the reader says whether the old machine is gone.
+    CopiedHome,
     /// Another page has decided about the reader's page or name.
     Name { name: Name, event: NameEvent },
     /// A page that the reader only follows has a successor. The client makes this item.
@@ -178,6 +180,7 @@ impl NewsKind {
             NewsKind::Decided { result: ProposalVerdict::Accepted, .. } => "accepted",
             NewsKind::Setback(_) | NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",
+            NewsKind::CopiedHome => "copy",
             NewsKind::ReaderNews(news) if news.is_successor_offered() => "moved",
             NewsKind::ReaderNews(_) => "split",
             NewsKind::Membership(

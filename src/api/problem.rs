@@ -636,6 +636,11 @@ impl ProblemKind {
             Other(OtherProblem(InternalProblem::Trust(problem))) if problem.is_alarm() => {
                 Severity::Error
             }
+            Other(OtherProblem(InternalProblem::CopiedHome(question)))
+                if !question.stopped_pages.is_empty() =>
+            {
+                Severity::Error
+            }
             Other(OtherProblem(InternalProblem::Nameserver(problem))) if problem.is_outage() => {
                 Severity::Error
             }

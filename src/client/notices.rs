@@ -147,6 +147,7 @@ impl Client {
                 NewsKind::Answered { .. }
                     | NewsKind::Name { .. }
                     | NewsKind::Membership(_)
+                    | NewsKind::CopiedHome
                     | NewsKind::Renewal(_)
                     | NewsKind::ReaderNews(_)
             );

@@ -237,7 +237,8 @@ impl Client {
     }
 
     /// Confirms that no other node has later changes of a page that this node seals alone. After a restore the node then
-    /// seals the page without waiting for a peer. Returns whether it had been waiting.
+    /// seals the page without waiting for a peer, and a copied data directory signs it without an answer about the old machine.
+    /// Returns whether it had been waiting.
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
         self.call(calls::ConfirmPage { page: page.to_owned() })
     }

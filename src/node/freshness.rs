@@ -64,7 +64,8 @@ impl Node {
 
     /// Attests the newest seal held here, if a seat names this node and an attestation is due.
     /// Forked pages (T4), pages that wait for the chosen seal, pages that are being repaired (T3),
-    /// pages that were left for a sealed successor (G16), and demonstrations (P6) are not attested.
+    /// pages that were left for a sealed successor (G16), pages that a copy could fork (S5), and
+    /// demonstrations (P6) are not attested.
     fn attest_newest_seal(
         &self,
         state: &mut NodeState,
@@ -79,6 +80,7 @@ impl Node {
             || state.is_forked(id)
             || state.is_in_repair(id)
             || state.pending_fork_decision(page).is_some()
+            || self.is_stopped_as_copy(state, page)
         {
             return false;
         }

@@ -18,9 +18,9 @@ use djdns_page::{Page, name::Name, trie::Trie};
 use djdns_sync::last_heard::LastSeenTable;
 
 use super::{
-    NodeNotice, anchors::Anchors, directory::PageDirectory, doubts::DataLossDoubts,
-    light::state::LightCopyTable, partial_state::PartialState, recovery::PageRecoveryState,
-    sealing::SealingState,
+    NodeNotice, anchors::Anchors, copied_home::DirectoryOrigin, directory::PageDirectory,
+    doubts::DataLossDoubts, light::state::LightCopyTable, partial_state::PartialState,
+    recovery::PageRecoveryState, sealing::SealingState,
 };
 
 #[derive(Default)]
@@ -38,6 +38,8 @@ pub struct NodeState {
     pub is_shown: bool,
     /// What this node may have forgotten about its pages (S5).
     pub doubts: DataLossDoubts,
+    /// Whether the data directory is a copy (S5). None for a disk in memory.
+    pub(crate) origin: Option<DirectoryOrigin>,
     /// Which pages keep their whole history (N13).
     pub history: super::history::settings::HistorySettings,
     /// The page of the last download that was checked, if it does not fit in memory.

@@ -450,6 +450,10 @@ impl<'a> BundleVisitSession<'a> {
         height: &OpenHeight,
         witness_problem: Option<Problem>,
     ) -> Option<NotSigningReason> {
+        if let Some(problem) = self.node.copy_problem(self.state, self.state.page(&self.id)?) {
+            return Some(NotSigningReason::HeldBack(Box::new(problem)));
+        }
+
         let has_seat = height.electorate().power.contains_key(&self.node.key().raw());
         if has_seat && !height.may_vote() && self.state.doubts.is_page_doubted(&self.id) {
             let is_assumed = Platform::CURRENT == Platform::Windows

@@ -469,6 +469,7 @@ fn each_node_resolves_a_fork_for_itself() {
     three.says(&["page", "show", "club"], "height 2, ");
     one.end();
     twin.run(&[]);
+    twin.types(&["machines", "--old-machine", "gone"]);
     twin.changes("club", &["set", "www", "A", "192.0.2.2"]);
     twin.says(&["page", "show", "club"], "height 2, ");
     twin.types(&["connect", &three.reached_at]);

@@ -92,10 +92,11 @@ pub enum InternalProblem {
     ///
     /// Remedy: `djdns page list --tree` shows them. Their names still resolve.
     TreePagesStale(usize),
-    /// The data directory is a copy, and the old machine may have the same node key (S5).
+    /// The data directory is a copy, and the old machine may have the same node key (S5). This machine signs nothing on a page that it
+    /// could fork.
     ///
-    /// Remedy: Keep djdns off on the old machine, and run `djdns machines --old-machine` with `gone` or `stays`.
-    CopiedHome(crate::copied_home::CopiedHomeStage),
+    /// Remedy: Run `djdns machines --old-machine` with `gone` or `stays`.
+    CopiedHome(crate::copied_home::CopyQuestion),
     /// The file of an identity key is missing or damaged.
     ///
     /// Remedy: Run `djdns repair --from BACKUP` with a backup that has keys.

@@ -375,12 +375,10 @@ fn help_for_internal(problem: &InternalProblem) -> ProblemHelp {
         ReverseNamesOffered { .. } => {
             Steps([true, false].map(|agrees| RemedyStep::UseReverseNames { agrees }).to_vec())
         }
-        CopiedHome(CopiedHomeStage::Unanswered) => Steps(
+        CopiedHome(question) if question.stage == CopiedHomeStage::Unanswered => Steps(
             [true, false].map(|is_old_gone| RemedyStep::AnswerCopiedHome { is_old_gone }).to_vec(),
         ),
-        CopiedHome(CopiedHomeStage::AwaitsRestart | CopiedHomeStage::Unlisted) => {
-            Steps(vec![RemedyStep::AnswerCopiedHome { is_old_gone: false }])
-        }
+        CopiedHome(_) => Steps(vec![RemedyStep::AnswerCopiedHome { is_old_gone: false }]),
         KeyMissing(missing) => replace_lost_file(missing.file_name()),
         TreeIncomplete(tree) if tree.excess > 0 => {
             Steps(vec![RemedyStep::KeepWholeTree { page: tree.name.to_string() }])
@@ -424,6 +422,7 @@ fn help_for_seat(problem: &SeatProblem) -> ProblemHelp {
         SeatProblem::Own { page, trouble: SeatLoanProblem::NoQuorum, .. }
         | SeatProblem::OnGoneMachine { page, .. }
         | SeatProblem::AwaitsOldMachine { page }
+        | SeatProblem::OldMachineWithholds { page }
         | SeatProblem::AwaitsOtherMachine { page } => vec![take_over(page)],
         SeatProblem::Own { page, .. } => {
             vec![RemedyStep::TakeLoanBack { page: page.to_string() }, lend(page)]

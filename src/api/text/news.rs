@@ -48,7 +48,7 @@ impl Notice {
         review: Option<&ChangeReview>,
         reader: ReaderContext<'_>,
     ) -> Notice {
-        let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. });
+        let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. } | NewsKind::CopiedHome);
         Notice {
             kind: item.kind.topic(),
             club: Some(display_domain_ascii(&club.page)),
@@ -104,6 +104,12 @@ impl Notice {
                 "became final although you had taken your votes back",
             ),
             ("machine", "club", "needs a machine", "need a machine"),
+            (
+                "copy",
+                "page",
+                "waits until you say whether your old machine is gone",
+                "wait until you say whether your old machine is gone",
+            ),
             ("admitted", "club", "has admitted you", "have admitted you"),
             ("left", "club", "no longer has you as a member", "no longer have you as a member"),
             ("renewal", "new page", "waits for your approval", "wait for your approval"),
@@ -250,6 +256,7 @@ fn describe_news_item(
                 "Another key has replaced your key. `djdns inbox` shows who proposed that.".into()
             }
         },
+        NewsKind::CopiedHome => super::copied_home::NOTICE.into(),
         NewsKind::Renewal(event) => super::successors::describe_event(*event).into(),
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Overridden => words![

@@ -224,7 +224,7 @@ fn describe_internal_problem(
         RootNamesHidden { names } => super::root_names::describe_unserved_names(names),
         ReverseNamesOffered { names } => super::root_names::describe_offered_reverse_names(names),
         TreePagesStale(count) => super::tree::describe_stale_pages(*count),
-        CopiedHome(stage) => super::copied_home::describe_pending_step(*stage),
+        CopiedHome(question) => super::copied_home::describe_pending_step(question),
         KeyMissing(missing) => super::missing_key::advice(missing),
         TreeIncomplete(tree) => super::tree::describe_incomplete_tree(tree),
         LastGoodSettings { cause } => advice!(

@@ -12,7 +12,8 @@ use crate::{args, context::CommandContext, output};
 /// Confirm that no other node has later changes of a page.
 ///
 /// After a restore, a node seals nothing and takes no changes of a page until it has been connected to a peer of the page.
-/// If this node seals the page alone and no peer will come, this command ends the wait.
+/// If this node seals the page alone and no peer will come, this command ends the wait. It also lets a copied data directory sign the
+/// page before you have said whether the old machine is gone.
 ///
 /// If another node does have later changes, the page forks. So start that node instead, if you can.
 ///

@@ -29,7 +29,7 @@ use djdns_governance::{
 use djdns_node::Node;
 
 use super::{
-    Api, absences, membership_news, name_news, objections, overridden_votes,
+    Api, absences, copied_home, membership_news, name_news, objections, overridden_votes,
     people::own_proposals,
     petitions,
     quorum::{NodeAttendance, SeatAvailability},
@@ -61,7 +61,9 @@ pub(super) fn register(handlers: &mut Handlers) {
         let mut clubs = Vec::new();
         for section in sections {
             clubs.extend(match section {
-                NewsSection::Clubs => collect_news(cx.api, &keys)?,
+                NewsSection::Clubs => {
+                    [copied_home::collect_news(cx.node), collect_news(cx.api, &keys)?].concat()
+                }
                 NewsSection::Names => name_news::collect_news(cx.node, &keys)?,
                 NewsSection::Membership => membership_news::collect_news(cx.node, &keys),
                 NewsSection::Objections => objections::collect_news(cx.node, &keys),

@@ -166,9 +166,11 @@ fn find_seal_delays(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let NodeSurvey { node, own, attendance, .. } = survey;
     let blocked = own.iter().filter_map(|page| find_seal_obstacle(page, attendance).map(Box::new));
     let held_back = own.iter().filter_map(|page| node.seal_held_back_problem(&page.page().id()));
-    // `behind` reports that problem.
-    let held_back =
-        held_back.filter(|problem| !matches!(problem.kind, ProblemKind::PageBehind { .. }));
+    // Other functions report these problems.
+    let held_back = held_back.filter(|problem| {
+        !matches!(problem.kind, ProblemKind::PageBehind { .. })
+            && !matches!(problem.as_internal(), Some(InternalProblem::CopiedHome(_)))
+    });
     let chosen = own.iter().filter_map(|page| {
         forks::missing_chosen_seal_problem(page, &node.decisions(&page.page().id()))
     });

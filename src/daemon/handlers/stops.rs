@@ -35,7 +35,8 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 
         let witness_problem = survey.node.witness_problem(&id);
         let awaits_witnesses = witness_problem.is_some();
-        if awaits_witnesses {
+        let is_stopped_as_copy = survey.node.is_stopped_as_copy(&survey.node.lock_state(), page);
+        if awaits_witnesses || is_stopped_as_copy {
             // That report would say that this machine has the turn.
             problems.retain(|problem| !is_pending_seal(problem, name));
             problems.extend(witness_problem);
@@ -54,6 +55,7 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
                 .push(stop_to_problem(describe_stall(page, *stall)).with_remedy(Remedy::ShowPeers));
         } else if let Some(duration) = survey.node.seal_overdue_for(&id)
             && !awaits_witnesses
+            && !is_stopped_as_copy
             && !has_cause(explains_seal_stall)
         {
             // The new problem includes the progress.

@@ -65,10 +65,11 @@ impl Node {
 
     /// Why this node neither seals a page nor takes changes of it.
     pub fn behind_message(&self, state: &NodeState, page: &Governance) -> Option<String> {
-        self.behind_problem(state, page).map(|problem| problem.to_string())
+        let problem = self.copy_problem(state, page).or_else(|| self.behind_problem(state, page));
+        problem.map(|problem| problem.to_string())
     }
 
-    /// The same as data.
+    /// Why this node may lack seals or statements of its own on a page.
     pub fn behind_problem(&self, state: &NodeState, page: &Governance) -> Option<Problem> {
         let id = page.page().id();
         let name = page.page().name();
@@ -121,35 +122,43 @@ impl Node {
         }
     }
 
-    /// Ends the state, because the user says that no other node has more.
+    /// Ends the state, because the user says that no other node has more. That also lets a copy sign the page. Returns whether this
+    /// node was waiting.
     ///
     /// # Errors
     /// If the journal knows better, other nodes seal the page too, or the disk fails. The node then still waits.
     pub fn confirm_not_behind(&self, page: &Governance) -> Result<bool, Failure> {
         let mut state = self.lock_state();
         let id = page.page().id();
-        let message = self.behind_message(&state, page);
-        match &message {
-            Some(message) if self.lost_seal_height(&state, page).is_some() => {
-                return Err(Failure::refused(message));
-            }
-            Some(_) if !self.seals_alone(page) => {
-                return Err(Failure::refused(format!(
-                    "other nodes seal {} too, so only they can show that this node is up to date\n\
-                     Start djdns, and keep it running until another node of the page is online",
-                    page.page().name()
-                )));
-            }
-            Some(_) => {
-                self.journal_newest_seal(page).map_err(Failure::refused)?;
-                state.doubts.end_log_doubt_durably(&self.store, id).map_err(sentence)?;
-                self.notify_secondaries(&id);
-                state.entry_or_default(&id).sealing.schedule_seal(Some(Timestamp::EPOCH));
-                Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
-            }
-            None => {}
+        let behind = self.behind_problem(&state, page);
+        if let Some(problem) = &behind
+            && self.lost_seal_height(&state, page).is_some()
+        {
+            return Err(Failure::refused(problem));
         }
-        Ok(message.is_some())
+
+        let was_stopped = self.confirm_page_of_copy(&mut state, page)?;
+        if behind.is_none() {
+            return Ok(was_stopped);
+        }
+        if !self.seals_alone(page) {
+            // The copy needs a peer for its next seal anyway, and that peer ends the rest of its wait.
+            if was_stopped {
+                return Ok(true);
+            }
+            return Err(Failure::refused(format!(
+                "other nodes seal {} too, so only they can show that this node is up to date\n\
+                 Start djdns, and keep it running until another node of the page is online",
+                page.page().name()
+            )));
+        }
+
+        self.journal_newest_seal(page).map_err(Failure::refused)?;
+        state.doubts.end_log_doubt_durably(&self.store, id).map_err(sentence)?;
+        self.notify_secondaries(&id);
+        state.entry_or_default(&id).sealing.schedule_seal(Some(Timestamp::EPOCH));
+        Sealer::new(self, &mut state, id).seal_if_due(self.timestamp());
+        Ok(true)
     }
 
     /// Adds the newest seal to the vote journal of a sole sealer. A restored journal lacks the seals that came back from

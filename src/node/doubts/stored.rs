@@ -1,6 +1,6 @@
 //! Reads and writes a node's doubts. The file `recall` has the doubts about votes, and `behind` the doubts about logs.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_os::{file_system, platform::Platform};
@@ -56,7 +56,10 @@ impl Node {
 
         // Before the new stamp is saved, so that a crash cannot hide the copy. A restore leaves no stamp.
         if let Some(path) = &key_file {
-            self.detect_copied_directory(path, is_copied && stored_stamp.is_some());
+            let former_change = stored_stamp.filter(|_| is_copied).map(|(seconds, nanoseconds)| {
+                Duration::from_secs(seconds).saturating_add(Duration::from_nanos(nanoseconds))
+            });
+            self.detect_copied_directory(path, former_change);
         }
 
         let mut doubts =

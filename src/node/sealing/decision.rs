@@ -33,6 +33,8 @@ pub(super) struct SealSituation {
     pub awaits_chosen_seal: bool,
     /// Whether the page has yet to regain the height of its damaged log (T3).
     pub is_in_repair: bool,
+    /// Whether it is a copy with the power to fork the page, and its user has not said which machine stays (S5).
+    pub is_stopped_copy: bool,
     /// Why the height cannot be opened from the vote journal (S5).
     pub journal_fault: Option<HeldBack>,
     pub role: SealRole,
@@ -86,6 +88,8 @@ pub enum SealWaitReason {
     AwaitsChosenSeal,
     /// The page has not regained the height of its damaged log (T3).
     InRepair,
+    /// It is a copy with the power to fork the page, and waits for its user (S5).
+    Copied,
     /// It seals alone, and a peer may have later seals (S5).
     Behind,
     /// It seals alone, and waits for a peer that is in sync, for a short time after its start (S5).
@@ -158,6 +162,8 @@ fn reason_to_stay_out(situation: &SealSituation) -> Option<SealWaitReason> {
         Some(SealWaitReason::AwaitsChosenSeal)
     } else if situation.is_in_repair {
         Some(SealWaitReason::InRepair)
+    } else if situation.is_stopped_copy {
+        Some(SealWaitReason::Copied)
     } else {
         situation.journal_fault.clone().map(SealWaitReason::HeldBack)
     }
@@ -189,6 +195,7 @@ impl fmt::Display for SealWaitReason {
             SealWaitReason::Forked => f.write_str("the page is forked"),
             SealWaitReason::AwaitsChosenSeal => f.write_str("the chosen seal is not here yet"),
             SealWaitReason::InRepair => f.write_str("the page is being repaired"),
+            SealWaitReason::Copied => f.write_str("its data directory is a copy"),
             SealWaitReason::Behind => f.write_str("a peer may have later seals"),
             SealWaitReason::Starting => f.write_str("no peer has been in sync since the start"),
             SealWaitReason::AwaitsResponses => {
@@ -211,6 +218,7 @@ mod tests {
         is_forked: false,
         awaits_chosen_seal: false,
         is_in_repair: false,
+        is_stopped_copy: false,
         journal_fault: None,
         role: SealRole::Voter,
         is_due: true,
@@ -277,6 +285,8 @@ mod tests {
                 RoundsChange::Keep,
                 Some(SealWaitReason::HeldBack(voted.clone())),
             );
+            situation.is_stopped_copy = true;
+            check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::Copied));
             situation.is_in_repair = true;
             check(situation.clone(), RoundsChange::Keep, Some(SealWaitReason::InRepair));
             situation.awaits_chosen_seal = true;

@@ -72,6 +72,7 @@ pub(crate) fn wait_problem(node: &Node, state: &NodeState, id: &Id) -> Option<Pr
     let page = state.page(id)?;
     match state.sealing_state(id)?.wait.clone()? {
         SealWaitReason::HeldBack(reason) => Some(reason.into_problem(page.page().name())),
+        SealWaitReason::Copied => node.copy_problem(state, page),
         SealWaitReason::Behind => node.behind_problem(state, page),
         SealWaitReason::Renewed | SealWaitReason::Starting | SealWaitReason::AwaitsResponses => {
             None

@@ -37,6 +37,9 @@ impl<'a> Sealer<'a> {
     /// Why this node cannot seal the page now.
     pub fn seal_early(&mut self, now: Timestamp) -> Result<(), String> {
         let page = self.page().ok_or("the page is not here")?;
+        if let Some(problem) = self.node.copy_problem(self.state, &page) {
+            return Err(problem.to_string());
+        }
         if self.open_height_of_replacement().is_some_and(|height| height.is_voting_restricted()) {
             return Err(
                 "this node has taken over the seats of a lost node, which is not sealed yet"
@@ -65,13 +68,14 @@ impl<'a> Sealer<'a> {
         &mut self.state.entry_or_default(&self.id).sealing
     }
 
-    /// The facts about forks and damage of the page (T3, T4).
+    /// The facts about forks and damage of the page (T3, T4), and about a copy that could fork it (S5).
     pub(super) fn recovery_situation(&self, page: &Governance) -> SealSituation {
         let next = page.page().height() + 1;
         SealSituation {
             is_forked: self.state.is_forked(&self.id),
             awaits_chosen_seal: self.state.forks_of(&self.id).decided(next).is_some(),
             is_in_repair: self.state.is_in_repair(&self.id),
+            is_stopped_copy: self.node.is_stopped_as_copy(self.state, page),
             ..SealSituation::default()
         }
     }

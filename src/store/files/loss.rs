@@ -41,7 +41,7 @@ const FILE_LOSS_CONSEQUENCES: &[(&[&str], &str)] = &[
     (&["public-names"], "Secondaries lose the names of subpages that are missing here"),
     (&["behind"], "The node may be behind on every page"),
     (&["recall"], "The directory counts as a copy"),
-    (&["origin"], "`djdns status` no longer asks about the old machine"),
+    (&["origin"], "`djdns status` no longer asks about the old machine, and a copy signs without the answer"),
     (&["old-machine"], "`djdns status` no longer lists the steps after a restore"),
     (&["unconfirmed"], "All shares and secrets are closed, until you run `djdns repair --reopen`"),
     (&["clock"], "Time counts from each page's newest seal until the clock is confirmed"),

@@ -1,8 +1,10 @@
 """A home folder that was copied to another machine: the question about the old machine, and both answers (S5)."""
 
 import subprocess
+import time
 
 import lab
+from people import Person
 
 QUESTION = "Is the old machine gone?"
 DATA = ".local/share/djdns"
@@ -14,6 +16,10 @@ def notices(home):
 
 def node_key(home):
     return (home.folder / DATA / "node.key").read_text()
+
+
+def is_final(home, label):
+    return ": final" in home.run("explain", f"{label}.ourclub", check=False)
 
 
 def machines(home):
@@ -77,6 +83,78 @@ class CopiedHome(lab.Test):
         self.assertNotEqual(node_key(self.new), node_key(self.old))
         self.assertEqual(machines(self.new), {(True, False), (False, True)})
         self.assertNotIn("copy", notices(self.new))
+
+
+class SoleSealer(lab.Test):
+    """The copy of a machine that seals alone can fork the page."""
+
+    def setUp(self):
+        self.old, self.reader = lab.Home("ann"), lab.Home("zoe")
+        self.club = lab.Club("ourclub", self.old)
+        self.club.follow(self.reader)
+        self.club.change("set", "www", "A", "192.0.2.1")
+        lab.wait_for(lambda: is_final(self.reader, "www"), "the seal")
+        self.old.stop()
+
+    def start_copy(self):
+        self.new = lab.Home("new", serve=None)
+        subprocess.run(["cp", "-a", self.old.folder / ".config", self.old.folder / ".local", self.new.folder], check=True)
+        self.new.run("serve", "--background")
+        self.addCleanup(self.new.run, "serve", "--stop", check=False)
+        lab.wait_for(lambda: "may be behind" not in notices(self.new) and self.new.json("peers")["peers"], "the copy to meet zoe")
+
+    def assert_seals(self, home):
+        home.run("set", "printer.ourclub", "192.0.2.3")
+        lab.wait_for(lambda: is_final(self.reader, "printer"), "the seal")
+
+    def test_the_copy_waits_for_the_answer(self):
+        self.start_copy()
+        refused = self.new.execute("djdns", "set", "printer.ourclub", "192.0.2.3", check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn(QUESTION, refused.stderr)
+        self.assertIn("signs nothing for ourclub", notices(self.new))
+        problems = [(row["code"], row["severity"]) for row in self.new.json("status", check=False)["problems"]]
+        self.assertEqual(problems.count(("copied-home", "error")), 1, problems)
+
+        watch = "watch", "--once", "--no-desktop", "--json"
+        self.assertIn('"kind":"copy"', self.new.run(*watch))
+        self.assertNotIn('"kind":"copy"', self.new.run(*watch))
+
+        # A presence is taken, and would be sealed within a second.
+        height = self.new.json("page", "show", "ourclub")["height"]
+        self.new.run("host", "ourclub", "--name", "Annie")
+        time.sleep(3)
+        self.assertEqual(self.new.json("page", "show", "ourclub")["height"], height)
+
+        self.new.run("machines", "--old-machine", "gone")
+        lab.wait_for(lambda: self.new.json("page", "show", "ourclub")["height"] > height, "the seal that has waited")
+        self.assert_seals(self.new)
+
+    def test_the_console_takes_the_answer(self):
+        self.start_copy()
+        ann = Person(self.new)
+        self.addCleanup(ann.leave)
+        ann.sees(QUESTION, "signs nothing for ourclub")
+        ann.click("The old machine is gone for good")
+        ann.click("Yes, go on")
+        ann.sees("This machine takes the place of the old machine")
+        self.assert_seals(self.new)
+
+    def test_a_confirmed_page_needs_no_answer(self):
+        self.start_copy()
+        self.assertTrue(self.new.json("page", "confirm", "ourclub")["was_waiting"])
+        self.new.run("serve", "--restart")
+        self.assertIn(QUESTION, notices(self.new))
+        self.assertNotIn("signs nothing", notices(self.new))
+        self.assert_seals(self.new)
+
+    def test_a_container_that_restarts_is_no_copy(self):
+        # An entry point often gives the volume to the container's user at each start.
+        subprocess.run(["chown", "-R", "--reference", self.old.folder / DATA, self.old.folder / DATA], check=True)
+        self.old.start()
+        self.assertNotIn(QUESTION, notices(self.old))
+        lab.wait_for(lambda: "may be behind" not in notices(self.old), "the machine to meet zoe")
+        self.assert_seals(self.old)
 
 
 lab.main()

@@ -93,6 +93,8 @@ serve() {
     HOME=/mnt/home-$1 "${then[@]}" /mnt/djdns serve ${needs_data_dir:+--data-dir "/mnt/$1"} "${@:2}" > "$1.log" 2>&1 &
     daemons[$1]=$!
     soon has_started "$1"
+    # An unpacked node is a copy, which signs nothing until its user has answered. Without that question the command fails.
+    if on "$1" machines --old-machine gone --json > answer 2> /dev/null; then mv answer "$1.answer"; fi
 }
 has_started() {
     kill -0 "${daemons[$1]}" 2> /dev/null || fail "$1 does not start: $(tail -n 3 "$1.log")"

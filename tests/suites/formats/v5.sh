@@ -41,7 +41,7 @@ keep 'page follow --tree' n page follow valley --tree; keep 'page follow --no-tr
 works n key new nora; keep 'found --alone' n found shop.valley --alone --request-link
 start b c i r
 need_no_damage a b c i r z
-stop z; soon has shop a requests valley; keep 'machines --old-machine' a machines --old-machine gone
+stop z; soon has shop a requests valley; cp a.answer 'json/machines --old-machine'
 keep_each a status 'status --check' inbox 'page list --tree' 'page list --all' 'page successors choir' 'page participants ourclub' 'people ourclub' \
     'people ourclub lending' 'people orchard show dan' 'proposals board' 'admit board' 'requests valley --all' 'explain www.farm.valley' 'share list'
 keep_metrics 8041

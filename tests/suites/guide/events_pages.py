@@ -74,6 +74,7 @@ def fork_page(friends):
     home.run("host", "mylab")
 
     home.execute("cp", "-a", original, copy)
+    home.run("--data-dir", copy, "machines", "--old-machine", "gone")
     set_clocks_ahead(friends, 120)
     home.run("set", "nas.mylab", "192.0.2.20")
     home.run("--data-dir", copy, "set", "nas.mylab", "192.0.2.21")

@@ -28,6 +28,7 @@ def copy_directories(source, target):
     if source.name == "windows":
         # Files from Windows have no private mode.
         target.execute("chmod", "-R", "go=", "moved")
+    target.run("machines", "--old-machine", "gone")
 
 
 class Moving(lab.Test):

@@ -72,6 +72,11 @@ pub fn headline(problem: &Problem) -> Headline<'_> {
             "a page has two histories, and is not updated until you choose one",
             NOTICES_HEADLINE,
         ),
+        Other(OtherProblem(InternalProblem::CopiedHome(question)))
+            if !question.stopped_pages.is_empty() =>
+        {
+            (13, "this machine's data is a copy, and it waits for your answer", NOTICES_HEADLINE)
+        }
         PageBehind { .. } => (
             13,
             "this node may be behind on a page, and takes no changes of it yet",
