@@ -78,6 +78,7 @@ struct AgentStore {
 #[derive(Clone)]
 pub(crate) struct ListedAgent {
     pub page: Governance,
+    pub owner: Owner,
     /// Its whole name, without the final dot.
     pub name: String,
     pub entry: AgentEntry,
@@ -383,7 +384,7 @@ pub(crate) fn agents_in_pages(node: &Node) -> Vec<ListedAgent> {
     let listed = agents_listed_in_pages(node);
     let named = |(page, owner, entry): (Governance, Owner, AgentEntry)| {
         let name = owner.at(page.page().name()).ok()?.to_string();
-        Some(ListedAgent { page, name: name.trim_end_matches('.').to_owned(), entry })
+        Some(ListedAgent { page, owner, name: name.trim_end_matches('.').to_owned(), entry })
     };
     listed.into_iter().filter_map(named).collect()
 }

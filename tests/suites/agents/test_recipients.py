@@ -17,6 +17,10 @@ def ask(home, *options):
     return home.execute("djdns", "agent", "ask", "work", "--input", "-", *options, input="dear diary", check=False)
 
 
+def find_dans_beacon():
+    return re.search(r'DMCT:[^\s"]+/[^\s"]+', ann.run("resolve", "helper.ourclub", "AGENT"))[0]
+
+
 def call_tool(home, name, **arguments):
     request = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": name, "arguments": arguments}}
     return json.loads(home.run("mcp", input=json.dumps(request) + "\n"))["result"]
@@ -72,8 +76,7 @@ class Recipients(lab.Test):
         key = eve.json("agent", "new", "guest", "--capability", "guest", "--run", PROGRAM, "--only-from", "anyone")["agent"]
         # The record names Dan's machine, which gets the card of Eve's agent with her message.
         eve.run("agent", "send", "helper.ourclub", "hello", "--from", "guest")
-        beacon = re.search(r'DMCT:[^\s"]+/[^\s"]+', ann.run("resolve", "helper.ourclub", "AGENT"))[0]
-        ann.run("set", "--page", "ourclub", "guest", "AGENT", key, beacon, "guest")
+        ann.run("set", "--page", "ourclub", "guest", "AGENT", key, find_dans_beacon(), "guest")
         self.approve()
         lab.wait_for(lambda: ann.json("agent", "find", "guest"), "the record")
         done = ann.execute("djdns", "agent", "ask", "guest", "--input", "-", "--within", "20s", input="dear diary", check=False)
@@ -82,6 +85,8 @@ class Recipients(lab.Test):
 
     def test_a_removal_ends_tasks_in_both_directions(self):
         ann.run("agent", "new", "own", "--page", "ourclub", "--capability", "other", "--run", PROGRAM, "--only-from", dan.json("peers")["node"])
+        # This name is not surely Dan's, because Ann proposes it. So it outlasts his removal.
+        ann.run("set", "--page", "ourclub", "alias", "AGENT", dan.json("agent", "list")[0]["agent"], find_dans_beacon(), "work")
         self.approve()
 
         def ask_ann():
@@ -92,15 +97,24 @@ class Recipients(lab.Test):
         dan.run("agent", "tasks", "--clear")
         dan.stop()
         waiting = ask(ann, "--to", "helper.ourclub", "--no-wait").stdout.strip()
-        ann.run("people", "remove", "dan", "--keep-grants", "--yes")
+        ann.run("people", "remove", "dan", "--yes")
         self.approve()
         self.assertIn("former member", ann.execute("djdns", "agent", "result", waiting, check=False).stderr)
 
         dan.start()
-        for options in [], ["--to", "helper.ourclub"]:
+        club.members = ann, ben, cleo
+        for options in [], ["--to", "alias.ourclub"]:
             lab.wait_for(lambda options=options: "former member" in ask(ben, "--no-wait", *options).stderr, "the removal at Ben's")
         self.assertIn("only from senders that its owner has chosen", ask_ann().stderr)
         self.assertEqual([task for task in received(dan) if task["state"] == "completed"], [])
+
+    def test_an_agent_that_the_club_has_left_her_can_be_named(self):
+        cleo.run("agent", "new", "kept", "--page", "ourclub", "--capability", "kept", "--run", PROGRAM, "--only-from", "anyone")
+        self.approve()
+        ann.run("people", "remove", "cleo", "--keep-grants", "--yes")
+        self.approve()
+        lab.wait_for(lambda: not ann.json("agent", "find", "kept")[0]["is_trusted"], "the removal")
+        self.assertEqual(ann.run("agent", "ask", "kept", "--to", "kept.ourclub", "--input", "-", input="hello"), "hello")
 
 
 lab.main()

@@ -2,7 +2,7 @@
 
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::Governance;
-use djdns_node::{Node, retention::choice::PageChooser};
+use djdns_node::{Node, log::former_names, retention::choice::PageChooser};
 
 use super::{ListedAgent, agents_in_pages, recipient, recorded_node};
 use crate::{Agents, Recipient, RequestedTask, api::AgentError, asked::Withdrawal, home_proof};
@@ -14,7 +14,7 @@ pub(crate) enum AgentOwner {
     Trusted,
     /// The agent gets a task only if the user names it.
     Stranger,
-    /// A person who has left the page that lists the agent. The name is still the club's, so it gets no task.
+    /// A person who was removed from the page that lists the agent, and has not been left the name. The agent gets no task.
     FormerMember,
 }
 
@@ -40,7 +40,7 @@ impl<'a> Recipients<'a> {
     }
 
     pub(crate) fn find_owner(&self, agents: &Agents, listed: &ListedAgent) -> AgentOwner {
-        let ListedAgent { page, entry, .. } = listed;
+        let ListedAgent { page, owner, entry, .. } = listed;
         if agents.own_agent(&entry.agent).is_some() {
             return AgentOwner::Trusted;
         }
@@ -58,7 +58,9 @@ impl<'a> Recipients<'a> {
 
         if is_members && is_own_club {
             AgentOwner::Trusted
-        } else if !is_members && machines.any(|key| is_former_machine(self.node, page, &key)) {
+        } else if !is_members
+            && machines.any(|key| former_names::is_closed(self.node, page, owner, &key))
+        {
             AgentOwner::FormerMember
         } else {
             AgentOwner::Stranger

@@ -295,7 +295,7 @@ fn an_idle_agent_knows_when_a_request_is_due() {
         world.run(1);
         if now >= due {
             // The daemon also looks when requests have ended.
-            let next = world.node(1).next_request_time(djdns_base::time::Timestamp(now));
+            let next = world.node(1).next_request_time(Timestamp(now));
             due = if errands.is_empty() { next.map_or(u64::MAX, |next| next.0) } else { now + 1 };
             looks += 1;
         }
