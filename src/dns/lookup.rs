@@ -255,6 +255,10 @@ impl<'v> LookupState<'v> {
                 "this is a page's name with a search domain appended, so it is not forwarded";
             self.answer.add_extended_error(EDE_SYNTHESIZED, text);
             self.answer_special_name(name, name.wire(), unless_own(Rcode::NXDOMAIN), None);
+        } else if let Some(rcode) = self.view.deny_name_beside_subpage(name) {
+            let text = "no trusted page has this name, which needs the root page of its hierarchy";
+            self.answer.add_extended_error(EDE_SYNTHESIZED, text);
+            self.answer_special_name(name, name.wire(), unless_own(rcode), None);
         } else if self.view.may_be_private(name) && !self.view.is_reserved_for_network(name) {
             let text = "the file `anchors` with the trusted pages is damaged or missing";
             self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);

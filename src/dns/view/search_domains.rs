@@ -5,11 +5,12 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use djdns_page::{name::Name, outside_use::OutsideUse, record::RecordType};
+use djdns_page::{icann, name::Name, outside_use::OutsideUse, record::RecordType};
 
 use super::{Authority, View};
 use crate::{
-    forward::home::HomeZones, query_name::QueryName, suffix, upstream::home_network::HomeNetwork,
+    Rcode, forward::home::HomeZones, query_name::QueryName, suffix,
+    upstream::home_network::HomeNetwork,
 };
 
 /// The domains that clients may append to a name, and whose names may reach the network's resolver.
@@ -78,6 +79,28 @@ impl View {
         }
     }
 
+    /// The response code for a name in the hierarchy of a trusted subpage whose root is not trusted, as `mail.ct` is beside `ff.ct`.
+    /// No upstream resolver knows such a name, unless a rule or the network says so. `None` for other names.
+    pub(crate) fn deny_name_beside_subpage(&self, name: &QueryName) -> Option<Rcode> {
+        let top = name.suffix(name.labels().checked_sub(1)?);
+        if self.root.is_some() || icann::is_delegated(&top[1..top.len() - 1]) {
+            return None;
+        }
+
+        let has_anchor_below = |above: &[u8]| {
+            let mut anchors = self.anchors.keys().filter_map(|anchor| QueryName::read(anchor));
+            anchors.any(|anchor| anchor.cut_at(above).is_some())
+        };
+        let is_denied = has_anchor_below(top)
+            && OutsideUse::for_name(&name.to_name()).is_none()
+            && !self.is_in_network_zone(name)
+            && !self.special.is_excepted(name);
+
+        // NXDOMAIN would deny the names below it too (RFC 8020).
+        is_denied
+            .then(|| if has_anchor_below(name.wire()) { Rcode::NOERROR } else { Rcode::NXDOMAIN })
+    }
+
     /// Whether a name belongs to this network and is reserved for such use. Any other search domain may be a page's name.
     pub(crate) fn is_reserved_for_network(&self, name: &QueryName) -> bool {
         self.is_in_network_zone(name) && OutsideUse::for_name(&name.to_name()).is_some()
@@ -89,7 +112,7 @@ mod tests {
     use djdns_base::id::Id;
 
     use super::*;
-    use crate::{Answer, Rcode, Special};
+    use crate::{Answer, Special};
 
     fn name(text: &str) -> Name {
         Name::parse(text).unwrap()
@@ -117,6 +140,25 @@ mod tests {
 
         let with_rule = view.with_special(Special::except([name("ourclub.lan")]));
         assert!(is_forwarded(&with_rule, "ourclub.lan"));
+    }
+
+    #[test]
+    fn names_beside_a_subpage_stay_here() {
+        let mut view = View::new();
+        for page in ["ff.ct", "example.org", "lab.corp"] {
+            view = view.with_anchor(&name(page), Id::hash(&[page.as_bytes()]));
+        }
+
+        for (text, rcode) in [("mail.ct", Rcode::NXDOMAIN), ("ct", Rcode::NOERROR)] {
+            let answer = Answer::look_up(&view, &QueryName::from(&name(text)), RecordType::A);
+            assert_eq!((answer.rcode, answer.outside.is_some()), (rcode, false), "{text}");
+        }
+        for text in [".", "www.mesh", "other.org"] {
+            assert!(is_forwarded(&view, text), "{text}");
+        }
+        assert_eq!(view.deny_name_beside_subpage(&QueryName::from(&name("www.corp"))), None);
+        assert!(is_forwarded(&view.with_special(Special::except([name("ct")])), "mail.ct"));
+        assert!(is_forwarded(&view.with_network_zones([name("ct")].into()), "mail.ct"));
     }
 
     #[test]
