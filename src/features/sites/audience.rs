@@ -2,7 +2,7 @@
 //!
 //! A page's history names every version of its sites. So without this rule, any reader could fetch a file that the club has removed.
 
-use djdns_base::time::Timestamp;
+use djdns_base::{id::Id, time::Timestamp};
 
 use crate::{limits::SITE_REPLACED_PUBLIC_PERIOD, retention::RetainedVersion};
 
@@ -30,25 +30,57 @@ impl VersionAudience {
     }
 }
 
+/// Whether a peer gets a part, given the versions with that part that are open to it, and those that are closed to it.
+///
+/// Anyone can list an old version's root in a page of her own. So a closed part is opened only by its own page, by a page for which
+/// `is_member` holds, or by a version that was published here.
+pub(crate) fn is_part_open(
+    open: &[RetainedVersion],
+    closed: &[RetainedVersion],
+    is_member: impl Fn(&Id) -> bool,
+) -> bool {
+    open.iter().any(|version| {
+        let is_of_its_page = |other: &RetainedVersion| other.page == version.page;
+        closed.is_empty()
+            || closed.iter().any(is_of_its_page)
+            || version.is_own
+            || is_member(&version.page)
+    })
+}
+
 #[cfg(test)]
 mod tests {
-    use djdns_base::id::Id;
     use djdns_page::{name::Owner, rdata::SiteRecord};
 
     use super::{VersionAudience::*, *};
 
     const DAY: u64 = 86_400;
 
-    fn audience(unused_since: u64, is_current: bool, now: u64) -> VersionAudience {
-        let version = RetainedVersion {
-            page: Id::ZERO,
+    fn version(page: Id, unused_since: u64) -> RetainedVersion {
+        RetainedVersion {
+            page,
             owner: Owner::apex(),
             record: SiteRecord { root: Id::ZERO, manifest_bytes: 1, files: 1, bytes: 1 },
             is_own: false,
             was_served: true,
             unused_since: Timestamp(unused_since),
-        };
-        VersionAudience::for_version(&version, is_current, Timestamp(now))
+        }
+    }
+
+    fn audience(unused_since: u64, is_current: bool, now: u64) -> VersionAudience {
+        VersionAudience::for_version(&version(Id::ZERO, unused_since), is_current, Timestamp(now))
+    }
+
+    #[test]
+    fn a_strangers_page_opens_no_replaced_part() {
+        let replaced = [version(Id::ZERO, DAY)];
+        let elsewhere = [version(Id::hash(&[b"other"]), 0)];
+        assert!(!is_part_open(&elsewhere, &replaced, |_| false));
+        assert!(!is_part_open(&[], &[], |_| true));
+
+        assert!(is_part_open(&elsewhere, &[], |_| false));
+        assert!(is_part_open(&elsewhere, &replaced, |_| true));
+        assert!(is_part_open(&[version(Id::ZERO, 0)], &replaced, |_| false));
     }
 
     /// W1 accepts: any peer, for a version that is listed, was replaced within a day, or is not replaced finally.

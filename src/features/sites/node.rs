@@ -18,7 +18,7 @@ use djdns_store::files::SITE_VERSIONS;
 use tokio::sync::Notify;
 
 use super::{
-    Manifest, SitePart,
+    Manifest, SitePart, audience,
     audience::VersionAudience,
     built_in, retention,
     retention::{ListedVersion, RetainedVersion},
@@ -211,7 +211,13 @@ pub(crate) fn may_send_site_part(node: &Node, peer: &PublicKey, root: &Id) -> bo
             }),
         }
     };
-    find_versions_with_part(node, root).iter().any(is_for_peer)
+    let (open, closed): (Vec<_>, Vec<_>) =
+        find_versions_with_part(node, root).into_iter().partition(is_for_peer);
+    let is_member = |id: &Id| {
+        let page = node.page(id).filter(|page| !page.page().is_demonstration());
+        page.is_some_and(|page| page.is_members_machine(&node.key()))
+    };
+    audience::is_part_open(&open, &closed, is_member)
 }
 
 /// Whether a version is the site of its name, as ratified or as sealed.
