@@ -73,6 +73,8 @@ keep_each() {
     local line words
     for line in "${@:2}"; do
         read -ra words <<< "$line"
+        # `status` names a root page only if there is one, and the demonstration has stopped.
+        [ "$line" != status ] || [ "$(field 'j["root"]' "$1" status)" != None ] || works "$1" demo
         keep "$line" "$1" "${words[@]}"
     done
 }

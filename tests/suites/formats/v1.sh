@@ -10,6 +10,10 @@ echo 1797629400 >made; set_clock 0
 serve data --dns 127.0.0.1:5301 --http off --listen off --upstream 127.0.0.1:9
 
 resolves() { is "$1" "$(field '" ".join(sorted(a["data"] for a in j["answers"]))' data resolve "$1" A)" "$2"; }
+# The demonstration has stopped, and the real page that was reached through it has an anchor.
+resolves brickwindows.ff.ct ''
+resolves www.club.ff.ct 192.0.2.80
+works data demo
 resolves brickwindows.ff.ct '192.0.2.42 198.51.100.42'
 resolves www.club.ff.ct 192.0.2.80
 resolves x.guests.club.ff.ct 192.0.2.9

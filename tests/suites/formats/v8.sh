@@ -17,7 +17,7 @@ start u; need '192.0.2.1$' u resolve www.ourclub; lacks 'djdns repair' u status;
 need 192.0.2.66 t resolve www.ourclub --offline
 
 # The page names neither the machine of the second backup nor the restored one, but the machine before them.
-need 'djdns host band' s status; keep 'status (restored)' s status
+need 'djdns host band' s status; works s demo; keep 'status (restored)' s status
 rm -r s; keep restore s restore second.backup --yes; need 'djdns host band' s status
 
 start g a b c
