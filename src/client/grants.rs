@@ -33,9 +33,6 @@ use crate::propose::{plan::EditPlan, proposer::Proposer};
 /// The most removals that wait to become final (choice: several of the largest batches).
 const PENDING_REMOVALS_MAX: usize = 4 * ROSTER_BATCH_MAX;
 
-/// The reason that voters read if the user gives none.
-const DEFAULT_REASON: &str = "its holder is no longer a member";
-
 /// What was done about one grant.
 pub struct RevocationResult {
     pub grant: AccessGrant,
@@ -94,7 +91,7 @@ impl Client {
         key: Option<&SecretKey>,
         options: &ProposeOptions,
     ) -> Vec<RevocationResult> {
-        let reason = options.reason.clone().unwrap_or_else(|| DEFAULT_REASON.to_owned());
+        let reason = options.reason.clone().unwrap_or_else(|| ends::DEFAULT_REASON.to_owned());
         let options = ProposeOptions { reason: Some(reason), ..options.clone() };
 
         let end = |grant: &AccessGrant| RevocationResult {

@@ -563,7 +563,7 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
         sealing.store.save_pending();
         Node::shorten_due_logs(&sealing);
         let next = sealing.run_due_seals();
-        djdns_node::held_ballots::release_due(&sealing);
+        djdns_node::submit::held_ballots::release_due(&sealing);
         Some(next)
     };
     while let Ok(next) = spawn_blocking(seal.clone()).await {

@@ -74,7 +74,6 @@ pub mod flow;
 pub mod follow_policy;
 pub mod follower;
 pub mod freshness;
-pub mod held_ballots;
 pub mod history;
 pub mod hooks;
 pub mod import;

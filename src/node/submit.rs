@@ -1,5 +1,7 @@
 //! Admits statements of this machine's participants: all of a request, or none.
 
+pub mod held_ballots;
+
 use djdns_api::{
     error::submit::SubmitError,
     failure::{Failure, FailureKind},
@@ -14,7 +16,7 @@ use djdns_governance::{
 use djdns_store::Record;
 
 use super::{
-    Node, NodeState, flow, held_ballots,
+    Node, NodeState, flow,
     log::{
         append::PendingAppend,
         replay::{Cause, Note},

@@ -18,8 +18,10 @@ use djdns_governance::{
     statement::Statement,
 };
 
-use super::DEFAULT_REASON;
 use crate::{Client, ClientError, Result, propose::proposer::Proposer, signing};
+
+/// The reason that voters read if the user gives none.
+pub(super) const DEFAULT_REASON: &str = "its holder is no longer a member";
 
 /// Proposes the ends of these members' names, or takes them back if the members keep their grants.
 ///

@@ -12,11 +12,14 @@ use djdns_api::{
 };
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::{
-    Governance, Proposal, State, ballot::Choice, operation::Change, presence::Presence,
+    Governance, Proposal, State,
+    ballot::Choice,
+    operation::{Change, Register},
+    presence::Presence,
 };
-use djdns_node::{held_ballots, state::FormerMember};
+use djdns_node::{Node, state::FormerMember, submit::held_ballots};
 
-use super::{Api, grants, name_ends, registry::Handlers, survey::NodeSurvey};
+use super::{Api, grants, registry::Handlers, survey::NodeSurvey};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListGrants { filter }| Ok(grants::list_grants(cx.api, &filter)));
@@ -43,9 +46,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         };
         let mut grants = holdings.revocable_grants();
         grants.retain(|grant| {
-            grant.is_sure
-                && !holdings.takes_part
-                && !name_ends::has_proposal(cx.node, grant, is_approved)
+            grant.is_sure && !holdings.takes_part && !has_proposal(cx.node, grant, is_approved)
         });
         Ok(grants)
     });
@@ -214,8 +215,19 @@ fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<RemovedMe
         // A link stays until the next seal, but needs nothing more.
         let has_passed =
             |page: &Governance, end: &Proposal| ends_name(end) && page.state(end) == State::Passed;
-        grants.retain(|grant| !name_ends::has_proposal(api.node, grant, has_passed));
+        grants.retain(|grant| !has_proposal(api.node, grant, has_passed));
         RemovedMemberGrants { page: page.page().name().clone(), member: former.key, grants }
     };
     recent.into_iter().map(left).filter(|left| !left.grants.is_empty()).collect()
+}
+
+/// Whether an open operation on the name of a grant fits.
+pub(super) fn has_proposal(
+    node: &Node,
+    grant: &AccessGrant,
+    fits: impl Fn(&Governance, &Proposal) -> bool,
+) -> bool {
+    let Some((id, owner)) = grant.entry() else { return false };
+    let Some(page) = node.page(&id) else { return false };
+    page.proposals_on(&Register::Entry(owner)).any(|proposal| fits(&page, proposal))
 }

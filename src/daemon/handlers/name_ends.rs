@@ -23,7 +23,7 @@ use djdns_governance::{
 };
 use djdns_node::{
     Node,
-    held_ballots::{self, HeldBallot},
+    submit::held_ballots::{self, HeldBallot},
 };
 use djdns_page::{entry::RecordSet, name::Owner};
 
@@ -258,17 +258,6 @@ fn list_owned_entries(page: &Governance, member: PublicKey, owned: &BTreeSet<Own
     all.filter(is_hers).filter(has_records).collect()
 }
 
-/// Whether an open operation on the name of a grant fits.
-pub(super) fn has_proposal(
-    node: &Node,
-    grant: &AccessGrant,
-    fits: impl Fn(&Governance, &Proposal) -> bool,
-) -> bool {
-    let Some((id, owner)) = grant.entry() else { return false };
-    let Some(page) = node.page(&id) else { return false };
-    page.proposals_on(&Register::Entry(owner)).any(|proposal| fits(&page, proposal))
-}
-
 /// Takes the grants out of `lasting` that end with an open removal of their member.
 pub(super) fn take_ending_grants(
     node: &Node,
@@ -286,5 +275,7 @@ pub(super) fn take_ending_grants(
     let waits = |_: &Governance, end: &Proposal| {
         end.waits_for_removal(&member) && has_proposed_removal(end.statement().author())
     };
-    lasting.extract_if(.., |grant| grant.is_sure && has_proposal(node, grant, waits)).collect()
+    lasting
+        .extract_if(.., |grant| grant.is_sure && member_grants::has_proposal(node, grant, waits))
+        .collect()
 }

@@ -11,7 +11,7 @@ use djdns_api::{
     failure::Failure,
 };
 use djdns_base::features::FeatureList;
-use djdns_node::{Node, Progress, held_ballots};
+use djdns_node::{Node, Progress, submit::held_ballots};
 use djdns_os::{control_socket, users};
 
 use super::{

@@ -15,7 +15,7 @@ use djdns_governance::{
     Governance, Refusal, State, limits::BATCH_ROWS_MAX, operation::Register, presence::Presence,
     statement::Statement,
 };
-use djdns_node::{Node, held_ballots, log::verify_parallel::admit_all};
+use djdns_node::{Node, log::verify_parallel::admit_all, submit::held_ballots};
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
 
 use super::{Api, operations, quorum};
