@@ -37,6 +37,7 @@ pub use album::Album;
 pub(crate) use doubt::of_target;
 pub use doubt::{WORD_BYTES_MAX, doubt, joining_hint, of_owner};
 pub(crate) use fault::Fault;
+pub use map_names::lowercase_names;
 pub(crate) use map_names::map_names;
 use schema::RdataFieldKind;
 pub use tags::TagsRecord;
@@ -44,6 +45,7 @@ pub use token::{Step, Token, Tokens};
 pub use track::Track;
 pub use web::{ServiceRecord, SiteRecord};
 use words::TokenCursor;
+pub(crate) use words::push_unescaped;
 
 /// Why octets, or a text, are not data of a record type (P8).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -87,6 +87,8 @@ pub enum ZoneFault {
     LookAlike(LookAlike),
     #[error("a comment begins with `;`, not with `#`")]
     Comment,
+    #[error("this is a marker of a merge conflict. Resolve the conflict first")]
+    ConflictMarker,
     #[error("$GENERATE: `{0}` is not a range: expected `1-20` or `0-100/10`")]
     Range(String),
     #[error("$GENERATE: `{0}` has a wrong modifier: expected `$`, or `${{offset,width,base}}`")]
@@ -172,6 +174,11 @@ pub fn read_encoded(
         .map_err(|(at, fault)| ZoneError::at(&text, at, fault))
 }
 
+/// Whether a word marks a side of a merge conflict, as git writes it.
+pub fn is_conflict_marker(word: &[u8]) -> bool {
+    matches!(word, b"<<<<<<<" | b"|||||||" | b"=======" | b">>>>>>>")
+}
+
 /// Whether the buffers that [`read`] reserves for a text can be allocated.
 pub fn fits_in_memory(text: &[u8]) -> bool {
     records::RecordCollector::try_reserve_for_text(text).is_some()
@@ -234,6 +241,7 @@ fn read_contents(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rdata;
 
     fn read_text(text: &str) -> ZoneContents {
         let page = Name::parse("ct").unwrap();
@@ -299,6 +307,66 @@ mod tests {
         // A name that looks absolute, and that the file has.
         check("api CNAME web.dev\nweb.dev A 192.0.2.1", &["api", "web.dev"], None);
         check("api CNAME web.dev\n", &["api"], Some("has no final dot"));
+    }
+
+    /// Each record of a file that is read as the page `ct.`.
+    fn records(text: &str) -> Vec<String> {
+        let contents = read_text(text);
+        assert_eq!(contents.left_out, 0, "{:?}", contents.warnings);
+        let mut records = Vec::new();
+        for (owner, sets) in contents.entries {
+            for (rtype, data) in
+                sets.iter().flat_map(|set| set.rdata.iter().map(|data| (set.rtype, data)))
+            {
+                let mut record = format!("{owner} {rtype} ");
+                rdata::write_text(rtype, &data.0, rdata::Style::Mnemonic, &mut record);
+                records.push(record);
+            }
+        }
+        records
+    }
+
+    /// As named-compilezone 9.18 prints them.
+    #[test]
+    fn generated_data_loses_its_outer_quotes() {
+        for (line, record) in [
+            (r#"MX "10 relay$""#, "MX 10 relay7.ct."),
+            ("MX 10 relay$", "MX 10 relay7.ct."),
+            (r#"60 IN TXT "\"v=spf1 ip4:192.0.2.$ -all\"""#, r#"TXT "v=spf1 ip4:192.0.2.7 -all""#),
+            (r#"TXT "a $;b""#, r#"TXT "a" "7""#),
+            (r#"TXT "a\\$\$""#, r#"TXT "a\\7$""#),
+        ] {
+            assert_eq!(records(&format!("$GENERATE 7-7 h$ {line}")), [format!("h7 {record}")]);
+        }
+        assert_eq!(refused("\n$GENERATE 1-2 h$ TXT \"\\\"a\""), (2, 1, ZoneFault::OpenQuote));
+    }
+
+    #[test]
+    fn generated_names_do_not_become_the_current_name() {
+        let zone = "a A 192.0.2.1\n$GENERATE 1-1 h$ A 192.0.2.2\n MX 1 a";
+        assert_eq!(records(zone), ["a A 192.0.2.1", "a MX 1 a.ct.", "h1 A 192.0.2.2"]);
+        assert_eq!(refused("$GENERATE 1-1 h$ A 192.0.2.2\n MX 1 a").2, ZoneFault::NoOwner);
+    }
+
+    #[test]
+    fn an_soa_at_another_name_is_no_loss() {
+        let export = "$ORIGIN .\n@ 60 SOA a. b. 1 2 3 4 5\n@ NS a.\nwww.ct. A 192.0.2.1";
+        assert_eq!(records(export), ["www A 192.0.2.1"]);
+        assert_eq!(ttls(export), [60]);
+        assert_eq!(read_text(&format!("{export}\n@ MX 1 a.\n A 192.0.2.1")).left_out, 1);
+    }
+
+    #[test]
+    fn a_target_counts_once_in_any_letter_case() {
+        let zone = "a MX 1 Mail\na MX 1 mail\na MX 65 b\na MX 97 b";
+        assert_eq!(records(zone), ["a MX 1 Mail.ct.", "a MX 65 b.ct.", "a MX 97 b.ct."]);
+    }
+
+    #[test]
+    fn a_merge_conflict_is_named() {
+        for zone in ["a A 192.0.2.1\n<<<<<<< HEAD", "a TXT ( x\n<<<<<<< HEAD\n y )", "\n======="] {
+            assert_eq!(refused(zone), (2, 1, ZoneFault::ConflictMarker), "{zone}");
+        }
     }
 
     #[test]

@@ -1,9 +1,13 @@
 //! Reads the files that a zone file includes.
 //!
 //! A job reads files that other people commit, and an error quotes its input. So a zone file reaches only ordinary files in its own folder.
+//!
+//! Knot looks for a file beside the file that includes it. BIND and NSD start from their working folder, which is usually that of the zone
+//! file, and otherwise that of the command. A file does not say whom it was written for, so all readings have to lead to the same file.
 
 use std::{
-    fs,
+    collections::BTreeMap,
+    env, fs,
     path::{Component, Path, PathBuf},
 };
 
@@ -22,6 +26,10 @@ const BYTES_MAX: u64 = 256 * MIB as u64;
 /// The files that one zone file has included so far.
 struct IncludeReader {
     folder: PathBuf,
+    /// The folder of the command.
+    working_folder: Option<PathBuf>,
+    /// The zone file, as the user has named it.
+    zone_path: PathBuf,
     /// The key directory and the data directory.
     private: Vec<PathBuf>,
     files: usize,
@@ -42,7 +50,14 @@ impl Client {
 
         let private =
             [self.key_dir()?, self.data_dir()?].into_iter().flat_map(fs::canonicalize).collect();
-        let mut reader = IncludeReader { folder: folder.to_owned(), private, files: 0, bytes: 0 };
+        let mut reader = IncludeReader {
+            folder: folder.to_owned(),
+            working_folder: env::current_dir().ok(),
+            zone_path: zone.path.clone(),
+            private,
+            files: 0,
+            bytes: 0,
+        };
         let mut text = Vec::new();
         reader.append_text(&mut text, &zone.path, folder, &zone.text, 0)?;
         Ok(ZoneFile::new(zone.path, text))
@@ -59,34 +74,45 @@ impl IncludeReader {
         bytes: &[u8],
         depth: usize,
     ) -> Result<()> {
-        let (text, includes) = zonefile::find_includes(bytes)
+        let (text, mut includes) = zonefile::find_includes(bytes)
             .map_err(|error| ClientError::refused(format!("{}, {error}", name.display())))?;
+        let refuse = |Include { path, line, .. }: &Include, cause: String| {
+            let name = name.display();
+            ClientError::refused(format!("{name}, line {line}: `{path}` is not included: {cause}"))
+        };
 
-        zonefile::join_includes(joined, &text, &includes, |joined, Include { path, line, .. }| {
-            let refuse = |cause: String| {
-                ClientError::refused(format!(
-                    "{}, line {line}: `{path}` is not included: {cause}",
-                    name.display()
-                ))
-            };
-            let real = self.locate(folder, Path::new(path), depth).map_err(refuse)?;
+        let mut files = BTreeMap::new();
+        for include in &mut includes {
+            if depth == DEPTH_MAX {
+                let cause = format!("more than {DEPTH_MAX} files include each other in a row");
+                return Err(refuse(include, cause));
+            }
+            let real = self.locate(folder, include).map_err(|cause| refuse(include, cause))?;
+            include.path = self.shorten(&real);
+            files.insert(include.line, real);
+        }
 
+        zonefile::join_includes(joined, &text, &includes, |joined, include| {
+            let real = &files[&include.line];
             let limit = InputLimit {
                 bytes: BYTES_MAX,
                 of: "all included files",
                 remedy: "Split the zone into subpages",
             };
-            let bytes = input::read_file(&real, limit)?;
+            let bytes = input::read_file(real, limit)?;
             (self.files, self.bytes) = (self.files + 1, self.bytes + bytes.len() as u64);
             if self.files > FILES_MAX || self.bytes > BYTES_MAX {
-                return Err(refuse(format!(
-                    "a zone can include {FILES_MAX} files, with {} MiB together",
-                    BYTES_MAX / MIB as u64
-                )));
+                return Err(refuse(
+                    include,
+                    format!(
+                        "a zone can include {FILES_MAX} files, with {} MiB together",
+                        BYTES_MAX / MIB as u64
+                    ),
+                ));
             }
             self.append_text(
                 joined,
-                &name.with_file_name(path),
+                &self.zone_path.with_file_name(&include.path),
                 real.parent().unwrap_or(folder),
                 &bytes,
                 depth + 1,
@@ -94,16 +120,40 @@ impl IncludeReader {
         })
     }
 
-    /// The real path of an included file, or why it may not be read.
-    fn locate(&self, folder: &Path, path: &Path, depth: usize) -> Result<PathBuf, String> {
-        const OUTSIDE: &str = "it is not in the folder of the zone file, or below it";
-        if depth == DEPTH_MAX {
-            return Err(format!("more than {DEPTH_MAX} files include each other in a row"));
+    /// The real path of an included file, or why it may not be read. `folder` is that of the including file.
+    fn locate(&self, folder: &Path, include: &Include) -> Result<PathBuf, String> {
+        let mut found: Option<PathBuf> = None;
+        let mut first_refusal = None;
+        for path in [&include.path].into_iter().chain(&include.unescaped_path) {
+            for start in [folder, &self.folder].into_iter().chain(self.working_folder.as_deref()) {
+                match (self.check_path(start, Path::new(path)), &found) {
+                    (Ok(real), Some(other)) if real != *other => {
+                        return Err(format!(
+                            "it can mean two files, {} and {}\nRename one of them",
+                            self.shorten(other),
+                            self.shorten(&real)
+                        ));
+                    }
+                    (Ok(real), _) => found = Some(real),
+                    (Err(refusal), _) => first_refusal = first_refusal.or(Some(refusal)),
+                }
+            }
         }
+        found.ok_or_else(|| first_refusal.unwrap_or_default())
+    }
+
+    /// A real path, from the folder of the zone file on.
+    fn shorten(&self, real: &Path) -> String {
+        real.strip_prefix(&self.folder).unwrap_or(real).display().to_string()
+    }
+
+    /// The real path of a file, or why it may not be read.
+    fn check_path(&self, start: &Path, path: &Path) -> Result<PathBuf, String> {
+        const OUTSIDE: &str = "it is not in the folder of the zone file, or below it";
 
         let is_below =
             path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
-        let real = fs::canonicalize(folder.join(path))
+        let real = fs::canonicalize(start.join(path))
             .map_err(|error| if is_below { error.to_string() } else { OUTSIDE.to_owned() })?;
         let inside = real.strip_prefix(&self.folder).map_err(|_| OUTSIDE)?;
 

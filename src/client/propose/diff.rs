@@ -8,8 +8,9 @@ use djdns_governance::owners::{OwnerRecord, owned_name_for_record};
 use djdns_page::{
     change::ChangeKind,
     delta::find_record_set,
-    entry::{RecordSet, RecordSets},
+    entry::{Rdata, RecordSet, RecordSets},
     name::{Name, Owner},
+    rdata::lowercase_names,
     record::RecordType,
 };
 
@@ -66,6 +67,7 @@ impl DeletionPolicy {
 
     /// Whether a file with these records of a name agrees with the served records.
     pub(crate) fn leaves_unchanged(self, served: &[RecordSet], in_file: &[RecordSet]) -> bool {
+        let in_file = keep_spelling(served, in_file.to_vec());
         let stays = |set: &RecordSet| {
             in_file.contains(set) || self.keeps_missing_set(set) || set.rtype == RecordType::PAGE
         };
@@ -93,8 +95,8 @@ pub(crate) fn diff_page_with_zone(
     let mut difference = ZoneFileDiff { names, ..ZoneFileDiff::default() };
     for (owner, after) in zone {
         let before = entries.remove(&owner).unwrap_or_default();
-        let mut after =
-            preserve_subpage_link(page, &owner, &before, after.into_vec(), &mut difference.kept)?;
+        let after = keep_spelling(&before, after.into_vec());
+        let mut after = preserve_subpage_link(page, &owner, &before, after, &mut difference.kept)?;
 
         for set in before.iter().filter(|set| scope.keeps_missing_set(set)) {
             let Err(place) = after.binary_search_by_key(&set.rtype, |other| other.rtype) else {
@@ -138,6 +140,28 @@ pub(crate) fn diff_page_with_zone(
     difference.spared.sort_unstable();
     difference.spared.dedup();
     Ok(difference)
+}
+
+/// The records of a file, spelled like the present records from which they differ only in the letter case of a name.
+pub(super) fn keep_spelling(present: &[RecordSet], mut in_file: Vec<RecordSet>) -> Vec<RecordSet> {
+    for set in &mut in_file {
+        let rtype = set.rtype;
+        let Some(old) = find_record_set(present, rtype).filter(|old| old.rdata != set.rdata) else {
+            continue;
+        };
+
+        let lowercase = |data: &Rdata| lowercase_names(rtype, &data.0);
+        let spellings: BTreeMap<Vec<u8>, &Rdata> =
+            old.rdata.iter().map(|data| (lowercase(data), data)).collect();
+        for data in &mut set.rdata {
+            if let Some(spelling) = spellings.get(&lowercase(data)) {
+                data.clone_from(spelling);
+            }
+        }
+        set.rdata.sort();
+        set.rdata.dedup();
+    }
+    in_file
 }
 
 /// The names that stay with the names below them, because they have an owner.

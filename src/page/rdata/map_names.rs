@@ -10,6 +10,11 @@ use crate::record::RecordType;
 /// The type of gateway or relay that is a domain name (RFC 4025 section 2.3, RFC 8777 section 4.2.3).
 const GATEWAY_TYPE_NAME: u8 = 3;
 
+/// A record's data with its names in lower case. Records with the same result mean the same (RFC 4343).
+pub fn lowercase_names(rtype: RecordType, rdata: &[u8]) -> Vec<u8> {
+    map_names(rtype, rdata, &|name| Some(name.to_ascii_lowercase()))
+}
+
 /// A record's data with each name replaced by the result of `map`. Both are in wire form, and `None` keeps a name.
 ///
 /// Data that does not parse as its type stays as it is.

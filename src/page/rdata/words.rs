@@ -98,7 +98,7 @@ pub(super) fn push_token_bytes(token: Token<'_>, out: &mut Vec<u8>) -> Result<()
 }
 
 /// Appends octets written with escapes.
-pub(super) fn push_unescaped(raw: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
+pub(crate) fn push_unescaped(raw: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
     let mut rest = raw.iter();
     while let Some(&byte) = rest.next() {
         match byte {

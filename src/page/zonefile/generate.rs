@@ -1,6 +1,7 @@
 //! `$GENERATE`: one line that stands for many (BIND 9 Administrator Reference Manual, section 8.4.4).
 
 use super::ZoneFault;
+use crate::rdata::{Step, Token, Tokens};
 
 /// The numbers of a `$GENERATE` line.
 pub(super) struct GenerateRange {
@@ -31,6 +32,34 @@ impl GenerateRange {
 
     pub(crate) fn numbers(&self) -> impl Iterator<Item = u32> + use<> {
         (self.start..=self.stop).step_by(self.step as usize)
+    }
+}
+
+/// The text of a quoted word as BIND reads it: `\"` is a quote, and all other escapes stay.
+pub(super) fn unquote(raw: &[u8]) -> Vec<u8> {
+    // Inside quotes, each quote follows the backslash that escapes it.
+    let parts = raw.split_inclusive(|byte| *byte == b'"');
+    let unescaped = parts.map(|part| match part.strip_suffix(b"\\\"") {
+        Some(before) => [before, b"\""],
+        None => [part, b""],
+    });
+    unescaped.flatten().flatten().copied().collect()
+}
+
+/// Appends the fields of expanded data, with the offset of their line.
+pub(super) fn push_fields<'a>(
+    data: &'a [u8],
+    at: usize,
+    fields: &mut Vec<Token<'a>>,
+) -> Result<(), ZoneFault> {
+    let mut tokens = Tokens::new(data);
+    loop {
+        match tokens.step() {
+            Step::Token(token) => fields.push(Token { at, ..token }),
+            Step::EndOfLine | Step::EndOfText => return Ok(()),
+            Step::OpenQuote(_) => return Err(ZoneFault::OpenQuote),
+            Step::Parenthesis(_) => return Err(ZoneFault::Parenthesis),
+        }
     }
 }
 

@@ -8,8 +8,8 @@ use std::{fmt, ops::Range};
 use djdns_base::util::text_file;
 use memchr::{memchr_iter, memmem};
 
-use super::{ZoneError, ZoneFault};
-use crate::rdata::{Step, Token, Tokens};
+use super::{ZoneError, ZoneFault, generate::unquote};
+use crate::rdata::{Step, Token, Tokens, push_unescaped};
 
 pub(super) const BEGIN_DIRECTIVE: &str = "$INCLUDED-BEGIN";
 pub(super) const END_DIRECTIVE: &str = "$INCLUDED-END";
@@ -17,8 +17,10 @@ pub(super) const END_DIRECTIVE: &str = "$INCLUDED-END";
 /// An `$INCLUDE` in a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Include {
-    /// As it is written.
+    /// The file's name in messages. At first it is the path as BIND reads it.
     pub path: String,
+    /// The path as NSD and Knot read it, with its escapes resolved, if that differs.
+    pub unescaped_path: Option<String>,
     /// Counted from 1.
     pub line: usize,
     origin: Vec<u8>,
@@ -73,8 +75,14 @@ pub fn find_includes(bytes: &[u8]) -> Result<(Vec<u8>, Vec<Include>), ZoneError>
             .map(|first| String::from_utf8_lossy(first.raw).to_ascii_uppercase());
         match (word.as_deref(), &line[..]) {
             (Some("$INCLUDE"), [_, path, origin @ ..]) if origin.len() < 2 => {
+                let written = if path.quoted { unquote(path.raw) } else { path.raw.to_vec() };
+                let mut unescaped = Vec::new();
+                let differs =
+                    push_unescaped(path.raw, &mut unescaped).is_ok() && unescaped != written;
                 includes.push(Include {
-                    path: String::from_utf8_lossy(path.raw).into_owned(),
+                    path: String::from_utf8_lossy(&written).into_owned(),
+                    unescaped_path: differs
+                        .then(|| String::from_utf8_lossy(&unescaped).into_owned()),
                     line: line_number,
                     origin: origin.first().map_or_default(|Token { raw, .. }| raw.to_vec()),
                     bytes: bytes.clone(),
@@ -104,17 +112,10 @@ pub fn join_includes<E>(
     let mut rest = 0;
     for include in includes {
         joined.extend_from_slice(&text[rest..include.bytes.start]);
-        joined.extend(
-            [
-                BEGIN_DIRECTIVE.as_bytes(),
-                b" \"",
-                include.path.as_bytes(),
-                b"\" ",
-                &include.origin,
-                b"\n",
-            ]
-            .concat(),
-        );
+        // A path may have quotes and line ends.
+        joined.extend(format!("{BEGIN_DIRECTIVE} {:?} ", include.path).bytes());
+        joined.extend_from_slice(&include.origin);
+        joined.push(b'\n');
         append_file(joined, include)?;
         joined.extend(format!("\n{END_DIRECTIVE}\n").bytes());
         // An include in parentheses has several lines.
@@ -144,13 +145,10 @@ impl Place {
         let mut outer = Vec::new();
         for line in before.split_inclusive(|byte| *byte == b'\n') {
             if let Some(rest) = line.strip_prefix(BEGIN_DIRECTIVE.as_bytes()) {
-                // A path is relative to the file that includes it.
-                let outer_file = place.file.as_deref().unwrap_or_default();
-                let folder = outer_file.rfind('/').map_or("", |slash| &outer_file[..=slash]);
-                let path = rest.split(|byte| *byte == b'"').nth(1).map(String::from_utf8_lossy);
-                let file = path.map(|path| {
-                    if path.starts_with('/') { path.into() } else { format!("{folder}{path}") }
-                });
+                let file = match Tokens::new(rest).step() {
+                    Step::Token(path) => Some(String::from_utf8_lossy(path.raw).into_owned()),
+                    _ => None,
+                };
                 outer.push(std::mem::replace(&mut place, Place { file, line: 0, column }));
             } else if line.starts_with(END_DIRECTIVE.as_bytes()) {
                 place = outer.pop().unwrap_or(place);
@@ -209,6 +207,19 @@ mod tests {
     }
 
     #[test]
+    fn a_path_with_escapes_has_two_readings() {
+        for (word, path, unescaped) in [
+            (r"a\ b", r"a\ b", Some("a b")),
+            (r#""a\"b\065""#, r#"a"b\065"#, Some(r#"a"bA"#)),
+            (r#""a b""#, "a b", None),
+        ] {
+            let (_, includes) = find_includes(format!("$INCLUDE {word}").as_bytes()).unwrap();
+            assert_eq!(includes[0].path, path);
+            assert_eq!(includes[0].unescaped_path.as_deref(), unescaped);
+        }
+    }
+
+    #[test]
     fn an_error_names_its_file_and_line() {
         let good = "b A 192.0.2.1\nc A 192.0.2.1\n";
         assert!(read(&["\n$INCLUDE 1\n", "\n\nb A x"]).starts_with("line 3 of 1, column 5: "));
@@ -220,7 +231,7 @@ mod tests {
                 .starts_with("line 2 of 1, column 5: ")
         );
         assert!(read(&["$INCLUDE 1\n)", "b TXT ( x"]).ends_with("this parenthesis is unmatched"));
-        assert!(read(&["$INCLUDE sub/1", "$INCLUDE 2", "d A x"]).starts_with("line 1 of sub/2, "));
+        assert!(read(&["$INCLUDE sub/1", "$INCLUDE 2", "d A x"]).starts_with("line 1 of 2, "));
         assert!(read(&["$INCLUDE\n"]).contains("takes a file"));
     }
 }

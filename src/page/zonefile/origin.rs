@@ -39,7 +39,12 @@ impl DeclaredOrigin {
                     let owner = if is_indented { b"@" } else { head[0].raw };
                     // Only the top of a zone has an SOA record, so its owner is a whole name, also without a final dot.
                     let origin = origin.or_else(|| (owner != b"@").then(Name::root));
-                    return complete_name(owner, origin.as_ref()).map(DeclaredOrigin::Soa);
+                    let name = complete_name(owner, origin.as_ref())?;
+                    // The exports of some providers begin with `$ORIGIN .` and `@ SOA` for any zone.
+                    let is_vague = name.is_root() && owner == b"@";
+                    let declare =
+                        if is_vague { DeclaredOrigin::Directive } else { DeclaredOrigin::Soa };
+                    return Some(declare(name));
                 }
                 _ => break,
             }
@@ -100,6 +105,7 @@ mod tests {
             ),
             ("lab.ct 60 IN SOA a. b. 1 2 3 4 5\n", soa("lab.ct")),
             ("@ SOA a. b. 1 2 3 4 5\n", None),
+            ("$ORIGIN .\n@ SOA a. b. 1 2 3 4 5\n", Some(DeclaredOrigin::Directive(name(".")))),
             ("www.ct. A 192.0.2.1\n", None),
             ("192.0.2.1 nas\n", None),
         ] {

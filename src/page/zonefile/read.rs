@@ -10,6 +10,7 @@ use super::{
     foreign::server,
     generate::{self, GenerateRange},
     include::{BEGIN_DIRECTIVE, END_DIRECTIVE, Place},
+    is_conflict_marker,
     records::RecordCollector,
 };
 use crate::{
@@ -41,6 +42,10 @@ pub(super) struct ZoneFileParser<'a> {
     /// The first owner that is not below the page, and whether the current one is not.
     stranger: Option<FaultAtOffset>,
     is_stranger: bool,
+    /// The offset of the current owner, if it is not below the page and no warning has said so.
+    unreported_stranger: Option<usize>,
+    /// The owner of the last SOA record, in wire form.
+    soa_owner: Vec<u8>,
     /// The meaning of the current owner, if its text suggests something else.
     doubt: Option<String>,
     /// The first TTL over the limit.
@@ -86,6 +91,8 @@ impl<'a> ZoneFileParser<'a> {
             alone: None,
             stranger: None,
             is_stranger: false,
+            unreported_stranger: None,
+            soa_owner: Vec::new(),
             doubt: None,
             long_ttl: None,
             generated: 0,
@@ -123,6 +130,9 @@ impl<'a> ZoneFileParser<'a> {
     fn read_line(&mut self, line: &[Token<'_>], blank: bool) -> Result<(), FaultAtOffset> {
         let first = line[0];
         for token in line.iter().filter(|token| !token.quoted) {
+            if is_conflict_marker(token.raw) {
+                return Err((token.at, ZoneFault::ConflictMarker));
+            }
             if let Some(found) = look_alike(token.raw).or_else(|| find_control_character(token.raw))
             {
                 return Err((token.at, ZoneFault::LookAlike(found)));
@@ -157,7 +167,7 @@ impl<'a> ZoneFileParser<'a> {
             }
         }
         let head = if blank { line } else { &line[1..] };
-        if self.is_stranger { Ok(()) } else { self.read_record(head, line) }
+        self.read_record(head, line)
     }
 
     /// Checks all records, passes the entries to `each`, and returns the rest of the contents.
@@ -233,11 +243,8 @@ impl<'a> ZoneFileParser<'a> {
                 line.get(2).map_or(Ok(()), |origin| self.set_origin(*origin))
             }
             END_DIRECTIVE if let Some((origin, owner)) = self.outer.pop() => {
-                (self.origin, self.named) = (origin, !owner.is_empty());
-                self.owner_text.clear();
-                let labels = strip_page_suffix(&owner, self.page);
-                labels.inspect(|labels| self.records.start_run(labels));
-                (self.is_stranger, self.owner_wire) = (labels.is_none(), owner);
+                self.origin = origin;
+                self.restore_owner(owner, line[0].at);
                 Ok(())
             }
             "$INCLUDE" => Err((line[0].at, ZoneFault::Include)),
@@ -258,18 +265,30 @@ impl<'a> ZoneFileParser<'a> {
         if self.generated > GENERATED_MAX {
             return Err((at, ZoneFault::TooManyGenerated));
         }
-        for number in range.numbers() {
-            let expand = |token: &Token<'_>| generate::expand_template(token.raw, number);
-            let words: Result<Vec<Vec<u8>>, ZoneFault> = record.iter().map(expand).collect();
-            let words = words.map_err(|fault| (at, fault))?;
-            let with = |(raw, token): (_, &Token<'_>)| Token { raw, quoted: token.quoted, at };
-            let tokens: Vec<Token<'_>> =
-                words.iter().map(Vec::as_slice).zip(record).map(with).collect();
-            self.set_current_owner(tokens[0])?;
-            if !self.is_stranger {
-                self.read_record(&tokens[1..], &tokens)?;
+
+        // BIND takes the data as one word, so several fields need quotes around them. It removes these before it reads the fields.
+        let (record, quoted_data) = match record {
+            [head @ .., data] if data.quoted && count_fields(&record[1..]) == 1 => {
+                (head, Some(generate::unquote(data.raw)))
             }
+            _ => (record, None),
+        };
+        let owner = self.owner_wire.clone();
+        for number in range.numbers() {
+            let expand =
+                |raw: &[u8]| generate::expand_template(raw, number).map_err(|fault| (at, fault));
+            let words =
+                record.iter().map(|token| expand(token.raw)).collect::<Result<Vec<_>, _>>()?;
+            let data = expand(quoted_data.as_deref().unwrap_or_default())?;
+
+            let with = |(raw, token): (_, &Token<'_>)| Token { raw, quoted: token.quoted, at };
+            let mut tokens: Vec<Token<'_>> =
+                words.iter().map(Vec::as_slice).zip(record).map(with).collect();
+            generate::push_fields(&data, at, &mut tokens).map_err(|fault| (at, fault))?;
+            self.set_current_owner(tokens[0])?;
+            self.read_record(&tokens[1..], &tokens)?;
         }
+        self.restore_owner(owner, at);
         Ok(())
     }
 
@@ -303,12 +322,8 @@ impl<'a> ZoneFileParser<'a> {
         self.owner_text.clear();
         self.owner_text.extend_from_slice(token.raw);
         let Some(labels) = strip_page_suffix(&self.owner_wire, self.page) else {
-            let refusal = name_outside_page_error(&self.owner_wire, self.page);
-            let text = format!("{refusal} and is left out");
-            self.stranger.get_or_insert((token.at, ZoneFault::Owner(refusal)));
             self.is_stranger = true;
-            self.contents.left_out += 1;
-            self.add_warning(token.at, || text);
+            self.unreported_stranger = Some(token.at);
             return Ok(());
         };
         if self.is_stranger || self.records.current_owner() != Some(labels) {
@@ -324,12 +339,57 @@ impl<'a> ZoneFileParser<'a> {
         Ok(())
     }
 
+    /// Makes an earlier owner the current one again. It is empty if there was none.
+    fn restore_owner(&mut self, owner: Vec<u8>, at: usize) {
+        let labels = strip_page_suffix(&owner, self.page);
+        if let Some(labels) = labels {
+            self.records.start_run(labels);
+        }
+        self.is_stranger = labels.is_none();
+        self.unreported_stranger = self.is_stranger.then_some(at);
+        self.named = !owner.is_empty();
+        self.owner_text.clear();
+        self.owner_wire = owner;
+    }
+
+    /// Passes over a record whose owner is not below the page. The SOA record and the NS records beside it are no loss: no page stores them.
+    fn leave_out_stranger(&mut self, tokens: &[Token<'_>]) {
+        // The line is not checked, but later records inherit its TTL.
+        let head = read_ttl_class_and_type(tokens, 0).ok();
+        if let Some((ttl, _)) = head.as_ref().and_then(|head| head.ttl) {
+            self.stated_ttl = Some(ttl);
+        }
+        let rtype = head.map(|head| head.rtype);
+        if rtype == Some(RecordType::SOA) {
+            self.soa_owner.clone_from(&self.owner_wire);
+        }
+        let is_generated = matches!(rtype, Some(RecordType::SOA | RecordType::NS))
+            && self.owner_wire == self.soa_owner;
+
+        if let Some(at) = self.unreported_stranger {
+            let refusal = name_outside_page_error(&self.owner_wire, self.page);
+            if !is_generated {
+                self.unreported_stranger = None;
+                self.contents.left_out += 1;
+                self.add_warning(at, || format!("{refusal} and is left out"));
+            }
+            self.stranger.get_or_insert((at, ZoneFault::Owner(refusal)));
+        }
+        if let Some(rtype) = rtype.filter(|_| is_generated) {
+            self.count_skipped_record(rtype);
+        }
+    }
+
     /// Reads `[TTL] [class] type data` of the current owner.
     fn read_record(
         &mut self,
         tokens: &[Token<'_>],
         line: &[Token<'_>],
     ) -> Result<(), FaultAtOffset> {
+        if self.is_stranger {
+            self.leave_out_stranger(tokens);
+            return Ok(());
+        }
         // Windows DNS marks records of its clients with their age.
         let tokens = match tokens.split_first() {
             Some((first, rest)) if first.raw.starts_with(b"[AGE:") => rest,
@@ -470,6 +530,11 @@ fn read_ttl_class_and_type(
         }
     }
     Err((end, ZoneFault::NoType))
+}
+
+/// The number of tokens after the type in `[TTL] [class] type data`.
+fn count_fields(tokens: &[Token<'_>]) -> usize {
+    tokens.iter().skip_while(|token| is_ttl_or_class(token)).skip(1).count()
 }
 
 /// Whether a word is a TTL or a class.

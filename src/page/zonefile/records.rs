@@ -3,12 +3,15 @@
 //! A file may have millions of records: owners and data lie in one buffer each, and names are
 //! sorted by a key that compares bytewise instead of being hashed.
 
+use std::collections::BTreeMap;
+
 use super::{
     EntryCallback, FaultAtOffset, WARNINGS_MAX, ZoneContents, ZoneFault, include::Place, order,
 };
 use crate::{
     entry::{EntryRef, RecordSets, copy_sets, encoded},
     name::{Name, Owner},
+    rdata,
     record::RecordType,
 };
 
@@ -140,7 +143,7 @@ impl RecordCollector {
     fn encode_entry(
         &self,
         owner: &[u8],
-        records: &mut [usize],
+        records: &mut Vec<usize>,
         text: &[u8],
         contents: &mut ZoneContents,
         entry: &mut Vec<u8>,
@@ -148,6 +151,7 @@ impl RecordCollector {
         if records.len() > 1 {
             let order = |i: &usize| (self.records[*i].rtype, self.rdata_of_record(*i));
             records.sort_by(|a, b| order(a).cmp(&order(b)));
+            self.drop_other_spellings(records);
         }
         let same_set = |a: &usize, b: &usize| self.records[*a].rtype == self.records[*b].rtype;
         entry.clear();
@@ -158,6 +162,24 @@ impl RecordCollector {
             let data = copies.map(|copies| self.rdata_of_record(copies[0]));
             encoded::write_set(self.records[set[0]].rtype, ttl, data, entry);
         }
+    }
+
+    /// Removes the records that differ from an earlier one only in the letter case of a name.
+    fn drop_other_spellings(&self, records: &mut Vec<usize>) {
+        let has_capitals = |record: &usize| {
+            rdata::has_target(self.records[*record].rtype)
+                && self.rdata_of_record(*record).iter().any(u8::is_ascii_uppercase)
+        };
+        if !records.iter().any(has_capitals) {
+            return;
+        }
+
+        let mut spellings = BTreeMap::new();
+        records.retain(|record| {
+            let rtype = self.records[*record].rtype;
+            let data = self.rdata_of_record(*record);
+            *spellings.entry((rtype, rdata::lowercase_names(rtype, data))).or_insert(data) == data
+        });
     }
 
     /// The runs in canonical order of their owners, runs of one owner in the order of the file.
