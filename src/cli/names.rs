@@ -74,8 +74,8 @@ enum NamesSubcommand {
     /// $ORIGIN chooses the page, or has to agree with the page that you name. $INCLUDE reads files in or below the zone file's folder.
     ///
     /// A hosts file only adds records. So do the local names of Pi-hole, dnsmasq and Unbound. dnsmasq's `address=` and Unbound's
-    /// `redirect` zones also give a wildcard. Loopback, link-local IPv6 and blocking addresses are ignored. The command cannot
-    /// read options such as `dhcp-host=` and `include:`. Save other formats, such as CSV and AdGuard's files, as a
+    /// `redirect` zones also give a wildcard. Blocked names are ignored. The command names each other line that it leaves out, such
+    /// as a loopback address, `dhcp-host=` or `include:`, and exits with 1. Save other formats, such as CSV and AdGuard's files, as a
     /// hosts file first.
     ///
     /// The page's name replaces the local endings `lan`, `home`, `home.arpa`, `local`, `localdomain`, `internal` and `fritz.box`.

@@ -243,7 +243,7 @@ impl Client {
         let FoundingSpec { name, friends, mut zone, ending, replace, .. } = founding;
         if let Some(file) = &mut zone
             && let Some(text) =
-                hosts::convert_to_zone_file(self, &file.path, &file.text, &name, &ending)?
+                hosts::convert_to_zone_file(self, &file.path, &file.text, &name, None, &ending)?
         {
             file.text = text.into_bytes();
         }

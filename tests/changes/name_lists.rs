@@ -81,7 +81,7 @@ fn dnsmasq_gives_its_local_names() {
 
     let mut club = Club::new(1, WWW, "");
     club.write("file", "host-record=tv,10.0.0.2\ndhcp-host=02:00:00:00:00:01,cam,10.0.0.7\n");
-    club.says(IMPORT, 1, "names from these options are not read: dhcp-host");
+    club.says(IMPORT, 1, "left out line 2: names from `dhcp-host` are not read");
 }
 
 #[test]
@@ -100,6 +100,56 @@ fn unbound_gives_its_local_data() {
         "*.apps A 10.0.0.3\napps A 10.0.0.3\ndocs CNAME example.com.\n\
          nas A 10.0.0.1\nnas MX 10 nas.ourclub.\nnas TXT \"room #2\"\n"
     );
+}
+
+#[test]
+fn a_domain_keeps_the_names_below_its_hosts() {
+    let settings = "address=/apps.lan/10.0.0.3\nhost-record=a.b.apps.lan,10.0.0.4\n\
+                    address=/nas.lan/10.0.0.5\nhost-record=nas.lan,10.0.0.6\n";
+    assert_eq!(
+        imported(settings, ""),
+        "*.a.b.apps A 10.0.0.3\n*.apps A 10.0.0.3\n*.b.apps A 10.0.0.3\n*.nas A 10.0.0.5\n\
+         a.b.apps A 10.0.0.4\napps A 10.0.0.3\nb.apps A 10.0.0.3\nnas A 10.0.0.6\n"
+    );
+}
+
+#[test]
+fn pi_hole_gives_the_names_of_all_its_settings() {
+    let settings = "[dns]\nhostRecord = \"filter.lan,10.0.0.3\"\ncnameRecords = [\"web,www.lan\"]\n\
+                    [misc]\ndnsmasq_lines = [\"address=/apps.lan/10.0.0.4\"]\n";
+    assert_eq!(
+        imported(settings, ""),
+        "*.apps A 10.0.0.4\napps A 10.0.0.4\nfilter A 10.0.0.3\nweb CNAME www.ourclub.\n"
+    );
+}
+
+#[test]
+fn what_a_page_cannot_answer_is_named_by_its_line() {
+    let mut club = Club::new(1, WWW, "");
+    for (text, omission) in [
+        ("10.0.0.1 gw.lan\n10.0.0.2 gw.internal\n", "line 2: without their endings"),
+        ("10.0.0.1 gw\n127.0.1.1 box\n::1 localhost dev\n", "line 3: such an address"),
+        ("10.0.0.1 gw\ncname=a,pi.hole\ncname=b,a\n", "lines 2-3: the target would"),
+        (
+            "[dns]\nhosts = [\"10.0.0.1 gw\"]\n[dhcp]\nhosts = [\"2:0:0:0:0:1,cam\"]",
+            "line 4: names from",
+        ),
+        (
+            "server: local-data: \"gw A 10.0.0.1\"\nview:\n local-data: \"gw A 10.0.0.2\"",
+            "line 3: the names of a view",
+        ),
+    ] {
+        club.write("file", text);
+        club.says(IMPORT, 1, &format!("left out {omission}"));
+        assert_eq!(club.zone(), format!("gw A 10.0.0.1\n{WWW}"), "{text}");
+    }
+}
+
+#[test]
+fn other_capitals_in_a_target_are_no_change() {
+    let mut club = Club::new(1, &format!("web CNAME www\n{WWW}"), "");
+    club.write("file", &format!("web CNAME WWW.OurClub.\n{WWW}"));
+    club.run(&format!("{IMPORT} --exit-code"));
 }
 
 #[test]
@@ -122,6 +172,7 @@ fn a_refusal_names_the_true_cause() {
         ("[dns]\nhosts = [\n\"10.0.0.1 nas\",\n\"10.0.0 tv\"\n]\n", "line 4: expected an IP"),
         ("[dns]\nhosts = \"\n", "line 2: the TOML is invalid"),
         ("10.0.0.1 nas\n10.0.0.2 MX 10 nas\n", "line 2: this is a record of a zone file"),
+        ("server:\n local-zone: lan static\n<<<<<<< HEAD\n", "line 3: this is a marker of a merge"),
         ("  nas A 10.0.0.1\n", "the line starts with a space"),
     ] {
         club.write("file", text);

@@ -27,24 +27,11 @@ pub fn explain_zone_file_required(file: &Path, format: &str, page: &Name) -> Str
 }
 
 /// For a configuration in which the options that djdns reads give no name.
-pub fn describe_no_names_found(
-    file: &Path,
-    format: &str,
-    options: &str,
-    unread: &[&str],
-) -> String {
-    let mut text = format!(
+pub fn describe_no_names_found(file: &Path, format: &str, options: &str) -> String {
+    format!(
         "{} is {format} without local names\ndjdns reads {options}, and ignores blocked names",
         file.display()
-    );
-    if !unread.is_empty() {
-        text += &format!("\nIt does not read these options: {}", unread.join(", "));
-    }
-    text
-}
-
-pub fn describe_ignored_options(options: &[&str]) -> String {
-    format!("names from these options are not read: {}", options.join(", "))
+    )
 }
 
 pub fn suffix_prompt(ending: &Name, count: usize, before: &Name, after: &Name) -> String {

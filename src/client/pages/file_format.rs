@@ -45,7 +45,9 @@ impl NameListFormat {
             return lines.any(|line| line.starts_with("[dns")).then_some(NameListFormat::Pihole);
         }
         if most_lines_match(&sample, is_unbound_option) {
-            let is_known = |line: &str| UNBOUND_OPTIONS.iter().any(|known| line.starts_with(known));
+            let is_known = |line: &str| {
+                UNBOUND_OPTIONS.iter().any(|known| strip_comment(line).contains(known))
+            };
             return lines.any(is_known).then_some(NameListFormat::Unbound);
         }
         if most_lines_match(&sample, |line| parse_dnsmasq_option(line).is_some()) {
@@ -117,7 +119,7 @@ fn is_unbound_option(line: &str) -> bool {
     !is_host && line.split_once(':').is_some_and(|(option, _)| is_option_name(option))
 }
 
-fn is_option_name(word: &str) -> bool {
+pub(crate) fn is_option_name(word: &str) -> bool {
     let is_allowed = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-');
     word.starts_with(|letter: char| letter.is_ascii_lowercase()) && word.chars().all(is_allowed)
 }

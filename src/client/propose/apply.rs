@@ -111,7 +111,14 @@ impl FileImport<'_> {
     ) -> Result<ZoneFileDiff> {
         let page = &plan.page.name;
         client.check_file_is_for_page(self.file, self.text, page)?;
-        let hosts = hosts::convert_to_zone_file(client, self.file, self.text, page, &self.ending)?;
+        let hosts = hosts::convert_to_zone_file(
+            client,
+            self.file,
+            self.text,
+            page,
+            Some(plan),
+            &self.ending,
+        )?;
         let contents = zone::parse(
             client,
             self.file,
@@ -232,7 +239,7 @@ fn diff_hosts_additions(
 
     for ((owner, added), before) in hosts.into_iter().zip(plan.fetch_records(client, &owners)?) {
         let mut after = before.clone();
-        for set in added.iter() {
+        for set in diff::keep_spelling(&before, added.into_vec()) {
             let ttl = find_record_set(&before, set.rtype).map_or(set.ttl, |present| present.ttl);
             for data in &set.rdata {
                 entry::add_record(&mut after, set.rtype, Some(ttl), data.clone())?;

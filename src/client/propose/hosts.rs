@@ -1,19 +1,25 @@
 //! Reads a list of names as the records of a page: a hosts file, or the local names of Pi-hole, dnsmasq or Unbound.
 
+mod dnsmasq;
 mod endings;
-mod lines;
+mod list;
+mod omissions;
+mod placement;
+mod unbound;
 
-use std::{collections::BTreeSet, fmt::Write, path::Path};
+use std::{collections::BTreeSet, path::Path};
 
 use djdns_api::text::name_lists as text;
 use djdns_base::util::{plural::format_count, text_file};
-use djdns_page::{limits::TTL_SECONDS_MAX, name::Name, zonefile, zonefile::TTL_DEFAULT};
+use djdns_page::{name::Name, zonefile};
 
 use self::{
     endings::{CommonSuffix, SuffixMapping},
-    lines::{NameListRecord, ParsedNameList, RdataField},
+    list::{ListAnswers, NameList},
+    omissions::format_lines,
+    placement::Placement,
 };
-use super::batch::format_first_names;
+use super::{batch::format_first_names, plan::EditPlan};
 use crate::{Client, ClientError, QuestionKind, Result, pages::file_format::NameListFormat};
 
 /// What happens to the names of a list that end in one public domain.
@@ -39,26 +45,22 @@ impl SuffixPolicy {
     }
 }
 
-/// The text of a zone file with the same names. `None` if the file is no list of names.
+/// The text of a zone file with the same names. `None` if the file is no list of names. `plan` is that of the page, if it exists.
 pub(crate) fn convert_to_zone_file(
     client: &mut Client,
     file: &Path,
     bytes: &[u8],
     page: &Name,
+    plan: Option<&EditPlan>,
     ending: &SuffixPolicy,
 ) -> Result<Option<String>> {
-    let Some(lines) = parse_name_list(file, bytes, page)? else {
+    let Some(answers) = parse_name_list(file, bytes, page)? else {
         if matches!(ending, SuffixPolicy::Replace(_)) {
             client.warn("--ending has no effect on a zone file");
         }
         return Ok(None);
     };
-    if !lines.unread.is_empty() {
-        client.report_omission(format!(
-            "{}\nImport these names from a hosts file, or remove the options",
-            text::describe_ignored_options(&lines.unread)
-        ));
-    }
+    let names = answers.names();
 
     let mut endings = SuffixMapping { page, chosen: None };
     let mut remedy = "\nRemove them from the file, or give them names in the page".to_owned();
@@ -66,7 +68,7 @@ pub(crate) fn convert_to_zone_file(
     if let SuffixPolicy::Replace(chosen) = ending {
         endings.chosen = Some(chosen.clone());
     } else if !matches!(ending, SuffixPolicy::LeaveOut)
-        && let Some(common) = find_common_suffix(&lines.rows, page)
+        && let Some(common) = find_common_suffix(&names, page)
     {
         if matches!(ending, SuffixPolicy::Report) || !client.may_ask(QuestionKind::Dialogue) {
             remedy = format!("\n{}", text::suggest_suffix_option(&common.ending, page, file));
@@ -77,23 +79,46 @@ pub(crate) fn convert_to_zone_file(
         }
     }
 
-    let left_out: Vec<String> =
-        names_outside_page(&lines.rows, &endings).into_iter().map(Name::to_host).collect();
-    if !left_out.is_empty() {
+    let outside = names_outside_page(&names, &endings);
+    if !outside.is_empty() {
+        let records = outside.iter().flat_map(|name| &answers.records[*name]);
+        let hosts: Vec<String> = outside.iter().map(|name| name.to_host()).collect();
         let fact = format!(
-            "left out {} outside of {page}: {}",
-            format_count(left_out.len(), "name"),
-            format_first_names(left_out.iter().map(String::as_str))
+            "left out {} outside of {page}: {} ({})",
+            format_count(hosts.len(), "name"),
+            format_first_names(hosts.iter().map(String::as_str)),
+            format_lines(&records.map(|record| record.line).collect())
         );
         if is_declined { client.show_note(fact) } else { client.report_omission(fact + &remedy) }
     }
-    format_zone_file(file, &lines.rows, &endings).map(Some)
+
+    let mut placement = Placement::new(answers, &endings);
+    let mut present = BTreeSet::new();
+    if let Some(plan) = plan {
+        let wanted = placement.list_wanted_targets();
+        let records = plan.fetch_records(client, &wanted)?;
+        let found = wanted.into_iter().zip(records).filter(|(_, sets)| !sets.is_empty());
+        present.extend(found.map(|(owner, _)| owner));
+    }
+    placement.drop_dead_targets(&present);
+    for omission in placement.omissions.describe() {
+        client.report_omission(omission);
+    }
+
+    // An error has to name the line of the user's file.
+    let (zone, sources) = placement.format_zone_file();
+    if let Err(error) = zonefile::read(zone.as_bytes(), page, &mut |_| {}) {
+        let line = sources.get(error.place.line - 1).unwrap_or(&1);
+        let message = format!("{}, line {line}: {}", file.display(), error.fault);
+        return Err(ClientError::refused(message));
+    }
+    Ok(Some(zone))
 }
 
 /// The ending about which [`convert_to_zone_file`] would ask, and the question. For a face that asks before it acts.
 pub fn find_suffix_prompt(bytes: &[u8], page: &Name) -> Option<(Name, String)> {
-    let lines = parse_name_list(Path::new(""), bytes, page).ok()??;
-    let common = find_common_suffix(&lines.rows, page)?;
+    let answers = parse_name_list(Path::new(""), bytes, page).ok()??;
+    let common = find_common_suffix(&answers.names(), page)?;
     let question = format_suffix_prompt(&common);
     Some((common.ending, question))
 }
@@ -103,93 +128,48 @@ fn format_suffix_prompt(common: &CommonSuffix) -> String {
     text::suffix_prompt(&common.ending, common.count, before, after)
 }
 
-fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<ParsedNameList>> {
+fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<ListAnswers>> {
     // The reader of zone files reports a wrong encoding.
     let Ok(bytes) = text_file::decode(bytes) else { return Ok(None) };
     let content = String::from_utf8_lossy(&bytes);
     let Some(format) = NameListFormat::detect(&content, page) else { return Ok(None) };
 
-    let lines = ParsedNameList::read(&content, format)
-        .map_err(|error| ClientError::refused(format!("{}, {error}", file.display())))?;
+    let read_format = |list: &mut NameList| match format {
+        NameListFormat::Hosts => dnsmasq::read_hosts(list, &content),
+        NameListFormat::Dnsmasq => dnsmasq::read_settings(list, &content),
+        NameListFormat::Pihole => dnsmasq::read_pihole(list, &content),
+        NameListFormat::Unbound => unbound::read_settings(list, &content, page),
+    };
+    let answers = NameList::read(&content, read_format)
+        .map_err(|error| ClientError::refused(format!("{}, {error}", file.display())))?
+        .resolve();
 
     let options = match format {
         NameListFormat::Dnsmasq => "`address=`, `host-record=` and `cname=`",
         NameListFormat::Unbound => "`local-data:`",
-        NameListFormat::Hosts | NameListFormat::Pihole => return Ok(Some(lines)),
+        NameListFormat::Hosts | NameListFormat::Pihole => return Ok(Some(answers)),
     };
-    if lines.rows.is_empty() {
-        let message =
-            text::describe_no_names_found(file, format.description(), options, &lines.unread);
+    if answers.records.is_empty() && answers.unshareable.is_empty() {
+        let mut message = text::describe_no_names_found(file, format.description(), options);
+        message.extend(answers.omissions.describe().map(|omission| format!("\n{omission}")));
         return Err(ClientError::refused(message));
     }
-    Ok(Some(lines))
+    Ok(Some(answers))
 }
 
-fn find_common_suffix(rows: &[NameListRecord], page: &Name) -> Option<CommonSuffix> {
+fn find_common_suffix(names: &[&Name], page: &Name) -> Option<CommonSuffix> {
     let endings = SuffixMapping { page, chosen: None };
-    let has_others = rows.iter().any(|row| endings.map_to_page_name(&row.name).is_some());
-
     // In `10.0.0.1 nas.example.com nas`, the page gets `nas` anyway.
-    let mut placed = BTreeSet::new();
-    for row in rows {
-        placed.extend(endings.map_to_page_name(&row.name));
-    }
-    let common = CommonSuffix::find(&names_outside_page(rows, &endings), has_others, page)?;
-    let is_new = |row: &NameListRecord| {
-        row.name
-            .relative_to(&common.ending)
-            .is_ok_and(|relative_name| !placed.contains(&relative_name))
+    let placed: BTreeSet<_> =
+        names.iter().filter_map(|name| endings.map_to_page_name(name)).collect();
+    let common =
+        CommonSuffix::find(&names_outside_page(names, &endings), !placed.is_empty(), page)?;
+    let is_new = |name: &&Name| {
+        name.relative_to(&common.ending).is_ok_and(|relative_name| !placed.contains(&relative_name))
     };
-    rows.iter().any(is_new).then_some(common)
+    names.iter().any(is_new).then_some(common)
 }
 
-/// The names outside of the page, each once, in the order of the file.
-fn names_outside_page<'r>(
-    rows: &'r [NameListRecord],
-    endings: &SuffixMapping<'_>,
-) -> Vec<&'r Name> {
-    let mut seen = BTreeSet::new();
-    let mut names = Vec::new();
-    for row in rows {
-        if endings.map_to_page_name(&row.name).is_none() && seen.insert(&row.name) {
-            names.push(&row.name);
-        }
-    }
-    names
-}
-
-fn format_zone_file(
-    file: &Path,
-    rows: &[NameListRecord],
-    endings: &SuffixMapping<'_>,
-) -> Result<String> {
-    let mut zone = String::new();
-    let mut sources = Vec::new();
-    for row in rows {
-        let Some(owner) = endings.map_to_page_name(&row.name) else { continue };
-        let ttl = row.ttl.unwrap_or(TTL_DEFAULT).min(TTL_SECONDS_MAX);
-
-        let _ = write!(zone, "{owner} {ttl} {}", row.rtype);
-        for field in &row.data {
-            let _ = match field {
-                RdataField::Text(text) => write!(zone, " {text}"),
-                RdataField::Name(name) => {
-                    let renamed = endings
-                        .map_to_page_name(name)
-                        .and_then(|owner| owner.at(endings.page).ok());
-                    write!(zone, " {}", renamed.as_ref().unwrap_or(name))
-                }
-            };
-        }
-        zone.push('\n');
-        sources.push(row.line);
-    }
-
-    // An error has to name the line of the user's file.
-    if let Err(error) = zonefile::read(zone.as_bytes(), endings.page, &mut |_| {}) {
-        let line = sources.get(error.place.line - 1).unwrap_or(&1);
-        let message = format!("{}, line {line}: {}", file.display(), error.fault);
-        return Err(ClientError::refused(message));
-    }
-    Ok(zone)
+fn names_outside_page<'n>(names: &[&'n Name], endings: &SuffixMapping<'_>) -> Vec<&'n Name> {
+    names.iter().copied().filter(|name| endings.map_to_page_name(name).is_none()).collect()
 }
