@@ -22,6 +22,7 @@ mod changes {
     mod ids;
     mod library;
     mod members;
+    mod moved_names;
     mod name_lists;
     mod objections;
     mod old_votes;
@@ -33,9 +34,11 @@ mod changes {
     mod secrets;
     mod seeds;
     mod shares;
+    mod side_effects;
     mod subpages;
     mod taken_back;
     mod typed_records;
+    mod wildcards;
     mod zone_files;
 }
 mod support;

@@ -55,6 +55,9 @@ pub struct ChangeDetails {
     pub remarks: Vec<VoterWarning>,
     /// The served records that an open change leaves without a target.
     pub dead_targets: Vec<djdns_page::relations::NameReference>,
+    /// What an open proposal does to other answers. A petition has its own list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub side_effects: Vec<super::side_effect::SideEffect>,
     /// The work of other people that an open change undoes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub undoes: Vec<UndoneWork>,

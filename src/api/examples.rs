@@ -71,6 +71,7 @@ impl Petition {
             standing: None,
             related: Vec::new(),
             checked_links: Vec::new(),
+            side_effects: Vec::new(),
             link_standing: None,
             zone_sender: None,
             rejected_in: None,

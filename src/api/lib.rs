@@ -52,6 +52,7 @@ pub mod review;
 pub mod seats;
 pub mod sentence;
 pub mod shares;
+pub mod side_effect;
 pub mod space;
 pub mod status;
 mod subject;

@@ -38,6 +38,8 @@ pub const PORTAL_DURATION_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// Changes of a batch that are described one by one (choice: half a screen).
 pub const REVIEW_PARTS_MAX: usize = 10;
+/// Names that are listed with one side effect of a change (choice: a short paragraph).
+pub const SIDE_EFFECT_NAMES_MAX: usize = 20;
 /// Records of one type that a sentence names (choice: a line or two).
 pub const REVIEW_VALUES_MAX: usize = 6;
 /// Characters of one text in a sentence (choice: a DKIM key of 2048 bits fits).

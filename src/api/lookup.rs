@@ -206,6 +206,12 @@ pub enum AnswerReason {
         page: Name,
         owner: Owner,
     },
+    /// A wildcard does not answer, because `existing` is the name or lies between them. `used` is at or below `existing`, and has records.
+    BlockedWildcard {
+        wildcard: Name,
+        existing: Name,
+        used: Name,
+    },
     /// The entry is final. `set_by` is `None` if the page was founded with it.
     Final {
         page: Name,

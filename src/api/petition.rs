@@ -91,6 +91,10 @@ pub struct Petition {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[doc(hidden)]
     pub checked_links: Vec<super::links::CheckedLink>,
+    /// What it would do to other answers. Only while it waits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[doc(hidden)]
+    pub side_effects: Vec<super::side_effect::SideEffect>,
     /// Only in lists, while a request for a linked name waits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[doc(hidden)]

@@ -93,6 +93,10 @@ pub struct Proposal {
     pub delay: Option<FinalityDelay>,
     #[doc(hidden)]
     pub quorum_warning: Option<QuorumWarning>,
+    /// What it would do to other answers, unless a batch decides it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[doc(hidden)]
+    pub side_effects: Vec<super::side_effect::SideEffect>,
     /// The batch by which people vote on it together with other names.
     #[doc(hidden)]
     pub batch: Option<Id>,
@@ -147,6 +151,10 @@ pub struct Batch {
     /// Whether it is no longer offered, because one of its changes has failed.
     #[doc(hidden)]
     pub is_stranded: bool,
+    /// What its open proposals would do to other answers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[doc(hidden)]
+    pub side_effects: Vec<super::side_effect::SideEffect>,
     /// The first names whose changes wait for votes. Only the list of a page's open proposals has them.
     #[doc(hidden)]
     pub names: Vec<Owner>,

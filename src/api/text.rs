@@ -42,6 +42,7 @@ pub mod seats;
 pub mod sentence;
 pub mod settings_file;
 pub mod shell_word;
+pub mod side_effect;
 pub mod simulation;
 mod space;
 pub mod spelling;

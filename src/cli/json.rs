@@ -9,4 +9,5 @@ pub(crate) mod lookup;
 pub(crate) mod peers;
 pub(crate) mod petitions;
 pub mod proposals;
+pub(crate) mod side_effects;
 pub(crate) mod status;

@@ -583,6 +583,7 @@ pub(crate) mod tests {
             seal_due: None,
             delay: None,
             quorum_warning: None,
+            side_effects: Vec::new(),
             batch: None,
             is_stranded: false,
             name: None,
@@ -632,6 +633,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
             first: vec![operation()],
             rivals: Vec::new(),
             is_stranded: false,
+            side_effects: Vec::new(),
             names: Vec::new(),
         }
     }

@@ -123,6 +123,8 @@ enum ProposeSubcommand {
 #[derive(Subcommand)]
 enum SingleOperationSubcommand {
     /// Link a subpage, which then answers for LABEL and all names below it.
+    ///
+    /// If you can change the subpage, it first gets the records that this page has for these names.
     #[command(
         after_help = "EXAMPLE\n  djdns propose ct link friends 5f0c1d --as alice\n  djdns propose ct link friends DJDNS:FRIENDS.CT/AAAA…"
     )]
@@ -387,8 +389,15 @@ pub fn print_proposal(
     let operations = std::slice::from_ref(operation);
     let known = context.key_names_for_proposals(page, operations);
     if !context.details {
-        let reviews = &context.fetch_reviews(page, [operation.id])?;
-        let cards = TerminalCardRenderer { known: &known, reviews, style: TerminalStyle::plain() };
+        let ids = [operation.id].into_iter().chain(operation.deciding_batch());
+        let mut reviews = context.fetch_reviews(page, ids)?;
+        // The command has reported them already.
+        reviews.omit_side_effects(&operation.side_effects);
+        let cards = TerminalCardRenderer {
+            known: &known,
+            reviews: &reviews,
+            style: TerminalStyle::plain(),
+        };
         if let Some(card) = cards.render_operation(operation) {
             context.show_note(card.trim_end());
             let machines = cards::fetch_next_seal_status(context, page, &[], operations)?;

@@ -37,6 +37,9 @@ mod removal;
 /// The change includes your open changes of that name, and takes their place. A name that this machine has claimed changes at once.
 /// If the name has the value already, the command changes nothing, and succeeds.
 ///
+/// A wildcard answers only for unused names. If the change takes a wildcard's records from a name, the command says so, and a terminal
+/// offers to keep them.
+///
 /// One argument after TXT is stored as you type it. If it begins with a quote, it is read as in a zone file. An escape such as \; counts
 /// in both forms, but a backslash before a letter stays. Outside quotes, two backslashes or one before three digits are refused.
 #[derive(Args)]

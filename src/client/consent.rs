@@ -3,11 +3,11 @@
 //! A step that can lose or expose something asks at a terminal and in the console. Elsewhere it needs `--yes`, and fails without it.
 //! `--json` and `-q` are no consent. A step that is safe asks nothing.
 
-use std::fmt::Display;
+use std::{fmt::Display, sync::atomic::Ordering};
 
 use djdns_base::util::mutex::lock;
 
-use super::{Client, ClientError, Result};
+use super::{Client, ClientError, QuestionKind, Result};
 
 /// What a step can lose or expose, in words for the user.
 pub struct Risk {
@@ -61,6 +61,28 @@ impl Client {
             "nothing was changed".to_owned()
         };
         Err(ClientError::NoConsent { message })
+    }
+
+    /// Whether [`Client::offer`] reaches a person, at a terminal or in the console.
+    pub(crate) fn can_offer(&self) -> bool {
+        self.deferred_consent.is_some() || self.may_ask(QuestionKind::Optional)
+    }
+
+    /// Asks whether the user wants a further step. The action goes on with either answer. Call it before anything is changed.
+    ///
+    /// # Errors
+    /// [`ClientError::NoConsent`] in the console, until the user has answered.
+    pub(crate) fn offer(&self, facts: &str, question: &str) -> Result<bool> {
+        let Some(deferred) = &self.deferred_consent else {
+            return self.confirm(&format!("{facts}\n{question}"));
+        };
+        if deferred.declined.iter().any(|declined| declined == question) {
+            return Ok(false);
+        }
+
+        let answer = self.require_consent(&Risk::new(facts, question), false);
+        deferred.is_offer.store(answer.is_err(), Ordering::Relaxed);
+        answer.map(|()| true)
     }
 
     /// [`Client::require_consent`] for a step without which the action goes on. The console leaves such a step out.

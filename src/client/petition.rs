@@ -41,7 +41,7 @@ use super::{
     dht_entry, parse,
     propose::{
         entry::EntryRecordSets,
-        plan::{EditPlan, RequestEdit},
+        plan::{EditPlan, RequestEdit, side_effects},
     },
     signing,
 };
@@ -75,7 +75,7 @@ impl Client {
     ) -> Result<Petition> {
         let key = demo_names::unlock_applicant(self, options.key.as_deref(), Some(page))?;
         let draft = self.draft_request(page, &key, Vec::new())?;
-        let steps = changes::group_steps_by_name(self, &draft, requested)?;
+        let steps = changes::group_steps_by_name(self, &draft, &key, requested)?;
         let options = ProposeOptions::default().reason(&options.message);
         let plan = EditPlan::with_key(self, page, &key, &options)?;
         if let Some(wanted) = self.draft_link_change(page, &draft.name, &key, &steps)? {
@@ -197,6 +197,7 @@ impl Client {
     ) -> Result<Petition> {
         let parts = petitions.iter().map(|petition| Rdata(petition.bytes().into())).collect();
         let report = self.call(calls::SendRequest { parts })?;
+        side_effects::report_side_effects(self, &report.side_effects);
 
         if draft.is_demonstration {
             let page = display_domain(&draft.name);

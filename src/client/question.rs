@@ -2,7 +2,7 @@
 //!
 //! A script can have a terminal too, as under `ssh -t`. Only its options tell it from a person, and it never answers.
 
-use std::sync::Mutex;
+use std::sync::{Mutex, atomic::AtomicBool};
 
 /// The kind of a question without which nothing is lost or exposed.
 #[derive(Clone, Copy)]
@@ -28,6 +28,10 @@ pub enum OutputMode {
 pub struct DeferredConsent {
     /// The questions to which the user has said yes.
     pub agreed: Vec<String>,
+    /// The offers to which the user has said no.
+    pub declined: Vec<String>,
     /// The question at which the action has stopped.
     pub open_question: Mutex<Option<String>>,
+    /// Whether that question is an offer, so that the action also goes on after a no.
+    pub is_offer: AtomicBool,
 }

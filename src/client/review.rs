@@ -8,6 +8,7 @@ use djdns_api::{
     report::machines::{MachinesQuery, MachinesReport, PageMachines},
     review::Timeline,
     sentence::ChangeReview,
+    side_effect::SideEffect,
 };
 use djdns_base::{id::Id, key::RawKey};
 use djdns_daemon::limits::REVIEWS_MAX;
@@ -25,6 +26,14 @@ impl ReviewsById {
 
     pub fn extend(&mut self, more: ReviewsById) {
         self.0.extend(more.0);
+    }
+
+    /// Removes the notes about these side effects.
+    pub fn omit_side_effects(&mut self, effects: &[SideEffect]) {
+        let notes: Vec<_> = effects.iter().map(SideEffect::to_note).collect();
+        for review in self.0.values_mut() {
+            review.description.notes.retain(|note| !notes.contains(note));
+        }
     }
 
     /// Whether one of the proposals adds music.

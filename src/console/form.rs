@@ -20,6 +20,8 @@ use super::{
 
 /// The field that has a question to which the user has said yes. A form can have several.
 pub(super) const CONSENT_FIELD: &str = "consent";
+/// The same for an offer to which the user has said no.
+pub(super) const DECLINED_FIELD: &str = "declined";
 
 /// The fields that are never sent back to the browser, with their labels.
 const SECRET_FIELDS: [(&str, &str); 2] = [("passphrase", "Passphrase"), ("token", "Access token")];
@@ -35,6 +37,8 @@ pub struct RefusedForm {
     is_shown: AtomicBool,
     /// The question of consent at which the action has stopped.
     question: Option<String>,
+    /// Whether the action also goes on after a no.
+    is_offer: bool,
     /// The secret fields that were filled in, with their labels.
     secrets: Vec<(&'static str, &'static str)>,
 }
@@ -63,13 +67,14 @@ impl RefusedForm {
             has_details,
             is_shown: AtomicBool::new(false),
             question: None,
+            is_offer: false,
             secrets,
         }
     }
 
     /// Sets the question of consent at which the action has stopped. The frame then shows the message, and no field does.
-    pub(crate) fn with_question(self, question: Option<String>) -> RefusedForm {
-        RefusedForm { question, ..self }
+    pub(crate) fn with_question(self, question: Option<String>, is_offer: bool) -> RefusedForm {
+        RefusedForm { question, is_offer, ..self }
     }
 
     /// The open question, as a form that sends the same input again with the user's yes.
@@ -83,7 +88,12 @@ impl RefusedForm {
                     (ui::labelled_field(label, html! { input type="password" name=(name) autocomplete="off" required; }, "", ""))
                 }
                 div .buttons {
-                    button .danger name=(CONSENT_FIELD) value=(question) { "Yes, go on" }
+                    @if self.is_offer {
+                        button name=(CONSENT_FIELD) value=(question) { "Yes" }
+                        button .secondary name=(DECLINED_FIELD) value=(question) { "No, go on without" }
+                    } @else {
+                        button .danger name=(CONSENT_FIELD) value=(question) { "Yes, go on" }
+                    }
                     button .secondary .needs-script type="button" data-dismiss-outcome { "Cancel" }
                 }
             }

@@ -118,6 +118,7 @@ fn render_request_row(
     // The badge says enough about a routine request.
     let is_routine = request.triage_mark() == Some(TriageMark::New)
         && request.related.is_empty()
+        && request.side_effects.is_empty()
         && request.zone_sender.is_none()
         && request.rejected_in.is_none();
     html! {

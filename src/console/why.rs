@@ -138,6 +138,9 @@ fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Html
         @if let Some(target) = resolved.missing_alias_target() {
             (notice(StatusTone::Notice, "This alias leads nowhere", html! { p { (render_untrusted_text(&target)) " does not exist." } }))
         }
+        @if let Some(why) = explanation.describe_blocked_wildcard().filter(|_| !is_found) {
+            (notice(StatusTone::Notice, "A wildcard does not answer here", render_message(&why)))
+        }
         @if is_found {
             @if !meaning.is_empty() { p .dim { (meaning) } }
             div .wide {

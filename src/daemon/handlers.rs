@@ -80,6 +80,7 @@ pub(crate) mod sealed_nodes;
 mod seats;
 pub mod session;
 pub mod session_state;
+mod side_effects;
 mod silent_voters;
 mod statements;
 pub(crate) mod stats;

@@ -110,6 +110,7 @@ mod seal_clock;
 mod seal_time;
 pub mod sealing;
 pub mod select;
+pub mod side_effects;
 mod space;
 pub mod state;
 mod stored_files;

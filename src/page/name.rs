@@ -212,6 +212,12 @@ impl Owner {
         (!self.is_apex()).then(|| Owner(self.0[1 + usize::from(self.0[0])..].into()))
     }
 
+    /// The wildcard directly below this name; `None` if it would be too long.
+    #[doc(hidden)]
+    pub fn wildcard(&self) -> Option<Owner> {
+        Owner::from_wire(&[b"\x01*", self.wire()].concat()).ok()
+    }
+
     /// The absolute name of this owner in the page `page`.
     ///
     /// # Errors

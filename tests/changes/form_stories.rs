@@ -10,7 +10,7 @@
 //! He then approves. The page has to hold what she saw, with what she left alone as he set it, and the other page must not change.
 //! Other episodes import a zone file, or let a member leave or be removed.
 
-mod browser;
+pub mod browser;
 mod model;
 
 use self::{

@@ -35,6 +35,7 @@ use crate::{
     },
     limits::REVIEW_TEXT_CHARS_MAX,
     sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
+    side_effect::SideEffect,
     text::contested_key,
 };
 
@@ -73,6 +74,7 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
             ", which loses its address."
         ]);
     }
+    description.notes.extend(change.side_effects.iter().map(SideEffect::to_note));
     for work in undone_work::describe_by_author(&change.page.name, &change.undoes) {
         description.warn(words!["This undoes ", work, "."]);
     }

@@ -3,9 +3,9 @@
 use std::fmt::{self, Display, Formatter};
 
 use djdns_base::util::people::{DisplayNames, DisplayWithNames};
-use djdns_page::record::RecordType;
+use djdns_page::{name::Name, record::RecordType};
 
-use super::shell_word::shell_quote;
+use super::{display_domain, shell_word::shell_quote};
 use crate::{
     lookup::{
         AnswerNote, AnswerReason, AnswerStatus, LinkProofResult, LookupPathPage, LookupResult,
@@ -56,7 +56,7 @@ impl LookupResult {
     /// The name at the end of the aliases, if it does not exist.
     pub fn missing_alias_target(&self) -> Option<String> {
         let last = self.records.last().filter(|record| record.rtype == RecordType::CNAME)?;
-        (self.code == ResponseCode::NxDomain).then(|| super::display_domain(&last.data))
+        (self.code == ResponseCode::NxDomain).then(|| display_domain(&last.data))
     }
 
     /// [`AnswerStatus::protocol_label`] for a query, which upstream resolvers have answered already.
@@ -115,6 +115,16 @@ impl LookupPathPage {
 }
 
 impl NameExplanation {
+    /// Why a wildcard above the name does not answer for it.
+    pub fn describe_blocked_wildcard(&self) -> Option<String> {
+        self.reasons.iter().find_map(|reason| match reason {
+            AnswerReason::BlockedWildcard { wildcard, existing, used } => {
+                Some(describe_blocked_wildcard(wildcard, existing, used))
+            }
+            _ => None,
+        })
+    }
+
     /// A sentence for each reason.
     pub fn sentences(&self, people: &DisplayNames) -> Vec<String> {
         let is_hidden = matches!(
@@ -127,6 +137,20 @@ impl NameExplanation {
             .filter_map(|reason| describe_reason(reason, &self.operations, is_hidden, people))
             .collect()
     }
+}
+
+fn describe_blocked_wildcard(wildcard: &Name, existing: &Name, used: &Name) -> String {
+    let cause = if used == existing {
+        "that name has records of its own".to_owned()
+    } else {
+        format!("{} is below that name", display_domain(used))
+    };
+    format!(
+        "the wildcard {} does not answer at or below {}, because {cause}\n\
+         A wildcard answers only for unused names. `djdns add` gives a name records of its own",
+        display_domain(wildcard),
+        display_domain(existing)
+    )
 }
 
 pub(crate) fn describe_reason(
@@ -180,6 +204,9 @@ pub(crate) fn describe_reason(
         AnswerReason::Inherited { page, owner } => {
             let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
             format!("the {what} `{owner}` of {page} provides the answer for this name")
+        }
+        AnswerReason::BlockedWildcard { wildcard, existing, used } => {
+            describe_blocked_wildcard(wildcard, existing, used)
         }
         AnswerReason::Final { page, owner, set_by: None } => {
             format!(

@@ -15,6 +15,7 @@ use crate::{
     },
     proposal::ProposalState,
     sentence::{DescriptionNote, RichText, SentencePart},
+    side_effect::SideEffect,
     zone_sender::ZoneSenderStatus,
 };
 
@@ -164,6 +165,7 @@ pub fn build_request_notes(request: &Petition) -> Vec<DescriptionNote> {
         .chain(request.zone_sender.map(zone_sender_note))
         .chain(rejected)
         .chain(links)
+        .chain(request.side_effects.iter().map(SideEffect::to_note))
         .chain(related)
         .chain(incomplete)
         .collect()

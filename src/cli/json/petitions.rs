@@ -9,6 +9,8 @@ use djdns_page::name::{Name, Owner};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::side_effects::{SideEffectJson, list_side_effects};
+
 /// A [`Petition`] with its outcome.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct PetitionJson<'a> {
@@ -34,6 +36,9 @@ pub(crate) struct PetitionJson<'a> {
     expires: Timestamp,
     seconds_left: u64,
     hosts: Vec<HostResponseJson<'a>>,
+    /// What the change does to the answers of other names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    side_effects: Vec<SideEffectJson>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -78,6 +83,7 @@ impl<'a> From<&'a Petition> for PetitionJson<'a> {
             expires: petition.expires_at,
             seconds_left: petition.expires_in.as_secs(),
             hosts: hosts.collect(),
+            side_effects: list_side_effects(&petition.side_effects),
         }
     }
 }

@@ -15,6 +15,8 @@ use djdns_base::{
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::side_effects::{SideEffectJson, list_side_effects};
+
 /// The `owner` of a change of participants or parameters.
 const ROSTER_OWNER: &str = "(roster)";
 
@@ -49,6 +51,9 @@ pub struct ProposalJson<'a> {
     /// Empty without a warning.
     warning: String,
     ballots: Vec<VoteJson<'a>>,
+    /// What the change does to the answers of other names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    side_effects: Vec<SideEffectJson>,
 }
 
 impl<'a> From<&'a Proposal> for ProposalJson<'a> {
@@ -82,6 +87,7 @@ impl<'a> From<&'a Proposal> for ProposalJson<'a> {
             unsealed: proposal.delay.as_ref().map(ToString::to_string),
             warning: proposal.warning_text(&DisplayNames::unnamed()).unwrap_or_default(),
             ballots: proposal.votes.iter().map(VoteJson::from).collect(),
+            side_effects: list_side_effects(&proposal.side_effects),
         }
     }
 }
@@ -137,6 +143,9 @@ pub(crate) struct BatchJson {
     expires: Option<Timestamp>,
     seconds_left: Option<u64>,
     first: Vec<BatchChangeJson>,
+    /// What the change does to the answers of other names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    side_effects: Vec<SideEffectJson>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -167,6 +176,7 @@ impl From<&Batch> for BatchJson {
             expires: batch.expires_at,
             seconds_left: batch.expires_in.map(|left| left.as_secs()),
             first: first.collect(),
+            side_effects: list_side_effects(&batch.side_effects),
         }
     }
 }

@@ -11,7 +11,13 @@ use djdns_page::limits::OPEN_OPERATIONS_MAX;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::{context::CommandContext, output, output::TextColor, proposals::render_diff_line};
+use crate::{
+    context::CommandContext,
+    json::side_effects::{SideEffectJson, list_side_effects},
+    output,
+    output::TextColor,
+    proposals::render_diff_line,
+};
 
 /// Changes of several names. In a dry run, `changes` has the differences, and nothing is proposed.
 #[derive(Serialize, JsonSchema)]
@@ -23,6 +29,9 @@ pub struct ProposedBatchJson<'a> {
     left: usize,
     raise: Option<&'a str>,
     kept_links: &'a [String],
+    /// What the change does to the answers of other names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    side_effects: Vec<SideEffectJson>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -42,6 +51,7 @@ fn batch_to_json(applied: &ProposedBatch) -> ProposedBatchJson<'_> {
         left: applied.left_out,
         raise: applied.raise.as_deref(),
         kept_links: &applied.kept_links,
+        side_effects: list_side_effects(&applied.side_effects),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The result of changing many names together (G5b).
 
-use djdns_api::change::DiffLine;
+use djdns_api::{change::DiffLine, side_effect::SideEffect};
 use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_page::name::Name;
 
@@ -37,6 +37,9 @@ pub struct ProposedBatch {
     pub groups: usize,
     #[doc(hidden)]
     pub groups_left_out: usize,
+    /// What the proposed changes do to other answers.
+    #[doc(hidden)]
+    pub side_effects: Vec<SideEffect>,
     /// The author's earlier operations that these changes replace.
     pub(crate) withdrawn: Vec<Id>,
 }
@@ -55,6 +58,7 @@ impl ProposedBatch {
             has_voted,
             groups: 0,
             groups_left_out: 0,
+            side_effects: Vec::new(),
             withdrawn: Vec::new(),
         }
     }

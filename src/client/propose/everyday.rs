@@ -139,7 +139,7 @@ impl Client {
             }
             typed::check_link_and_beacons(self, &plan, owner, *rtype, data)?;
         }
-        plan.propose_or_request(self, owner, &|sets| apply_edit_action(sets, verb, &records, *ttl))
+        plan.submit_typed_change(self, owner, &|sets| apply_edit_action(sets, verb, &records, *ttl))
     }
 }
 

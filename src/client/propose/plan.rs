@@ -3,7 +3,7 @@
 //! A caller says how the records of each name should change. The plan applies that to the ratified records with the author's own
 //! open changes (`steps`). It then writes with this machine's name key, proposes (`proposal`), or sends a request (`request`).
 //!
-//! If a command names a page, only that page is changed. An assistant can only propose: it casts no vote, and never uses the name key.
+//! A plan changes only one page, which is the named page if a command names one. An assistant can only propose: it casts no vote, and never uses the name key.
 
 mod dead_targets;
 mod order;
@@ -11,6 +11,7 @@ mod owners;
 mod proposal;
 mod renames;
 mod request;
+pub(crate) mod side_effects;
 mod steps;
 
 use std::collections::BTreeMap;
@@ -388,6 +389,20 @@ impl EditPlan {
         Ok(Submitted::Petition(Box::new(self.send_request(client, &edits)?)))
     }
 
+    /// [`EditPlan::propose_or_request`] for records that a person has typed. A member is offered to keep what a wildcard has given.
+    pub(crate) fn submit_typed_change(
+        &self,
+        client: &mut Client,
+        owner: &Owner,
+        edit: EditFn<'_>,
+    ) -> Result<Submitted> {
+        if self.needs_request() {
+            return self.propose_or_request(client, owner, edit);
+        }
+        let proposal = side_effects::change_name_with_offer(client, self, owner, edit)?;
+        Ok(Submitted::Proposal(Box::new(proposal)))
+    }
+
     /// Sends one request for changes of several names. If they only take earlier requests back, returns a withdrawn request.
     pub fn send_request(&self, client: &mut Client, edits: &[RequestEdit<'_>]) -> Result<Petition> {
         let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
@@ -422,7 +437,10 @@ impl EditPlan {
         )?;
 
         match batch.proposals.first().or(batch.withdrawn.first()) {
-            Some(id) => client.fetch_proposal(&self.page.selector, *id),
+            Some(id) => {
+                let proposal = client.fetch_proposal(&self.page.selector, *id)?;
+                Ok(Proposal { side_effects: batch.side_effects, ..proposal })
+            }
             None => Err(ClientError::Unchanged { name: owner.to_string() }),
         }
     }
@@ -470,6 +488,9 @@ impl EditPlan {
         }
 
         batch.groups = changes.len();
+        let entries = steps.iter().map(|step| (&step.change.owner, &step.change.after));
+        batch.side_effects =
+            side_effects::find_side_effects(client, self.page.id, entries, Vec::new())?;
         batch.proposals = client.call(calls::plan::WriteEntries { page: self.page.id, changes })?;
         if form == SingleOrBatch::Batch {
             let names = format_count(batch.groups, "name");
@@ -479,6 +500,7 @@ impl EditPlan {
             );
         }
 
+        side_effects::report_side_effects(client, &batch.side_effects);
         dead_targets::warn_of_dangling_references(
             client,
             self,

@@ -26,7 +26,7 @@ impl From<Submitted> for RevisionOutcome {
             Submitted::Petition(petition) => RevisionOutcome::Request(petition),
             Submitted::Proposal(proposal) => match proposal.state {
                 ProposalState::Withdrawn => RevisionOutcome::Withdrawal,
-                _ => RevisionOutcome::Proposal(proposal.id),
+                _ => RevisionOutcome::Proposal(proposal.deciding_batch().unwrap_or(proposal.id)),
             },
         }
     }
@@ -64,7 +64,7 @@ pub fn revise_name(
         Ok(())
     };
     if new_owner == owner {
-        return Ok(plan.propose_or_request(client, owner, &merge)?.into());
+        return Ok(plan.submit_typed_change(client, owner, &merge)?.into());
     }
 
     let mut sets = plan.fetch_name_state(client, owner)?.basis.shown;

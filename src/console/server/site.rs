@@ -39,8 +39,11 @@ use super::{
     uploads::Uploads,
 };
 use crate::{
-    ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm, form::CONSENT_FIELD, hooks,
-    recovery, repair::PAGE_FILE_PATH, response, uninstall,
+    ActionReport, Console, FormFields, HtmlPage, OwnKey, RefusedForm,
+    form::{CONSENT_FIELD, DECLINED_FIELD},
+    hooks, recovery,
+    repair::PAGE_FILE_PATH,
+    response, uninstall,
 };
 
 /// The console of one user.
@@ -215,7 +218,9 @@ impl ConsoleSite {
             upload: form.upload.clone(),
         });
         let agreed = fields.get_all(CONSENT_FIELD).map(str::to_owned).collect();
-        client.deferred_consent = Some(DeferredConsent { agreed, ..DeferredConsent::default() });
+        let declined = fields.get_all(DECLINED_FIELD).map(str::to_owned).collect();
+        client.deferred_consent =
+            Some(DeferredConsent { agreed, declined, ..DeferredConsent::default() });
         let mut command = String::new();
         let outcome = actions::parse(self.clients.features, &mut form, &keys).and_then(|action| {
             let outcome = action(&mut client, &mut form);
@@ -225,9 +230,9 @@ impl ConsoleSite {
         if let Some(invitation) = form.accepted_invitation.take() {
             self.joins.resume_pending_joins(Some(invitation));
         }
-        let question =
-            client.deferred_consent.take().and_then(|consent| lock(&consent.open_question).take());
-        let question = question.filter(|_| outcome.is_err());
+        let consent = client.deferred_consent.take().unwrap_or_default();
+        let question = lock(&consent.open_question).take().filter(|_| outcome.is_err());
+        let is_offer = consent.is_offer.into_inner();
         // The answer sends the form again, with the same folder.
         if question.is_none() {
             self.uploads.discard(fields.get("upload"));
@@ -236,7 +241,8 @@ impl ConsoleSite {
             Ok(result) => (result, None),
             Err(FormRefusal { field, row, message }) => {
                 let field = field.map(|field| row + field);
-                let refused = RefusedForm::new(fields, field, &message).with_question(question);
+                let refused =
+                    RefusedForm::new(fields, field, &message).with_question(question, is_offer);
                 (message, Some(Arc::new(refused)))
             }
         };

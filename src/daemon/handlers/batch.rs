@@ -106,6 +106,7 @@ pub(crate) fn report_batch(
         first: first.collect(),
         rivals: item.map_or_default(|item| find_rivals(page, &item)),
         is_stranded,
+        side_effects: Vec::new(),
         names: Vec::new(),
     }
 }

@@ -32,6 +32,7 @@ use super::{
         fetch_missing_pages, find_answering_entry, light_copy_caveat, list_lookup_steps,
         page_source, to_response_code,
     },
+    side_effects,
 };
 use crate::handle::DaemonHandle;
 
@@ -182,6 +183,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
         explained.reasons.push(AnswerReason::Inherited { page, owner: source.clone() });
     }
     explain_entry(api, &governance, source, &mut explained);
+    explained.reasons.extend(side_effects::explain_blocked_wildcard(&view, &governance, &owner));
     explain_ancestor_pages(node, &way, &mut explained);
 
     let is_made_up = governance.page().is_demonstration();

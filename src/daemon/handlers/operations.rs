@@ -271,6 +271,7 @@ fn build_base_report(
         seal_due: None,
         delay: None,
         quorum_warning: None,
+        side_effects: Vec::new(),
         batch: None,
         is_stranded: false,
         name: None,

@@ -16,7 +16,7 @@ use super::{
     people::own_proposals::superseded,
     petitions::{awaits_vote_of, list_decidable_petitions},
     quorum::{NodeAttendance, SeatAvailability},
-    removed, survey,
+    removed, side_effects, survey,
 };
 use crate::limits::INBOX_OPERATIONS_MAX;
 
@@ -71,6 +71,13 @@ impl Api<'_> {
             };
             link_checks::check_requested_links(self, &page, &mut awaiting.petitions);
             awaiting.petitions.retain(|request| !request.is_settled_by_other());
+            side_effects::add_to_requests(node, &page, &mut awaiting.petitions);
+            side_effects::add_to_proposals(
+                node,
+                &page,
+                &mut awaiting.batches,
+                &mut awaiting.proposals,
+            );
             if awaiting.ids().next().is_some() || !awaiting.superseded.is_empty() {
                 pages.push(awaiting);
             }

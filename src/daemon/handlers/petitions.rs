@@ -659,6 +659,7 @@ pub(crate) fn report_with_progress(
         standing: None,
         related: Vec::new(),
         checked_links: Vec::new(),
+        side_effects: Vec::new(),
         link_standing: None,
         zone_sender: None,
         rejected_in: None,

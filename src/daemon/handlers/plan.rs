@@ -28,12 +28,13 @@ use djdns_node::{
 use djdns_page::{
     change::RecordUpdate,
     delta::{EntryDelta, find_record_set},
+    entry::RecordSets,
     name::{Name, Owner},
     outside_use::is_reverse_zone,
     relations::NameReference,
 };
 
-use super::{Api, references::NameReferences, registry::Handlers};
+use super::{Api, references::NameReferences, registry::Handlers, side_effects};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::LocatePage { page, key }| locate_named_page(cx.api, page, key));
@@ -63,6 +64,16 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::ListReferencesToMove { page, author, targets }| {
         Ok(list_references_to_move(&require_stored_page(cx.node, &page)?, author, &targets))
+    });
+    handlers.add(|cx, calls::FindSideEffects { page, changes, operations }| {
+        // A light copy does not show which names exist.
+        let Some(page) = cx.node.page(&page) else { return Ok(Vec::new()) };
+        let mut entries = side_effects::list_open_changes(&page, &operations);
+        for (owner, sets) in changes {
+            let sets = RecordSets::admit(sets, &owner, page.page().name());
+            entries.push((owner, sets.map_err(Failure::refused)?));
+        }
+        Ok(side_effects::compare_with_served(cx.node, &page).find_side_effects(&entries))
     });
     handlers.add(|cx, calls::SelectHiddenNames { page, origin, mut owners }| {
         let page = cx.node.page(&page);

@@ -14,7 +14,7 @@ use djdns_node::petitions::{early, inbox};
 
 use super::{
     Api, admissions, effect, hooks, link_checks, open_already, petitions, proposal_list,
-    registry::Handlers, statements, transfer, undo,
+    registry::Handlers, side_effects, statements, transfer, undo,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -91,7 +91,8 @@ fn register_petition_calls(handlers: &mut Handlers) {
         petitions::light::fetch_page_for_request(cx.api, name, page)
     });
     handlers.add(|cx, calls::SendRequest { parts }| {
-        petitions::submit_request(cx.node, &parts, cx.node.timestamp())
+        let request = petitions::submit_request(cx.node, &parts, cx.node.timestamp())?;
+        Ok(side_effects::add_to_request(cx.node, request))
     });
     handlers.add(|cx, calls::SendPetitionOnArrival { petition }| {
         early::store_join_request(cx.node, &petition.0)
@@ -104,6 +105,7 @@ fn register_petition_calls(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::FindPetition { prefix }| {
         let request = petitions::find_by_prefix(cx.node, &prefix, cx.node.timestamp())?;
+        let request = side_effects::add_to_request(cx.node, request);
         let parts = petitions::load_signed_parts(cx.node, &request)?;
         Ok((request, parts))
     });
@@ -111,6 +113,7 @@ fn register_petition_calls(handlers: &mut Handlers) {
         let page = cx.api.select_or_fetch_page(&page)?;
         let mut list = petitions::list_for_page(cx.node, &page, all, cx.node.timestamp())?;
         link_checks::check_requested_links(cx.api, &page, &mut list.petitions);
+        side_effects::add_to_requests(cx.node, &page, &mut list.petitions);
         Ok(list)
     });
     handlers.add(|cx, calls::ListOwnPetitions| {
@@ -118,7 +121,7 @@ fn register_petition_calls(handlers: &mut Handlers) {
     });
 }
 
-/// Completes a list with the records that ended proposals replaced, and with the files of sites.
+/// Completes a list with the records that ended proposals replaced, the files of sites, and the side effects.
 pub(super) fn add_change_details(
     api: Api<'_>,
     page: &Governance,
@@ -135,6 +138,7 @@ pub(super) fn add_change_details(
         }
     }
     hooks::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());
+    side_effects::add_to_proposals(api.node, page, &mut list.batches, &mut list.proposals);
     Ok(list)
 }
 

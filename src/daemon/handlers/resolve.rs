@@ -17,7 +17,7 @@ use djdns_dns::{
     service::OutsideQuery,
 };
 use djdns_governance::{Governance, operation::Register};
-use djdns_node::select::find_answering_page;
+use djdns_node::{select::find_answering_page, side_effects::served::find_wildcard};
 use djdns_page::{
     entry_key,
     name::{Name, Owner},
@@ -209,13 +209,7 @@ pub(crate) fn find_answering_entry(view: &View, page: &Governance, owner: &Owner
         return cut.clone();
     }
     let is_deleted = || !page.chain(&Register::Entry(owner.clone())).is_empty();
-    if names.node(owner.wire()).is_some() || is_deleted() {
-        return owner.clone();
-    }
-    let encloser = above.into_iter().find(|a| a.is_apex() || names.node(a.wire()).is_some());
-    let wildcard = encloser
-        .and_then(|encloser| Owner::from_wire(&[b"\x01*", encloser.wire()].concat()).ok())
-        .filter(|wildcard| names.node(wildcard.wire()).is_some());
+    let wildcard = find_wildcard(names, owner).filter(|_| !is_deleted());
     wildcard.unwrap_or_else(|| owner.clone())
 }
 

@@ -50,6 +50,7 @@ use djdns_node::{
     Node,
     log::versions::EntryVersionLog,
     petitions::{inbox, requested},
+    side_effects::AnswerComparer,
 };
 use djdns_peers::genesis_lookup::LookupPurpose;
 use power::PowerHistogram;
@@ -58,7 +59,7 @@ use serde::Serialize;
 use super::{
     Api, absences, absences::Absences, batch::LISTED_OPERATIONS_MAX, entry_version, link_checks,
     operations, petition_changes, petition_changes::StoredPetition, petitions,
-    quorum::NodeAttendance, references::NameReferences, registry::Handlers,
+    quorum::NodeAttendance, references::NameReferences, registry::Handlers, side_effects,
 };
 use crate::limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEWS_MAX};
 
@@ -185,6 +186,7 @@ struct ChangeDescriber<'a> {
     versions: Option<EntryVersionLog>,
     held: OnceCell<requests::InboxRequests>,
     references: OnceCell<NameReferences>,
+    answers: AnswerComparer,
     replaced_keys: OnceCell<Vec<ReplacedKey>>,
     /// The same for every request to join.
     newcomer_thresholds: OnceCell<ThresholdChanges>,
@@ -206,6 +208,7 @@ impl<'a> ChangeDescriber<'a> {
             versions,
             held,
             references: OnceCell::new(),
+            answers: side_effects::compare_with_served(api.node, page),
             replaced_keys: OnceCell::new(),
             newcomer_thresholds: OnceCell::new(),
         }
@@ -254,6 +257,7 @@ impl<'a> ChangeDescriber<'a> {
             links,
             remarks: Vec::new(),
             dead_targets: Vec::new(),
+            side_effects: Vec::new(),
             undoes: Vec::new(),
             withdrawal: None,
         }
@@ -460,6 +464,8 @@ impl<'a> ChangeDescriber<'a> {
         change.links = self.checked_links(&members);
         if tense == ChangeTense::Wants {
             change.remarks.extend(remarks::remark_on_earlier_votes(self.page, &open));
+            let entries = side_effects::list_open_changes(self.page, &members);
+            change.side_effects = self.answers.find_side_effects(&entries);
             if open.iter().any(|proposal| self.page.is_key_contested(proposal)) {
                 change.remarks.push(VoterWarning::ContestedKey);
             }

@@ -31,6 +31,7 @@ use djdns_node::{
     name_path::pages_towards,
     sealing::Sealer,
     sentence,
+    side_effects::AnswerComparer,
     state::NodeState,
     submit::check_not_forked,
 };
@@ -204,9 +205,22 @@ fn try_commit_update_batch(
     }
     if !entries.is_empty() {
         seal_if_needed(node, &mut state, &key, &entries)?;
+        let comparer = AnswerComparer::new(node.view().load_full(), *id);
+        let changes = Vec::from_iter(entries.clone());
         write_update(node, &mut state, &key, entries)?;
+        drop(state);
+        log_lost_answers(&comparer, &changes);
     }
     Ok(results)
+}
+
+/// The response to an update has no place for a warning, so the log has it.
+fn log_lost_answers(comparer: &AnswerComparer, changes: &[(Owner, RecordSets)]) {
+    for effect in comparer.find_side_effects(changes) {
+        if effect.kind.is_loss() {
+            tracing::warn!("after an update, {}", effect.to_text());
+        }
+    }
 }
 
 /// The page of a name key, if the key can change it now and alone.

@@ -41,6 +41,13 @@ class BadInput(lab.Test):
             self.assertEqual(forged.nsupdate(change), "REFUSED")
         self.assertEqual(records(ann, f"wrong.{HOME}", "A"), [])
 
+    def test_the_log_names_a_lost_wildcard(self):
+        self.assertEqual(secret.nsupdate(f"update add *.apps.{HOME} 60 A 192.0.2.7"), "NOERROR")
+        self.assertEqual(secret.nsupdate(f"update add _acme-challenge.git.apps.{HOME} 60 TXT token"), "NOERROR")
+        self.assertEqual(records(ann, f"git.apps.{HOME}", "A"), [])
+        loss = f"git.apps.{HOME} loses the A records of the wildcard *.apps.{HOME}"
+        lab.wait_for(lambda: loss in ann.run("logs"), "the warning in the log")
+
     def test_a_replayed_update(self):
         old = secret.message()
         old.replace("replayed", 60, "A", "192.0.2.2")

@@ -3,6 +3,7 @@
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::{
     delta::EntryDelta,
+    entry::RecordSet,
     name::{Name, Owner},
     record::RecordType,
     relations::NameReference,
@@ -15,6 +16,7 @@ use crate::{
         DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RefusedAdmission,
         RetainedOperation,
     },
+    side_effect::SideEffect,
 };
 
 declare_calls! {
@@ -46,6 +48,8 @@ declare_calls! {
     ListReferences { page: Id, targets: Vec<Owner> } -> Vec<NameReference>;
     /// The same in a page of any size, each with whether its record belongs to another person than this author.
     ListReferencesToMove { page: Id, author: Option<PublicKey>, targets: Vec<Owner> } -> Vec<(NameReference, bool)>;
+    /// What these entries and these open operations together would do to other answers of a page.
+    FindSideEffects { page: Id, changes: Vec<(Owner, Vec<RecordSet>)>, operations: Vec<Id> } -> Vec<SideEffect>;
     /// The names among these for which a linked page or the public DNS answers.
     SelectHiddenNames { page: Id, origin: Name, owners: Vec<Owner> } -> Vec<Owner>;
     /// Changes entries with the page's name key (U2). Replies with the operations.

@@ -17,6 +17,7 @@ use djdns_api::{
     links::NewLink,
     plan::RetainedOperation,
     report::effect::fingerprint,
+    side_effect::SideEffect,
 };
 use djdns_base::{
     id::Id,
@@ -35,7 +36,7 @@ use djdns_node::demo;
 use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::OpenRename};
 
 use super::{
-    EditPlan, dead_targets, order, owners, renames,
+    EditPlan, dead_targets, order, owners, renames, side_effects,
     steps::{self, EntryPlanStep, NameEdit},
 };
 use crate::{
@@ -122,7 +123,9 @@ pub(super) fn dry_run(
         ));
     }
 
-    let batch = work.split_by_free_slots(plan);
+    let mut batch = work.split_by_free_slots(plan);
+    batch.side_effects = work.find_side_effects(client, plan, batch.left_out)?;
+    side_effects::report_side_effects(client, &batch.side_effects);
     dead_targets::warn_of_dangling_references(client, plan, &work.entry_diffs(0));
     Ok(batch)
 }
@@ -159,6 +162,7 @@ impl ProposalBuilder<'_> {
 
         batch.withdrawn.extend(withdrawn);
         self.report_result(client, &work, &batch);
+        side_effects::report_side_effects(client, &batch.side_effects);
         dead_targets::warn_of_dangling_references(
             client,
             self.plan,
@@ -212,6 +216,7 @@ impl ProposalBuilder<'_> {
             self.approve_equal_operations(client, work, &work.open_vote_targets(false))?;
             return Err(self.no_slot_error(client, work)?);
         }
+        batch.side_effects = work.find_side_effects(client, self.plan, batch.left_out)?;
 
         let mut statements = Vec::new();
         for (step, slot) in taken.iter().zip(&work.draft.slots) {
@@ -563,6 +568,18 @@ impl ClassifiedSteps {
         let new = &self.new[..self.new.len() - left_out];
         let steps = self.open.iter().map(|(step, _)| step).chain(new);
         steps.map(|step| &step.change).collect()
+    }
+
+    /// The side effects of [`ClassifiedSteps::entry_diffs`], together with the rest of the corrected batches.
+    fn find_side_effects(
+        &self,
+        client: &mut Client,
+        plan: &EditPlan,
+        left_out: usize,
+    ) -> Result<Vec<SideEffect>> {
+        let changes = self.entry_diffs(left_out).into_iter().map(|diff| (&diff.owner, &diff.after));
+        let rest = self.rest.iter().map(|part| part.id).collect();
+        side_effects::find_side_effects(client, plan.page.id, changes, rest)
     }
 
     /// The types that the approval marks as added. One ballot covers all names, so only the change of one name has a mark.

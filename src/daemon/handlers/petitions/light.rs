@@ -154,6 +154,7 @@ fn report_sent_part(copy: &LightCopy, row: &SentPetition, now: Timestamp) -> Rep
         standing: None,
         related: Vec::new(),
         checked_links: Vec::new(),
+        side_effects: Vec::new(),
         link_standing: None,
         zone_sender: None,
         rejected_in: None,
