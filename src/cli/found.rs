@@ -73,7 +73,8 @@ pub(crate) struct FoundCommand {
     /// In a list of names, replace this domain with NAME, so that nas.example.com becomes nas
     #[arg(long, value_name = "DOMAIN", value_parser = args::parse_name, requires = "zone")]
     ending: Option<Name>,
-    /// Request the link from the page above, without asking. A member of that page proposes it
+    /// Request the link from the page above, without asking. A member of that page proposes it. The new page starts with the
+    /// records that the page above has at and below NAME
     #[arg(long)]
     request_link: bool,
     /// If a page above has records for NAME, hide them on this machine without asking

@@ -147,6 +147,8 @@ enum RequestSubcommand {
         message: RequestMessageArgs,
     },
     /// Request a link to your own page, which then answers for LABEL and all names below it.
+    ///
+    /// Your page first gets the records that the page above has for these names.
     #[command(
         override_usage = "djdns request <PAGE> link [OPTIONS] <LABEL> <PAGE-ID>",
         after_help = "EXAMPLE\n  djdns request ct link friends DJDNS:FRIENDS.CT/AAAA… --as zoe"

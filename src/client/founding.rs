@@ -23,6 +23,7 @@ use djdns_page::name::Name;
 
 use super::{
     Client, ClientError, HostOptions, Invitation, NewPage, Result, ZoneFile,
+    moved_names::MovedNames,
     pages::{anchor::check_name, join},
     participant,
     propose::hosts::{self, SuffixPolicy},
@@ -97,7 +98,9 @@ impl Client {
         self.check_founding(&founding)?;
 
         let earlier = self.find_earlier_founding(&founding)?;
+        let mut moved = None;
         if earlier.is_none() {
+            moved = self.fetch_names_to_move(&founding)?;
             self.confirm_founded_name(&founding.name, options.yes || founding.replace)?;
         }
         let key_name =
@@ -110,7 +113,7 @@ impl Client {
             (page, friends)
         } else {
             let friends = founding.friends.unwrap_or(0);
-            (self.create_and_trust(founding, &key)?, friends)
+            (self.create_and_trust(founding, moved.as_ref(), &key)?, friends)
         };
 
         if !self.page_info(&page)?.has_host() {
@@ -138,6 +141,25 @@ impl Client {
             ParentPage::None => Err(LinkError::NoParent { name }.into()),
             ParentPage::Unavailable => Err(LinkError::ParentUnavailable { name }.into()),
             ParentPage::Stored { .. } => Ok(()),
+        }
+    }
+
+    /// The names that the requested link will hide, and with which the page therefore starts. `None` if there are none.
+    fn fetch_names_to_move(&mut self, founding: &FoundingSpec) -> Result<Option<MovedNames>> {
+        if !founding.needs_parent {
+            return Ok(None);
+        }
+
+        let name = founding.name.clone();
+        match self.find_parent_page(&name)? {
+            ParentPage::Stored { linked: Some(subpage), .. } => {
+                Err(LinkError::Taken { name, subpage }.into())
+            }
+            ParentPage::Stored { page, linked: None } => {
+                let moved = MovedNames::fetch(self, &page.to_string(), &name)?;
+                Ok(Some(moved).filter(|moved| !moved.is_empty()))
+            }
+            ParentPage::None | ParentPage::Unavailable => Ok(None),
         }
     }
 
@@ -239,7 +261,12 @@ impl Client {
     }
 
     /// Creates and trusts the page, and returns its id. A page that cannot be trusted is removed again.
-    fn create_and_trust(&mut self, founding: FoundingSpec, key: &SecretKey) -> Result<String> {
+    fn create_and_trust(
+        &mut self,
+        founding: FoundingSpec,
+        moved: Option<&MovedNames>,
+        key: &SecretKey,
+    ) -> Result<String> {
         let FoundingSpec { name, friends, mut zone, ending, replace, .. } = founding;
         if let Some(file) = &mut zone
             && let Some(text) =
@@ -253,9 +280,11 @@ impl Client {
         if friends.is_some() {
             new.parameters = founding::founding_parameters();
         }
-        let page = self.create_page_with_slots(&new, &founding::slots_for_zone, true)?.page.id;
+        let page =
+            self.create_page_with_slots(&new, &founding::slots_for_zone, moved, true)?.page.id;
 
-        if let Err(refusal) = self.trust_page(&new.name, page, replace) {
+        // A page that has taken the names along hides none of them.
+        if let Err(refusal) = self.trust_page(&new.name, page, replace || moved.is_some()) {
             if let Err(error) = self.forget_page_unchecked(&page.to_string(), true) {
                 self.warn(format!("the new page {} is not removed: {error}", page.short()));
             }

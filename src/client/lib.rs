@@ -40,6 +40,7 @@ mod machines;
 mod maintenance;
 pub mod moderation;
 mod monitoring;
+mod moved_names;
 mod name_list;
 mod names;
 mod notes;

@@ -21,6 +21,7 @@ use djdns_page::{
 
 use super::{
     Client, ClientError, Petition, Proposal, ProposeOptions, Result, dht_entry,
+    moved_names::MovedNames,
     pages::{anchor::check_name, lookup},
     parse,
     propose::entry::{self, EntryRecordSets},
@@ -139,7 +140,10 @@ impl Client {
         };
 
         let link = PageLink::from(self.build_link(&parent, name.clone(), &page.to_string())?);
-        let edit = |sets: &mut EntryRecordSets| entry::link_subpage(sets, &link);
+        let has_moved =
+            MovedNames::fetch(self, &parent, name)?.add_to_subpage(self, page, Some(&key))?;
+        let edit =
+            |sets: &mut EntryRecordSets| entry::link_in_place_of_moved(sets, &link, has_moved);
         self.request_link(&parent, name, page, key, "", &edit).map(Some)
     }
 

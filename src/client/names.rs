@@ -7,11 +7,12 @@ use djdns_api::{
     text::omissions,
 };
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_page::{name::Name, record::RecordType};
+use djdns_page::name::Name;
 
 use super::{
     Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, Risk,
-    dht_entry, links::LinkSubmission, pages::join, participant, propose::entry,
+    dht_entry, links::LinkSubmission, moved_names::MovedNames, pages::join, participant,
+    propose::entry,
 };
 
 /// A name whose page has only one participant: a name key that this machine keeps.
@@ -108,9 +109,10 @@ impl Client {
         let page = self.send_claim_request(claim)?.page;
         let reason = options.reason.as_deref().unwrap_or_default();
 
-        // The link replaces the name's records.
+        // A new page has the names already, but the page of an earlier claim may lack some.
+        MovedNames::fetch(self, &parent, name)?.add_to_subpage(self, page, None)?;
         let link = |sets: &mut entry::EntryRecordSets| {
-            sets.retain(|set| matches!(set.rtype, RecordType::BEACON | RecordType::PAGE));
+            entry::delete_moved_records(sets);
             entry::link_page_id(sets, page)
         };
         let (proposal, petition) =

@@ -36,11 +36,12 @@ use djdns_page::{
 
 use self::{
     change::{Change, NewRecord},
-    plan::EditPlan,
+    plan::{EditPlan, side_effects},
     proposer::Proposer,
 };
 use super::{
-    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, grants::ends, participant,
+    Client, ClientError, Proposal, ProposeOptions, Result, SignOptions, grants::ends,
+    moved_names::MovedNames, participant,
 };
 
 impl Client {
@@ -128,8 +129,7 @@ impl Client {
         key: &SecretKey,
     ) -> Result<Proposal> {
         let plan = EditPlan::with_key(self, page, key, &ProposeOptions::default())?;
-        let link = build_checked_link(self, &plan, &owner, &subpage.to_string())?;
-        plan.change_name(self, &owner, &|sets| entry::link_subpage(sets, &link))
+        propose_link(self, &plan, &owner, &subpage.to_string())
     }
 
     /// The name of a page, in a time that does not grow with the page.
@@ -153,6 +153,26 @@ fn build_checked_link(
 
     client.check_links(&plan.page.selector, vec![link.clone()])?;
     Ok(link.into())
+}
+
+/// Proposes a link, after the subpage has got the names that the link hides.
+fn propose_link(
+    client: &mut Client,
+    plan: &EditPlan,
+    owner: &Owner,
+    subpage: &str,
+) -> Result<Proposal> {
+    let link = build_checked_link(client, plan, owner, subpage)?;
+    let name = owner.at(&plan.page.name).map_err(ClientError::invalid)?;
+    let moved = MovedNames::fetch(client, &plan.page.selector, &name)?;
+
+    // An author who casts no vote, such as an assistant, decides nothing in the subpage either.
+    let has_moved = if plan.options.no_vote {
+        moved.check_subpage(client, link.page)?
+    } else {
+        moved.add_to_subpage(client, link.page, plan.key())?
+    };
+    plan.change_name(client, owner, &|sets| entry::link_in_place_of_moved(sets, &link, has_moved))
 }
 
 /// Turns a change into an operation, and submits it.
@@ -181,7 +201,9 @@ pub(super) fn submit_change(
             } else {
                 entry::add_record
             };
-            plan.change_name(client, &owner, &|sets| edit(sets, *rtype, *ttl, data.clone()))
+            side_effects::change_name_with_offer(client, plan, &owner, &|sets| {
+                edit(sets, *rtype, *ttl, data.clone())
+            })
         }
         Change::Delete { name, rtype } => {
             let owner = entry::parse_owner_with_hint(client, page, name)?;
@@ -189,8 +211,7 @@ pub(super) fn submit_change(
         }
         Change::Link { label, subpage } => {
             let owner = entry::parse_owner_with_hint(client, page, label)?;
-            let link = build_checked_link(client, plan, &owner, subpage)?;
-            plan.change_name(client, &owner, &|sets| entry::link_subpage(sets, &link))
+            propose_link(client, plan, &owner, subpage)
         }
         Change::Relink { label, subpage } => {
             let owner = entry::parse_owner_with_hint(client, page, label)?;
@@ -199,7 +220,12 @@ pub(super) fn submit_change(
         }
         Change::Unlink { label } => {
             let owner = entry::parse_owner_with_hint(client, page, label)?;
-            Proposer::from_plan(plan)?.propose_relink(client, owner, Vec::new())
+            let removal = [(&owner, &Vec::new())];
+            let side_effects =
+                side_effects::find_side_effects(client, plan.page.id, removal, Vec::new())?;
+            let proposal = Proposer::from_plan(plan)?.propose_relink(client, owner, Vec::new())?;
+            side_effects::report_side_effects(client, &side_effects);
+            Ok(Proposal { side_effects, ..proposal })
         }
         Change::Parameters(values) => {
             Proposer::from_plan(plan)?

@@ -135,11 +135,15 @@ impl Node {
         lock(&self.name_keys.claiming)
     }
 
-    /// Founds a page whose only participant is a new name key. `apex` are the first records at the page's own name.
+    /// Founds a page whose only participant is a new name key. `entries` are its first records.
     ///
     /// # Errors
     /// [`Failure`], and neither the page nor the key is stored.
-    pub fn found_name_page(&self, name: &Name, apex: RecordSets) -> Result<Arc<NameKey>, Failure> {
+    pub fn found_name_page(
+        &self,
+        name: &Name,
+        entries: Vec<(Owner, RecordSets)>,
+    ) -> Result<Arc<NameKey>, Failure> {
         if self.name_keys()?.len() >= NAME_KEYS_MAX {
             return Err(ClaimError::TooMany.into());
         }
@@ -155,7 +159,9 @@ impl Node {
         let genesis = RawGenesis::new(name.clone(), roster, parameters, self.now(), salt);
         let mut log = PageLog::default();
         log.raw.genesis = Genesis::admit(genesis).map_err(Failure::refused)?.encode();
-        log.raw.entries.extend((!apex.is_empty()).then(|| Entry::initial(Owner::apex(), apex)));
+        log.raw
+            .entries
+            .extend(entries.into_iter().map(|(owner, sets)| Entry::initial(owner, sets)));
         let page = self.found_page(log, &mut |_, _, _| {})?.page().id();
         let key = Arc::new(NameKey { page, name: name.clone(), secret, followed: BTreeMap::new() });
         let stored = self.change_name_keys(&|keys| {

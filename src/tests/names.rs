@@ -153,7 +153,6 @@ fn a_claim_moves_records_and_refuses_taken_names() {
     assert_eq!(claim_in_club("home.club").unwrap().page, home.page, "a second claim");
     for (text, why) in [
         ("taken.club", "is taken"),
-        ("deep.club", "has names below"),
         ("a.b.club", "not directly below"),
         ("nas.home.club", "needs no claim"),
         ("*.club", "without `*`"),
@@ -166,6 +165,10 @@ fn a_claim_moves_records_and_refuses_taken_names() {
     assert_eq!(node.name_keys().unwrap().len(), 1);
     release_name(&node, &name("home.club")).unwrap();
     assert!(node.name_keys().unwrap().is_empty() && node.page(&home.page).is_none());
+
+    let deep = node.page(&claim_in_club("deep.club").unwrap().page).unwrap();
+    let moved: Vec<String> = deep.contents().iter().map(|(owner, _)| owner.to_string()).collect();
+    assert_eq!(moved, ["a"]);
 }
 
 /// U1 accepts: a new address, and the removal of an address family that stays missing.

@@ -1,7 +1,10 @@
 //! Failures of claimed names.
 
 use djdns_base::id::Id;
-use djdns_page::name::{Name, Owner};
+use djdns_page::{
+    name::{Name, Owner},
+    relations::MoveRefusal,
+};
 
 use crate::failure::Failure;
 
@@ -18,12 +21,10 @@ pub enum ClaimError {
     TooMany,
     /// Another page answers for the name.
     HidesPage { name: Name },
-    /// The parent page has names below the name.
-    HidesNames { name: Name, parent: Name },
     /// The name links to another subpage.
     Taken { name: Name, parent: Name, owner: Owner, subpage: Id },
-    /// The name's records are not valid at the apex of a page.
-    RecordsCannotMove { name: Name, parent: Name, owner: Owner, cause: String },
+    /// The records of a name would not work at `owner` of the new subpage `page`.
+    RecordsCannotMove { page: Name, owner: Owner, cause: MoveRefusal },
 }
 
 impl From<ClaimError> for Failure {

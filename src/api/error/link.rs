@@ -13,6 +13,10 @@ pub enum LinkError {
     ChangeNotAlone,
     /// A deletion of records would remove a link.
     RemovedByDeletion,
+    /// The names that the link would hide are proposed in the subpage, and need votes there.
+    NamesAwaitVotes { name: Name, proposals: Vec<Id> },
+    /// The parent links another page for the name of a new page.
+    Taken { name: Name, subpage: Id },
     /// No trusted page is directly above this name.
     NoParent { name: Name },
     /// A page above this name has not arrived.

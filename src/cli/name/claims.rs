@@ -25,7 +25,7 @@ use crate::{
 ///
 /// This founds a subpage whose only member is a new name key, which the daemon keeps. Then it proposes to link the
 /// subpage, or sends a request if you are not a member. The usual votes grant the name and all names below it.
-/// Records that the name has move into the subpage. The members can take the name back with 70 % of the votes.
+/// These names move into the subpage with their records, and keep resolving. The members can take the name back with 70 % of the votes.
 #[derive(Args)]
 #[command(
     after_help = "EXAMPLE\n  djdns name claim home.ff.ct --as demo:alice\n  djdns name claim --page homelab"

@@ -66,7 +66,7 @@ pub(crate) struct CreatePageCommand {
     /// A parameter, such as seal_interval=5m; `djdns page show --help` explains them; may be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = args::parse_assignment)]
     param: Vec<(String, String)>,
-    /// The parent page, in which the link is proposed
+    /// The parent page, in which the link is proposed. The new page starts with the names that the link hides there
     #[arg(long, value_name = "PAGE", value_parser = args::parse_page_selector)]
     parent: Option<PageSelector>,
     /// Found the page even if the file of --participants may mean other members or powers
@@ -106,7 +106,10 @@ impl CreatePageCommand {
         if let Some(file) = &self.zone {
             new.zone = Some(zone::read(context, file)?);
         }
-        let CreatedPage { page, survival, warning } = context.create_page(&new)?;
+        let CreatedPage { page, survival, warning } = match &self.parent {
+            Some(parent) => context.create_subpage(&new, parent)?,
+            None => context.create_page(&new)?,
+        };
         if !context.json {
             output::print(&format!("{}\n", page.id))?;
             context.show_note(format!(

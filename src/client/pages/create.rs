@@ -17,6 +17,7 @@ use djdns_page::{
 
 use crate::{
     Client, ClientError, Page, Result, ZoneFile,
+    moved_names::MovedNames,
     pages::{lookup, stage, survival, survival::Survival, zone},
 };
 
@@ -62,7 +63,19 @@ pub struct CreatedPage {
 impl Client {
     /// Founds a page, and creates the data directory if needed.
     pub fn create_page(&mut self, new: &NewPage) -> Result<CreatedPage> {
-        self.create_page_with_slots(new, &|_| new.parameters.open_operations_max, false)
+        self.create_page_with_slots(new, &|_| new.parameters.open_operations_max, None, false)
+    }
+
+    /// [`Client::create_page`] for a page that `parent` is to link. It starts with the names that the link will hide.
+    pub fn create_subpage(&mut self, new: &NewPage, parent: &str) -> Result<CreatedPage> {
+        self.allow_creating_data_dir();
+        let moved = MovedNames::fetch(self, parent, &new.name)?;
+        self.create_page_with_slots(
+            new,
+            &|_| new.parameters.open_operations_max,
+            Some(&moved),
+            false,
+        )
     }
 
     /// [`Client::create_page`], where `slots` gives the slots of each participant for the number of names.
@@ -70,6 +83,7 @@ impl Client {
         &mut self,
         new: &NewPage,
         slots: &dyn Fn(usize) -> u32,
+        moved: Option<&MovedNames>,
         will_trust: bool,
     ) -> Result<CreatedPage> {
         self.allow_creating_data_dir();
@@ -80,7 +94,10 @@ impl Client {
             return Err(ClientError::invalid(format!("the participant {key} is listed twice")));
         }
         let entries = zone.as_ref().map(|file| zone::initial_entries(self, file, name));
-        let entries = entries.transpose()?.unwrap_or_default();
+        let mut entries = entries.transpose()?.unwrap_or_default();
+        if let Some(moved) = moved {
+            moved.add_to_initial_entries(&mut entries)?;
+        }
         let parameters =
             &Parameters { open_operations_max: slots(entries.len()), ..parameters.clone() };
         let genesis = build_genesis(name.clone(), participants.clone(), parameters.clone())?;

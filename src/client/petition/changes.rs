@@ -11,7 +11,7 @@ use djdns_api::{
     error::{link::LinkError, owner::OwnerError},
     petition::RequestDraft,
 };
-use djdns_base::key::PublicKey;
+use djdns_base::key::{PublicKey, SecretKey};
 use djdns_governance::{
     owners::{OwnerRecord, owned_name_for_record, owner_record_name},
     petition::{edit::Edit, request::RequestedEntry},
@@ -24,6 +24,7 @@ use djdns_page::{
 
 use crate::{
     Change, Client, ClientError, NewRecord, Result,
+    moved_names::MovedNames,
     pages::zone,
     propose::{entry, entry::EntryRecordSets, plan::EditPlan, typed},
 };
@@ -47,6 +48,8 @@ pub(super) enum EntryEditStep {
     Add(RecordType, Option<u32>, Rdata),
     Remove(RecordType, Rdata),
     Delete(Option<RecordType>),
+    /// Deletes the records that the subpage of the next step has too.
+    DeleteMoved,
     Link(PageLink),
     /// Replaces or removes a link.
     Relink(Option<PageLink>),
@@ -59,12 +62,13 @@ pub(super) enum EntryEditStep {
 pub(super) fn group_steps_by_name(
     client: &mut Client,
     draft: &RequestDraft,
+    key: &SecretKey,
     changes: &[RequestedChange],
 ) -> Result<Vec<(Owner, Vec<EntryEditStep>)>> {
     let mut names: Vec<(Owner, Vec<EntryEditStep>)> = Vec::new();
     let mut places: HashMap<Owner, usize> = HashMap::new();
     for change in changes {
-        for (owner, step) in parse_change(client, draft, change)? {
+        for (owner, step) in parse_change(client, draft, key, change)? {
             let place = *places.entry(owner.clone()).or_insert(names.len());
             match names.get_mut(place) {
                 Some((_, steps)) => steps.push(step),
@@ -102,6 +106,7 @@ pub(super) fn check_records(
 fn parse_change(
     client: &mut Client,
     draft: &RequestDraft,
+    key: &SecretKey,
     change: &RequestedChange,
 ) -> Result<Vec<(Owner, EntryEditStep)>> {
     let page = &draft.name;
@@ -126,12 +131,19 @@ fn parse_change(
         ) => {
             let label = entry::parse_owner_with_hint(client, page, label)?;
             let name = label.at(page).map_err(ClientError::invalid)?;
-            let link = client.build_link(&draft.page.to_string(), name, subpage)?;
-            let step = match change {
-                Change::Link { .. } => EntryEditStep::Link(link.into()),
-                _ => EntryEditStep::Relink(Some(link.into())),
-            };
-            return Ok(vec![(label, step)]);
+            let parent = draft.page.to_string();
+            let link = client.build_link(&parent, name, subpage)?;
+            if matches!(change, Change::Relink { .. }) {
+                return Ok(vec![(label, EntryEditStep::Relink(Some(link.into())))]);
+            }
+
+            let mut steps = Vec::new();
+            let moved = MovedNames::fetch(client, &parent, &link.name)?;
+            if moved.add_to_subpage(client, link.page, Some(key))? {
+                steps.push((label.clone(), EntryEditStep::DeleteMoved));
+            }
+            steps.push((label, EntryEditStep::Link(link.into())));
+            return Ok(steps);
         }
         RequestedChange::Change(Change::Unlink { label }) => (label, EntryEditStep::Relink(None)),
         RequestedChange::Change(_) => {
@@ -182,6 +194,7 @@ pub(super) fn apply_steps(
             }
             EntryEditStep::Remove(rtype, data) => remove_record(sets, owner, *rtype, data)?,
             EntryEditStep::Delete(rtype) => entry::delete_records(sets, *rtype)?,
+            EntryEditStep::DeleteMoved => entry::delete_moved_records(sets),
             // A link that is only requested gives way to another link.
             EntryEditStep::Link(link)
                 if entry::linked_page(served).is_none() && entry::linked_page(sets).is_some() =>

@@ -165,6 +165,23 @@ pub(crate) fn link_page_id(sets: &mut EntryRecordSets, subpage: Id) -> Result<()
     link_subpage(sets, &PageLink { page: subpage, beacons: Vec::new() })
 }
 
+/// Deletes the records that have moved into a subpage.
+pub(crate) fn delete_moved_records(sets: &mut EntryRecordSets) {
+    sets.retain(|set| matches!(set.rtype, RecordType::BEACON | RecordType::PAGE));
+}
+
+/// [`link_subpage`], which also replaces the name's records if the subpage has them.
+pub(crate) fn link_in_place_of_moved(
+    sets: &mut EntryRecordSets,
+    link: &PageLink,
+    has_moved: bool,
+) -> Result<()> {
+    if has_moved {
+        delete_moved_records(sets);
+    }
+    link_subpage(sets, link)
+}
+
 /// Links a subpage. BEACON records at the name stay. The link takes the place of a delegation, so the name never stops answering.
 pub(crate) fn link_subpage(sets: &mut EntryRecordSets, link: &PageLink) -> Result<()> {
     if let Some(present) = linked_page(sets) {
@@ -181,7 +198,7 @@ pub(crate) fn link_subpage(sets: &mut EntryRecordSets, link: &PageLink) -> Resul
     let in_the_way: Vec<String> = in_the_way.map(|set| set.rtype.to_string()).collect();
     if !in_the_way.is_empty() {
         return Err(ClientError::refused(format!(
-            "this name has other records: {}\nA name that links a subpage cannot have them. Delete them first",
+            "this name has other records: {}\nA link would take them away. Add them to the subpage first, or delete them",
             in_the_way.join(", ")
         )));
     }

@@ -34,7 +34,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         match query.subject {
             ExcerptSubject::Overview => {
                 if query.names > 0 {
-                    (excerpt.names, excerpt.more) = list_names(&page, &query);
+                    (excerpt.names, excerpt.more) = list_names(cx.node, &page, &query);
                 }
                 (excerpt.sealed_by, excerpt.sealed_by_count) = list_seal_signers(cx.node, &page);
                 excerpt.page = Some(cx.api.page_details(&page, query.participants));
@@ -47,13 +47,22 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
 }
 
-/// The first names after a given name, and the number of remaining names.
-fn list_names(page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
+/// The first names after a given name, and the number of remaining names. The names below a link belong to its subpage.
+fn list_names(node: &Node, page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow>, usize) {
+    let view = node.view().load_full();
+    let served = view.page(&page.page().id());
+    let is_below_link = |owner: &Owner| {
+        let above = std::iter::successors(owner.parent(), Owner::parent);
+        let top = above.take_while(|name| !name.is_apex()).last();
+        top.and_then(|top| served?.node(top.wire())?.link()).is_some()
+    };
+
     let search = TextSearch::new(&of.find, page);
     let mut found: Vec<(Owner, RatifiedSets)> = page
         .outline()
         .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
         .filter(|(owner, ..)| !of.hides_owner_records || owned_name_for_record(owner).is_none())
+        .filter(|(owner, ..)| !is_below_link(owner))
         .filter(|(owner, types, entry)| search.matches(owner, types, entry))
         .map(|(owner, _, entry)| (owner, entry))
         .collect();

@@ -10,9 +10,13 @@ use djdns_beacon::{
 };
 use djdns_dns::query_name::QueryName;
 use djdns_governance::{Governance, known_seal::KnownSeal, statement::Statement};
-use djdns_node::{Progress, known_seals, select};
+use djdns_node::{Node, Progress, known_seals, select};
 use djdns_os::clock;
-use djdns_page::{name::Name, record::RecordType};
+use djdns_page::{
+    entry::RecordSet,
+    name::{Name, Owner},
+    record::RecordType,
+};
 use djdns_peers::{
     genesis_lookup::LookupPurpose,
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
@@ -43,11 +47,64 @@ pub(super) fn register(handlers: &mut Handlers) {
             proposed.filter(|texts| !has_unproven_known_seal(cx.api, page, texts, &fresh));
         Ok(proposed.unwrap_or(fresh))
     });
+    handlers.add(|cx, calls::ListNamesToMove { parent, name }| {
+        let parent = cx.node.select(&parent).ok();
+        Ok(parent.map_or_default(|parent| list_names_to_move(cx.node, &parent, &name)))
+    });
     handlers.add(|cx, calls::CheckLinks { parent, links }| {
         let parent = cx.node.select(&parent).ok();
         look_up_linked_pages(cx.api, &links, LookupPurpose::Signing);
         Ok(check_links(cx.api, parent.as_ref(), links))
     });
+}
+
+fn list_names_to_move(
+    node: &Node,
+    parent: &Governance,
+    name: &Name,
+) -> Vec<(Owner, Vec<RecordSet>)> {
+    let top = name.relative_to(parent.page().name()).ok().filter(|top| top.label_count() == 1);
+    let Some(top) = top else { return Vec::new() };
+
+    // The parent's entries below a link or a delegation do not answer.
+    let sets = parent.ratified(&top).0;
+    if sets.get(RecordType::PAGE).or(sets.get(RecordType::NS)).is_some() {
+        return Vec::new();
+    }
+    list_entries_below(node, parent, &top)
+}
+
+/// The entries at and below a name, relative to that name and sorted. The beacons at the name stay beside its link.
+pub(super) fn list_entries_below(
+    node: &Node,
+    page: &Governance,
+    top: &Owner,
+) -> Vec<(Owner, Vec<RecordSet>)> {
+    let mut own = page.ratified(top).0.into_vec();
+    own.retain(|set| set.rtype != RecordType::BEACON);
+    let mut entries = Vec::from_iter((!own.is_empty()).then(|| (Owner::apex(), own)));
+
+    // Most names have no names below them, and then the page is not searched.
+    let view = node.view().load_full();
+    let Some(served) = view.page(&page.page().id()) else { return entries };
+    if served.node(top.wire()).is_none_or(|name| name.children() == 0) {
+        return entries;
+    }
+
+    for name in served.nodes().filter(|name| !name.is_empty()) {
+        if let Some(labels) = name.owner().strip_suffix(top.wire())
+            && let Ok(relative) = Owner::from_wire(labels)
+            && let Ok(owner) = Owner::from_wire(name.owner())
+            && !relative.is_apex()
+        {
+            entries.push((relative, page.ratified(&owner).0.into_vec()));
+        }
+    }
+
+    // The view may be a moment ahead of the page.
+    entries.retain(|(_, sets)| !sets.is_empty());
+    entries.sort_by(|(first, _), (second, _)| first.cmp(second));
+    entries
 }
 
 fn fetch_parent(api: Api<'_>, name: &Name, progress: Progress) -> ParentPage {

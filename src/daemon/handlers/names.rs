@@ -17,17 +17,19 @@ use djdns_node::{
     follower,
     name_keys::{NameKey, sealing_node},
     sentence,
+    side_effects::served::find_wildcard,
 };
 use djdns_page::{
     change::RecordUpdate,
-    entry::RecordSets,
+    entry::{RecordSet, RecordSets},
     limits::OPEN_OPERATIONS_DEFAULT,
     name::{Name, Owner},
     record::RecordType,
+    relations::merge_moved_sets,
 };
 use djdns_store::files;
 
-use super::{Api, registry::Handlers};
+use super::{Api, links, registry::Handlers};
 use crate::follower::collect_address_evidence;
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -81,7 +83,7 @@ pub fn claim_name(
         None if node.page_replaced_by(name, &own).is_some() => {
             return Err(ClaimError::HidesPage { name: name.clone() }.into());
         }
-        None => RecordSets::default(),
+        None => Vec::new(),
     };
     let key = match earlier {
         Some(key) => key,
@@ -95,38 +97,61 @@ pub fn claim_name(
     Ok(report_claim(node, &key))
 }
 
-/// The records that a name has in its parent page. They move into the subpage, so that the name keeps resolving.
+/// The records that the parent page serves at and below a name. They move into the subpage, so that these names keep resolving.
 fn records_to_move(
     node: &Node,
     parent: &Governance,
     name: &Name,
     own: &Id,
-) -> Result<RecordSets, Failure> {
+) -> Result<Vec<(Owner, RecordSets)>, Failure> {
     let owner =
         name.relative_to(parent.page().name()).ok().filter(|owner| owner.label_count() == 1);
     let page = quote_page_name(parent.page().name());
     let owner = owner
         .ok_or_else(|| Failure::refused(format!("{name} is not directly below the page {page}")))?;
-    let sets = parent.ratified(&owner).0;
-    let id = parent.page().id();
-    let name = name.clone();
-    let parent = parent.page().name().clone();
-    match sets.page_link() {
-        Some(link) if link.page == *own => return Ok(RecordSets::default()),
+    match parent.ratified(&owner).0.page_link() {
+        Some(link) if link.page == *own => return Ok(Vec::new()),
         Some(link) => {
+            let name = name.clone();
+            let parent = parent.page().name().clone();
             return Err(ClaimError::Taken { name, parent, owner, subpage: link.page }.into());
         }
         None => {}
     }
-    let view = node.view().load_full();
-    let served = view.page(&id).and_then(|page| page.node(owner.wire()));
-    if served.is_some_and(|served| served.children() > 0) {
-        return Err(ClaimError::HidesNames { name, parent }.into());
+
+    let mut entries = links::list_entries_below(node, parent, &owner);
+    entries.extend(list_wildcard_entries(node, parent, &owner, name));
+
+    let mut moved = Vec::new();
+    for (owner, sets) in entries {
+        match merge_moved_sets(&[], &sets, &owner, name) {
+            Ok(sets) => moved.push((owner, sets)),
+            Err(cause) => {
+                return Err(
+                    ClaimError::RecordsCannotMove { page: name.clone(), owner, cause }.into()
+                );
+            }
+        }
     }
-    let moved = sets.into_vec().into_iter().filter(|set| set.rtype != RecordType::BEACON);
-    RecordSets::admit(moved.collect(), &Owner::apex(), &name).map_err(|refusal| {
-        ClaimError::RecordsCannotMove { name, parent, owner, cause: refusal.to_string() }.into()
-    })
+    Ok(moved)
+}
+
+/// The entries with which a subpage answers as the parent's wildcard has done for an unused name.
+fn list_wildcard_entries(
+    node: &Node,
+    parent: &Governance,
+    owner: &Owner,
+    name: &Name,
+) -> Vec<(Owner, Vec<RecordSet>)> {
+    let view = node.view().load();
+    let wildcard = view.page(&parent.page().id()).and_then(|page| find_wildcard(page, owner));
+    let mut sets = wildcard.map_or_default(|wildcard| parent.ratified(&wildcard).0.into_vec());
+    sets.retain(|set| !set.rtype.is_private());
+
+    // An alias cannot stand at the apex. The claim goes on, and its card names the loss.
+    let fits = |at: &Owner| !sets.is_empty() && merge_moved_sets(&[], &sets, at, name).is_ok();
+    let places = [Owner::apex()].into_iter().chain(Owner::apex().wildcard());
+    places.filter(fits).map(|at| (at, sets.clone())).collect()
 }
 
 /// Deletes a name key. A subpage is emptied first, because its link stays until the participants remove it.

@@ -5,7 +5,12 @@ use std::fmt::{self, Display, Formatter};
 use crate::{
     error::claim::ClaimError,
     limits::NAME_KEYS_MAX,
-    text::shell_word::{quote_full_name, quote_page_name, shell_quote},
+    text::{
+        capitalize,
+        change::full_name,
+        display_domain,
+        shell_word::{quote_full_name, quote_page_name, shell_quote},
+    },
 };
 
 impl Display for ClaimError {
@@ -39,12 +44,6 @@ impl Display for ClaimError {
                  If you no longer need that page, remove it with `djdns page forget`",
                 quote_page_name(name)
             ),
-            HidesNames { name, parent } => write!(
-                f,
-                "{0} has names below {name}, which the claim would hide\n\
-                 Delete them first. `djdns page export {0}` lists all names",
-                quote_page_name(parent)
-            ),
             Taken { name, parent, owner, subpage } => write!(
                 f,
                 "{name} is taken: it belongs to the subpage {}\n\
@@ -54,11 +53,14 @@ impl Display for ClaimError {
                 quote_page_name(parent),
                 shell_quote(owner)
             ),
-            RecordsCannotMove { name, parent, owner, cause } => write!(
+            RecordsCannotMove { page, owner, cause } => write!(
                 f,
-                "the records of {name} cannot move into a page of their own\n{cause}\n\
-                 Delete them first: `djdns delete {}`",
-                quote_full_name(owner, parent)
+                "the records of {} cannot move into the page {}\n{}\n\
+                 Replace them first, or delete them: `djdns delete {}`",
+                full_name(page, owner),
+                display_domain(page),
+                capitalize(&cause.to_string()),
+                quote_full_name(owner, page)
             ),
         }
     }

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use djdns_base::{id::Id, util::plural::join_displayed};
+
 use crate::{
     error::link::LinkError,
     links::LinkDefect,
@@ -27,6 +29,19 @@ impl fmt::Display for LinkError {
                                Nothing was requested. Request the other changes separately".to_owned(),
             RemovedByDeletion => "a subpage is linked here, and removing a link needs more votes\n\
                                   Use `djdns propose PAGE unlink LABEL`. Without a vote, use `djdns request PAGE unlink LABEL`".to_owned(),
+            NamesAwaitVotes { name, proposals } => format!(
+                "{} is not linked yet, because the link would hide names that this page lacks\n\
+                 They are proposed there. Run this again after its members have run `djdns vote {} {}`",
+                display_domain(name),
+                quote_page_name(name),
+                join_displayed(proposals.iter().map(Id::short), " ")
+            ),
+            Taken { name, subpage } => format!(
+                "no link can be requested, because {} belongs to the subpage {}\n\
+                 Nothing was founded. Choose another name",
+                display_domain(name),
+                subpage.short()
+            ),
             NoParent { name } if name.is_root() => {
                 "no link can be requested for the root, because no page is above it".to_owned()
             }

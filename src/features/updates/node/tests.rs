@@ -6,7 +6,7 @@ use std::{
 };
 
 use djdns_node::{env::Environment, publish, testing::BEGIN};
-use djdns_page::{entry::RecordSets, name::Owner, rdata, record::RecordType};
+use djdns_page::{name::Owner, rdata, record::RecordType};
 use djdns_store::fake::{FakeDisk, Survival};
 
 use super::*;
@@ -72,7 +72,7 @@ impl Home {
     fn new() -> Home {
         let disk = FakeDisk::new();
         let node = open(&disk);
-        let key = node.found_name_page(&name("home"), RecordSets::NONE).unwrap();
+        let key = node.found_name_page(&name("home"), Vec::new()).unwrap();
         node.host_name_page(&key).unwrap();
         node.join(key.name(), &key.page()).unwrap();
         node.view();
