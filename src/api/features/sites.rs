@@ -121,7 +121,7 @@ pub struct ExternalHosts {
     pub mentioned: ListExcerpt<String>,
     /// Hosts with another port, from which pages or style sheets try to load. The gateway's policy forbids that.
     pub blocked: ListExcerpt<String>,
-    /// The number of text files that are too large, or are compressed in another format than gzip.
+    /// The number of text files that are too large, or cannot be unpacked.
     pub unsearched_files: usize,
 }
 

@@ -34,6 +34,7 @@ use djdns_sites::{
     SiteFile, SiteIndex, SitePart,
     daemon::{OpenSite, find_site_manager},
     node::{is_site_hidden, site_settings},
+    representation::{FileFormat, Representation},
     rules::SiteRules,
 };
 use djdns_store::files::VISITED;
@@ -296,6 +297,10 @@ impl SiteFiles for OpenSite {
 
     async fn load_rules(&self) -> Result<&SiteRules, SiteFailure> {
         OpenSite::load_rules(self).await.map_err(to_site_failure)
+    }
+
+    async fn inspect(&self, stored: Representation) -> Result<Option<FileFormat>, SiteFailure> {
+        OpenSite::inspect(self, stored).await.map_err(to_site_failure)
     }
 
     async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File> {

@@ -8,6 +8,7 @@ mod backend;
 mod batches;
 mod cache;
 mod connection;
+mod encodings;
 pub(crate) mod files;
 pub(crate) mod gateway;
 mod http2;

@@ -54,6 +54,7 @@ enum SiteSubcommand {
     ///
     /// The command refuses a file that has a secret, such as a key or a password, an archive that it cannot search, and a
     /// file that fewer users can read than the start page. It asks before it drops access rules, such as those of `.htaccess`.
+    /// It also refuses a compressed copy that differs from its file, such as an old `index.html.gz`.
     ///
     /// The command names the other hosts that the files mention, links that lead nowhere, and the lines of `_redirects` and
     /// `_headers` that are not supported.

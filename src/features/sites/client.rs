@@ -1,6 +1,7 @@
 //! Publishes folders as sites, lists sites, and removes them (W1).
 
 mod access_rules;
+mod copies;
 mod exposure;
 pub(crate) mod folder;
 pub(crate) mod get;
@@ -113,6 +114,8 @@ pub fn publish_site(
     check_conflicting_records(client, name, &place)?;
     // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
     client.release_data_dir();
+    // The search for secrets would call a damaged copy an archive, and suggest publishing it anyway.
+    copies::refuse_false_copies(&folder)?;
     exposure::refuse_exposed_files(client, &folder, &options.allowed_secrets)?;
     exposure::confirm_dropped_rules(client, &folder, options)?;
     let findings = SiteFindings::from_files(&folder.files, &mut |file, range, bytes| {

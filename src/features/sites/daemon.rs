@@ -2,6 +2,7 @@
 
 pub(crate) mod contents;
 mod fetches;
+mod formats;
 pub(crate) mod hosting;
 mod previews;
 mod verified;
@@ -30,11 +31,14 @@ use lru::LruCache;
 
 use super::{
     Manifest, SiteFile, SiteIndex, SitePart, built_in,
-    limits::{SITE_CACHED_BYTES_MAX, SITE_OPEN_BYTES_MAX, SITE_PARTS_AHEAD},
+    limits::{
+        SITE_CACHED_BYTES_MAX, SITE_FORMATS_BYTES_MAX, SITE_OPEN_BYTES_MAX, SITE_PARTS_AHEAD,
+    },
 };
 use crate::{
     node::{read_site_part, site_store, write_fetched_site_part},
     peers::{PartFetch, PartRead},
+    representation::{FileFormat, Representation},
 };
 
 /// Bytes for which a response waits once it has begun (choice: a video plays on while a page loads).
@@ -71,6 +75,7 @@ impl SiteManager {
                 node: node.clone(),
                 peers: peers.clone(),
                 cached: Mutex::new(SizedLruCache::new(SITE_CACHED_BYTES_MAX)),
+                formats: Mutex::new(SizedLruCache::new(SITE_FORMATS_BYTES_MAX)),
                 verified: verified::VerifiedFiles::new(),
                 fetches: fetches::RunningFetches::default(),
             }),
@@ -266,6 +271,8 @@ struct PartLoader {
     peers: Arc<PeersHandle>,
     /// All visitors share this memory.
     cached: Mutex<SizedLruCache<SitePart, Bytes>>,
+    /// The results of [`OpenSite::inspect`].
+    formats: Mutex<SizedLruCache<Representation, Option<FileFormat>>>,
     verified: verified::VerifiedFiles,
     fetches: fetches::RunningFetches,
 }

@@ -20,7 +20,7 @@ use self::base_path::BasePathSearch;
 use super::{
     hosts::HostSearch,
     layout::{ReadRangeFn, SourceFile},
-    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_RULES_BYTES_MAX},
+    limits::{SITE_FINDINGS_COUNTED_MAX, SITE_RULES_BYTES_MAX, SITE_SEARCHED_FILE_BYTES_MAX},
     paths,
     paths::PathLookup,
     references,
@@ -98,7 +98,7 @@ impl SiteFindings {
                 continue;
             }
             let mut text = None;
-            if references::is_searchable(&name, file.size) {
+            if file.size <= SITE_SEARCHED_FILE_BYTES_MAX {
                 read(file, 0..file.size, &mut bytes)?;
                 text = references::extract_text(&name, &bytes);
             }
@@ -267,9 +267,8 @@ fn check_in_memory(files: &[(&str, &[u8])]) -> SiteFindings {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
-
     use super::*;
+    use crate::compression::tests::gzip;
 
     fn links(list: &ListExcerpt<BadLink>) -> Vec<(&str, Option<&str>)> {
         list.first.iter().map(|bad| (&*bad.link, bad.meant.as_deref())).collect()
@@ -331,15 +330,19 @@ mod tests {
 
     #[test]
     fn compressed_text_is_searched_or_counted() {
-        let zipped = |bytes: &[u8]| {
-            let mut zipped = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-            zipped.write_all(bytes).unwrap();
-            zipped.finish().unwrap()
-        };
-        let script = zipped(b"import('https://a.example')");
-        let bomb = zipped(&vec![0; 9 << 20]);
-        let hosts =
-            check_in_memory(&[("a.js.br", b"x"), ("a.js.gz", &script), ("b.js.gz", &bomb)]).hosts;
+        let script = gzip(b"import('https://a.example')");
+        let picture = gzip(b"<svg><image href='https://b.example'/></svg>");
+        let bomb = gzip(&vec![0; 9 << 20]);
+        let hosts = check_in_memory(&[
+            ("_headers", b"/*.svgz\n  Content-Type: image/svg+xml"),
+            ("a.js.br", b"x"),
+            ("a.js.gz", &script),
+            ("b.js.gz", &bomb),
+            ("c.svgz", &picture),
+            ("d.svgz", b"<svg><image href='https://c.example'/></svg>"),
+        ])
+        .hosts;
+        assert_eq!(hosts.loaded.first, ["b.example", "c.example"]);
         assert_eq!((hosts.mentioned.first, hosts.unsearched_files), (vec!["a.example".into()], 2));
     }
 }

@@ -19,8 +19,10 @@ mod audience;
 pub mod built_in;
 pub mod calls;
 mod changes;
+mod charset;
 mod cli;
 pub mod client;
+pub mod compression;
 pub mod console;
 pub mod daemon;
 mod file_names;
@@ -36,6 +38,7 @@ pub mod node;
 pub mod paths;
 mod peers;
 mod references;
+pub mod representation;
 mod retention;
 pub mod rules;
 mod store;
@@ -139,7 +142,7 @@ struct SiteIndexEntry {
 }
 
 /// A file of a site.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SiteFile {
     pub size: u64,
     /// Differs whenever the bytes differ: the SHA-256 of a small file, or a hash of a large file's parts.
@@ -278,6 +281,15 @@ impl SiteIndex {
         let part = *self.data.get(at)?;
         let from = position - self.starts[at];
         Some((part, from as usize..(from + rest).min(part.size.into()) as usize))
+    }
+
+    /// The parts of a large file. A small file has none of its own.
+    pub(crate) fn own_parts(&self, file: &SiteFile) -> &[SitePart] {
+        if !file.is_large() {
+            return &[];
+        }
+        let position = |offset: u64| self.starts.partition_point(|start| *start < offset);
+        &self.data[position(file.start)..position(file.start + file.size)]
     }
 
     /// About how many bytes of memory the index takes.

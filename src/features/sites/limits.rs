@@ -22,6 +22,18 @@ pub(crate) const SITE_INNER_ZIP_BYTES_MAX: u64 = 64 * MIB as u64;
 /// one more).
 pub(crate) const SITE_ARCHIVE_DEPTH_MAX: usize = 5;
 
+/// Bytes at the start of a text file that decide its encoding (choice: the head of a page fits, and a slow line brings them at once).
+pub(crate) const SITE_INSPECTED_BYTES: usize = 64 * KIB;
+/// Bytes of a compressed copy that is sent in place of its file (choice: the first visitor waits until all of it is checked, which is
+/// a minute at 5 Mbit/s).
+pub(crate) const SITE_COMPRESSED_COPY_BYTES_MAX: u64 = 32 * MIB as u64;
+/// Compressed copies of several parts that are in memory at a time for their check (choice: 64 MiB at most).
+pub(crate) const SITE_LARGE_COPIES_MAX: usize = 2;
+/// Files that are unpacked at a time for visitors (choice: large copies leave room for small ones, and each takes 16 MiB at most).
+pub(crate) const SITE_CONCURRENT_UNPACKS_MAX: usize = 4;
+/// Bytes of memory for the formats of visited files (choice: about 30,000 files).
+pub(crate) const SITE_FORMATS_BYTES_MAX: usize = 8 * MIB;
+
 /// Bytes of memory for the indexes of open sites (choice: four of the largest sites, or thousands of small sites).
 pub(crate) const SITE_OPEN_BYTES_MAX: usize = 64 * MIB;
 /// Bytes of memory for verified parts (choice: a part holds many small files, which a browser requests together).

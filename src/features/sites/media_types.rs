@@ -1,18 +1,18 @@
 //! The media types of a site's files. They depend only on the extension, so that every node sends the same type.
 //!
-//! Text is served as UTF-8. A file gets a type that makes the browser download it if its extension is unknown, or if a browser would
-//! install it, such as a certificate or an extension.
+//! A file gets a type that makes the browser download it if its extension is unknown, or if a browser would install it, such as a
+//! certificate or an extension.
 
-use http::HeaderValue;
+use crate::paths;
 
 /// The media type of the file at this path, without a charset.
-pub(crate) fn essence_for_path(path: &str) -> &'static str {
+pub fn essence_for_path(path: &str) -> &'static str {
     let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
     match &*extension.to_ascii_lowercase() {
         // Browsers show plain text, and may download these under their own types.
         "md" | "asc" => "text/plain",
-        // mime_guess has outdated or unregistered types for these.
-        "mjs" => "text/javascript",
+        // mime_guess has no, outdated or unregistered types for these.
+        "mjs" | "cjs" => "text/javascript",
         "map" => "application/json",
         "vcf" => "text/vcard",
         "woff" => "font/woff",
@@ -26,20 +26,17 @@ pub(crate) fn essence_for_path(path: &str) -> &'static str {
         other => mime_guess::from_ext(other)
             .first_raw()
             .filter(|media_type| is_safe_content_type(media_type))
-            .unwrap_or("application/octet-stream"),
+            // An XML file names its own encoding, which the charset of a text type would override.
+            .map_or("application/octet-stream", |media_type| {
+                if media_type == "text/xml" { "application/xml" } else { media_type }
+            }),
     }
 }
 
-/// The `Content-Type` of the file at this path.
-pub fn for_path(path: &str) -> HeaderValue {
-    match essence_for_path(path) {
-        // An XML file names its own encoding, which a charset would override.
-        "text/xml" => HeaderValue::from_static("application/xml"),
-        text if text.starts_with("text/") => {
-            format!("{text}; charset=utf-8").try_into().expect("a media type is plain ASCII")
-        }
-        other => HeaderValue::from_static(other),
-    }
+/// Whether a file that is served with this media type is a compressed picture, which browsers unpack only if a header says so.
+pub fn is_svgz(path: &str, media_type: &str) -> bool {
+    media_type.eq_ignore_ascii_case("image/svg+xml")
+        && paths::extension(path).eq_ignore_ascii_case("svgz")
 }
 
 /// Leaves out the types that carry headers of their own, such as `multipart/x-mixed-replace`, or that a browser installs.
@@ -68,9 +65,11 @@ mod tests {
     #[test]
     fn the_extension_decides_the_type() {
         for (path, expect) in [
-            ("a.b/index.HTML", "text/html; charset=utf-8"),
-            ("README.md", "text/plain; charset=utf-8"),
-            ("app.mjs", "text/javascript; charset=utf-8"),
+            ("a.b/index.HTML", "text/html"),
+            ("README.md", "text/plain"),
+            ("app.mjs", "text/javascript"),
+            ("app.cjs", "text/javascript"),
+            ("logo.svgz", "image/svg+xml"),
             ("feed.xml", "application/xml"),
             ("song.M4A", "audio/mp4"),
             ("photo.jxl", "image/jxl"),
@@ -82,7 +81,7 @@ mod tests {
             ("a.unknown", "application/octet-stream"),
             ("html", "application/octet-stream"),
         ] {
-            assert_eq!(for_path(path), expect, "{path}");
+            assert_eq!(essence_for_path(path), expect, "{path}");
         }
     }
 }

@@ -4,8 +4,11 @@
 
 use std::{borrow::Cow, mem};
 
+use djdns_api::features::sites::SITE_PATH_BYTES_MAX;
 use percent_encoding::{percent_decode_str, percent_encode_byte};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
+
+use crate::compression::ContentCoding;
 
 /// The names of a folder's start page, in the order of preference. Old editors and Windows servers use the later names.
 /// The console's `upload.js` has them too.
@@ -22,8 +25,8 @@ const START_PAGES: [&str; 10] = [
     "Default.htm",
 ];
 
-/// The extensions of precompressed files with their content codings, in the order of preference.
-pub const CONTENT_CODINGS: [(&str, &str); 3] = [("br", "br"), ("zst", "zstd"), ("gz", "gzip")];
+/// The name of the page that answers for the missing files of its folder.
+const NOT_FOUND_PAGE: &str = "404.html";
 
 /// Looks up the file that has exactly this path.
 pub(crate) type FindFileFn<'a, T> = &'a dyn Fn(&str) -> Option<T>;
@@ -59,16 +62,27 @@ pub(crate) fn look_up_file<'a, T>(
     file(format!("{path}.html")).or_else(|| start_page(&folder).map(|_| PathLookup::Moved(folder)))
 }
 
+/// The `404.html` of the nearest folder around a path that has one, with its path.
+pub(crate) fn find_not_found_page<T>(path: &str, find: FindFileFn<'_, T>) -> Option<(String, T)> {
+    // No site has a longer folder, and a visitor's path may have thousands of slashes.
+    let path = &path[..path.floor_char_boundary(SITE_PATH_BYTES_MAX)];
+    let folders = path.rmatch_indices('/').map(|(slash, _)| &path[..=slash]);
+    folders.chain([""]).find_map(|folder| {
+        let page = [folder, NOT_FOUND_PAGE].concat();
+        find(&page).map(|file| (page, file))
+    })
+}
+
 /// The extension of a path, or nothing.
 pub(crate) fn extension(path: &str) -> &str {
     path.rsplit_once('.').map(|(_, end)| end).filter(|end| !end.contains('/')).unwrap_or_default()
 }
 
 /// The path and the content coding of the file that a precompressed file stands for: `app.js` for `app.js.gz`.
-pub(crate) fn split_precompressed_path(path: &str) -> Option<(&str, &'static str)> {
+pub(crate) fn split_precompressed_path(path: &str) -> Option<(&str, ContentCoding)> {
     let (plain, end) = path.rsplit_once('.')?;
-    let (_, coding) = CONTENT_CODINGS.iter().find(|(extension, _)| *extension == end)?;
-    may_be_precompressed(plain).then_some((plain, *coding))
+    let coding = ContentCoding::ALL.into_iter().find(|coding| coding.extension() == end)?;
+    may_be_precompressed(plain).then_some((plain, coding))
 }
 
 /// False for the paths that remain of archives such as `notes.gz` and `source.tar.gz`.
@@ -147,8 +161,26 @@ mod tests {
     }
 
     #[test]
+    fn the_nearest_folder_has_the_page_for_404() {
+        let files = ["404.html", "de/404.html", "de/blog/404.html"];
+        let found = |path| find_not_found_page(path, &|path| files.contains(&path).then_some(()));
+        for (path, page) in [
+            ("de/", "de/404.html"),
+            ("de/a/b/c", "de/404.html"),
+            ("de/blog/a", "de/blog/404.html"),
+            ("den/a", "404.html"),
+            ("", "404.html"),
+        ] {
+            assert_eq!(found(path), Some((page.to_owned(), ())), "{path}");
+        }
+    }
+
+    #[test]
     fn an_archive_is_no_precompressed_file() {
-        assert_eq!(split_precompressed_path("a/app.js.br"), Some(("a/app.js", "br")));
+        assert_eq!(
+            split_precompressed_path("a/app.js.br"),
+            Some(("a/app.js", ContentCoding::Brotli))
+        );
         assert_eq!(
             ["a.tar.gz", "v1.0/notes.gz", "app.js"].map(split_precompressed_path),
             [None; 3]

@@ -3,13 +3,17 @@
 use std::{borrow::Cow, io::Read};
 
 use djdns_base::util::text_file;
-use flate2::read::MultiGzDecoder;
 use html5gum::{DefaultEmitter, Emitter, ForwardingEmitter, StartTag, State, Token, Tokenizer};
 
-use super::{limits::SITE_SEARCHED_FILE_BYTES_MAX, media_types, paths, rules::REDIRECTS_FILE};
+use super::{
+    compression::{self, ContentCoding},
+    limits::SITE_SEARCHED_FILE_BYTES_MAX,
+    media_types, paths,
+    rules::REDIRECTS_FILE,
+};
 
 /// Files that are searched, whatever their media type.
-const OTHER_TEXT_EXTENSIONS: [&str; 6] = ["cjs", "json", "webmanifest", "xsl", "md", "txt"];
+const OTHER_TEXT_EXTENSIONS: [&str; 5] = ["json", "webmanifest", "xsl", "md", "txt"];
 
 /// How a document uses a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,21 +61,19 @@ pub(crate) fn is_text(path: &str) -> bool {
     detect_syntax(path).is_some()
 }
 
-/// Whether a text file can be searched. Only gzip can be unpacked.
-pub(crate) fn is_searchable(path: &str, size: u64) -> bool {
-    size <= SITE_SEARCHED_FILE_BYTES_MAX
-        && paths::split_precompressed_path(path).is_none_or(|(_, coding)| coding == "gzip")
-}
+/// The text of a file. `None` if it cannot be unpacked to its end within the limit.
+pub(crate) fn extract_text<'a>(path: &str, mut bytes: &'a [u8]) -> Option<Cow<'a, str>> {
+    let is_svgz = media_types::is_svgz(path, media_types::essence_for_path(path));
+    let coding = match paths::split_precompressed_path(path) {
+        Some((_, coding)) => coding,
+        None if is_svgz && compression::is_gzip(bytes) => ContentCoding::Gzip,
+        None => return Some(text_file::read_lossy(bytes)),
+    };
 
-/// The text of a searchable file. `None` if it cannot be unpacked within the limit.
-pub(crate) fn extract_text<'a>(path: &str, bytes: &'a [u8]) -> Option<Cow<'a, str>> {
-    if paths::split_precompressed_path(path).is_none() {
-        return Some(text_file::read_lossy(bytes));
-    }
     let mut plain = Vec::new();
-    let mut unpacking = MultiGzDecoder::new(bytes).take(SITE_SEARCHED_FILE_BYTES_MAX + 1);
-    let length = unpacking.read_to_end(&mut plain).ok()? as u64;
-    (length <= SITE_SEARCHED_FILE_BYTES_MAX)
+    let decoder = coding.open_decoder(&mut bytes).ok()?;
+    let length = decoder.take(SITE_SEARCHED_FILE_BYTES_MAX + 1).read_to_end(&mut plain).ok()?;
+    (length as u64 <= SITE_SEARCHED_FILE_BYTES_MAX && bytes.is_empty())
         .then(|| Cow::Owned(text_file::read_lossy(&plain).into_owned()))
 }
 
@@ -99,7 +101,7 @@ pub(crate) fn visit_urls(path: &str, text: &str, visit: UrlVisitorFn<'_>) {
 
 /// Emits tokens without syntax errors. A stranger's page may have one in each byte, and they would take time and memory.
 #[derive(Default)]
-struct QuietEmitter(DefaultEmitter);
+pub(crate) struct QuietEmitter(DefaultEmitter);
 
 impl ForwardingEmitter for QuietEmitter {
     type Token = Token;

@@ -6,6 +6,7 @@ pub mod fuzz;
 mod headers;
 mod pattern;
 mod redirects;
+mod template;
 #[cfg(test)]
 mod tests;
 
@@ -20,13 +21,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
+    compression::ContentCoding,
     limits::{SITE_RULE_BYTES_MAX, SITE_RULES_BYTES_MAX},
+    media_types,
     paths::{self, FindFileFn, PathLookup},
 };
 
 pub(crate) const REDIRECTS_FILE: &str = "_redirects";
 pub(crate) const HEADERS_FILE: &str = "_headers";
-const NOT_FOUND_PAGE: &str = "404.html";
+/// Changes whenever djdns itself gives the same file other headers, so that browsers replace the ones that they have kept.
+const HEADERS_REVISION: u8 = 2;
 
 /// Why a line has no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error, JsonSchema)]
@@ -36,12 +40,22 @@ pub enum IgnoredRuleReason {
     LargeFile,
     #[error("the file is not UTF-8, so none of it applies. Save it as UTF-8")]
     Encoding,
+    #[error("the line is not UTF-8. Save the file as UTF-8")]
+    LineEncoding,
     #[error("the line is longer than {SITE_RULE_BYTES_MAX} bytes")]
     LongLine,
-    #[error("a rule has the form `/from /to [STATUS]`, without conditions")]
+    #[error(
+        "a rule has the form `/from /to [STATUS]`, without conditions. Write a space in a path as `%20`"
+    )]
     Form,
     #[error("a path has to begin with `/`, and can have one `*` but no host or query")]
     Path,
+    #[error("a placeholder cannot come after the `*`, or directly after another placeholder")]
+    PlaceholderPosition,
+    #[error(
+        "the target has a placeholder that the path does not define. Write a plain colon as `%3A`"
+    )]
+    UndefinedPlaceholder,
     #[error("the status has to be 200, 301, 302, 303, 307, 308, 404, 410 or 451")]
     Status,
     #[error("a target has to be a path, or an https address with a fixed host and no port")]
@@ -151,11 +165,8 @@ impl SiteRules {
             (None, None) => None,
         };
         let own_page = || {
-            Some(RoutingDecision::File {
-                path: NOT_FOUND_PAGE.into(),
-                file: find(NOT_FOUND_PAGE)?,
-                status: 404,
-            })
+            let (path, file) = paths::find_not_found_page(path, find)?;
+            Some(RoutingDecision::File { path: path.into(), file, status: 404 })
         };
         route.or_else(own_page).unwrap_or(RoutingDecision::Nothing)
     }
@@ -183,25 +194,22 @@ impl SiteRules {
             value.unwrap_or_default().to_ascii_lowercase()
         };
         let media_type = value("content-type");
-        let coding = value("content-encoding");
+        let coding = ContentCoding::from_name(value("content-encoding").as_bytes());
         let types = [("html", "html"), ("xml", "svg"), ("css", "css"), ("script", "js")];
         let extension = types.into_iter().find(|(word, _)| media_type.contains(word));
+        let extension = extension.filter(|_| !media_types::is_svgz(path, &media_type));
         let mut name = extension.map_or(path.to_owned(), |(_, end)| format!("{path}.{end}"));
-        if let Some((end, _)) =
-            paths::CONTENT_CODINGS.iter().find(|(_, known_coding)| *known_coding == coding)
+        if let Some(coding) = coding
             && paths::split_precompressed_path(&name).is_none()
         {
-            name.extend([".", *end]);
+            name.extend([".", coding.extension()]);
         }
         name
     }
 
     /// The hash for a file's entity tag. It changes with `_headers`, because browsers keep the headers of an unchanged file.
     pub fn entity_tag_hash(&self, file: Id) -> Id {
-        if self.headers.is_empty() {
-            return file;
-        }
-        Id::hash(&[file.as_bytes(), self.headers_hash.as_bytes()])
+        Id::hash(&[&[HEADERS_REVISION], file.as_bytes(), self.headers_hash.as_bytes()])
     }
 }
 
@@ -229,7 +237,7 @@ fn for_each_line(
         return ignore(IgnoredRule::new(file, 1, "", IgnoredRuleReason::Encoding));
     }
 
-    let lines = text.split(['\n', '\r']).map(str::trim);
+    let lines = text.split(['\n', '\r']).map(trim_blanks);
     for (line, number) in lines.zip(1..) {
         if !line.is_empty()
             && !line.starts_with('#')
@@ -238,6 +246,19 @@ fn for_each_line(
             ignore(IgnoredRule::new(file, number, line, reason));
         }
     }
+}
+
+/// Also removes the invisible blanks that come with pasted text, and the byte order mark of a file that was appended to another.
+fn trim_blanks(text: &str) -> &str {
+    text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'))
+}
+
+/// Refuses a path whose letters were lost, because the file is in an older encoding. Such letters do no harm in a comment.
+fn check_encoding(path: &str) -> Result<(), IgnoredRuleReason> {
+    if path.contains(char::REPLACEMENT_CHARACTER) {
+        return Err(IgnoredRuleReason::LineEncoding);
+    }
+    Ok(())
 }
 
 /// Whether a redirect returns to the composed `path`: directly, or by the redirect that adds or removes a final slash.

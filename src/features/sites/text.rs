@@ -25,8 +25,9 @@ use djdns_page::{name::Name, rdata, rdata::Style, record::RecordType};
 use super::{
     api::{
         SiteVersion, VersionState,
-        error::{SiteActionError, SiteNote},
+        error::{FalseCopy, SiteActionError, SiteNote},
     },
+    compression::CopyFault,
     findings::{BadLink, BasePath, MisnamedFile},
     limits::SITE_NOTE_ITEMS_MAX,
     rules::IgnoredRule,
@@ -72,6 +73,12 @@ impl fmt::Display for SiteActionError {
                 "{} has no files to publish\n{}To remove a site, run `djdns site unpublish NAME`",
                 folder.display(),
                 if *has_left_out { "Hidden files and links are not published. " } else { "" }
+            ),
+            FalseCopies(copies) => format!(
+                "the folder has compressed copies that differ from their files, so nothing was published\n\
+                 Browsers could get these copies in place of the files:\n{}\n\
+                 Compress the files again, or delete the copies. Rename a file that is not meant as a copy",
+                format_item_lines(copies, &format_false_copy)
             ),
             NoSite { name } => {
                 format!("{} has no site\n`djdns site list` shows all sites", display_domain(name))
@@ -160,6 +167,15 @@ impl SiteNote<'_> {
                 "the rules in {file} have no effect, because of the file's name";
                 "Rename it to `{meant}`"
             ),
+        }
+    }
+}
+
+fn format_false_copy(FalseCopy { copy, original, fault }: &FalseCopy) -> String {
+    match fault {
+        CopyFault::Different => format!("{copy} differs from {original}"),
+        CopyFault::Unreadable => {
+            format!("{copy} is damaged, or has a form that some browsers cannot unpack")
         }
     }
 }

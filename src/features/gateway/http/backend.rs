@@ -9,7 +9,11 @@ use djdns_page::{
     name::Name,
     rdata::{ServiceRecord, SiteRecord},
 };
-use djdns_sites::{SiteFile, SiteIndex, SitePart, rules::SiteRules};
+use djdns_sites::{
+    SiteFile, SiteIndex, SitePart,
+    representation::{FileFormat, Representation},
+    rules::SiteRules,
+};
 use djdns_web::{
     WebLookupResult, WebName,
     http::{AsyncStream, body::Body},
@@ -91,6 +95,9 @@ pub(crate) trait SiteFiles: Send + Sync {
 
     /// Reads the rules, and fetches their files if necessary.
     async fn load_rules(&self) -> Result<&SiteRules, SiteFailure>;
+
+    /// The format of a file, which is fetched if necessary. `None` for a compressed copy that must not be sent in place of its original.
+    async fn inspect(&self, stored: Representation) -> Result<Option<FileFormat>, SiteFailure>;
 
     /// The verified file of a part, if it is on disk.
     async fn open_stored_part(&self, part: SitePart) -> Option<std::fs::File>;

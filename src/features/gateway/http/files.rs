@@ -2,9 +2,6 @@
 //!
 //! Only a single byte range is served. A download that has begun finishes with its version of the site, even if a vote replaces that
 //! version. Browsers must not remember a redirect, even with status 301, because the next version may change it.
-//!
-//! A site may have `app.js.gz` without `app.js`. A request that names `app.js.gz` itself gets the file without `Content-Encoding`,
-//! unless `_headers` sets that header.
 
 use std::{ops::Range, sync::Arc};
 
@@ -13,7 +10,7 @@ use djdns_http::{
     range,
     range::{EntityTag, RangeOutcome},
 };
-use djdns_sites::{SiteFile, SiteIndex, media_types, paths, rules::RoutingDecision};
+use djdns_sites::{SiteFile, paths, rules::RoutingDecision};
 use djdns_web::http::body::{Body, BodyError, from_bytes};
 use futures_util::stream;
 use http_body_util::{BodyExt, StreamBody};
@@ -26,6 +23,7 @@ use hyper::{
 use super::{
     backend::{SiteFailure, SiteFiles},
     cache::SiteFileCache,
+    encodings::{SelectedFile, find_file},
     pages::error_page,
     public_site::PublicSiteExtension,
     read_ahead::ReadAhead,
@@ -54,8 +52,7 @@ pub(super) async fn serve_file(
     let code = |status: u16| StatusCode::from_u16(status).unwrap_or(StatusCode::NOT_FOUND);
     let index = site.index();
     let query = request.uri().query();
-    let route = rules
-        .route_path(&path, query, &|path| select_file_and_encoding(index, path, request.headers()));
+    let route = rules.route_path(&path, query, &|path| find_file(index, path, request.headers()));
     let (file_path, (file, coding), status) = match route {
         RoutingDecision::File { path, file, status } => (path, file, code(status)),
         RoutingDecision::Redirect { status, location } => {
@@ -68,7 +65,6 @@ pub(super) async fn serve_file(
         let measuring = RewrittenPage::measure(&*site, cache, rules, &file_path, hosts.clone());
         rewritten = Box::pin(measuring).await?;
     }
-    let (file, coding) = rewritten.as_ref().map_or((file, coding), |page| (page.file, None));
 
     let mut response = Response::new(Body::default());
     let mut headers = HeaderMap::with_capacity(HEADER_CAPACITY);
@@ -77,6 +73,15 @@ pub(super) async fn serve_file(
     if index.has_precompressed() {
         headers.insert(header::VARY, const { HeaderValue::from_static("accept-encoding") });
     }
+    // A browser replaces its stored headers with those of a 304, so the site's own policy has to be among them too.
+    rules.set_headers(&path, &file_path, &mut headers);
+
+    let mut selected = SelectedFile::new(&file_path, file, coding, &headers);
+    if rewritten.is_none() {
+        selected.prefer_copy(&*site, request.headers()).await?;
+    }
+    let file = selected.file();
+
     let mut selection = RangeOutcome::Whole;
     if status == StatusCode::OK {
         let hash = rules.entity_tag_hash(file.hash);
@@ -108,18 +113,12 @@ pub(super) async fn serve_file(
             return Ok(error_page(StatusCode::PRECONDITION_FAILED, "The file has changed", text));
         }
         RangeOutcome::NotModified => {
-            // A browser replaces its stored headers with these, so the site's own policy has to be among them.
-            rules.set_headers(&path, &file_path, &mut headers);
             (*response.status_mut(), *response.headers_mut()) = (StatusCode::NOT_MODIFIED, headers);
             return Ok(response);
         }
     };
-    headers.insert(header::CONTENT_TYPE, media_types::for_path(&file_path));
+    selected.set_content_headers(&*site, &mut headers).await?;
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
-    rules.set_headers(&path, &file_path, &mut headers);
-    if let Some(coding) = coding {
-        headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(coding));
-    }
     let length = rewritten.as_ref().map_or(end - from, |page| page.size);
     headers.insert(header::CONTENT_LENGTH, length.into());
     if request.method() == Method::GET {
@@ -220,36 +219,6 @@ impl FileBodyReader {
     }
 }
 
-/// The file at a path, or its precompressed form with the content coding. A range is a range of the plain file.
-fn select_file_and_encoding(
-    index: &SiteIndex,
-    path: &str,
-    request: &HeaderMap,
-) -> Option<(SiteFile, Option<&'static str>)> {
-    let plain = index.find_in_any_unicode_form(path).map(|file| (file, None));
-    if !index.has_precompressed()
-        || !paths::may_be_precompressed(path)
-        || plain.is_some() && request.contains_key(header::RANGE)
-    {
-        return plain;
-    }
-    let mut accepted =
-        paths::CONTENT_CODINGS.into_iter().filter(|(_, coding)| accepts_encoding(request, coding));
-    let compressed = accepted.find_map(|(extension, coding)| {
-        Some((index.find_in_any_unicode_form(&format!("{path}.{extension}"))?, Some(coding)))
-    });
-    compressed.or(plain)
-}
-
-/// Whether `Accept-Encoding` names a content coding, with a weight above zero.
-fn accepts_encoding(request: &HeaderMap, coding: &str) -> bool {
-    let lists = request.get_all(header::ACCEPT_ENCODING).into_iter();
-    lists.filter_map(|list| list.to_str().ok()).flat_map(|list| list.split(',')).any(|item| {
-        let (name, weight) = item.split_once(';').unwrap_or((item, "q=1"));
-        name.trim().eq_ignore_ascii_case(coding) && weight.contains(|c| matches!(c, '1'..='9'))
-    })
-}
-
 /// A redirect that browsers do not reuse without asking.
 pub(super) fn redirect_response(status: StatusCode, location: &str) -> Response<Body> {
     let mut response = Response::new(Body::default());
@@ -266,18 +235,4 @@ fn not_found_response(path: &str) -> Response<Body> {
         false => format!("This site has no file `{path}`.\nUpper and lower case matter in paths."),
     };
     error_page(StatusCode::NOT_FOUND, "No such file", &text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_coding_needs_a_weight_above_zero() {
-        let list = HeaderValue::from_static("GZip;q=0.5, br; q=0.0,zstd");
-        let request = HeaderMap::from_iter([(header::ACCEPT_ENCODING, list)]);
-        let accepted =
-            ["gzip", "br", "zstd", "deflate"].map(|coding| accepts_encoding(&request, coding));
-        assert_eq!(accepted, [true, false, true, false]);
-    }
 }

@@ -10,9 +10,12 @@ use std::{
 
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_page::name::Name;
-use djdns_sites::{SiteFile, media_types, rules::SiteRules};
+use djdns_sites::{media_types, rules::SiteRules};
 use djdns_web::http::body::Body;
-use hyper::{HeaderMap, header};
+use hyper::{
+    HeaderMap,
+    header::{self, HeaderValue},
+};
 
 use super::{
     backend::{SiteFailure, SiteFiles},
@@ -29,8 +32,6 @@ type LinkedHostMap = BTreeMap<String, String>;
 
 /// A page that links to served names.
 pub(super) struct RewrittenPage {
-    /// The plain file, also if the site has a precompressed form.
-    pub file: SiteFile,
     /// The bytes after rewriting.
     pub size: u64,
     linked: LinkedHostMap,
@@ -46,7 +47,8 @@ impl RewrittenPage {
         hosts: PublicHostLookup,
     ) -> Result<Option<RewrittenPage>, SiteFailure> {
         let mut headers = HeaderMap::new();
-        headers.insert(header::CONTENT_TYPE, media_types::for_path(path));
+        let media_type = media_types::essence_for_path(path);
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
         rules.set_headers(path, path, &mut headers);
         let Some(file) = site.index().find_in_any_unicode_form(path) else { return Ok(None) };
         if !links::is_rewritable_html(&headers) || file.size > PUBLIC_MEASURED_PAGE_BYTES_MAX {
@@ -74,7 +76,7 @@ impl RewrittenPage {
         if linked.is_empty() {
             return Ok(None);
         }
-        Ok(Some(RewrittenPage { file, size, linked }))
+        Ok(Some(RewrittenPage { size, linked }))
     }
 
     /// The hash for the entity tag, given that of the file. It changes when a linked name begins or ceases to be served.

@@ -14,6 +14,7 @@ use djdns_page::{
 
 use super::SiteLocation;
 use crate::{
+    compression::CopyFault,
     findings::{BadLink, BasePath, MisnamedFile},
     rules::IgnoredRule,
 };
@@ -32,6 +33,7 @@ pub(crate) enum SiteActionError {
         folder: PathBuf,
         has_left_out: bool,
     },
+    FalseCopies(ListExcerpt<FalseCopy>),
     NoSite {
         name: Name,
     },
@@ -50,11 +52,21 @@ pub(crate) enum SiteActionError {
     ArchiveTooLarge,
 }
 
+/// A file such as `app.js.gz` that cannot stand for `app.js`.
+#[derive(Clone, Debug)]
+pub(crate) struct FalseCopy {
+    pub copy: String,
+    pub original: String,
+    pub fault: CopyFault,
+}
+
 impl From<SiteActionError> for Failure {
     fn from(error: SiteActionError) -> Failure {
         use SiteActionError::*;
         match error {
-            Excluded { .. } | EmptyFolder { .. } | ArchiveTooLarge => Failure::refused(error),
+            Excluded { .. } | EmptyFolder { .. } | FalseCopies(_) | ArchiveTooLarge => {
+                Failure::refused(error)
+            }
             VersionMissing { .. } => Failure::unreachable(error),
             _ => Failure::not_found(error),
         }

@@ -13,15 +13,13 @@ use flate2::read::{DeflateDecoder, MultiGzDecoder};
 use ruzstd::decoding::StreamingDecoder;
 use zip::{CompressionMethod, ZipArchive};
 
-use crate::limits::{
-    SITE_ARCHIVE_DEPTH_MAX, SITE_ARCHIVE_ENTRY_BYTES_MIN, SITE_INNER_ZIP_BYTES_MAX,
-    SITE_UNPACKED_BYTES_BASE, SITE_UNPACKED_RATIO_MAX,
+use crate::{
+    compression::decode_brotli,
+    limits::{
+        SITE_ARCHIVE_DEPTH_MAX, SITE_ARCHIVE_ENTRY_BYTES_MIN, SITE_INNER_ZIP_BYTES_MAX,
+        SITE_UNPACKED_BYTES_BASE, SITE_UNPACKED_RATIO_MAX,
+    },
 };
-
-/// Bytes that the decoder of Brotli reads at a time.
-const BROTLI_BUFFER_BYTES: usize = 8192;
-/// The first byte of a Brotli stream with a window of up to 1 GiB (RFC 9841), which browsers refuse too.
-const BROTLI_LARGE_WINDOW: u8 = 0x11;
 
 /// Why a file is published only if its owner names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -314,17 +312,6 @@ fn read_head(file: &mut dyn Read) -> io::Result<Vec<u8>> {
     Ok(head)
 }
 
-/// The decoder for a file that begins with `head`.
-fn decode_brotli<'a>(
-    head: &[u8],
-    file: &'a mut dyn Read,
-) -> io::Result<brotli_decompressor::Decompressor<&'a mut dyn Read>> {
-    if head.first() == Some(&BROTLI_LARGE_WINDOW) {
-        return Err(io::ErrorKind::InvalidData.into());
-    }
-    Ok(brotli_decompressor::Decompressor::new(file, BROTLI_BUFFER_BYTES))
-}
-
 /// A decoder reads one frame, and a file may have several.
 fn search_zstandard_frames(
     file: &mut dyn Read,
@@ -344,9 +331,8 @@ fn search_zstandard_frames(
 mod tests {
     use std::io::Write;
 
-    use flate2::{Compression, write::GzEncoder};
-
     use super::*;
+    use crate::compression::tests::gzip;
 
     const KEY: &[u8] = b"djdns-key 1\n";
     const FOUND: Option<Exposure> = Some(Exposure::Secret(SecretKind::IdentityKey));
@@ -357,12 +343,6 @@ mod tests {
 
     fn examine(search: &SiteSearch, bytes: &[u8]) -> Option<Exposure> {
         search.search_file("file", &mut Cursor::new(bytes)).unwrap()
-    }
-
-    fn gzip(bytes: &[u8]) -> Vec<u8> {
-        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-        encoder.write_all(bytes).unwrap();
-        encoder.finish().unwrap()
     }
 
     fn tar(files: &[&[u8]]) -> Vec<u8> {

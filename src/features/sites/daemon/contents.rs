@@ -83,7 +83,7 @@ impl OpenSite {
             }
             let Some((part, _)) = self.index.locate_offset(file, 0) else { continue };
             if fetched.max(searched) >= SITE_SEARCHED_BYTES_MAX
-                || !references::is_searchable(&path, file.size)
+                || file.size > SITE_SEARCHED_FILE_BYTES_MAX
             {
                 search.unsearched_files += 1;
                 continue;
@@ -113,7 +113,11 @@ impl OpenSite {
     }
 
     /// At most `max` bytes of a file.
-    async fn read_file_prefix(&self, file: &SiteFile, max: usize) -> Result<Vec<u8>, SiteError> {
+    pub(super) async fn read_file_prefix(
+        &self,
+        file: &SiteFile,
+        max: usize,
+    ) -> Result<Vec<u8>, SiteError> {
         let mut bytes = Vec::new();
         loop {
             let (offset, rest) = (bytes.len() as u64, max - bytes.len());

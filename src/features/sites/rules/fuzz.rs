@@ -30,6 +30,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
     let seeds = [
         "/go//b/%C3%BC\n/x /y\n/go/* /:splat 302!\n/* /index.html 200\n",
         "/news/1/a\n/news/:year/* https://example.net/:year?rest=:splat#top 308\n",
+        "/blog/1-ü.html\n/blog/:id-:slug.html /a:b/:slug/v:id\n",
         "/a.br\n/*.br\n  Content-Encoding: br\n  Cache-Control: max-age=0\n  Content-Type: text/css\n",
     ];
     seeds.map(Vec::from).into()

@@ -10,8 +10,10 @@ use hyper::{
     header::{self, HeaderName, HeaderValue},
 };
 
-use super::{HEADERS_FILE, IgnoredRule, IgnoredRuleReason, pattern::PathPattern};
-use crate::{limits::SITE_RULE_BYTES_MAX, media_types::is_safe_content_type};
+use super::{HEADERS_FILE, IgnoredRule, IgnoredRuleReason, pattern::PathPattern, trim_blanks};
+use crate::{
+    compression::ContentCoding, limits::SITE_RULE_BYTES_MAX, media_types::is_safe_content_type,
+};
 
 /// The headers whose value is a list. Their lines below one path are joined, as on Netlify.
 const LIST_VALUED_HEADERS: [&str; 5] = [
@@ -65,13 +67,19 @@ impl HeadersFileParser {
         number: usize,
         line: &str,
     ) -> Result<(), IgnoredRuleReason> {
-        let is_path = ["/", "*", "http://", "https://"].iter().any(|start| line.starts_with(start));
+        // A path that is not supported has to end the block too, or its headers would go to the path before it.
+        let first_word = line.split([' ', '\t']).next().unwrap_or_default();
+        let name = first_word.split(':').next().unwrap_or_default();
+        let is_path = name.contains(['/', '*']) || first_word[name.len()..].starts_with("://");
         self.has_path &= !is_path;
         if line.len() > SITE_RULE_BYTES_MAX {
             return Err(IgnoredRuleReason::LongLine);
         }
         if is_path {
-            self.blocks.push(HeaderBlock { path: PathPattern::parse(line)?, headers: Vec::new() });
+            let mut signs = line.match_indices('#').map(|(sign, _)| &line[..sign]);
+            let path = signs.find(|before| before.ends_with(char::is_whitespace)).unwrap_or(line);
+            let path = PathPattern::parse(trim_blanks(path), &|_| false)?;
+            self.blocks.push(HeaderBlock { path, headers: Vec::new() });
             self.has_path = true;
             self.lines.clear();
             return Ok(());
@@ -108,7 +116,7 @@ impl HeadersFileParser {
 fn check_header_allowed(name: &str, value: &str) -> Result<(), IgnoredRuleReason> {
     let is_allowed = match name {
         "content-type" => is_safe_content_type(value),
-        "content-encoding" => matches!(value, "gzip" | "br" | "zstd"),
+        "content-encoding" => ContentCoding::from_name(value.as_bytes()).is_some(),
         "content-disposition" | "content-language" | "x-robots-tag" => true,
         // A browser enforces this policy in addition to the gateway's. A quote could join the two headers.
         "content-security-policy" => !value.contains("report-") && !value.contains(['"', '\\']),

@@ -66,6 +66,99 @@ fn redirects_apply_in_order_after_files() {
 }
 
 #[test]
+fn both_sides_have_the_same_placeholders() {
+    let ending = "/blog/:slug.html /posts/:slug/";
+    let date = "/:year-:month-:rest.html /:year/:month/:rest";
+    for (rules, url, expected) in [
+        (ending, "/blog/summer.html", Some("/posts/summer/")),
+        (ending, "/blog/a.html.html/", Some("/posts/a.html/")),
+        (ending, "/blog/feed.xml", None),
+        (ending, "/blog/.html", None),
+        (ending, "/blog/a/b.html", None),
+        (date, "/2020-05-a-b.html", Some("/2020/05/a-b")),
+        (date, "/%C3%BC-5-a.html", Some("/%C3%BC/5/a")),
+        (date, "/2020-05.html", None),
+        ("/post-:id/:größe /p?id=:id&g=:größe", "/post-7&/8", Some("/p?id=7%26&g=8")),
+        ("/:name.* /:splat/:name", "/a.b.c/d", Some("/b.c/d/a")),
+        ("/:lang/* /in/:lang/:splat", "/de", Some("/in/de/")),
+        ("/v:number/* /docs:number:splat", "/v2/a", Some("/docs2a")),
+        ("/wiki/Special:Search /find", "/wiki/Special:Search", Some("/find")),
+        ("/wiki/Special:Search /find", "/wiki/Specials", None),
+        ("/help https://a.example/Help:Contents", "/help", Some("https://a.example/Help:Contents")),
+        ("/at/:30 /12:30", "/at/:30", Some("/12:30")),
+        ("/%3Aa /%3Ab", "/:a", Some("/%3Ab")),
+        ("/%3Aa /%3Ab", "/b", None),
+    ] {
+        let expected = expected.map_or("404 404.html".to_owned(), |to| format!("301 {to}"));
+        assert_eq!(
+            (answer(rules, url), parse(rules, "").1),
+            (expected, vec![]),
+            "{rules} for {url}"
+        );
+    }
+
+    let text = "/blog/:slug.html\n X-Robots-Tag: none";
+    assert_eq!(headers(text, "blog/a.html", "blog/a.html"), ["x-robots-tag: none"]);
+    assert!(headers(text, "blog/a.xml", "blog/a.xml").is_empty());
+}
+
+#[test]
+fn a_placeholder_without_a_value_is_refused() {
+    use IgnoredRuleReason::*;
+    for (rule, reason) in [
+        ("/a/:id /b/:slug", UndefinedPlaceholder),
+        ("/a/:id /b/:ID", UndefinedPlaceholder),
+        ("/a/:id /b/:id_2", UndefinedPlaceholder),
+        ("/a/:id /b/:splat", UndefinedPlaceholder),
+        ("/a/* https://a.example/?q=:path", UndefinedPlaceholder),
+        ("/a/:x:y /b", PlaceholderPosition),
+        ("/*/:id /b/:id", PlaceholderPosition),
+        ("/a/*.:end /b", PlaceholderPosition),
+    ] {
+        assert_eq!(parse(rule, "").1, [reason], "{rule}");
+        assert_eq!(answer(rule, "/a/7"), "404 404.html", "{rule}");
+    }
+}
+
+#[test]
+fn spaces_and_capitals_change_no_rule() {
+    for rule in [
+        " \t/a\t https://a.example/  302 ",
+        "/a\u{a0}HTTPS://a.example/\u{3000}302",
+        "/b /c\n\u{feff}/a\u{200b} https://a.example/\u{200b} 302",
+    ] {
+        assert_eq!(answer(rule, "/a"), "302 https://a.example/", "{rule}");
+    }
+    for text in ["/a b \t# why\nX-ROBOTS-TAG:none", "\u{feff} /a%20b\r\r\tx-robots-tag : none \r"] {
+        assert_eq!(headers(text, "a b", "a b"), ["x-robots-tag: none"], "{text}");
+    }
+}
+
+#[test]
+fn a_bad_path_gives_its_headers_to_no_other_path() {
+    use IgnoredRuleReason::*;
+    for path in ["HTTPS://a.example/*", "game/*", "\"/game\""] {
+        let text = format!("/*\n{path}\n  X-Frame-Options: DENY");
+        assert_eq!(
+            (parse("", &text).1, headers(&text, "a", "a")),
+            (vec![Path, HeaderForm], vec![])
+        );
+    }
+}
+
+#[test]
+fn a_line_in_an_older_encoding_is_named() {
+    use IgnoredRuleReason::*;
+    let mut ignored = Vec::new();
+    let redirects = b"# Gr\xfc\xdfe\n/k\xe4se /a\n/a /k\xe4se\n/b /c # K\xe4se";
+    let rules = SiteRules::parse(redirects, b"/k\xe4se", &mut |rule| {
+        ignored.push((rule.line, rule.reason));
+    });
+    assert_eq!(ignored, [(2, LineEncoding), (3, LineEncoding), (1, LineEncoding)]);
+    assert_eq!(rules.fixed_targets().collect::<Vec<_>>(), ["/c"]);
+}
+
+#[test]
 fn a_forced_rule_on_the_final_slash_does_not_loop() {
     for (rules, url, expected) in [
         ("/docs/ /docs 301!", "/docs/", "200 docs/index.html"),
