@@ -2,10 +2,13 @@
 
 import hashlib
 import os
+import subprocess
 
 import lab
 
 FILM = os.urandom(2_000_000)
+# The program for each extension of a compressed copy.
+COMPRESSORS = {"br": "brotli", "zst": "zstd", "gz": "gzip"}
 
 
 def version(number):
@@ -17,6 +20,23 @@ def version(number):
         f"only-{number}.txt": b"text",
         "film.mp4": FILM,
     }
+
+
+def compress(extension, data):
+    return subprocess.run([COMPRESSORS[extension], "-c", "-5"], input=data, capture_output=True, check=True).stdout
+
+
+def packed(value):
+    """MessagePack, for the few small values of a manifest and an index."""
+    if isinstance(value, list):
+        return bytes([0x90 + len(value)]) + b"".join(map(packed, value))
+    if isinstance(value, str):
+        return bytes([0xA0 + len(value)]) + value.encode()
+    if isinstance(value, bytes):
+        return bytes([0xC4, len(value)]) + value
+    if value > 255:
+        return b"\xcd" + value.to_bytes(2, "big")
+    return bytes([value] if value < 128 else [0xCC, value])
 
 
 def folder_of(home, files):

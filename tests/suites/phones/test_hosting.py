@@ -13,7 +13,7 @@ import lab
 import other_hosts
 from gateway import App, Gateway, host, url
 from nodes import ROOT
-from site_helpers import folder_of, publish, wait_for_copy
+from site_helpers import compress, folder_of, publish, wait_for_copy
 
 OTHER = "video.example.net"
 # Caddy's own file server, on the machine of the other host.
@@ -72,9 +72,10 @@ WWW = {
     "index.html": b"<title>Club</title>", "404.html": b"our own page " + LINK, "_redirects": REDIRECTS, "_headers": HEADERS,
     "both": b"the file", "both.html": b"the page", "guide.html": b"the guide", "folder/index.html": b"the folder", "bare/a.txt": b"a",
     "forced.html": b"never", "gemu\u0308se.txt": b"two characters", "app/index.html": b"the application", "about": LINK,
-    "all.js": b"plain", "all.js.br": b"as br", "all.js.zst": b"as zstd", "all.js.gz": gzip.compress(b"plain"), "notes.gz": b"an archive",
-    "only.html.gz": gzip.compress(b"<title>Only packed</title>"), "packed.html": TEXT, "packed.html.br": b"as br",
-    "links.html": LINK + TEXT, "links.html.br": b"as br", "download.html": LINK, "huge.html": LINK + 8 * TEXT, "long.txt": TEXT,
+    "all.js": b"plain", **{f"all.js.{end}": compress(end, b"plain") for end in ("br", "zst", "gz")}, "notes.gz": b"an archive",
+    "only.html.gz": gzip.compress(b"<title>Only packed</title>"), "packed.html": TEXT, "packed.html.br": compress("br", TEXT),
+    "links.html": LINK + TEXT, "links.html.br": compress("br", LINK + TEXT),
+    "download.html": LINK, "huge.html": LINK + 8 * TEXT, "long.txt": TEXT,
     "game/index.html": b'<script src="game.js.gz"></script>', "game/game.js.gz": gzip.compress(SCRIPT),
     "embed.html": f'<script>onmessage = event => window.seen = event.data</script><iframe src="https://{OTHER}/"></iframe>'.encode(),
     "uses.html": b"""<link rel=stylesheet href="https://assets.ourclub/site.css"><script src="//assets.ourclub/classic.js"></script>
@@ -211,7 +212,7 @@ class Hosting(lab.Test):
         itself = self.get("/all.js.gz", *GZIP)
         self.assertEqual((itself.body, itself.headers.get("content-encoding")), (WWW["all.js.gz"], None))
         self.assertEqual(self.phone.chromium.open(url("www", "/only")).title, "Only packed")
-        self.assertEqual(self.get("/packed", *NAVIGATION).text, "as br")
+        self.assertEqual(self.get("/packed", *NAVIGATION).body, WWW["packed.html.br"])
         self.assertEqual(self.get("/links", *NAVIGATION).headers["content-encoding"], "zstd", "its links have to be rewritten")
 
     def test_redirects(self):

@@ -10,18 +10,7 @@ import shutil
 import unittest
 
 import lab
-from site_helpers import FILM, disk_bytes, folder_of, parts_of, publish, sha256, version, wait_for_copy
-
-
-def packed(value):
-    """MessagePack, for the few small values of a manifest and an index."""
-    if isinstance(value, list):
-        return bytes([0x90 + len(value)]) + b"".join(map(packed, value))
-    if isinstance(value, str):
-        return bytes([0xA0 + len(value)]) + value.encode()
-    if isinstance(value, bytes):
-        return bytes([0xC4, len(value)]) + value
-    return bytes([value] if value < 128 else [0xCC, value])
+from site_helpers import FILM, disk_bytes, folder_of, packed, parts_of, publish, sha256, version, wait_for_copy
 
 
 class Alone(lab.Test):

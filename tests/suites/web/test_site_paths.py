@@ -102,7 +102,7 @@ class Paths(lab.Test):
         ben = lab.Home("ben")
         club = lab.Club("ourclub", self.ann, ben)
         files = {"index.html": b'<script src="https://cdn.example.net/a.js"></script>',
-                 "a.js.gz": gzip.compress(b'fetch("https://api.example.net/")'), "b.js.br": b"?"}
+                 "a.js.gz": gzip.compress(b'fetch("https://api.example.net/")'), "b.js.gz": gzip.compress(b" " * 9_000_000)}
         publish(self.ann, files)
         lines = ("loads from other hosts: cdn.example.net", "mention other hosts: api.example.net", "1 large or compressed file could not")
         lab.wait_for(lambda: lines[0] in ben.run("inbox"), "the hosts in Ben's inbox")
