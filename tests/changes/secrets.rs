@@ -309,10 +309,15 @@ fn dropping_an_access_rule_needs_consent() {
 #[test]
 fn only_an_export_is_replaced_without_consent() {
     let mut club = club_with_folder();
-    club.write("out", "");
-    for format in ["zone", "json", "bundle", "snapshot", "zone"] {
-        club.run(&format!("page export ourclub --format {format} -o out"));
+    for format in ["bundle", "snapshot", "json", "zone"] {
+        let export = format!("page export ourclub --format {format} -o out");
+        club.write("out", "");
+        club.run(&export);
+        club.run(&export);
     }
+    club.says("page export ourclub --format bundle -o out", 1, "add --yes");
+    club.run("page create other --participant ann");
+    club.says("page export other -o out", 1, "add --yes");
 
     club.write("out", "my thesis");
     club.says("page export ourclub -o out", 1, "add --yes");

@@ -88,7 +88,10 @@ impl ExportPageCommand {
         if self.since.is_some() && format != ExportFormat::Bundle {
             return Err(ClientError::invalid("--since writes a bundle. Omit --format and --json"));
         }
-        let place = OutputPlace::check(context, self.output.as_deref(), &is_export, self.yes)?;
+        let name = context.page_name(&self.page).ok();
+        let is_earlier =
+            |head: &[u8]| name.as_ref().is_some_and(|name| is_export(head, format, name));
+        let place = OutputPlace::check(context, self.output.as_deref(), &is_earlier, self.yes)?;
         let mut out = place.open()?;
         if matches!(format, ExportFormat::Bundle | ExportFormat::Snapshot) && out.is_terminal() {
             return Err(ClientError::refused(

@@ -82,11 +82,20 @@ impl Client {
     }
 }
 
-/// Whether a file with this beginning is an export of any page, in any format.
-pub fn is_export(head: &[u8]) -> bool {
-    let keys = head.split(|byte| *byte == b'"').skip(1).step_by(2).take(4).collect::<Vec<_>>();
-    let is_json = head.starts_with(b"{") && matches!(keys[..], [b"page", _, b"serial", b"records"]);
-    is_json || bundle::is_bundle(head) || zonefile::is_export(head)
+/// Whether a file with this beginning is an export in this format. A zone file and JSON also have to be of this page.
+pub fn is_export(head: &[u8], format: ExportFormat, page: &Name) -> bool {
+    let name = page.to_string();
+    match format {
+        ExportFormat::Zone => {
+            let mut words = head.split(u8::is_ascii_whitespace);
+            zonefile::is_export(head) && words.nth(3) == Some(name.as_bytes())
+        }
+        ExportFormat::Json => {
+            let texts = Vec::from_iter(head.split(|byte| *byte == b'"').skip(1).step_by(2).take(4));
+            head.starts_with(b"{") && texts == [b"page", name.as_bytes(), b"serial", b"records"]
+        }
+        ExportFormat::Bundle | ExportFormat::Snapshot => bundle::is_bundle(head),
+    }
 }
 
 /// The caller's writer. A [`ClientError`] inside its errors is passed on unchanged.
