@@ -628,7 +628,12 @@ fn format_startup_message(
     if let Some(address) = addresses.first() {
         let ip = address.ip();
         let port = address.port();
-        lines.push(format!("try:  dig @{ip} -p {port} brickwindows.ff.ct"));
+        let question = match status.anchors.first() {
+            _ if status.is_demonstration => "brickwindows.ff.ct".to_owned(),
+            Some((name, _)) => format!("{name} SOA"),
+            None => "example.com".to_owned(),
+        };
+        lines.push(format!("try:  dig @{ip} -p {port} {question}"));
     }
     lines.join("\n") + "\n"
 }
