@@ -101,7 +101,8 @@ impl ArchiveFormat {
             head.get(*at..).is_some_and(|bytes| bytes.starts_with(signature))
         });
         signed.map(|(.., format)| *format).or_else(|| {
-            let (_, extension) = name.rsplit_once('.').filter(|_| !head.is_empty())?;
+            // `.br` is also the ending of Brazil.
+            let (_, extension) = name.rsplit_once('.').filter(|_| !is_text(head))?;
             let named = EXTENSIONS.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
             named.map(|(_, format)| *format)
         })
@@ -193,8 +194,7 @@ impl SiteSearch {
 
     /// Brotli has no signature, so the beginning of a binary file of an unknown type is tried. Other data fails soon, which is no gap.
     fn try_brotli(&self, name: &str, head: &[u8], depth: usize) -> Option<SecretKind> {
-        let is_text = str::from_utf8(head).is_ok() && !head.contains(&0);
-        if is_text
+        if is_text(head)
             || depth == SITE_ARCHIVE_DEPTH_MAX
             || mime_guess::from_path(name).first_raw().is_some()
         {
@@ -306,6 +306,11 @@ impl Read for MeteredReader<'_> {
     }
 }
 
+/// Whether the beginning of a file is UTF-8, which may end inside a character.
+fn is_text(head: &[u8]) -> bool {
+    !head.contains(&0) && str::from_utf8(head).err().is_none_or(|error| error.error_len().is_none())
+}
+
 fn read_head(file: &mut dyn Read) -> io::Result<Vec<u8>> {
     let mut head = Vec::new();
     file.take(SEARCH_CHUNK_BYTES).read_to_end(&mut head)?;
@@ -343,6 +348,12 @@ mod tests {
 
     fn examine(search: &SiteSearch, bytes: &[u8]) -> Option<Exposure> {
         search.search_file("file", &mut Cursor::new(bytes)).unwrap()
+    }
+
+    #[test]
+    fn a_text_is_no_archive_by_its_name() {
+        let found = new_search().search_file("index.html.pt.br", &mut Cursor::new("Olá"));
+        assert_eq!(found.unwrap(), None);
     }
 
     fn tar(files: &[&[u8]]) -> Vec<u8> {
