@@ -156,6 +156,8 @@ fn try_commit_update_batch(
 ) -> Result<Vec<UpdateResult>, UpdateWriteError> {
     let key = node.name_key(id);
     let key = key.ok_or(UpdateWriteError::Refused(UpdateRefusal::Revoked))?;
+    // The first call builds the view, and locks the state for that.
+    let view = node.view();
     let mut state = node.lock_state();
     let page = updatable_page(node, &state, &key)?;
     let slots = page.page().parameters().open_operations_max as usize;
@@ -205,7 +207,7 @@ fn try_commit_update_batch(
     }
     if !entries.is_empty() {
         seal_if_needed(node, &mut state, &key, &entries)?;
-        let comparer = AnswerComparer::new(node.view().load_full(), *id);
+        let comparer = AnswerComparer::new(view.load_full(), *id);
         let changes = Vec::from_iter(entries.clone());
         write_update(node, &mut state, &key, entries)?;
         drop(state);
