@@ -130,6 +130,7 @@ fn what_a_page_cannot_answer_is_named_by_its_line() {
         ("10.0.0.1 gw.lan\n10.0.0.2 gw.internal\n", "line 2: without their endings"),
         ("10.0.0.1 gw\n127.0.1.1 box\n::1 localhost dev\n", "line 3: such an address"),
         ("10.0.0.1 gw\ncname=a,pi.hole\ncname=b,a\n", "lines 2-3: the target would"),
+        ("10.0.0.1 gw\ncname=a,pi.hole\ncname=a.lan,pi.hole\n", "lines 2-3: the target would"),
         (
             "[dns]\nhosts = [\"10.0.0.1 gw\"]\n[dhcp]\nhosts = [\"2:0:0:0:0:1,cam\"]",
             "line 4: names from",

@@ -1,7 +1,8 @@
 """Each name of a generated list has the same answer in its own program and in djdns, or the import names its line and exits with 1.
 
 A name's local ending becomes the page's name. Names that meet there are one machine if one of them has all records of the others.
-A blocked name, and a name that the program would forward, have no records.
+A blocked name, and a name that the program would forward, have no records. A loopback address for a public name is a block.
+The NS records at the top of a local zone describe Unbound itself, like those at the top of a zone file.
 """
 
 import collections
@@ -50,6 +51,14 @@ def fetch_records(client, name, page=None):
             if getattr(data, "address", None) not in ("0.0.0.0", "::"):
                 records.add((kind, data))
     return records
+
+
+def drop_ignored(file, name, records):
+    """The records that an import has to keep."""
+    tops = [(dns.name.from_text(names[0]), "redirect" in line) for line, names in file.lines if "local-zone" in line and names]
+    is_zone_top = any(name == top or is_redirect and name.is_subdomain(top) for top, is_redirect in tops)
+    is_public = not rename(name, file.page)
+    return {(kind, data) for kind, data in records if not (kind == "NS" and is_zone_top or str(data) == "127.0.0.1" and is_public)}
 
 
 def list_names(file):
@@ -121,9 +130,9 @@ class Lists(judge.Test):
         for place, names in places.items():
             found = fetch_records(djdns, place) - own if place else set()
             unnamed = [name for name in names if not is_named(name)]
-            is_from_the_list = len(unnamed) < len(names) or any(expected[name] == found for name in names)
+            is_from_the_list = len(unnamed) < len(names) or any(drop_ignored(file, name, expected[name]) == found for name in names)
             for name in unnamed:
-                if not (expected[name] <= found and is_from_the_list):
+                if not (drop_ignored(file, name, expected[name]) <= found and is_from_the_list):
                     return f"{name} has {expected[name]}, and {place} has {found}"
                 self.counts["equal answers with records"] += bool(found)
         return None

@@ -25,6 +25,8 @@ pub(super) struct Placement<'a> {
     records: BTreeMap<Owner, Vec<ListRecord>>,
     /// The names of the list whose place another name has.
     displaced: BTreeSet<Name>,
+    /// The records that another name of the same machine has too.
+    repeats: Vec<ListRecord>,
     pub omissions: Omissions,
 }
 
@@ -34,6 +36,7 @@ impl<'a> Placement<'a> {
             endings,
             records: BTreeMap::new(),
             displaced: BTreeSet::new(),
+            repeats: Vec::new(),
             omissions: std::mem::take(&mut answers.omissions),
         };
         for name in answers.names() {
@@ -62,10 +65,11 @@ impl<'a> Placement<'a> {
         let new = self.format_set(records);
 
         if new.is_subset(&placed) {
+            self.repeats.extend_from_slice(records);
             return;
         }
         if placed.is_subset(&new) {
-            self.records.insert(owner, records.to_vec());
+            self.repeats.extend(self.records.insert(owner, records.to_vec()).unwrap_or_default());
             return;
         }
         self.displaced.insert(name.clone());
@@ -137,13 +141,17 @@ impl<'a> Placement<'a> {
                     }
                 }
             }
-            if lines.is_empty() {
-                return;
-            }
+            let is_settled = lines.is_empty();
+            let repeats = self.repeats.iter();
+            let dead_repeats = repeats.filter(|record| self.renamed_targets(record).any(is_dead));
+            lines.extend(dead_repeats.map(|record| record.line));
 
             self.records = kept;
             for line in lines {
                 self.omissions.add(OmissionReason::DeadTarget, line);
+            }
+            if is_settled {
+                return;
             }
         }
     }
