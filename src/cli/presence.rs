@@ -150,11 +150,11 @@ impl HostCommand {
             node: self.node.map(KeyRef::from),
             name: self.name.map(|name| if name == "-" { String::new() } else { name }),
             old_node_lost: self.old_node_lost,
-            yes: self.yes,
         };
         let is_here = options.node.is_none();
         let details = context.details;
-        PresenceJson::from_update(&context.host(&self.page, &options)?).print(context, |said| {
+        let update = context.host_with_consent(&self.page, &options, self.yes)?;
+        PresenceJson::from_update(&update).print(context, |said| {
             if said.seat_lent_to.is_some() {
                 return said.describe_lending();
             }

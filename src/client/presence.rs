@@ -52,8 +52,6 @@ pub struct HostOptions {
     pub name: Option<String>,
     /// The previous node is permanently lost, so the new node signs immediately. This is refused while that node is seen to sign.
     pub old_node_lost: bool,
-    /// Consents to replacing a previous node that runs, but has not signed an overdue seal. If both sign, the page can fork.
-    pub yes: bool,
 }
 
 /// Options of [`Client::delegate`].
@@ -102,8 +100,21 @@ pub(crate) enum HostingCause {
 impl Client {
     /// Chooses the node that seals a page for a participant. Notes say what else is needed before changes become final.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
+        self.host_with_consent(page, options, false)
+    }
+
+    /// [`Client::host`]. `yes` agrees to replacing a previous node that runs, but has not signed an overdue seal.
+    pub fn host_with_consent(
+        &mut self,
+        page: &str,
+        options: &HostOptions,
+        yes: bool,
+    ) -> Result<PresenceUpdate> {
         let named = resolve_node_option(self, page, options)?;
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
+        if options.old_node_lost {
+            old_node::check_old_nodes_lost(self, page, &key.public(), named, yes)?;
+        }
         let options = HostOptions { node: named.map(KeyRef::from), ..options.clone() };
         if options.name.is_none() {
             return self.host_with_key(page, &options, &key);
@@ -125,9 +136,6 @@ impl Client {
         key: &SecretKey,
     ) -> Result<PresenceUpdate> {
         let named = resolve_node_option(self, page, options)?;
-        if options.old_node_lost {
-            old_node::check_old_nodes_lost(self, page, &key.public(), named, options.yes)?;
-        }
         let (updated, info) =
             self.set_sealing_node(page, options, named, key, HostingCause::Choice)?;
         self.show_hosting_advice(&info, updated.participant, named);
