@@ -83,7 +83,9 @@ works a vote ourclub "$(cat replacement.id)" || fail "keys of then do not vote"
 is_replaced() { works b status; [ "$(on b key list --json | pick "[k['name'] for k in j if k['key'] != '$(cat ben.key)']")" = "['ben']" ]; }; soon is_replaced
 keep share a share http://127.0.0.1:8123 --at wiki.ourclub --no-check; soon has wiki b proposals ourclub
 on b watch --once --no-desktop --json | sed -n 1p >json/watch
-keep 'key replace' b key replace; keep 'people leave' a people ourclub leave; keep backup a backup new.backup --keys
+# Ann's proposal names Ben's as its rival only when his has arrived.
+keep 'key replace' b key replace; soon has "$(grep -o '"id": *"[0-9a-f]*"' 'json/key replace' | grep -oEm 1 '[0-9a-f]{64}')" a proposals ourclub --json
+keep 'people leave' a people ourclub leave; keep backup a backup new.backup --keys
 stop watch a b c g z
 
 # The backup brings the settings, but not the file of the transfer key.
