@@ -10,7 +10,7 @@ pub fn check(sources: &[Source], architecture: &str, manifest: &str) -> Vec<Stri
     let architecture = join_words(architecture);
     let mut refusals = Vec::new();
     for root in sources {
-        let folder = root.path.strip_suffix("/lib.rs").filter(|folder| *folder != "src");
+        let folder = root.path.strip_suffix("/lib.rs").filter(|folder| *folder != "src/djdns");
         let Some(folder) = folder else { continue };
 
         let prefix = format!("{folder}/");

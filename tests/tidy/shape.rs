@@ -45,11 +45,11 @@ pub fn check_reachable(sources: &[Source]) -> Vec<String> {
     dead.map(|source| format!("{}: dead, no `mod` leads to it", source.path)).collect()
 }
 
-/// Whether Cargo starts compiling at this file: `src/{lib,main}.rs`, `{lib,build}.rs` of a member, `tests/*.rs`, `benches/*.rs`
+/// Whether Cargo starts compiling at this file: `src/djdns/{lib,main}.rs`, `{lib,build}.rs` of a member, `tests/*.rs`, `benches/*.rs`
 /// and `main.rs` in a directory of those.
 fn is_root(path: &str) -> bool {
     match path.split('/').collect::<Vec<_>>()[..] {
-        ["src", file] => ["lib.rs", "main.rs"].contains(&file),
+        ["src", "djdns", file] => ["lib.rs", "main.rs"].contains(&file),
         ["src", "features", _, file] | ["src", _, file] => ["lib.rs", "build.rs"].contains(&file),
         ["tests" | "benches", _] => true,
         ["tests" | "benches", _, file] | ["benches", _, "src", file] => file == "main.rs",
@@ -99,12 +99,15 @@ mod tests {
                 expect.iter().map(|path| format!("{path}: dead, no `mod` leads to it")).collect();
             assert_eq!(check_reachable(&sources), expect);
         };
-        check(&[("src/lib.rs", "mod a;"), ("src/a.rs", "mod b;"), ("src/a/b.rs", "")], &[]);
-        check(&[("src/lib.rs", "// mod a;"), ("src/a.rs", "")], &["src/a.rs"]);
-        check(&[("src/lib.rs", "mod a;"), ("src/a.rs", ""), ("src/a/b.rs", "")], &["src/a/b.rs"]);
+        check(&[("src/x/lib.rs", "mod a;"), ("src/x/a.rs", "mod b;"), ("src/x/a/b.rs", "")], &[]);
+        check(&[("src/x/lib.rs", "// mod a;"), ("src/x/a.rs", "")], &["src/x/a.rs"]);
+        check(
+            &[("src/x/lib.rs", "mod a;"), ("src/x/a.rs", ""), ("src/x/a/b.rs", "")],
+            &["src/x/a/b.rs"],
+        );
         // A file that only a dead one declares is dead as well.
-        let both = ["src/a.rs", "src/a/b.rs"];
-        check(&[("src/lib.rs", ""), ("src/a.rs", "mod b;"), ("src/a/b.rs", "")], &both);
+        let both = ["src/x/a.rs", "src/x/a/b.rs"];
+        check(&[("src/x/lib.rs", ""), ("src/x/a.rs", "mod b;"), ("src/x/a/b.rs", "")], &both);
         check(
             &[
                 ("tests/x.rs", "mod x { mod y; } mod s;"),

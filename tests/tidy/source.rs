@@ -126,6 +126,7 @@ impl Source {
     /// The module that the file is: `src/page/entry.rs` is `page::entry`, and `src/page/lib.rs` is `page`.
     pub fn module(&self) -> Module {
         let path = self.path.strip_prefix("src/").unwrap_or(&self.path);
+        let path = path.strip_prefix("djdns/").unwrap_or(path);
         let path = path.strip_suffix(".rs").unwrap_or(path);
         let path = path.strip_suffix("/lib").unwrap_or(path);
         if path == "lib" { Vec::new() } else { path.split('/').map(str::to_owned).collect() }

@@ -1,4 +1,4 @@
-//! Any bytes for `incremental_bundle`; see src/fuzzing.rs.
+//! Any bytes for `incremental_bundle`; see src/djdns/fuzzing.rs.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| djdns::fuzzing::incremental_bundle(bytes));

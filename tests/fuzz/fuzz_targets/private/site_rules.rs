@@ -1,4 +1,4 @@
-//! Any bytes for `site_rules`; see src/fuzzing.rs.
+//! Any bytes for `site_rules`; see src/djdns/fuzzing.rs.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| djdns::fuzzing::site_rules(bytes));

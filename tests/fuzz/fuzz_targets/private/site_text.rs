@@ -1,4 +1,4 @@
-//! Any bytes for `site_text`; see src/fuzzing.rs.
+//! Any bytes for `site_text`; see src/djdns/fuzzing.rs.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| djdns::fuzzing::site_text(bytes));

@@ -18,7 +18,7 @@ use djdns_sync::{light_copy::*, limits::PIECE_SHOWN_BYTES_MAX};
 
 /// A snapshot of a sealed page.
 static SNAPSHOT: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let lines = include_str!("../../tests/golden/jump-v1/first.hex").lines();
+    let lines = include_str!("../../../tests/golden/jump-v1/first.hex").lines();
     let digits: String = lines.filter(|line| !line.starts_with(';')).collect();
     data_encoding::HEXLOWER.decode(digits.as_bytes()).expect("the golden file is hexadecimal")
 });

@@ -59,7 +59,7 @@ pub mod node;
 #[cfg(test)]
 mod tests;
 
-#[doc = include_str!("protocol.md")]
+#[doc = include_str!("../protocol.md")]
 pub mod protocol {}
 
 use djdns_base::features::FeatureList;

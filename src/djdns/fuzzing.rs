@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn every_target_has_a_libfuzzer_program() {
-        let manifest = include_str!("../.fuzz/Cargo.toml");
+        let manifest = include_str!("../../.fuzz/Cargo.toml");
         for (name, ..) in targets() {
             assert!(manifest.contains(&format!("fuzz_targets/private/{name}.rs")), "{name}");
         }
