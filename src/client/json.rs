@@ -9,9 +9,12 @@ use serde::Serialize;
 /// # Errors
 /// When the value cannot be written as JSON.
 pub fn to_string(value: &impl Serialize) -> serde_json::Result<String> {
-    let text = serde_json::to_string(value)?;
+    serde_json::to_string(value).map(escape_controls)
+}
+
+fn escape_controls(text: String) -> String {
     if !text.contains(needs_escape) {
-        return Ok(text);
+        return text;
     }
     // These characters occur only inside strings, and each is a single UTF-16 unit.
     let mut escaped = String::with_capacity(text.len());
@@ -21,7 +24,7 @@ pub fn to_string(value: &impl Serialize) -> serde_json::Result<String> {
             false => escaped.push(c),
         }
     }
-    Ok(escaped)
+    escaped
 }
 
 fn needs_escape(c: char) -> bool {

@@ -100,6 +100,13 @@ pub(crate) fn with_agents<T>(
     node: &Node,
     call: impl FnOnce(&mut Agents) -> T,
 ) -> Result<T, Failure> {
+    let mut answer = None;
+    change_agents(node, Box::new(|agents| answer = Some(call(agents))))?;
+    Ok(answer.expect("the call has run"))
+}
+
+/// The work of [`with_agents`], which is compiled once for its many callers.
+fn change_agents(node: &Node, change: Box<dyn FnOnce(&mut Agents) + '_>) -> Result<(), Failure> {
     let mut opened = lock(&agent_state(node).opened);
     if opened.is_none() {
         *opened = Some(open_agent_store(node)?);
@@ -108,7 +115,7 @@ pub(crate) fn with_agents<T>(
         return Err(Failure::refused("the agents cannot be read"));
     };
     let mut after = agents.clone();
-    let answer = call(&mut after);
+    change(&mut after);
     let changes = after.take_changes();
     if !changes.is_empty() {
         store_agents(node, &after, log, &changes)?;
@@ -122,7 +129,7 @@ pub(crate) fn with_agents<T>(
             Err(error) => tracing::warn!(%error, "the message log could not be compacted"),
         }
     }
-    Ok(answer)
+    Ok(())
 }
 
 /// Whether this node has agents of its own, or messages for others.
