@@ -95,6 +95,7 @@ pub mod name_path;
 mod name_source;
 mod open;
 mod own_nodes;
+pub mod page_index;
 mod partial_state;
 pub mod petitions;
 pub mod predecessors;

@@ -17,9 +17,14 @@ use djdns_api::{carry_over::PageBoundItem, failure::Failure, problem::StoragePro
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_beacon::{Beacon, Code, beacons_of};
 use djdns_governance::Governance;
-use djdns_music::node::listed_agents;
-use djdns_node::{Node, petitions::hosts, select::is_shadowed, sentence};
-use djdns_page::{name::Owner, rdata::AgentEntry};
+use djdns_node::{
+    Node,
+    page_index::{PageEntryIndex, update_page_indexes},
+    petitions::hosts,
+    select::is_shadowed,
+    sentence,
+};
+use djdns_page::{name::Owner, rdata::AgentEntry, record::RecordType};
 use djdns_peers::limits::IDLE_POLL_INTERVAL;
 use djdns_store::{
     Record, StoreError,
@@ -51,6 +56,8 @@ const ORPHAN_FILE_RETENTION: Duration = Duration::from_secs(3600);
 #[derive(Default)]
 pub(crate) struct AgentState {
     opened: Mutex<Option<AgentStore>>,
+    /// The entries with AGENT records, by page. Lock it before the node's state.
+    listings: Mutex<BTreeMap<Id, PageEntryIndex>>,
     /// This node's own beacon, if it has one.
     home: Mutex<Option<Beacon>>,
     /// When keys and cards were renewed last, in seconds since 1970; 0 makes that due.
@@ -372,6 +379,27 @@ fn page_hosts_by_power(node: &Node, page: &Governance) -> Vec<NodeContact> {
         NodeContact { key, beacon }
     };
     hosts::hosts(page).into_iter().map(place).collect()
+}
+
+/// The agents that pages list, with the page and the name of each. `is_meant` chooses the pages.
+fn listed_agents(
+    node: &Node,
+    is_meant: impl Fn(&Governance) -> bool,
+) -> Vec<(Governance, Owner, AgentEntry)> {
+    let pages = node.pages();
+    let mut listings = lock(&agent_state(node).listings);
+    update_page_indexes(node, &mut listings, &[RecordType::AGENT]);
+    let mut agents = Vec::new();
+    for page in pages.into_iter().filter(is_meant) {
+        let Some(listing) = listings.get(&page.page().id()) else { continue };
+        for (_, owner, sets) in listing.entries() {
+            let sets = sets.iter().filter(|set| set.rtype == RecordType::AGENT);
+            let entries = sets.flat_map(|set| &set.rdata);
+            let entries = entries.filter_map(|data| AgentEntry::from_rdata(&data.0));
+            agents.extend(entries.map(|entry| (page.clone(), owner.clone(), entry)));
+        }
+    }
+    agents
 }
 
 /// The agents that pages here list. A page that only has the name of a trusted page cannot give names to agents.

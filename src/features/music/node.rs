@@ -11,17 +11,14 @@ use std::{
 use data_encoding::BASE32_NOPAD;
 use djdns_api::{failure::Failure, grants::StoredAccess};
 use djdns_base::{id::Id, util::mutex::lock};
-use djdns_governance::{Governance, operation::Register};
-use djdns_node::{Node, hooks::AccessFile};
-use djdns_os::{file_system, permissions};
-use djdns_page::{
-    Page,
-    entry::RecordSets,
-    name::{Name, Owner},
-    rdata::{AgentEntry, Track},
-    record::RecordType,
-    trie::Trie,
+use djdns_governance::operation::Register;
+use djdns_node::{
+    Node,
+    hooks::AccessFile,
+    page_index::{PageEntryIndex, update_page_indexes},
 };
+use djdns_os::{file_system, permissions};
+use djdns_page::{name::Name, rdata::Track, record::RecordType};
 use djdns_store::{
     StoreError,
     files::{FileSpec, PLAYER_PASSWORD},
@@ -34,8 +31,8 @@ use super::{
 use crate::{album, library::is_audio, node::copies::hosts_page};
 
 /// The types of records that are found in all pages at once.
-const INDEXED_RECORD_TYPES: [RecordType; 4] =
-    [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS, RecordType::AGENT];
+const INDEXED_RECORD_TYPES: [RecordType; 3] =
+    [RecordType::TRACK, RecordType::ALBUM, RecordType::TAGS];
 
 /// The music of a node: the records that pages list.
 #[derive(Default)]
@@ -51,77 +48,6 @@ struct MusicListings {
     shelf: Arc<Shelf>,
     /// The last result of [`shelf_for_pages`], with its pages.
     selection: Option<(Vec<Id>, Arc<Shelf>)>,
-}
-
-/// The entries of a page that have records of some types.
-pub struct PageEntryIndex {
-    name: Name,
-    types: &'static [RecordType],
-    /// The sealed state to which [`PageEntryIndex::sealed`] belongs.
-    state: Trie,
-    sealed: BTreeMap<Owner, RecordSets>,
-    /// Ratified entries that are not sealed yet.
-    soft: BTreeMap<Owner, RecordSets>,
-}
-
-impl PageEntryIndex {
-    pub fn new(name: &Name, types: &'static [RecordType]) -> PageEntryIndex {
-        let state = Default::default();
-        let sealed = Default::default();
-        let soft = Default::default();
-        PageEntryIndex { name: name.clone(), types, state, sealed, soft }
-    }
-
-    /// Whether the page listed nothing at the last update, and has not changed since.
-    fn is_still_empty(&self, page: &Governance) -> bool {
-        self.sealed.is_empty()
-            && self.soft.is_empty()
-            && self.state.root() == page.page().state().root()
-            && page.soft_owners().next().is_none()
-    }
-
-    /// Follows the page to its present state. Returns whether its entries have changed.
-    pub fn update(&mut self, page: &Governance) -> bool {
-        let state = page.page().state();
-        // The records that were sealed before, at each name that the new state changes.
-        let mut replaced: BTreeMap<Owner, Option<RecordSets>> = BTreeMap::new();
-        if state.root() != self.state.root() {
-            let sealed = &mut self.sealed;
-            let types = self.types;
-            self.state.diff(state, &mut |difference| {
-                let listed = |value| Page::entry_with(value, types);
-                if let Some((owner, _)) = difference.left.and_then(listed) {
-                    let before = sealed.remove(&owner);
-                    replaced.entry(owner).or_insert(before);
-                }
-                if let Some((owner, sets)) = difference.right.and_then(listed) {
-                    let before = sealed.insert(owner.clone(), sets);
-                    replaced.entry(owner).or_insert(before);
-                }
-            });
-            self.state = state.clone();
-        }
-        // A change of any other name must not rebuild a large library.
-        let matters = |(owner, sets): &(Owner, RecordSets)| {
-            self.sealed.contains_key(owner)
-                || sets.iter().any(|set| self.types.contains(&set.rtype))
-        };
-        let soft = page.soft_owners().map(|owner| (owner.clone(), page.ratified(owner).0));
-        let soft: BTreeMap<Owner, RecordSets> = soft.filter(matters).collect();
-        let earlier = std::mem::replace(&mut self.soft, soft);
-        // The seal of a ratified entry changes nothing either.
-        let differs = |owner: &Owner| {
-            let sealed = self.sealed.get(owner);
-            let was_sealed = replaced.get(owner).map_or(sealed, Option::as_ref);
-            earlier.get(owner).or(was_sealed) != self.soft.get(owner).or(sealed)
-        };
-        replaced.keys().chain(earlier.keys()).chain(self.soft.keys()).any(differs)
-    }
-
-    pub fn entries(&self) -> impl Iterator<Item = (&Name, &Owner, &RecordSets)> {
-        let sealed = self.sealed.iter().filter(|(owner, _)| !self.soft.contains_key(owner));
-        sealed.chain(&self.soft).map(|(owner, sets)| (&self.name, owner, sets))
-    }
 }
 
 /// Albums and tracks of all pages, as they are now.
@@ -163,48 +89,11 @@ pub(crate) fn find_proposed_file(node: &Node, content: &Id) -> Option<ListedTrac
     })
 }
 
-/// The agents that pages list, with the page and the name of each. `is_meant` chooses the pages.
-pub fn listed_agents(
-    node: &Node,
-    is_meant: impl Fn(&Governance) -> bool,
-) -> Vec<(Governance, Owner, AgentEntry)> {
-    let pages = node.pages();
-    let listings = music_listings(node);
-    let mut agents = Vec::new();
-    for page in pages.into_iter().filter(is_meant) {
-        let Some(listing) = listings.pages.get(&page.page().id()) else { continue };
-        for (_, owner, sets) in listing.entries() {
-            let sets = sets.iter().filter(|set| set.rtype == RecordType::AGENT);
-            let entries = sets.flat_map(|set| &set.rdata);
-            let entries = entries.filter_map(|data| AgentEntry::from_rdata(&data.0));
-            agents.extend(entries.map(|entry| (page.clone(), owner.clone(), entry)));
-        }
-    }
-    agents
-}
-
 /// The current listings of the pages.
 fn music_listings(node: &Node) -> MutexGuard<'_, MusicListings> {
     let mut listings = lock(&music_state(node).listings);
     let MusicListings { pages: known, shelf, selection } = &mut *listings;
-    let mut skipped = Vec::new();
-    let pages = node.pages_for_features(|page| {
-        let id = page.page().id();
-        let stays_empty = known.get(&id).is_some_and(|listing| listing.is_still_empty(page));
-        skipped.extend(stays_empty.then_some(id));
-        !stays_empty
-    });
-    let before = known.len();
-    known.retain(|id, _| {
-        skipped.binary_search(id).is_ok()
-            || pages.binary_search_by_key(id, |page| page.page().id()).is_ok()
-    });
-    let mut has_changed = known.len() < before;
-    for page in &pages {
-        let new = || PageEntryIndex::new(page.page().name(), &INDEXED_RECORD_TYPES);
-        has_changed |= known.entry(page.page().id()).or_insert_with(new).update(page);
-    }
-    if has_changed {
+    if update_page_indexes(node, known, &INDEXED_RECORD_TYPES) {
         *shelf = Arc::new(Shelf::new(known.values().flat_map(PageEntryIndex::entries)));
         *selection = None;
     }
