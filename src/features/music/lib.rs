@@ -37,7 +37,7 @@ mod identity;
 mod index;
 mod layout;
 mod library;
-pub mod limits;
+mod limits;
 mod listening;
 mod merge;
 pub mod node;

@@ -63,7 +63,7 @@ pub(crate) const CONTENT_SOURCE_PATIENCE: Duration = Duration::from_secs(15);
 /// Interval at which it is checked whether enough copies of a page's content exist (choice).
 pub(crate) const CONTENT_COPIES_EVERY: Duration = Duration::from_secs(30);
 /// The shortest pause between two such looks (choice: peers often come one after the other).
-pub const CONTENT_COPIES_REST: Duration = Duration::from_secs(2);
+pub(crate) const CONTENT_COPIES_REST: Duration = Duration::from_secs(2);
 /// How long a peer that left still counts as having its copies (choice: a restart takes less).
 pub(crate) const CONTENT_GONE: Duration = Duration::from_secs(300);
 /// Bytes of a picture of an album (choice: most have a tenth).

@@ -93,6 +93,8 @@ pub(crate) const SITE_FINDINGS_COUNTED_MAX: usize = 10_000;
 pub(crate) const SITE_BASE_PATH_SEGMENTS_MAX: usize = 4;
 /// The shortest pause between two checks of which sites to keep (choice: votes often come in a row).
 pub(crate) const SITE_CLEANUP_INTERVAL_MIN: Duration = Duration::from_millis(250);
+/// The longest such pause, after a slow check (choice: a new version still reaches its hosts within seconds).
+pub(crate) const SITE_CLEANUP_INTERVAL_MAX: Duration = Duration::from_secs(2);
 /// How long the preview of a version works after it was last listed (choice: a tab may stay open all day).
 pub(crate) const SITE_PREVIEW_TTL: Duration = Duration::from_secs(24 * 3600);
 /// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).

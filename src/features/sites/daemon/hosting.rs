@@ -18,7 +18,6 @@ use djdns_base::{
     util::{backoff::Backoff, mutex::lock},
 };
 use djdns_content::scheduler::Urgency;
-use djdns_music::limits::*;
 use djdns_os::{
     clock,
     runtime::{Spawner, spawn_blocking},
@@ -35,8 +34,8 @@ use super::SiteManager;
 use crate::{
     SitePart,
     limits::{
-        SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX, SITE_PARTS_AHEAD,
-        SITE_RETRY_DELAY_MAX, SITE_VERSIONS_MAX,
+        SITE_CLEANUP_INTERVAL_MAX, SITE_CLEANUP_INTERVAL_MIN, SITE_CONCURRENT_VERSIONS_MAX,
+        SITE_PARTS_AHEAD, SITE_RETRY_DELAY_MAX, SITE_VERSIONS_MAX,
     },
     node::{
         listed_sites, site_store, update_site_retention, wait_for_site_change, wait_for_site_damage,
@@ -109,7 +108,7 @@ async fn watch_page_changes(sites: Arc<SiteManager>, hosted: watch::Sender<Vec<S
         });
         // A page with very many open proposals must not keep a processor busy.
         let rest = (clock::monotonic_now().since(begun) * 4)
-            .clamp(SITE_CLEANUP_INTERVAL_MIN, CONTENT_COPIES_REST);
+            .clamp(SITE_CLEANUP_INTERVAL_MIN, SITE_CLEANUP_INTERVAL_MAX);
         let rested = sleep(rest);
         let changed = wait_for_site_change(node);
         match plan.next_expiry.map(|at| at.since(node.timestamp())) {
