@@ -10,6 +10,7 @@ pub mod absence;
 pub mod admissions;
 pub mod carry_over;
 pub mod change;
+pub mod content;
 pub mod control;
 pub mod copied_home;
 pub mod draft;

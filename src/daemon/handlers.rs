@@ -17,6 +17,7 @@ pub(crate) mod batch;
 pub(crate) mod beacon;
 pub(crate) mod carry_over;
 mod clock;
+mod content;
 mod copied_home;
 pub(crate) mod effect;
 pub mod entry_version;
@@ -139,6 +140,7 @@ impl<'a> Api<'a> {
 /// Adds the handlers of the core.
 fn register(handlers: &mut registry::Handlers) {
     carry_over::register(handlers);
+    content::register(handlers);
     excerpt::register(handlers);
     export::register(handlers);
     files::register(handlers);

@@ -37,14 +37,6 @@ pub struct ProposedEntry {
     pub by_others: Vec<Id>,
 }
 
-/// A stored file.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AddedFile {
-    pub content: Id,
-    pub size: u64,
-    pub root: Id,
-}
-
 /// The result of downloading a track.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]

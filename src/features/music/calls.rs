@@ -1,8 +1,8 @@
-//! The calls about stored content: music, and the attachments of tasks.
+//! The calls about music and its copies.
 
 use djdns_api::control::call::declare_calls;
 use djdns_base::{id::Id, key::RawKey};
-use djdns_page::{entry::Rdata, name::Owner};
+use djdns_page::name::Owner;
 
 use super::api::{
     copies::{ForgetResult, KeepResult, LastCopyPolicy},
@@ -17,23 +17,8 @@ declare_calls! {
     /// How players sign in.
     ReadPlayerLogin -> PlayerLogin;
 
-    /// Begins to add a file on this connection.
-    BeginFile -> ();
-    /// Its next bytes.
-    AppendToFile { bytes: Rdata } -> ();
-    /// Its end.
-    FinishFile -> AddedFile;
-    /// Bytes of one of many files, which are numbered from 0. The numbers reveal that files were lost with an earlier connection.
-    /// The reply to a file's last part has its hashes, before the file is on disk.
-    ImportFilePart { file: u64, is_first: bool, is_last: bool, bytes: Rdata } -> Option<AddedFile>;
-    /// Replies when all files, of which there are so many, survive a crash.
-    CommitImport { files: u64 } -> ();
-
     /// Fetches a content from peers, and reports the progress.
     FetchContent { content: Id } -> Download;
-    /// Bytes of a content from a place on, at most to the end of its piece. Empty if the disk has changed them. The next fetch
-    /// then gets them again.
-    ReadContent { content: Id, at: u64 } -> Rdata;
     /// Reads a content again. Replies whether it has its hash.
     VerifyContent { content: Id } -> bool;
     /// Keeps a content when space is needed, or no longer.

@@ -20,6 +20,7 @@ use std::collections::BTreeSet;
 
 pub use add::AddOptions;
 pub use catalog::Selection;
+use djdns_api::control::calls::content::ReadContent;
 use djdns_client::{Client, ClientError, Result};
 
 pub use super::api::{Album, Catalog, Download, PlayerLogin, Track, TrackState};
@@ -51,7 +52,7 @@ pub fn read_track(
     let mut at = 0;
     let mut was_damaged = false;
     while at < download.size {
-        let bytes = client.call(super::calls::ReadContent { content: track.hash, at })?;
+        let bytes = client.call(ReadContent { content: track.hash, at })?;
         if bytes.0.is_empty() {
             if was_damaged {
                 let title = &track.title;

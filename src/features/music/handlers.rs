@@ -1,4 +1,4 @@
-//! Answers requests about content: what there is, and what is added, fetched and removed.
+//! Answers requests about content: what there is, and what is fetched and removed.
 
 use std::collections::BTreeSet;
 
@@ -9,13 +9,12 @@ use djdns_api::{
     report::peers::PEERS_OFF_MESSAGE,
 };
 use djdns_base::id::Id;
-use djdns_content::limits::CONTENT_PIECE_BYTES;
 use djdns_daemon::{
     handle::DaemonHandle,
     handlers::{Api, registry::Handlers},
 };
 use djdns_node::{Node, Progress};
-use djdns_page::{entry::Rdata, rdata::Track};
+use djdns_page::rdata::Track;
 use djdns_peers::{PeersService, content::download::DownloadError};
 use djdns_store::content::Pin;
 
@@ -36,7 +35,6 @@ use crate::{
 pub(crate) mod albums;
 pub(crate) mod copies;
 pub(crate) mod grants;
-pub(crate) mod import;
 pub(crate) mod review;
 
 pub(crate) fn register(handlers: &mut Handlers) {
@@ -63,13 +61,6 @@ pub(crate) fn register(handlers: &mut Handlers) {
         copies::undo_forget(cx.api, &track.root);
         Ok(fetched)
     });
-    handlers.add(|cx, calls::ReadContent { content, at }| {
-        let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
-        let bytes = cx.node.content()?.proved_piece(&content, piece, cx.node.now());
-        let bytes = bytes.map_err(Failure::refused)?.unwrap_or_default();
-        let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
-        Ok(Rdata(bytes[from..].into()))
-    });
     handlers.add(|cx, calls::VerifyContent { content }| {
         let store = cx.node.content()?;
         let size = store.get(&content).map_or(0, |held| held.tree.size());
@@ -86,7 +77,6 @@ pub(crate) fn register(handlers: &mut Handlers) {
         cx.node.content()?.pin(&content, pin).map_err(Failure::refused)
     });
 
-    import::register(handlers);
     copies::register(handlers);
 }
 

@@ -1,5 +1,6 @@
 //! Stores the input of a task on the node, and reads results from it.
 
+use djdns_api::control::calls::content::{AppendToFile, BeginFile, FinishFile, ReadContent};
 use djdns_client::{
     Client, ClientError, Result,
     input::{InputLimit, InputSource},
@@ -75,19 +76,19 @@ pub(super) fn attach_input(
     input.check_size(total, limit)?;
     let key: Zeroizing<[u8; 32]> = Zeroizing::new(random::bytes());
     let mut chunks = Chunks::seal(&key);
-    client.call_daemon(djdns_music::calls::BeginFile)?;
+    client.call_daemon(BeginFile)?;
     while !part.is_empty() {
         for piece in part.chunks(CONTENT_PIECE_BYTES) {
             let sealed = chunks.push(piece).map_err(ClientError::refused)?;
-            client.call(djdns_music::calls::AppendToFile { bytes: Rdata(sealed.into()) })?;
+            client.call(AppendToFile { bytes: Rdata(sealed.into()) })?;
         }
         part.clear();
         total += input.read_into(&mut part, CONTENT_PIECE_BYTES as u64)?;
         input.check_size(total, limit)?;
     }
     let last = chunks.finish().map_err(ClientError::refused)?;
-    client.call(djdns_music::calls::AppendToFile { bytes: Rdata(last.into()) })?;
-    let stored = client.call(djdns_music::calls::FinishFile)?;
+    client.call(AppendToFile { bytes: Rdata(last.into()) })?;
+    let stored = client.call(FinishFile)?;
     let key = Rdata((*key).into());
     let content = stored.content;
     let size = stored.size;
@@ -119,8 +120,7 @@ pub(super) fn read_decrypted(
             let mut chunks = Chunks::open(&Zeroizing::new(key));
             let mut at = 0;
             while at < sealed.size {
-                let bytes =
-                    client.call(djdns_music::calls::ReadContent { content: sealed.content, at })?;
+                let bytes = client.call(ReadContent { content: sealed.content, at })?;
                 if bytes.0.is_empty() {
                     return Err(ClientError::refused(
                         "the result is damaged on disk. Submit the task again",

@@ -2,6 +2,10 @@
 
 use std::{io::Read, path::Path};
 
+use djdns_api::{
+    content::AddedFile,
+    control::calls::content::{CommitImport, ImportFilePart},
+};
 use djdns_base::util::plural::format_exact_byte_size;
 use djdns_client::{Client, ClientError, Result};
 use djdns_content::{
@@ -10,8 +14,6 @@ use djdns_content::{
 };
 use djdns_os::file_system;
 use djdns_page::entry::Rdata;
-
-use crate::api::AddedFile;
 
 /// Bytes that are sent to the node in one request.
 const PART_BYTES: u64 = 4 * CONTENT_PIECE_BYTES as u64;
@@ -58,7 +60,7 @@ impl FileImporter {
     pub(crate) fn finish(self, client: &mut Client) -> Result<()> {
         match self.files {
             0 => Ok(()),
-            files => client.call(crate::calls::CommitImport { files }),
+            files => client.call(CommitImport { files }),
         }
     }
 
@@ -114,7 +116,7 @@ impl FileImporter {
     ) -> Result<Option<AddedFile>> {
         let file = self.files;
         let bytes = Rdata(part.into());
-        match client.call(crate::calls::ImportFilePart { file, is_first, is_last, bytes }) {
+        match client.call(ImportFilePart { file, is_first, is_last, bytes }) {
             Ok(stored) if stored.is_some() == is_last => {
                 self.files += u64::from(is_last);
                 Ok(stored)

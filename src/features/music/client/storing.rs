@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use djdns_api::content::AddedFile;
 use djdns_base::{id::Id, util::plural::format_count};
 use djdns_client::{Client, Result};
 use djdns_page::rdata::Track;
@@ -14,7 +15,6 @@ use super::{
 };
 use crate::{
     album::ListedAlbum,
-    api::AddedFile,
     grouping::{AlbumFile, AlbumSummary, normalize_title},
     merge::MergedAlbum,
 };

@@ -1,15 +1,16 @@
-//! Stores the files that a client adds: one file, or many files in one run.
+//! Stores the files that a client adds, singly or many in one run, and reads stored content.
 
-use djdns_api::failure::Failure;
-use djdns_daemon::handlers::{registry::Handlers, session_state::Transfer};
+use djdns_api::{content::AddedFile, control::calls::content as calls, failure::Failure};
+use djdns_content::limits::CONTENT_PIECE_BYTES;
 use djdns_node::Node;
+use djdns_page::entry::Rdata;
 use djdns_store::content::{IncomingFile, StagedFileBatch};
 
-use crate::{api::AddedFile, calls};
+use super::{registry::Handlers, session_state::Transfer};
 
 /// The files that one connection is adding.
 #[derive(Default)]
-pub(crate) struct ImportSession {
+struct ImportSession {
     /// The file that is not complete yet.
     incoming: Option<IncomingFile>,
     batch: StagedFileBatch,
@@ -49,6 +50,13 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::CommitImport { files }| {
         cx.node.restore_disk_reserve();
         cx.session.transfer::<ImportSession>().run_step(|import| import.commit(cx.node, files))
+    });
+    handlers.add(|cx, calls::ReadContent { content, at }| {
+        let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
+        let bytes = cx.node.content()?.proved_piece(&content, piece, cx.node.now());
+        let bytes = bytes.map_err(Failure::refused)?.unwrap_or_default();
+        let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
+        Ok(Rdata(bytes[from..].into()))
     });
 }
 
