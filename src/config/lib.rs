@@ -49,6 +49,7 @@ mod relay;
 pub mod resolv_conf;
 mod resolvconf_records;
 pub mod resolved_conf;
+pub mod secret_paths;
 pub mod settings;
 pub mod sites;
 pub mod size;

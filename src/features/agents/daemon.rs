@@ -40,7 +40,7 @@ use crate::node::{
 pub(crate) mod confine;
 mod fetch;
 pub(crate) mod launch;
-pub mod secrets;
+mod secrets;
 
 use confine::{INPUT_FILE, STDERR_FILE, STDOUT_FILE};
 use fetch::fetch_attachment;

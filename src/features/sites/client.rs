@@ -12,7 +12,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_agents::daemon::secrets;
 use djdns_api::{
     failure::Failure,
     features::sites::ExternalHosts,
@@ -36,6 +35,7 @@ use djdns_client::{
     },
     timeline::PossiblyStaleInput,
 };
+use djdns_config::secret_paths::known_secret_paths;
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::Name,
@@ -107,7 +107,7 @@ pub fn publish_site(
 ) -> Result<PublishedSite> {
     let path = folder;
     let folder = SiteFolder::scan(path)?;
-    let mut own = secrets::known_secret_paths(&client.data_dir()?);
+    let mut own = known_secret_paths(&client.data_dir()?);
     own.extend(client.key_dir().ok());
     folder.refuse_own_directories(&own)?;
     let place = locate_site(client, name)?;

@@ -11,6 +11,7 @@ use std::{
 };
 
 use djdns_base::key::PublicKey;
+use djdns_config::secret_paths::known_secret_paths;
 use djdns_daemon::live_config::LiveConfig;
 use djdns_node::Node;
 use djdns_os::{
@@ -106,7 +107,7 @@ impl TaskLauncher {
         key_dirs: Vec<PathBuf>,
         permitted: &[PathBuf],
     ) -> Vec<PathBuf> {
-        let mut known = secrets::known_secret_paths(node.data_dir());
+        let mut known = known_secret_paths(node.data_dir());
         known.extend(key_dirs);
         known.extend(self.config.secret_files().iter().flat_map(path::absolute));
         known.sort();

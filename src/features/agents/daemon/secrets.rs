@@ -1,4 +1,4 @@
-//! Finds the keys and data of djdns on this machine, which no task may reach (A7) and no site may have (W1).
+//! Finds the keys and data of djdns on this machine, which no task may reach (A7).
 //!
 //! These paths are hidden from a task, even inside a folder that its owner has allowed:
 //!
@@ -9,50 +9,22 @@
 
 use std::{
     collections::VecDeque,
-    env,
-    ffi::OsString,
     fs::{self, File},
     io::Read,
-    path::{self, Path, PathBuf},
+    path::{Path, PathBuf},
 };
 
-use djdns_os::users;
+use djdns_config::secret_paths::is_data_dir;
 use flate2::read::GzDecoder;
 
 use crate::limits::{JOB_SEARCHED_ENTRIES_MAX, JOB_STRAY_SECRETS_MAX};
 
-/// The service's data and configuration, and the keys of `djdns system https` with its helper.
-const SYSTEM_SECRET_PATHS: [&str; 4] =
-    ["/var/lib/djdns", "/etc/djdns", "/var/lib/djdns-system", "/run/djdns-https"];
-/// Below each user's home.
-const HOME_SECRET_PATHS: [&str; 2] = [".config/djdns", ".local/share/djdns"];
 /// How a key file begins, the name with which a backup begins, and the files of name keys, update secrets, agents and the
 /// players' password.
 const SECRET_FILE_PREFIXES: [&[u8]; 6] =
     [b"djdns-key ", b"djdns-backup\0", b"djdnsnk1", b"djdnsus1", b"djdnsag1", b"djdnspl1"];
 /// Keys without a signature.
 const KEY_FILE_NAMES: [&str; 2] = ["node.key", "dns-key.pem"];
-
-/// The data directory, and the default places of this process, of all users and of the service.
-pub fn known_secret_paths(data_dir: &Path) -> Vec<PathBuf> {
-    let environment = |name: &str| -> Option<OsString> { env::var_os(name) };
-    let own_config = djdns_config::own_file(&environment).ok();
-    let own = [
-        Some(data_dir.to_owned()),
-        djdns_config::default_data_dir(&environment).ok(),
-        djdns_config::key_dir(&environment).ok(),
-        own_config.and_then(|file| Some(file.parent()?.to_owned())),
-    ];
-    let mut paths: Vec<PathBuf> =
-        own.into_iter().flatten().filter_map(|path| path::absolute(path).ok()).collect();
-    paths.extend(SYSTEM_SECRET_PATHS.map(PathBuf::from));
-    for user in users::all() {
-        let is_own = user.id == users::effective_id();
-        let places = HOME_SECRET_PATHS.iter().map(|place| user.home.join(place));
-        paths.extend(places.filter(|place| place.is_absolute() && (is_own || place.exists())));
-    }
-    paths
-}
 
 /// The symbolic links in these directories and in their `keys`. Hiding a link also hides its target.
 pub(super) fn find_symlinks(directories: &[PathBuf]) -> Vec<PathBuf> {
@@ -88,11 +60,6 @@ pub(super) fn find_stray_secrets(folder: &Path, known: &[PathBuf]) -> Vec<PathBu
     }
     found.truncate(JOB_STRAY_SECRETS_MAX);
     found
-}
-
-/// Whether a folder is the data directory of a node, or a copy of it.
-pub fn is_data_dir(folder: &Path) -> bool {
-    folder.join("node.key").exists() && folder.join("pages").is_dir()
 }
 
 /// Opens only the files whose names suggest a key or a backup.

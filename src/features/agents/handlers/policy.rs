@@ -7,12 +7,12 @@ use djdns_api::{
     problem::{InternalProblem, Problem, ProblemKind},
 };
 use djdns_base::key::{PublicKey, RawKey};
+use djdns_config::secret_paths::known_secret_paths;
 use djdns_node::Node;
 use djdns_os::{confinement, confinement::ConfinementSupport, permissions};
 
 use crate::{
     api::SenderReport,
-    daemon::secrets,
     limits::{POLICY_PATHS_MAX, POLICY_PORTS_MAX, POLICY_SENDERS_MAX},
     node::{has_agents, with_agents},
     policy::{Policy, PolicyChange, Sender, find_node_owners},
@@ -55,7 +55,7 @@ pub(crate) fn check_change(
              Create the agent with --page, or name the senders by their keys",
         ));
     }
-    let mut secrets = secrets::known_secret_paths(node.data_dir());
+    let mut secrets = known_secret_paths(node.data_dir());
     secrets.extend(change.key_dir.clone());
     let secrets: Vec<_> = secrets.iter().flat_map(|path| path.canonicalize()).collect();
     for path in read.iter().chain(write) {

@@ -10,12 +10,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_agents::daemon::secrets;
 use djdns_api::features::sites::{
     PathRefusal, SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX,
 };
 use djdns_base::util::plural::format_exact_byte_size;
 use djdns_client::{ClientError, Result};
+use djdns_config::secret_paths::is_data_dir;
 use djdns_console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX};
 use djdns_os::file_system;
 
@@ -88,7 +88,7 @@ impl SiteFolder {
         let mut own = own.iter().filter_map(|path| path.canonicalize().ok());
         let found = own
             .find(|own| own.starts_with(&dir) || dir.starts_with(own))
-            .or_else(|| dir.ancestors().find(|dir| secrets::is_data_dir(dir)).map(Path::to_owned));
+            .or_else(|| dir.ancestors().find(|dir| is_data_dir(dir)).map(Path::to_owned));
         let Some(found) = found else { return Ok(()) };
         Err(ClientError::refused(format!(
             "the folder has keys or data of djdns, so nothing was published\n\
