@@ -72,6 +72,8 @@ pub struct DaemonHandle {
     http: Mutex<Option<SocketAddr>>,
     /// The address for players.
     content: OnceLock<SocketAddr>,
+    /// The address for browsers.
+    web: OnceLock<SocketAddr>,
     /// The certificate of the encrypted listeners, if there are any.
     certificate: OpaqueBox<Mutex<Option<Arc<Certificate>>>>,
     /// The sockets that could not be opened.
@@ -129,6 +131,7 @@ impl DaemonHandle {
             needs: Mutex::default(),
             http: Mutex::default(),
             content: OnceLock::new(),
+            web: OnceLock::new(),
             certificate: OpaqueBox::default(),
             socket_problems: OpaqueBox::default(),
             notifier: OpaqueBox::default(),
@@ -311,6 +314,16 @@ impl DaemonHandle {
     /// The address for players; none if there is no content server.
     pub fn content(&self) -> Option<SocketAddr> {
         self.content.get().copied()
+    }
+
+    pub fn set_web_address(&self, address: SocketAddr) {
+        // There is one gateway.
+        let _ = self.web.set(address);
+    }
+
+    /// The address at which browsers open `NAME.localhost`, unless the gateway is off.
+    pub fn web_address(&self) -> Option<SocketAddr> {
+        self.web.get().copied()
     }
 
     /// This node's beacon, if it has one.

@@ -38,7 +38,7 @@ use djdns_sites::{
     rules::SiteRules,
 };
 use djdns_store::files::VISITED;
-use djdns_web::{WebDestination, WebLookupResult, WebName, daemon::set_web_address};
+use djdns_web::{WebDestination, WebLookupResult, WebName};
 use hyper::{Response, StatusCode};
 
 use super::{
@@ -105,8 +105,7 @@ pub(crate) fn start_gateway(
     let gateway = Gateway::new(daemon.runtime(), Arc::new(backend), load_host_owners(node));
     let admits = Arc::new(move |client: IpAddr| access.load().allows(client));
     if let Some(first) = listeners.first() {
-        // There is one gateway.
-        set_web_address(daemon, first.local_addr()?);
+        daemon.set_web_address(first.local_addr()?);
     }
     let serving = listeners.into_iter().map(|listener| gateway.listen(listener, admits.clone()));
     let serving = serving.collect::<io::Result<_>>()?;

@@ -8,11 +8,14 @@ use djdns_api::{
     failure::Failure,
     trace::{WebTarget, WebTargetKind},
 };
-use djdns_daemon::handlers::{Api, registry::Handlers};
+use djdns_daemon::{
+    handle::DaemonHandle,
+    handlers::{Api, registry::Handlers},
+};
 use djdns_page::name::Name;
 use djdns_services::ServiceTarget;
 use djdns_sites::SitePart;
-use djdns_web::{WebDestination, WebLookupResult, WebName, daemon::web_address, host};
+use djdns_web::{WebDestination, WebLookupResult, WebName, host};
 
 use super::{
     api::{GatewayReport, WebLink},
@@ -55,12 +58,12 @@ pub(crate) fn report_gateway_address(
             }
         }
     }
-    Ok(GatewayReport { address: api.daemon.and_then(web_address) })
+    Ok(GatewayReport { address: api.daemon.and_then(DaemonHandle::web_address) })
 }
 
 /// The sites and services of the stored pages. A long list is cut.
 pub(crate) fn list_web_links(api: Api<'_>) -> Vec<WebLink> {
-    let address = api.daemon.and_then(web_address);
+    let address = api.daemon.and_then(DaemonHandle::web_address);
     let link = |found: WebName| {
         let is_service = match found.destination {
             WebDestination::Site(_) => false,
@@ -104,6 +107,6 @@ pub(crate) fn look_up_site_or_service(api: Api<'_>, name: &Name) -> Option<WebTa
         }
         WebDestination::Origin(_) => return None,
     };
-    let url = api.daemon.and_then(|daemon| host::name_url(name, web_address(daemon)?.port()));
+    let url = api.daemon.and_then(|daemon| host::name_url(name, daemon.web_address()?.port()));
     Some(WebTarget { url, kind })
 }

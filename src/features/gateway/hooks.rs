@@ -142,7 +142,7 @@ impl DaemonFeature for Gateway {
     }
 
     fn startup_message_line(&self, daemon: &DaemonHandle) -> Option<String> {
-        let port = djdns_web::daemon::web_address(daemon)?.port();
+        let port = daemon.web_address()?.port();
         Some(format!("open: {}", host::introduction_url(port)))
     }
 }

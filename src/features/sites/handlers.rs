@@ -20,8 +20,11 @@ use djdns_api::{
     totals::ChangeCounts,
 };
 use djdns_base::id::Id;
-use djdns_daemon::handlers::{
-    Api, entry_version::find_records_at_version, plan::find_page_and_owner, registry::Handlers,
+use djdns_daemon::{
+    handle::DaemonHandle,
+    handlers::{
+        Api, entry_version::find_records_at_version, plan::find_page_and_owner, registry::Handlers,
+    },
 };
 use djdns_governance::{Governance, State, operation::Change};
 use djdns_node::Node;
@@ -32,7 +35,7 @@ use djdns_page::{
     record::RecordType,
     relations::find_occluding_type,
 };
-use djdns_web::{daemon::web_address, host};
+use djdns_web::host;
 use futures_util::future::{OptionFuture, join, join_all};
 use tokio::time::timeout;
 
@@ -154,7 +157,10 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
     };
     let url = match proposal {
         Some(_) => preview_url(api, *record),
-        None => api.daemon.and_then(web_address).and_then(|web| host::name_url(&name, web.port())),
+        None => api
+            .daemon
+            .and_then(DaemonHandle::web_address)
+            .and_then(|web| host::name_url(&name, web.port())),
     };
     Some(Site {
         name,
@@ -175,14 +181,14 @@ fn site_row(api: Api<'_>, listed: &ListedVersion, hosted: &[SiteRecord]) -> Opti
 pub(crate) fn preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
     find_site_manager(daemon)?.register_preview(record);
-    Some(host::preview_url(&record.preview_label(), web_address(daemon)?.port()))
+    Some(host::preview_url(&record.preview_label(), daemon.web_address()?.port()))
 }
 
 /// The same for a version in a list of versions, which needs no open proposal.
 fn listed_preview_url(api: Api<'_>, record: SiteRecord) -> Option<String> {
     let daemon = api.daemon?;
     find_site_manager(daemon)?.register_listed_preview(record);
-    Some(host::preview_url(&record.preview_label(), web_address(daemon)?.port()))
+    Some(host::preview_url(&record.preview_label(), daemon.web_address()?.port()))
 }
 
 /// The address of the preview of an entry's site, if the change has a new version.

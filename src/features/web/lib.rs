@@ -14,7 +14,6 @@ use djdns_page::{
 
 use self::origin::TlsaOrigin;
 
-pub mod daemon;
 pub mod dns;
 pub mod host;
 pub mod http;
