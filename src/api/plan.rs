@@ -11,6 +11,19 @@ use serde::{Deserialize, Serialize};
 
 use super::draft::PageSelector;
 
+/// The page and the entry in which a record of a name belongs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RecordLocation {
+    pub page: Id,
+    /// The page as commands name it.
+    pub selector: String,
+    pub owner: Owner,
+    /// The ratified records of the name.
+    pub sets: Vec<RecordSet>,
+    /// Whether this node has the name key of the page.
+    pub is_claimed: bool,
+}
+
 /// Another participant's proposal for a request that a voter has proposed too, with the same changes (G13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DuplicateProposal {

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use djdns_api::{
     control::calls,
     error::plan::PlanError,
-    plan::{EntryDraft, PageToChange},
+    plan::{EntryDraft, PageToChange, RecordLocation},
 };
 use djdns_base::{
     key::{PublicKey, SecretKey},
@@ -508,6 +508,15 @@ impl EditPlan {
         );
         Ok(batch)
     }
+}
+
+/// The page that is authoritative for a name, and the name's records. Fails if another record would hide a record of this type.
+pub fn locate_record(
+    client: &mut Client,
+    name: &Name,
+    rtype: RecordType,
+) -> Result<RecordLocation> {
+    client.call(calls::plan::LocateRecord { name: name.clone(), rtype })
 }
 
 /// The records of a whole name with the user's open changes. No key is unlocked.

@@ -14,7 +14,10 @@ mod next_seal;
 mod renames;
 
 use djdns_api::{
-    control::calls::plan as calls, error::plan::PlanError, failure::Failure, plan::PageToChange,
+    control::calls::plan as calls,
+    error::plan::PlanError,
+    failure::Failure,
+    plan::{PageToChange, RecordLocation},
 };
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
@@ -31,7 +34,8 @@ use djdns_page::{
     entry::RecordSets,
     name::{Name, Owner},
     outside_use::is_reverse_zone,
-    relations::NameReference,
+    record::RecordType,
+    relations::{NameReference, find_occluding_type},
 };
 
 use super::{Api, references::NameReferences, registry::Handlers, side_effects};
@@ -42,6 +46,10 @@ pub(super) fn register(handlers: &mut Handlers) {
         cx.api.fetch_linked_pages(&name.to_string())?;
         let (page, _) = find_page_and_owner(cx.node, &name)?;
         Ok(describe_target_page(cx.api, &page, cx.node.name_selector(page.page()), None))
+    });
+    handlers.add(|cx, calls::LocateRecord { name, rtype }| {
+        cx.api.fetch_linked_pages(&name.to_string())?;
+        locate_record(cx.node, &name, rtype)
     });
     handlers.add(|cx, calls::DraftEntries { page, author, owners }| {
         let page = require_stored_page(cx.node, &page)?;
@@ -121,7 +129,7 @@ fn require_stored_page(node: &Node, page: &Id) -> Result<Governance, Failure> {
 }
 
 /// The page that answers for a name, and the name's owner in it.
-pub fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
+fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governance, Owner), Failure> {
     let Some((page, owner)) = find_answering_page(node, &node.view().load(), name) else {
         return Err(PlanError::NoPage { name: name.clone() }.into());
     };
@@ -133,6 +141,30 @@ pub fn find_page_and_owner(node: &Node, name: &Name) -> Result<(Governance, Owne
         }
     }
     Ok((page, owner))
+}
+
+/// The entry of a name, unless another record would hide a record of this type there.
+pub fn locate_record(
+    node: &Node,
+    name: &Name,
+    rtype: RecordType,
+) -> Result<RecordLocation, Failure> {
+    let (page, owner) = find_page_and_owner(node, name)?;
+    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
+        if let Some(by) =
+            find_occluding_type(&above, page.ratified(&above).0.as_slice(), &owner, rtype)
+        {
+            let at = above.at(page.page().name()).map_err(Failure::refused)?;
+            return Err(PlanError::Hidden { name: name.clone(), at, by }.into());
+        }
+    }
+    Ok(RecordLocation {
+        page: page.page().id(),
+        selector: node.name_selector(page.page()),
+        sets: page.ratified(&owner).0.into_vec(),
+        owner,
+        is_claimed: node.name_key(&page.page().id()).is_some(),
+    })
 }
 
 fn locate_named_page(

@@ -15,7 +15,7 @@ use djdns_client::{
     propose::{
         entry,
         entry::EntryRecordSets,
-        plan::{EditPlan, records_with_open_changes},
+        plan::{EditPlan, locate_record, records_with_open_changes},
     },
 };
 use djdns_page::{
@@ -209,7 +209,7 @@ pub fn unshare(client: &mut Client, name: &Name, options: &ShareOptions) -> Resu
 
 /// The page that links the page of a name, for [`Share::club`].
 pub(crate) fn find_club_above(client: &mut Client, name: &Name) -> Result<Id> {
-    let page = djdns_sites::client::locate_site(client, name)?.page;
+    let page = locate_record(client, name, RecordType::SERVICE)?.page;
     let page_name = client.page_name(&page.to_string())?;
     match client.find_parent_page(&page_name)? {
         ParentPage::Stored { page: club, linked } if linked == Some(page) => Ok(club),

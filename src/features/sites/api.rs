@@ -4,11 +4,7 @@ pub(crate) mod error;
 
 use djdns_api::features::sites::SiteRefusal;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_page::{
-    entry::RecordSet,
-    name::{Name, Owner},
-    rdata::SiteRecord,
-};
+use djdns_page::{name::Name, rdata::SiteRecord};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -33,21 +29,6 @@ pub enum VersionState {
     Proposed,
     /// It was published on this machine, and its proposal did not pass.
     NeverServed,
-}
-
-/// Where a name is.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SiteLocation {
-    pub page: Id,
-    /// The page as commands name it.
-    pub selector: String,
-    pub owner: Owner,
-    /// The ratified records of the name.
-    pub sets: Vec<RecordSet>,
-    /// Whether this node has the name key of the page.
-    pub is_claimed: bool,
-    /// Bytes of a page's sites that this node fetches in advance.
-    pub host_bytes_max: u64,
 }
 
 /// The sites of all pages on this machine.

@@ -7,7 +7,7 @@ use djdns_page::{
     name::{Name, Owner},
 };
 
-use super::api::{SiteList, SiteLocation, SiteVersion};
+use super::api::{SiteList, SiteVersion};
 
 declare_calls! {
     /// The served and the proposed sites.
@@ -18,8 +18,8 @@ declare_calls! {
     ListSitePreviews { name: Name } -> Vec<(Id, String)>;
     /// A part of the version `site`, or `None` if it is missing. With `fetch`, a missing part is requested from peers.
     ReadSitePart { site: Id, root: Id, size: u32, fetch: bool } -> Option<Rdata>;
-    /// The page and the records of a name.
-    LocateSite { name: Name } -> SiteLocation;
+    /// Bytes of a page's sites that this node fetches in advance.
+    ReadSiteHostLimit -> u64;
     /// Begins to store a version for a name. `record` is the data of its SITE record. Replies with the roots of the parts that the
     /// node needs.
     BeginSiteVersion { page: Id, owner: Owner, record: Rdata, manifest: Rdata } -> Vec<Id>;

@@ -15,6 +15,7 @@ use std::{
 use djdns_api::{
     failure::Failure,
     features::sites::ExternalHosts,
+    plan::RecordLocation,
     text::{display_domain, plain_text::sanitize, shell_word::quote_page_name},
     timeline::ProposedEntry,
 };
@@ -31,7 +32,7 @@ use djdns_client::{
     propose::{
         entry,
         entry::EntryRecordSets,
-        plan::{EditPlan, records_with_open_changes},
+        plan::{EditPlan, locate_record, records_with_open_changes},
     },
     timeline::PossiblyStaleInput,
 };
@@ -48,7 +49,7 @@ pub use folder::{LeftOut, LeftOutReason};
 pub use super::api::{Site, SiteList};
 use super::{
     api::{
-        SiteCopyState, SiteLocation,
+        SiteCopyState,
         error::{SiteActionError, SiteNote},
     },
     findings::SiteFindings,
@@ -112,6 +113,7 @@ pub fn publish_site(
     folder.refuse_own_directories(&own)?;
     let place = locate_site(client, name)?;
     check_conflicting_records(client, name, &place)?;
+    let host_bytes_max = client.call(super::calls::ReadSiteHostLimit)?;
     // Reading the files and a passphrase take time. Other commands can use the data directory meanwhile.
     client.release_data_dir();
     // The search for secrets would call a damaged copy an archive, and suggest publishing it anyway.
@@ -122,7 +124,7 @@ pub fn publish_site(
         folder.read_file_range(file, range, bytes)
     });
     let findings = findings.map_err(ClientError::refused)?;
-    report_omissions(client, &folder, &place);
+    report_omissions(client, &folder, host_bytes_max);
     report_findings(client, &findings);
     let plan = match options.dry_run {
         true => None,
@@ -236,8 +238,8 @@ pub fn list_sites(client: &mut Client) -> Result<SiteList> {
 }
 
 /// The page that is authoritative for a name, and the name's records.
-pub fn locate_site(client: &mut Client, name: &Name) -> Result<SiteLocation> {
-    client.call(super::calls::LocateSite { name: name.clone() })
+pub(crate) fn locate_site(client: &mut Client, name: &Name) -> Result<RecordLocation> {
+    locate_record(client, name, RecordType::SITE)
 }
 
 /// Sends the parts that the node is missing. Returns their size.
@@ -245,7 +247,7 @@ fn store_site(
     client: &mut Client,
     folder: &SiteFolder,
     layout: &SiteLayout,
-    place: &SiteLocation,
+    place: &RecordLocation,
 ) -> Result<u64> {
     let record = Rdata(layout.record.to_rdata().into());
     let manifest = Rdata(layout.manifest.clone().into());
@@ -300,7 +302,7 @@ fn confirm_undone_work(
     client: &mut Client,
     name: &Name,
     folder: &Path,
-    place: &SiteLocation,
+    place: &RecordLocation,
     author: Option<PublicKey>,
     layout: &SiteLayout,
     is_given: bool,
@@ -344,7 +346,7 @@ fn compute_layout(client: &Client, folder: &SiteFolder) -> Result<SiteLayout> {
 }
 
 /// Refuses a name whose records exclude a site, and notes addresses that stay.
-fn check_conflicting_records(client: &Client, name: &Name, place: &SiteLocation) -> Result<()> {
+fn check_conflicting_records(client: &Client, name: &Name, place: &RecordLocation) -> Result<()> {
     let has = |rtype| place.sets.iter().any(|set| set.rtype == rtype);
     if let Some(by) = [RecordType::CNAME, RecordType::SERVICE].into_iter().find(|rtype| has(*rtype))
     {
@@ -362,7 +364,7 @@ fn check_conflicting_records(client: &Client, name: &Name, place: &SiteLocation)
 }
 
 /// Notes what is left out, and what hosts will miss.
-fn report_omissions(client: &Client, folder: &SiteFolder, place: &SiteLocation) {
+fn report_omissions(client: &Client, folder: &SiteFolder, host_bytes_max: u64) {
     for (reason, noun) in [
         (LeftOutReason::Hidden, "hidden name"),
         (LeftOutReason::Link, "symbolic link"),
@@ -384,9 +386,9 @@ fn report_omissions(client: &Client, folder: &SiteFolder, place: &SiteLocation) 
             );
         }
     }
-    if folder.bytes > place.host_bytes_max {
+    if folder.bytes > host_bytes_max {
         client.warn_with_remedy(advice!(
-            "hosts may not keep a copy of this site, because it is larger than {}", size(place.host_bytes_max);
+            "hosts may not keep a copy of this site, because it is larger than {}", size(host_bytes_max);
             "Each host can raise `sites-host-size` in [content] in its configuration"
         ));
     }
@@ -431,7 +433,7 @@ fn report_findings(client: &Client, findings: &SiteFindings) {
 }
 
 /// Suggests the petition by which a user who is no participant requests the site.
-fn suggest_petition(client: &Client, name: &Name, place: &SiteLocation, record: SiteRecord) {
+fn suggest_petition(client: &Client, name: &Name, place: &RecordLocation, record: SiteRecord) {
     let page = quote_page_name(&place.selector);
     let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
     client.show_note(format!(

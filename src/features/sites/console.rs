@@ -1,6 +1,6 @@
 //! The versions of a site, each with its preview, its download, and the button that restores it.
 
-pub mod server;
+pub(crate) mod server;
 
 use djdns_api::{
     change::{DiffLine, FileChanges, SiteChange, SiteExternalHosts},

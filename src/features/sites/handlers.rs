@@ -13,7 +13,6 @@ use std::{
 
 use djdns_api::{
     change::{FileChanges, SiteChange, SiteExternalHosts},
-    error::plan::PlanError,
     failure::Failure,
     features::sites::{MissingPart, SiteError},
     text::change::diff,
@@ -22,26 +21,17 @@ use djdns_api::{
 use djdns_base::id::Id;
 use djdns_daemon::{
     handle::DaemonHandle,
-    handlers::{
-        Api, entry_version::find_records_at_version, plan::find_page_and_owner, registry::Handlers,
-    },
+    handlers::{Api, entry_version::find_records_at_version, registry::Handlers},
 };
 use djdns_governance::{Governance, State, operation::Change};
-use djdns_node::Node;
-use djdns_page::{
-    change::ChangeKind,
-    name::{Name, Owner},
-    rdata::SiteRecord,
-    record::RecordType,
-    relations::find_occluding_type,
-};
+use djdns_page::{change::ChangeKind, rdata::SiteRecord};
 use djdns_web::host;
 use futures_util::future::{OptionFuture, join, join_all};
 use tokio::time::timeout;
 
 use super::{
     SiteIndex, SitePart,
-    api::{Site, SiteCopyState, SiteList, SiteLocation},
+    api::{Site, SiteCopyState, SiteList},
     built_in, calls, changes,
     daemon::{OpenSite, SiteManager},
     limits::{
@@ -60,10 +50,7 @@ use crate::{
 
 pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListSites| Ok(report_sites(cx.api)));
-    handlers.add(|cx, calls::LocateSite { name }| {
-        cx.api.fetch_linked_pages(&name.to_string())?;
-        locate_site(cx.node, &name)
-    });
+    handlers.add(|cx, calls::ReadSiteHostLimit| Ok(site_settings(cx.node).host_bytes_max()));
     handlers.add(|cx, calls::ListSiteVersions { name }| {
         cx.api.fetch_linked_pages(&name.to_string())?;
         versions::list_versions(cx.node, &name)
@@ -86,30 +73,6 @@ pub(crate) fn register(handlers: &mut Handlers) {
         begin_site_version(cx.node, page, owner, record, &manifest.0)
     });
     handlers.add(|cx, calls::StoreSitePart { bytes }| add_site_part(cx.node, &bytes.0));
-}
-
-/// The page that is authoritative for a name.
-fn locate_site(node: &Node, name: &Name) -> Result<SiteLocation, Failure> {
-    let (page, owner) = find_page_and_owner(node, name)?;
-    for above in std::iter::successors(Some(owner.clone()), Owner::parent) {
-        if let Some(by) = find_occluding_type(
-            &above,
-            page.ratified(&above).0.as_slice(),
-            &owner,
-            RecordType::SITE,
-        ) {
-            let at = above.at(page.page().name()).map_err(Failure::refused)?;
-            return Err(PlanError::Hidden { name: name.clone(), at, by }.into());
-        }
-    }
-    Ok(SiteLocation {
-        page: page.page().id(),
-        selector: node.name_selector(page.page()),
-        sets: page.ratified(&owner).0.into_vec(),
-        owner,
-        is_claimed: node.name_key(&page.page().id()).is_some(),
-        host_bytes_max: site_settings(node).host_bytes_max(),
-    })
 }
 
 fn report_sites(api: Api<'_>) -> SiteList {

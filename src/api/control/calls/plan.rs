@@ -13,8 +13,8 @@ use djdns_page::{
 use crate::{
     control::call::declare_calls,
     plan::{
-        DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RefusedAdmission,
-        RetainedOperation,
+        DuplicateProposal, EntryDraft, NextSealEffects, PageToChange, RecordLocation,
+        RefusedAdmission, RetainedOperation,
     },
     side_effect::SideEffect,
 };
@@ -24,6 +24,8 @@ declare_calls! {
     LocatePage { page: String, key: Option<PublicKey> } -> PageToChange;
     /// The page that answers for a name.
     LocateName { name: Name } -> PageToChange;
+    /// The entry of a name. Fails if another record would hide a record of this type there.
+    LocateRecord { name: Name, rtype: RecordType } -> RecordLocation;
     /// The names of a page with open changes that their author approves.
     ListOpenNames { page: Id, author: PublicKey } -> Vec<Owner>;
     /// These entries of a page, with the open changes of this author.

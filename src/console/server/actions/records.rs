@@ -11,11 +11,15 @@ use djdns_api::{
         spelling::to_unicode_name,
     },
 };
-use djdns_base::util::plural::format_count;
+use djdns_base::{id::Id, util::plural::format_count};
 use djdns_client::{
     Client, ClientError, Name, ProposeOptions, RecordType, Risk,
     propose::{
-        batch::format_first_names, plan::EditPlan, revision, revision::RevisionOutcome, typed,
+        batch::format_first_names,
+        plan::{EditPlan, locate_record},
+        revision,
+        revision::RevisionOutcome,
+        typed,
     },
 };
 use djdns_page::{
@@ -38,6 +42,7 @@ use crate::{
             FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
         },
     },
+    strip_root_dot,
 };
 
 const DAMAGED_FORM: &str = "the form is incomplete. Reload the page";
@@ -173,6 +178,28 @@ fn check_records_can_answer(
             .map_err(|error| record.refusal(error))?;
     }
     Ok(())
+}
+
+/// Checks that a name can become a site or an app, and that this machine finds the name in this page. Returns its records.
+pub fn check_web_name(
+    client: &mut Client,
+    page: &str,
+    name: &Name,
+    rtype: RecordType,
+) -> Result<Vec<RecordSet>, FormRefusal> {
+    let place = locate_record(client, name, rtype).at_field("owner")?;
+    let name = name.to_string();
+
+    if Id::from_hex(page).is_some_and(|page| page != place.page) {
+        let elsewhere = format!(
+            "on this machine, {} belongs to another page. Choose another name, or trust this page first",
+            strip_root_dot(&name)
+        );
+        return Err(FormRefusal::for_field("owner", elsewhere));
+    }
+    record_fields::check_type_conflicts(rtype, &place.sets, strip_root_dot(&name))
+        .at_field("owner")?;
+    Ok(place.sets)
 }
 
 /// Asks before a form for a new name changes a name that has these records.

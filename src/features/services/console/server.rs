@@ -12,7 +12,7 @@ use djdns_console::{
     server::{
         actions::{
             record_fields,
-            records::{TargetName, action_on_name, adds_service, confirm_addition},
+            records::{TargetName, action_on_name, adds_service, check_web_name, confirm_addition},
         },
         outcome,
         submission::{
@@ -21,7 +21,6 @@ use djdns_console::{
     },
 };
 use djdns_page::{name::Name, record::RecordType};
-use djdns_sites::console::server::check_web_name;
 
 use super::VIEW;
 use crate::api::reject_djdns_port;

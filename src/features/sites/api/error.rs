@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use djdns_api::{
     failure::Failure,
     features::sites::{ExternalHosts, ListExcerpt},
+    plan::RecordLocation,
 };
 use djdns_page::{
     name::{Name, Owner},
@@ -12,7 +13,6 @@ use djdns_page::{
     record::RecordType,
 };
 
-use super::SiteLocation;
 use crate::{
     compression::CopyFault,
     findings::{BadLink, BasePath, MisnamedFile},
@@ -78,7 +78,7 @@ pub(crate) enum SiteNote<'a> {
     NoDaemon,
     /// The command with which a user who is no participant requests a version.
     Request {
-        place: &'a SiteLocation,
+        place: &'a RecordLocation,
         record: SiteRecord,
     },
     OtherHosts(&'a ExternalHosts),

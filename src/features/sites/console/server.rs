@@ -1,7 +1,6 @@
 //! The console's actions that publish a site and restore a version, and the download of a site as a ZIP archive.
 
 use djdns_api::text::display_domain;
-use djdns_base::id::Id;
 use djdns_client::{Client, ClientError, Result, parse};
 use djdns_console::{
     FormFields,
@@ -9,13 +8,11 @@ use djdns_console::{
     server::{
         actions::{record_fields, records, uploads},
         outcome,
-        submission::{
-            FieldErrorExt, FormParseResult, FormRefusal, FormSubmission, accept_with_action,
-        },
+        submission::{FieldErrorExt, FormParseResult, FormSubmission, accept_with_action},
     },
     strip_root_dot,
 };
-use djdns_page::{entry::RecordSet, name::Name, record::RecordType};
+use djdns_page::record::RecordType;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
@@ -72,7 +69,7 @@ fn publish_upload(form: &mut FormSubmission<'_>) -> FormParseResult {
         let name = owner.at(&origin).at_field("owner")?;
         let shown = strip_root_dot(&name.to_string()).to_owned();
         form.command.add_arguments(&["site", "publish", "FOLDER", &shown]);
-        let present = check_web_name(client, &page, &name, RecordType::SITE)?;
+        let present = records::check_web_name(client, &page, &name, RecordType::SITE)?;
         if form.get("replaces") != owner.to_string() {
             records::confirm_addition(client, &shown, &present)?;
         }
@@ -86,26 +83,4 @@ fn publish_upload(form: &mut FormSubmission<'_>) -> FormParseResult {
             None => format!("{shown} now has these files."),
         })
     })
-}
-
-/// Checks that a name can become a site or an app, and that this machine finds the name in this page. Returns its records.
-pub fn check_web_name(
-    client: &mut Client,
-    page: &str,
-    name: &Name,
-    rtype: RecordType,
-) -> Result<Vec<RecordSet>, FormRefusal> {
-    let place = locate_site(client, name).at_field("owner")?;
-    let name = name.to_string();
-
-    if Id::from_hex(page).is_some_and(|page| page != place.page) {
-        let elsewhere = format!(
-            "on this machine, {} belongs to another page. Choose another name, or trust this page first",
-            strip_root_dot(&name)
-        );
-        return Err(FormRefusal::for_field("owner", elsewhere));
-    }
-    record_fields::check_type_conflicts(rtype, &place.sets, strip_root_dot(&name))
-        .at_field("owner")?;
-    Ok(place.sets)
 }

@@ -5,7 +5,7 @@
 
 use djdns_api::failure::Failure;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_daemon::handlers::Api;
+use djdns_daemon::handlers::{Api, plan::locate_record};
 use djdns_governance::{
     Governance,
     operation::{Change, Register},
@@ -18,7 +18,6 @@ use djdns_page::{
     record::RecordType,
 };
 
-use super::locate_site;
 use crate::{
     SitePart,
     api::{SiteVersion, VersionState},
@@ -29,7 +28,7 @@ use crate::{
 
 /// The served version of a name, the previous versions from the newest on, and the versions that were never served.
 pub(super) fn list_versions(node: &Node, name: &Name) -> Result<Vec<SiteVersion>, Failure> {
-    let place = locate_site(node, name)?;
+    let place = locate_record(node, name, RecordType::SITE)?;
     let page = node.select(&place.page.to_string())?;
     let published = published_versions(node, &page, &place.owner);
     let mut found: Vec<(SiteRecord, VersionState, Option<Timestamp>)> = Vec::new();
