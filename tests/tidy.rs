@@ -11,6 +11,7 @@ mod tidy {
     pub mod client;
     pub mod commands;
     pub mod crates;
+    pub mod features;
     pub mod layers;
     pub mod names;
     pub mod os;
@@ -22,7 +23,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, commands, crates, layers, names, os, purity, rules, shape,
+    circles, client, commands, crates, features, layers, names, os, purity, rules, shape,
     source::{self, Source},
     words,
 };
@@ -90,6 +91,11 @@ fn only_the_faces_and_text_spell_commands() {
 #[test]
 fn no_private_type_is_a_bare_participle() {
     expect_none(names::check(&SRC));
+}
+
+#[test]
+fn each_hook_of_a_feature_is_listed() {
+    expect_none(features::check(&SRC));
 }
 
 #[test]
