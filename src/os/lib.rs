@@ -48,6 +48,7 @@ pub mod interfaces;
 pub mod launchd;
 pub mod launcher;
 pub mod limits;
+pub mod lock_file;
 pub mod menu;
 pub mod network_namespace;
 pub mod nrpt;

@@ -19,14 +19,17 @@ use std::{
 };
 
 use djdns_base::id::Id;
-use djdns_os::{file_system, permissions};
+use djdns_os::{
+    file_system,
+    lock_file::{LockError, LockFile},
+    permissions,
+};
 
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, PAGES_DIR, Progress, Store, atomic_file,
     disk::{RealDisk, sync_dir},
     files,
     files::{BackupPolicy, FileSpec},
-    lock::{DataDirLock, LockError},
     page_files::LAST_SEEN_FILE,
     parse_page_id,
     report::{StoreError, io_error_context},
@@ -207,7 +210,7 @@ pub struct RestoreSession {
     /// Whether it replaces pages.
     replaces: bool,
     /// `None` only while the restore is dropped.
-    lock: Option<DataDirLock>,
+    lock: Option<LockFile>,
 }
 
 /// Why a data directory cannot take a backup.
@@ -234,7 +237,7 @@ impl RestoreSession {
         let is_new = !dir.exists();
         make_dir(dir)?;
         let path = dir.join(LOCK_FILE);
-        let lock = match DataDirLock::acquire(&path, "djdns restore") {
+        let lock = match LockFile::acquire(&path, "djdns restore") {
             Ok(lock) => lock,
             Err(LockError::Held(holder)) => {
                 return Err(StoreError::Locked { dir: dir.to_owned(), holder }.into());

@@ -33,7 +33,6 @@ mod index;
 mod journal;
 mod light;
 pub mod limits;
-pub mod lock;
 pub(crate) mod log;
 pub mod mail;
 pub mod migrate;
@@ -59,13 +58,13 @@ use std::{
 
 use disk::{Access, Disk};
 use djdns_base::{id::Id, limits::RECORD_OVERHEAD_BYTES, util::mutex::lock};
+use djdns_os::lock_file::LockFile;
 use extents::{ExtentCache, RecordExtent};
 pub use frame::FileHeadFault;
 use frame::{FileHead, FrameRecords, LogPosition};
 pub use image::Mark;
 use index::{IndexFault, RecordIndex};
 pub use journal::Vote;
-use lock::DataDirLock;
 use log::{RecordLocation, WriteAheadLog};
 pub use petition_box::PetitionBox;
 use pinned_dir::PinnedDir;
@@ -149,7 +148,7 @@ pub struct Store {
 
 /// State that exists only while the process holds the lock.
 pub(crate) struct WriterState {
-    _lock: Option<DataDirLock>,
+    _lock: Option<LockFile>,
     /// `None` if the store cannot write to a directory of the operating system.
     pinned: Option<Arc<PinnedDir>>,
     pages: RwLock<BTreeMap<Id, Arc<PageLogState>>>,

@@ -8,6 +8,7 @@ use std::{
 
 use bytes::Bytes;
 use djdns_base::id::Id;
+use djdns_os::lock_file::{LockError, LockFile};
 
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, PAGES_DIR, PageLogState, Progress,
@@ -18,7 +19,6 @@ use super::{
     frame::LogPosition,
     image,
     index::{IndexAge, IndexFault, RecordIndex},
-    lock::{DataDirLock, LockError},
     log::{self, RecordLocation, WriteAheadLog},
     migrate, parse_page_id,
     pinned_dir::{PinnedDir, PinnedDisk},
@@ -364,11 +364,11 @@ fn remove_temp_files(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
     Ok(())
 }
 
-fn take_lock(disk: &dyn Disk, dir: &Path, holder: &str) -> Result<Option<DataDirLock>, StoreError> {
+fn take_lock(disk: &dyn Disk, dir: &Path, holder: &str) -> Result<Option<LockFile>, StoreError> {
     let Some(path) = disk.on_host(&dir.join(LOCK_FILE)) else {
         return Ok(None);
     };
-    match DataDirLock::acquire(&path, holder) {
+    match LockFile::acquire(&path, holder) {
         Ok(lock) => Ok(Some(lock)),
         Err(LockError::Held(holder)) => Err(StoreError::Locked { dir: dir.to_owned(), holder }),
         Err(LockError::Io(error)) => Err(io_error_context("lock", &path)(error)),

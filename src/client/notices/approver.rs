@@ -24,9 +24,11 @@ use djdns_governance::{
     petition::{Petition, edit::Edit, request},
     statement::Statement,
 };
-use djdns_os::clock;
+use djdns_os::{
+    clock,
+    lock_file::{LockError, LockFile},
+};
 use djdns_page::{entry::Rdata, name::Name};
-use djdns_store::lock::{DataDirLock, LockError};
 
 use crate::{
     Client, ClientError, Result, participant,
@@ -130,7 +132,7 @@ impl AutoApprover {
         }
 
         let file = client.create_notices_dir()?.join("approvals.lock");
-        let _lock = match DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER) {
+        let _lock = match LockFile::acquire(&file, WATCHER_LOCK_HOLDER) {
             Ok(lock) => lock,
             Err(LockError::Held(_)) => return Ok(Duration::ZERO),
             Err(LockError::Io(error)) => {

@@ -10,8 +10,12 @@ use djdns_api::{
     user_files::NOTICES_DIR,
 };
 use djdns_base::util::version::compare_minor_versions;
-use djdns_os::{clock, launcher, platform::Platform, process};
-use djdns_store::lock::{DataDirLock, LockError, LockHolder};
+use djdns_os::{
+    clock, launcher,
+    lock_file::{LockError, LockFile, LockHolder},
+    platform::Platform,
+    process,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::{Client, ClientError, Result};
@@ -33,7 +37,7 @@ struct WatcherState {
 
 /// Held by the watcher of the login.
 pub(super) struct LoginWatcherLock {
-    lock: DataDirLock,
+    lock: LockFile,
     published: Option<Vec<NoticeProblem>>,
 }
 
@@ -44,7 +48,7 @@ impl LoginWatcherLock {
         let file = client.login_lock_file()?;
 
         for _ in 0..LOCK_POLLS {
-            match DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER) {
+            match LockFile::acquire(&file, WATCHER_LOCK_HOLDER) {
                 Ok(lock) => {
                     let mut login = LoginWatcherLock { lock, published: None };
                     login.publish_problems(Vec::new());
@@ -139,7 +143,7 @@ impl Client {
 
     fn find_login_watcher(&self) -> Result<Option<LockHolder>> {
         let file = self.login_lock_file()?;
-        DataDirLock::read_holder(&file)
+        LockFile::read_holder(&file)
             .map_err(|error| ClientError::from_file_error("read", &file, &error))
     }
 
@@ -198,14 +202,14 @@ mod tests {
     fn the_newest_state_is_read_back() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("lock");
-        assert_eq!(DataDirLock::read_holder(&file).unwrap(), None);
+        assert_eq!(LockFile::read_holder(&file).unwrap(), None);
 
-        let mut lock = DataDirLock::acquire(&file, WATCHER_LOCK_HOLDER).unwrap();
+        let mut lock = LockFile::acquire(&file, WATCHER_LOCK_HOLDER).unwrap();
         lock.publish_state("a long state").unwrap();
         lock.publish_state("short").unwrap();
 
         let holder =
             LockHolder { process: Some(std::process::id()), state: Some("short".to_owned()) };
-        assert_eq!(DataDirLock::read_holder(&file).unwrap(), Some(holder));
+        assert_eq!(LockFile::read_holder(&file).unwrap(), Some(holder));
     }
 }

@@ -14,7 +14,7 @@ use djdns_api::{
     user_files::UserFile,
 };
 use djdns_base::id::Id;
-use djdns_store::lock::{DataDirLock, LockError};
+use djdns_os::lock_file::{LockError, LockFile};
 
 use super::flatten_news_items;
 use crate::user_files::{format_id_lines, parse_id_lines, read_file, replace_file, user_file_path};
@@ -29,7 +29,7 @@ pub(super) struct SentNoticeLog {
     entries: HashSet<Id>,
     is_changed: bool,
     /// Keeps a second process from sending through the same channel.
-    _lock: DataDirLock,
+    _lock: LockFile,
 }
 
 fn dedup_key(item: &NewsItem) -> Id {
@@ -49,7 +49,7 @@ fn dedup_key(item: &NewsItem) -> Id {
 impl SentNoticeLog {
     /// Locks and reads a file. Damaged lines are skipped.
     pub(crate) fn open(key_dir: &Path, file: UserFile) -> Result<SentNoticeLog, LockError> {
-        let lock = DataDirLock::acquire(
+        let lock = LockFile::acquire(
             &user_file_path(file, key_dir).with_extension("lock"),
             WATCHER_LOCK_HOLDER,
         )?;

@@ -15,8 +15,7 @@ use djdns_api::{
     user_files::UserFile,
 };
 use djdns_base::{id::Id, key::PublicKey, time::to_millis};
-use djdns_os::{clock, desktop, process};
-use djdns_store::lock::LockError;
+use djdns_os::{clock, desktop, lock_file::LockError, process};
 
 use super::{
     approver::AutoApprover,

@@ -10,12 +10,11 @@ use djdns_api::{
     user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
 };
 use djdns_base::key::PublicKey;
-use djdns_os::{clock, file_system};
-use djdns_store::{
-    atomic_file::NEW_SUFFIX,
-    files::FileSpec,
-    lock::{DataDirLock, LockError},
+use djdns_os::{
+    clock, file_system,
+    lock_file::{LockError, LockFile},
 };
+use djdns_store::{atomic_file::NEW_SUFFIX, files::FileSpec};
 
 use crate::{ClientError, Result, session::LOCK_RETRY_DELAY};
 
@@ -71,7 +70,7 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
     let lock_file = dir.join("lock");
     let mut tries = 0;
     let lock = loop {
-        match DataDirLock::acquire(&lock_file, UNINSTALLER_LOCK_HOLDER) {
+        match LockFile::acquire(&lock_file, UNINSTALLER_LOCK_HOLDER) {
             Err(LockError::Held(_)) if tries < LOCK_TRIES_MAX => clock::pause(LOCK_RETRY_DELAY),
             taken => break taken,
         }

@@ -1,4 +1,4 @@
-//! A lock file, which allows only one daemon per data directory.
+//! A lock file, which allows only one process at a time, such as one daemon for each data directory.
 //!
 //! The lock itself belongs to the system, and ends with the process. The text in the file names the holder for the
 //! error message of the next opener.
@@ -9,12 +9,12 @@ use std::{
     path::Path,
 };
 
-use djdns_os::{file_system, permissions};
+use crate::{file_system, permissions};
 
 /// A held lock, released when dropped. The file stays, because two processes could otherwise lock two files
 /// of the same name.
 #[derive(Debug)]
-pub struct DataDirLock {
+pub struct LockFile {
     file: File,
     /// The first line of the file, which names the holder.
     line: String,
@@ -24,13 +24,13 @@ pub struct DataDirLock {
 #[derive(Debug, PartialEq, Eq)]
 pub struct LockHolder {
     pub process: Option<u32>,
-    /// The line of [`DataDirLock::publish_state`].
+    /// The line of [`LockFile::publish_state`].
     pub state: Option<String>,
 }
 
 /// Precedes the process id in the first line.
 const PROCESS_ID_PREFIX: &str = " (process ";
-/// The most bytes of the file that [`DataDirLock::read_holder`] reads (choice: a state has a few sentences).
+/// The most bytes of the file that [`LockFile::read_holder`] reads (choice: a state has a few sentences).
 const TEXT_BYTES_MAX: u64 = 16 << 10;
 
 /// Why the lock was not acquired.
@@ -41,12 +41,12 @@ pub enum LockError {
     Io(io::Error),
 }
 
-impl DataDirLock {
+impl LockFile {
     /// Acquires the lock at `path` and writes the description of the holder.
     ///
     /// # Errors
     /// [`LockError`].
-    pub fn acquire(path: &Path, holder: &str) -> Result<DataDirLock, LockError> {
+    pub fn acquire(path: &Path, holder: &str) -> Result<LockFile, LockError> {
         let mut options = permissions::private_options();
         options.read(true).write(true).create(true).truncate(false);
         let opened = file_system::retry_while_busy(path, || options.open(path));
@@ -66,10 +66,10 @@ impl DataDirLock {
         let line = format!("{holder}{PROCESS_ID_PREFIX}{})\n", std::process::id());
         // The lock works without the text, for example on a full disk.
         let _ = write_holder_text(&mut file, &line);
-        Ok(DataDirLock { file, line })
+        Ok(LockFile { file, line })
     }
 
-    /// Writes one line for [`DataDirLock::read_holder`]. It is valid exactly as long as the lock.
+    /// Writes one line for [`LockFile::read_holder`]. It is valid exactly as long as the lock.
     pub fn publish_state(&mut self, state: &str) -> io::Result<()> {
         let text = format!("{}{state}\n", self.line);
 
@@ -102,7 +102,7 @@ impl DataDirLock {
     }
 }
 
-impl Drop for DataDirLock {
+impl Drop for LockFile {
     fn drop(&mut self) {
         file_system::unlock_before_closing(&self.file);
     }
@@ -132,11 +132,11 @@ mod tests {
     fn a_dropped_lock_is_free_despite_an_inherited_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("lock");
-        let lock = DataDirLock::acquire(&path, "the first").unwrap();
+        let lock = LockFile::acquire(&path, "the first").unwrap();
         let _inherited = lock.file.try_clone().unwrap();
 
         drop(lock);
 
-        DataDirLock::acquire(&path, "the second").unwrap();
+        LockFile::acquire(&path, "the second").unwrap();
     }
 }
