@@ -24,6 +24,8 @@ pub(crate) const CONTROL_CLIENTS_MAX: usize = 64;
 
 /// The followed trees (choice: a tree covers a whole hierarchy).
 pub const TREES_MAX: usize = 64;
+/// The links in the pages of one tree (choice: several times the largest registry that was tried).
+pub const TREE_LINKS_MAX: u64 = 100_000;
 
 /// Name keys of one node (choice: a home has a few names; each costs a page and its seals).
 pub const NAME_KEYS_MAX: usize = 256;
@@ -55,3 +57,11 @@ pub const LOAN_NAMES_MAX: usize = 8;
 pub const ABSENCE_LONG_AFTER: Duration = Duration::from_hours(30 * 24);
 /// Absent members whom a warning lists (choice: a list that a reader can check).
 pub const ABSENT_REMOVED_MAX: usize = 50;
+
+/// How long `djdns page join` waits for a page, and the interval of its progress reports (choice: a
+/// user waits).
+pub const JOIN_PATIENCE: Duration = Duration::from_secs(10);
+pub const JOIN_LOOKED_EVERY: Duration = Duration::from_millis(200);
+/// How long a page is searched and kept for a comparison with the page that it would replace (choice: a search in
+/// the DHT takes some minutes).
+pub const CANDIDATE_PAGE_RETENTION: Duration = Duration::from_secs(600);

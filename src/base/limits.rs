@@ -24,6 +24,9 @@ pub const RECORD_OVERHEAD_BYTES: u64 = 512;
 /// A wall clock that goes back by more than this was wrong, and timers set by it end (choice: NTP corrects less).
 pub const CLOCK_SET_BACK_MIN: Duration = Duration::from_secs(3600);
 
+/// How long a caller keeps its router open for the call back, and the interval of its packets (choice: routers forget an
+/// unanswered packet after 30 s).
+pub const MEETING_PUNCH_DURATION: Duration = Duration::from_secs(60);
 /// How long the socket of a probe waits for the response (choice: 75 sockets at a time).
 pub const PORT_SEARCH_PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
 
@@ -33,6 +36,8 @@ pub const PORT_SEARCH_PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// holds a second copy of it, and caches, buffers and stacks take up to 512 MiB (choice: all of that fits in 2 GiB).
 pub const PAGES_MEMORY_MAX: Option<u64> =
     if usize::BITS < 64 { Some(768 * MIB as u64) } else { None };
+/// The words of every refusal for this limit.
+pub const TOO_LARGE_MESSAGE: &str = "too large for a 32-bit machine";
 
 /// Bytes of one request: 1024 ids of 34 bytes, or a petition, and the rest.
 pub const REQUEST_BYTES_MAX: usize = 64 * KIB;

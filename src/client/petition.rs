@@ -12,6 +12,7 @@ use djdns_api::{
     control::calls,
     error::{action::ActionError, plan::PlanError, proposal::ProposalError},
     failure::Failure,
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     links::NewLink,
     page::FetchState,
     petition::{PetitionOrigin, RequestDraft},
@@ -20,8 +21,8 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    limits::MEETING_PUNCH_DURATION,
 };
-use djdns_discovery::limits::MEETING_PUNCH_DURATION;
 use djdns_governance::{
     limits::PETITION_AHEAD_MAX,
     owners::owner_record_name,
@@ -34,7 +35,6 @@ use djdns_page::{
     entry::Rdata,
     name::{Name, Owner},
 };
-use djdns_peers::limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE};
 
 use super::{
     Change, Client, ClientError, Petition, PetitionList, ProposeOptions, Result, demo_names,

@@ -9,6 +9,7 @@ use std::{
 
 use djdns_api::{
     control::calls::transfer,
+    limits::TREE_LINKS_MAX,
     page::ImportOutcome,
     report::ImportReport,
     text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
@@ -18,7 +19,6 @@ use djdns_base::{
     util::plural::format_count,
 };
 use djdns_daemon::limits::CONTROL_PART_BYTES;
-use djdns_node::limits::TREE_LINKS_MAX;
 use djdns_page::{bundle, codec, genesis::Genesis};
 use schemars::JsonSchema;
 use serde::Serialize;

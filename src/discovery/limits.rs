@@ -80,9 +80,6 @@ pub const DOORBELL_POLL_INTERVAL: Duration = Duration::from_secs(15);
 pub const DOORBELL_NODES_PER_POLL: usize = 2;
 pub const DOORBELL_EAGER_TIME: Duration = Duration::from_secs(120);
 
-/// How long a caller keeps its router open for the call back, and the interval of its packets (choice: routers forget an
-/// unanswered packet after 30 s).
-pub const MEETING_PUNCH_DURATION: Duration = Duration::from_secs(60);
 /// Meetings at a time with nodes of a known key, and as many with bare addresses (choice).
 pub const MEETINGS_MAX: usize = 16;
 

@@ -88,9 +88,8 @@ pub(crate) const CHECKPOINT_GROWTH_BYTES: u64 = 256 * KIB as u64;
 /// checkpoint at the start.
 pub(crate) const CHECKPOINT_RENEWED_LEAVES_MAX: usize = 100_000;
 
-/// The pages of one tree, and the links in them (choice: several times the largest registry that was tried).
+/// The pages of one tree (choice: several times the largest registry that was tried).
 pub(crate) const TREE_PAGES_MAX: u64 = 10_000;
-pub const TREE_LINKS_MAX: u64 = 100_000;
 
 /// Bytes of all buckets of all light copies (choice: some 350,000 short names).
 pub(crate) const LIGHT_BYTES_MAX: usize = 32 * MIB;

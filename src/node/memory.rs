@@ -10,9 +10,12 @@ use djdns_api::{
     failure::Failure,
     problem::{MemoryLimit, Problem, ProblemKind},
 };
-use djdns_base::id::{Id, Kind};
+use djdns_base::{
+    id::{Id, Kind},
+    limits::TOO_LARGE_MESSAGE,
+};
 use djdns_page::{Page, bundle, bundle::StateLeaf, trie::FetchedLeaves};
-use djdns_store::{Record, limits::*};
+use djdns_store::Record;
 
 use super::{
     Node, NodeState,

@@ -21,6 +21,7 @@ use djdns_api::{peers, peers::DhtState};
 use djdns_base::{
     id::Id,
     key::PublicKey,
+    limits::MEETING_PUNCH_DURATION,
     time::{MonotonicClock, Tick},
     util::backoff::Backoff,
 };

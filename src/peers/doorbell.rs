@@ -16,6 +16,7 @@ use djdns_api::problem::PeerProblem;
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    limits::MEETING_PUNCH_DURATION,
     time::Tick,
 };
 use djdns_beacon::{Beacon, hints::ConnectionHints, limits::*};

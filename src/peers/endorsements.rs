@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::limits::JOIN_LOOKED_EVERY;
 use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_dns::{Fetch as _, MissingPage};
 use djdns_os::{clock, runtime::spawn_blocking};
@@ -17,7 +18,7 @@ use futures_util::future::join_all;
 use tokio::time::timeout;
 
 use super::{PeersContext, PeersService, ability::RequestFamily, lock};
-use crate::limits::{JOIN_LOOKED_EVERY, PEERS_LOOK_PATIENCE};
+use crate::limits::PEERS_LOOK_PATIENCE;
 
 /// The pause between two rounds of requests that commands cause (choice: one command asks several times).
 const COMMAND_ROUND_INTERVAL: Duration = Duration::from_secs(5);

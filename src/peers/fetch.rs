@@ -5,6 +5,7 @@
 use std::{pin::pin, time::Duration};
 
 use djdns_api::{
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     page::{FetchState, JoinProgress},
     problem::FetchProgress,
 };
@@ -20,7 +21,7 @@ use super::{
     PeersContext, PeersService, lock,
     wanted::{FetchReason, PageDemand, selection},
 };
-use crate::limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE, PEERS_LOOK_PATIENCE};
+use crate::limits::PEERS_LOOK_PATIENCE;
 
 impl Fetch for PeersService {
     fn is_worth_waiting(&self, lacking: &MissingPage) -> bool {

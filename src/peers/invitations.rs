@@ -1,5 +1,6 @@
 //! The part of invitations that concerns the network: hints for a new invitation, and meeting the node that invited (D8).
 
+use djdns_api::limits::JOIN_LOOKED_EVERY;
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket};
 use djdns_discovery::limits::MEETINGS_MAX;
@@ -8,7 +9,7 @@ use djdns_os::clock;
 use djdns_sync::{Input, PeerSource};
 
 use super::{PeersService, doorbell::DialTarget};
-use crate::limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT, JOIN_LOOKED_EVERY};
+use crate::limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT};
 
 impl PeersService {
     /// The hints for an invitation. Waits a few seconds for the public address if the node is just entering the DHT.

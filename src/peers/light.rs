@@ -16,6 +16,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::limits::JOIN_PATIENCE;
 use djdns_base::{id::Id, time::Tick};
 use djdns_dns::{
     MissingPage, PageView, View,
@@ -30,7 +31,7 @@ use djdns_sync::{
 use tokio::{sync::Semaphore, time::timeout};
 
 use super::{PeersContext, PeersService, lock};
-use crate::limits::{JOIN_PATIENCE, MISS_HOPE};
+use crate::limits::MISS_HOPE;
 
 /// The buckets that queries need.
 pub(super) struct WantedBuckets {

@@ -170,13 +170,6 @@ pub(crate) const BEACON_LOOKED_EVERY: Duration = Duration::from_secs(30);
 pub(crate) const CONNECT_LOOKED_FOR: Duration = Duration::from_secs(6);
 /// Interval at which host names of nodes are resolved again, and absent contacts are rung (choice).
 pub(crate) const CONTACTS_NAMED_EVERY: Duration = Duration::from_secs(300);
-/// How long `djdns page join` waits for a page, and the interval of its progress reports (choice: a
-/// user waits).
-pub const JOIN_PATIENCE: Duration = Duration::from_secs(10);
-pub const JOIN_LOOKED_EVERY: Duration = Duration::from_millis(200);
-/// How long a page is searched and kept for a comparison with the page that it would replace (choice: a search in
-/// the DHT takes some minutes).
-pub const CANDIDATE_PAGE_RETENTION: Duration = Duration::from_secs(600);
 /// Missing pages that queries asked for, searched and remembered (choice).
 pub const MISS_SOUGHT_MAX: usize = 64;
 pub const MISS_REMEMBERED_MAX: usize = 1024;

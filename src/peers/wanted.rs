@@ -14,6 +14,7 @@ mod tests;
 
 use std::collections::HashMap;
 
+use djdns_api::limits::CANDIDATE_PAGE_RETENTION;
 use djdns_base::{id::Id, time::Tick};
 use djdns_dns::limits::*;
 use djdns_node::limits::*;

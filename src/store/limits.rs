@@ -57,6 +57,3 @@ pub(crate) const REPAIRABLE_LOG_BYTES_MAX: u64 = match PAGES_MEMORY_MAX {
     Some(max) => max / 6,
     None => u64::MAX,
 };
-
-/// The words by which every layer recognises a refusal for these limits.
-pub const TOO_LARGE_MESSAGE: &str = "too large for a 32-bit machine";

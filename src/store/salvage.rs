@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, limits::TOO_LARGE_MESSAGE};
 
 use super::{
     Record, Store, atomic_file,
@@ -17,7 +17,7 @@ use super::{
     report::{StoreError, io_error_context},
     scan::SEQUENTIAL_READ_BYTES,
 };
-use crate::limits::{DAMAGED_LOGS_KEPT, REPAIRABLE_LOG_BYTES_MAX, TOO_LARGE_MESSAGE};
+use crate::limits::{DAMAGED_LOGS_KEPT, REPAIRABLE_LOG_BYTES_MAX};
 
 /// The start of the name of a damaged log in its page's directory. A number follows.
 const DAMAGED_PREFIX: &str = "log.damaged-";

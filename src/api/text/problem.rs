@@ -17,6 +17,7 @@ use std::{
 pub(crate) use daemon::TAKE_PORT_53_HINT;
 pub use daemon::explain_unusable_host_name;
 use djdns_base::{
+    limits::TOO_LARGE_MESSAGE,
     time::{lasted, since},
     util::{
         advice::{Advice, advice},
@@ -26,10 +27,7 @@ use djdns_base::{
 };
 use djdns_os::platform::Platform;
 use djdns_page::name::Name;
-use djdns_store::{
-    files::{FileSpec, loss::describe_file_loss},
-    limits::TOO_LARGE_MESSAGE,
-};
+use djdns_store::files::{FileSpec, loss::describe_file_loss};
 pub use headlines::headline;
 
 use self::headlines::{DISK_FULL, Headline, NO_DAEMON, NO_ROOT, READ_ONLY};

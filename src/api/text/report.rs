@@ -2,8 +2,10 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use djdns_base::util::people::{DisplayNames, DisplayWithNames, display_unnamed};
-use djdns_store::limits::TOO_LARGE_MESSAGE;
+use djdns_base::{
+    limits::TOO_LARGE_MESSAGE,
+    util::people::{DisplayNames, DisplayWithNames, display_unnamed},
+};
 
 use super::shell_word::shell_quote;
 use crate::{

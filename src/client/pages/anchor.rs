@@ -9,15 +9,14 @@ mod question;
 
 use djdns_api::{
     control::calls,
+    limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     page::{FetchState, JoinProgress},
     report::replacement::{NameSource, ReplacementComparison},
 };
-use djdns_base::id::Id;
-use djdns_discovery::limits::MEETING_PUNCH_DURATION;
+use djdns_base::{id::Id, limits::MEETING_PUNCH_DURATION};
 use djdns_node::demo;
 use djdns_os::clock;
 use djdns_page::name::Name;
-use djdns_peers::limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE};
 
 use crate::{Client, ClientError, Result, Risk, dht_entry, participant, signing::KeyNames};
 

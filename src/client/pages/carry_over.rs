@@ -17,6 +17,7 @@ use std::time::Duration;
 use djdns_api::{
     carry_over::{CarryOverReport, PageReplacement},
     control::calls,
+    limits::JOIN_LOOKED_EVERY,
     text,
 };
 use djdns_base::{
@@ -25,7 +26,6 @@ use djdns_base::{
 };
 use djdns_governance::presence::Presence;
 use djdns_os::clock;
-use djdns_peers::limits::JOIN_LOOKED_EVERY;
 
 use crate::{
     Client, Result,

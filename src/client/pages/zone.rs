@@ -3,7 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use djdns_api::text::name_lists;
-use djdns_base::{limits::PAGES_MEMORY_MAX, util::text_file};
+use djdns_base::{
+    limits::{PAGES_MEMORY_MAX, TOO_LARGE_MESSAGE},
+    util::text_file,
+};
 use djdns_node::{limits::MEMORY_PER_LOG_BYTE, memory, memory::MemoryBudget};
 use djdns_page::{
     entry::Rdata,
@@ -11,7 +14,6 @@ use djdns_page::{
     zonefile,
     zonefile::{EntryCallback, ZoneContents, ZoneError},
 };
-use djdns_store::limits::TOO_LARGE_MESSAGE;
 
 use super::file_format::{FormatGuess, NameListFormat};
 use crate::{Client, ClientError, Result, input, input::InputLimit, limits::PAGE_FILE_BYTES_MAX};

@@ -6,6 +6,7 @@ use djdns_api::{
     control::calls,
     error::request::{Objector, RequestError},
     failure::Failure,
+    limits::JOIN_LOOKED_EVERY,
     text::display_domain,
 };
 use djdns_base::key::SecretKey;
@@ -20,7 +21,6 @@ use djdns_governance::{
 };
 use djdns_os::clock;
 use djdns_page::name::Owner;
-use djdns_peers::limits::JOIN_LOOKED_EVERY;
 
 use super::RequestOptions;
 use crate::{

@@ -1,6 +1,6 @@
 //! Fetches the linked page that a command names, by the lookup that queries use (N2).
 
-use djdns_api::{error::page::PageError, failure::Failure};
+use djdns_api::{error::page::PageError, failure::Failure, limits::JOIN_PATIENCE};
 use djdns_dns::{Answer, MissingPage, View, query_name::QueryName};
 use djdns_governance::Governance;
 use djdns_node::demo;
@@ -8,7 +8,6 @@ use djdns_page::{
     name::{Name, to_ascii},
     record::RecordType,
 };
-use djdns_peers::limits::JOIN_PATIENCE;
 
 use super::Api;
 

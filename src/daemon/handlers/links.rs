@@ -1,6 +1,11 @@
 //! Handles the requests about links to subpages (P6).
 
-use djdns_api::{control::calls::links as calls, failure::Failure, links::ParentPage};
+use djdns_api::{
+    control::calls::links as calls,
+    failure::Failure,
+    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
+    links::ParentPage,
+};
 use djdns_base::id::Id;
 use djdns_beacon::{
     Invitation, beacons_among,
@@ -17,10 +22,7 @@ use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
 };
-use djdns_peers::{
-    genesis_lookup::LookupPurpose,
-    limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
-};
+use djdns_peers::genesis_lookup::LookupPurpose;
 use djdns_sync::limits::PEERS_PORT;
 
 use super::{

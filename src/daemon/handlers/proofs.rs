@@ -7,6 +7,7 @@ use djdns_api::{
     draft::PageSelector,
     error::claim::ClaimError,
     failure::Failure,
+    limits::JOIN_PATIENCE,
     problem::{InternalProblem, Problem},
     trust::{HistoryGapCause, KnownSealComparison, TrustFault, TrustProblem},
 };
@@ -27,7 +28,6 @@ use djdns_node::{
 };
 use djdns_os::clock;
 use djdns_page::name::Name;
-use djdns_peers::limits::JOIN_PATIENCE;
 use djdns_sync::limits::ASK_PATIENCE;
 
 use super::{Api, link_requests, link_seals, registry::Handlers, survey::NodeSurvey};

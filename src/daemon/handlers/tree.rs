@@ -4,14 +4,13 @@ use djdns_api::{
     control::calls::tree as calls,
     error::page::PageError,
     failure::Failure,
+    limits::TREE_LINKS_MAX,
     problem::{InternalProblem, Problem},
     tree::{PageHierarchy, PageStorageState, TreeRow},
 };
 use djdns_base::time::Timestamp;
 use djdns_node::{
-    Node, follow_policy,
-    limits::TREE_LINKS_MAX,
-    pages_towards,
+    Node, follow_policy, pages_towards,
     retention::trees::{TreePlan, selection::PageSubtree},
     root_names,
 };

@@ -2,7 +2,7 @@
 
 use crate::handlers::Api;
 use djdns_api::problem::ProblemArea;
-use djdns_store::limits::TOO_LARGE_MESSAGE;
+use djdns_base::limits::TOO_LARGE_MESSAGE;
 use djdns_sync::{Event, limits::ROOM_WAIT_MAX};
 
 use super::{capacity::large, network::TestNetwork, *};

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use djdns_api::limits::TREE_LINKS_MAX;
 use djdns_base::id::Id;
 use djdns_dns::MissingPage;
 
-use crate::limits::{TREE_LINKS_MAX, TREE_PAGES_MAX};
+use crate::limits::TREE_PAGES_MAX;
 
 /// A page with the pages below it.
 #[derive(Clone, Debug)]
