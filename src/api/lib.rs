@@ -32,6 +32,7 @@ pub mod limits;
 pub mod links;
 pub mod lookup;
 pub mod machines;
+pub mod memory;
 pub mod missing_key;
 pub mod names;
 pub mod news;

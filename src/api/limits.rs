@@ -65,3 +65,26 @@ pub const JOIN_LOOKED_EVERY: Duration = Duration::from_millis(200);
 /// How long a page is searched and kept for a comparison with the page that it would replace (choice: a search in
 /// the DHT takes some minutes).
 pub const CANDIDATE_PAGE_RETENTION: Duration = Duration::from_secs(600);
+
+/// A page is small if it needs at most this part of the memory for all pages (choice: 12 MiB, some 30,000 names).
+pub(crate) const PAGES_MEMORY_SMALL_DIVISOR: u64 = 64;
+/// This part of that memory is reserved for small pages that a user chose (choice: they still take votes when large
+/// pages, or pages that queries brought, have used up the rest).
+pub(crate) const PAGES_MEMORY_RESERVE_DIVISOR: u64 = 8;
+
+// The estimate of a page's peak memory. It is calibrated on 64 bits, where pointers are larger.
+// The x86-64 program founded or imported each of these pages, and then served it:
+//
+//   page                              estimate   measured peak
+//   500,000 names with one address    193 MiB    181 MiB
+//   1000 names with 50 kB of text     240 MiB    252 MiB, with the zone file
+//   100,000 participants              142 MiB    158 MiB
+
+/// Bytes for each leaf of the state: its key, and its share of the trie and of the DNS view.
+pub(crate) const MEMORY_PER_LEAF: u64 = 100;
+/// Bytes for each byte of the state: in the trie, in the DNS view, and while either is built.
+pub(crate) const MEMORY_PER_STATE_BYTE: u64 = 3;
+/// Bytes for each byte of the log, which is replayed from memory: encoded and decoded.
+pub const MEMORY_PER_LOG_BYTE: u64 = 2;
+/// Bytes for each participant, in addition to its leaf: its key, its power and its rows in reports.
+pub const MEMORY_PER_PARTICIPANT: u64 = 1200;

@@ -18,6 +18,7 @@ pub mod links;
 pub(crate) mod lookup;
 pub mod machines;
 pub mod member_batch;
+mod memory;
 pub mod missing_key;
 pub mod name_lists;
 pub mod newcomers;

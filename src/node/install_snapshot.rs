@@ -6,7 +6,7 @@
 
 use std::{collections::HashMap, mem::take, sync::Arc};
 
-use djdns_api::failure::Failure;
+use djdns_api::{failure::Failure, memory::estimate_for_leaves};
 use djdns_base::{
     id::{Id, Kind},
     time::date,
@@ -305,12 +305,8 @@ impl Node {
             })?;
             self.begin_download(id, genesis)?;
         }
-        let more = || {
-            memory::estimate_for_leaves(
-                leaves.len(),
-                leaves.iter().map(|(_, value)| value.len()).sum(),
-            )
-        };
+        let more =
+            || estimate_for_leaves(leaves.len(), leaves.iter().map(|(_, value)| value.len()).sum());
         self.check_memory_for_part(&mut self.lock_state(), id, more)?;
         let rows = leaves.iter().map(|(key, value)| (key, &value[..]));
         self.append_parts(id, snapshot::encode_leaf_records(rows))?;

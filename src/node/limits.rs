@@ -100,30 +100,8 @@ pub(crate) const LIGHT_OWN_KEYS_MAX: usize = 16;
 /// The memory for the seats of all light copies (choice: three pages with 100,000 participants).
 pub(crate) const LIGHT_SEATS_MEMORY_MAX: usize = 256 * MIB;
 
-/// A page is small if it needs at most this part of that memory (choice: 12 MiB, some 30,000 names).
-pub(crate) const PAGES_MEMORY_SMALL_DIVISOR: u64 = 64;
-/// This part of that memory is reserved for small pages that a user chose (choice: they still take votes when large
-/// pages, or pages that queries brought, have used up the rest).
-pub(crate) const PAGES_MEMORY_RESERVE_DIVISOR: u64 = 8;
-/// The status warns of a page that can grow by less than this part of its size (choice: time to act).
+/// On 32 bits, the status warns of a page that can grow by less than this part of its size (choice: time to act).
 pub(crate) const PAGES_MEMORY_WARNING_DIVISOR: u64 = 16;
-
-// The estimate of a page's peak memory. It is calibrated on 64 bits, where pointers are larger.
-// The x86-64 program founded or imported each of these pages, and then served it:
-//
-//   page                              estimate   measured peak
-//   500,000 names with one address    193 MiB    181 MiB
-//   1000 names with 50 kB of text     240 MiB    252 MiB, with the zone file
-//   100,000 participants              142 MiB    158 MiB
-
-/// Bytes for each leaf of the state: its key, and its share of the trie and of the DNS view.
-pub(crate) const MEMORY_PER_LEAF: u64 = 100;
-/// Bytes for each byte of the state: in the trie, in the DNS view, and while either is built.
-pub(crate) const MEMORY_PER_STATE_BYTE: u64 = 3;
-/// Bytes for each byte of the log, which is replayed from memory: encoded and decoded.
-pub const MEMORY_PER_LOG_BYTE: u64 = 2;
-/// Bytes for each participant, in addition to its leaf: its key, its power and its rows in reports.
-pub(crate) const MEMORY_PER_PARTICIPANT: u64 = 1200;
 
 /// Names of one page that follow this machine's addresses (choice: more names are aliases).
 pub(crate) const FOLLOWED_NAMES_MAX: usize = 16;

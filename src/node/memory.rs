@@ -4,16 +4,12 @@
 //! than the other checks, so that a page that was accepted opens again. A refusal is never a peer's fault. Without a
 //! limit, nothing is estimated.
 
-use std::fmt;
-
 use djdns_api::{
-    failure::Failure,
-    problem::{MemoryLimit, Problem, ProblemKind},
+    limits::{MEMORY_PER_LOG_BYTE, MEMORY_PER_PARTICIPANT},
+    memory::{MemoryBudget, PageTooLargeError, estimate_for_leaves},
+    problem::{Problem, ProblemKind},
 };
-use djdns_base::{
-    id::{Id, Kind},
-    limits::TOO_LARGE_MESSAGE,
-};
+use djdns_base::id::{Id, Kind};
 use djdns_page::{Page, bundle, bundle::StateLeaf, trie::FetchedLeaves};
 use djdns_store::Record;
 
@@ -26,15 +22,10 @@ use super::{
     partial_state::PartialState,
     state::PageState,
 };
-use crate::limits::*;
+use crate::limits::PAGES_MEMORY_WARNING_DIVISOR;
 
 /// The longest row of a participant in a genesis.
 const ROSTER_ROW_BYTES: u64 = 40;
-
-/// The memory for this many leaves of a state, whose values have this many bytes.
-pub fn estimate_for_leaves(count: usize, bytes: usize) -> u64 {
-    count as u64 * MEMORY_PER_LEAF + bytes as u64 * MEMORY_PER_STATE_BYTE
-}
 
 /// The memory for replaying this many bytes of a log.
 pub(super) fn estimate_for_log(bytes: u64) -> u64 {
@@ -95,82 +86,6 @@ fn estimate_for_partial_state(partial: &PartialState) -> u64 {
         + estimate_for_leaves(partial.leaves.len(), partial.leaves.bytes())
         + estimate_for_fetched(&partial.fetched)
         + estimate_for_fetched(&partial.unwritten.leaves)
-}
-
-/// The memory limit as one page sees it.
-#[derive(Clone, Copy, Debug)]
-pub struct MemoryBudget {
-    /// Bytes for all pages together.
-    max: u64,
-    /// Bytes that the other pages need.
-    taken: u64,
-    /// Whether a user of this machine chose the page. Pages that only queries brought never get the reserve.
-    is_chosen: bool,
-}
-
-impl MemoryBudget {
-    /// The budget of a page that is alone.
-    pub fn for_single_page(max: u64) -> MemoryBudget {
-        MemoryBudget { max, taken: 0, is_chosen: true }
-    }
-
-    /// Bytes that a stored page may need at the start.
-    pub(super) fn free_bytes(self) -> u64 {
-        self.max.saturating_sub(self.taken)
-    }
-
-    /// Bytes that a page of this size may need when it arrives or grows.
-    fn allowed_bytes(self, needed: u64) -> u64 {
-        let is_small = needed <= self.max / PAGES_MEMORY_SMALL_DIVISOR;
-        let reserve =
-            if is_small && self.is_chosen { 0 } else { self.max / PAGES_MEMORY_RESERVE_DIVISOR };
-        self.free_bytes().saturating_sub(reserve)
-    }
-
-    /// Checks a page that needs this many bytes when it has arrived or grown.
-    pub fn check(self, needed: u64) -> Result<(), PageTooLargeError> {
-        let allowed = self.allowed_bytes(needed);
-        if needed <= allowed { Ok(()) } else { Err(PageTooLargeError { allowed, budget: self }) }
-    }
-
-    /// The refusal of a stored page that needs more than [`MemoryBudget::free_bytes`].
-    pub(super) fn exceeded_error(self) -> PageTooLargeError {
-        PageTooLargeError { allowed: self.free_bytes(), budget: self }
-    }
-
-    fn others_are_large(self) -> bool {
-        self.taken > self.max / PAGES_MEMORY_SMALL_DIVISOR
-    }
-}
-
-/// A page needs more memory than is left.
-#[derive(Clone, Copy, Debug)]
-pub struct PageTooLargeError {
-    allowed: u64,
-    budget: MemoryBudget,
-}
-
-impl PageTooLargeError {
-    /// The limit, which prints as the cause and the remedy.
-    pub fn memory_limit(&self) -> MemoryLimit {
-        MemoryLimit {
-            allowed: self.allowed,
-            max: self.budget.max,
-            others_are_large: self.budget.others_are_large(),
-        }
-    }
-}
-
-impl fmt::Display for PageTooLargeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the page is {TOO_LARGE_MESSAGE}\n{}", self.memory_limit())
-    }
-}
-
-impl From<PageTooLargeError> for Failure {
-    fn from(refusal: PageTooLargeError) -> Failure {
-        Failure::refused(refusal)
-    }
 }
 
 impl Node {
@@ -272,37 +187,4 @@ pub fn check_staged_page_fits(node: &Node, page_log: &PageLog) -> Result<(), Pag
     node.memory_max.map_or(Ok(()), |max| {
         MemoryBudget::for_single_page(max).check(estimate_for_page_log(page_log))
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn large_pages_leave_a_reserve_for_small_pages() {
-        let fits = |taken, needed| {
-            MemoryBudget { taken, ..MemoryBudget::for_single_page(6400) }.check(needed).is_ok()
-        };
-        assert!(fits(0, 5600) && !fits(0, 5601));
-        assert!(fits(5000, 600) && !fits(5000, 601));
-        assert!(fits(5600, 100) && !fits(5600, 101));
-        assert!(fits(6350, 50) && !fits(6350, 51) && !fits(7000, 1));
-        assert!(MemoryBudget { max: 6400, taken: 5600, is_chosen: false }.check(1).is_err());
-    }
-
-    #[test]
-    fn a_refusal_has_its_cause_and_a_remedy() {
-        let refusal = |taken: u64| {
-            let budget =
-                MemoryBudget { taken: taken << 20, ..MemoryBudget::for_single_page(768 << 20) };
-            budget.check(700 << 20).unwrap_err().to_string()
-        };
-        assert_eq!(
-            refusal(0),
-            "the page is too large for a 32-bit machine\n\
-             It needs more than the 672 MiB of memory that are available for it. All pages together may use 768 MiB.\n\
-             Use a 64-bit system for this page"
-        );
-        assert!(refusal(100).contains("572 MiB") && refusal(100).ends_with("`djdns page forget`"));
-    }
 }

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use djdns_api::memory::{MemoryBudget, PageTooLargeError};
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_governance::{Governance, attestations::Attestations, forks::Forks};
 use djdns_page::{FoundingEntries, bundle, genesis::Genesis, name::Name};
@@ -14,7 +15,7 @@ use super::{
         repair::RepairState,
         replay::{self, Origin, PageLog, ReopenedPage, WholeRefusal},
     },
-    memory::{self, MemoryBudget, PageTooLargeError},
+    memory,
     partial_state::PartialState,
     recovery::{forks::load_ignored_rivals, repair::gaps::GapFinder},
 };

@@ -2,12 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use djdns_api::text::name_lists;
+use djdns_api::{
+    limits::MEMORY_PER_LOG_BYTE,
+    memory::{MemoryBudget, estimate_for_leaves},
+    text::name_lists,
+};
 use djdns_base::{
     limits::{PAGES_MEMORY_MAX, TOO_LARGE_MESSAGE},
     util::text_file,
 };
-use djdns_node::{limits::MEMORY_PER_LOG_BYTE, memory, memory::MemoryBudget};
 use djdns_page::{
     entry::Rdata,
     name::Name,
@@ -117,15 +120,15 @@ fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError
 /// Refuses a zone file whose parsed records would need more than `memory_max`. Each line may be a name.
 fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
     let lines = text.iter().filter(|byte| **byte == b'\n').count();
-    MemoryBudget::for_single_page(memory_max)
-        .check(memory::estimate_for_leaves(lines, text.len()))
-        .map_err(|refusal| {
+    MemoryBudget::for_single_page(memory_max).check(estimate_for_leaves(lines, text.len())).map_err(
+        |refusal| {
             ClientError::refused(format!(
                 "{} is {TOO_LARGE_MESSAGE}\n{}",
                 file.display(),
                 refusal.memory_limit()
             ))
-        })
+        },
+    )
 }
 
 /// The errors after the first that do not follow from it, so that a file can be corrected in one pass.

@@ -12,6 +12,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use djdns_api::{
     draft::PageSelector,
+    memory::PageTooLargeError,
     page::PageDamage,
     problem::{LogDamage, Problem, ProblemKind},
 };
@@ -23,7 +24,7 @@ use djdns_store::{FaultKind, FileHeadFault, StoreError};
 pub use self::page::DamagedPage;
 pub(crate) use self::page::may_be_id_prefix;
 use super::PageRecoveryState;
-use crate::{Node, NodeNotice, ReopenError, log::replay::WholeRefusal, memory::PageTooLargeError};
+use crate::{Node, NodeNotice, ReopenError, log::replay::WholeRefusal};
 
 /// The fault of a log and its place, in a few words that may follow "damaged".
 pub(super) fn describe_fault(error: &ReopenError) -> String {
