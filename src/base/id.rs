@@ -78,6 +78,12 @@ impl Kind {
         Self::ALL.into_iter().find(|kind| *kind as u8 == tag)
     }
 
+    /// Whether records of this kind are statements or seals, which follow the founding.
+    #[doc(hidden)]
+    pub fn is_said(self) -> bool {
+        matches!(self, Kind::Operation | Kind::Ballot | Kind::Batch | Kind::Presence | Kind::Seal)
+    }
+
     /// The word that separates this kind's hashes and signatures from all others (P3).
     #[doc(hidden)]
     pub fn word(self) -> &'static str {

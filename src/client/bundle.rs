@@ -11,7 +11,6 @@ use djdns_api::{
 };
 use djdns_base::id::{Id, Kind};
 use djdns_governance::increment::IncrementalBundle;
-use djdns_node::log::replay;
 use djdns_page::{
     bundle, entry::Rdata, genesis::Genesis, limits::FOUNDING_ENTRIES_MAX, name::Name,
 };
@@ -193,7 +192,7 @@ impl<'b> BundleParts<'b> {
                 Some(Kind::Genesis) => {
                     return Err(ClientError::refused("the bundle has more than one page"));
                 }
-                Some(of) if replay::is_said(of) => said.push((kind, bytes)),
+                Some(of) if of.is_said() => said.push((kind, bytes)),
                 None if bundle::is_of_jump(kind) => said.push((kind, bytes)),
                 _ => {
                     return Err(ClientError::refused(format!(

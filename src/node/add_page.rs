@@ -5,6 +5,7 @@ use std::sync::Arc;
 use djdns_api::{
     error::page::PageError,
     failure::Failure,
+    report::history::Cause,
     trust::{TrustFault, TrustProblem},
 };
 use djdns_base::id::{Id, Kind};
@@ -15,7 +16,7 @@ use djdns_page::{Page, PageRefusal, genesis::Genesis, name::Name};
 
 use super::{
     Node, Progress, anchors, known_seals,
-    log::replay::{self, Cause, Check, Note, PageLog, ReopenedPage, Step, entry_progress_reporter},
+    log::replay::{self, Check, Note, PageLog, ReopenedPage, Step, entry_progress_reporter},
     memory,
     publish::{built, with_page},
     sentence,

@@ -9,7 +9,9 @@ use std::{
     sync::Arc,
 };
 
-use djdns_api::{error::page::PageError, failure::Failure, page::ImportOutcome};
+use djdns_api::{
+    error::page::PageError, failure::Failure, page::ImportOutcome, report::history::Cause,
+};
 use djdns_base::{
     id::{Id, Kind},
     time::date,
@@ -32,7 +34,7 @@ use super::{
     history::backfill::Backfill,
     log::{
         append::PendingAppend,
-        replay::{self, Cause, Check, Note, PageLog, Step},
+        replay::{self, Check, Note, PageLog, Step},
         snapshot::SnapshotRecord,
     },
     recovery::forks::{fork_message, store_fork_evidence},
@@ -273,7 +275,7 @@ impl StoredLogContents {
                 Ok(seal) => self.seals.push(seal),
                 Err(refusal) => drop(fault.get_or_insert(refusal)),
             },
-            Some(kind) if replay::is_said(kind) => drop(self.statements.insert(record.id)),
+            Some(kind) if kind.is_said() => drop(self.statements.insert(record.id)),
             _ => {}
         });
         *end = read.map_err(sentence)?;

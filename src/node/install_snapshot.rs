@@ -6,7 +6,7 @@
 
 use std::{collections::HashMap, mem::take, sync::Arc};
 
-use djdns_api::{failure::Failure, memory::estimate_for_leaves};
+use djdns_api::{failure::Failure, memory::estimate_for_leaves, report::history::Cause};
 use djdns_base::{
     id::{Id, Kind},
     time::date,
@@ -31,10 +31,7 @@ use djdns_sync::{FetchedParts, StashedParts};
 
 use super::{
     Node, NodeState, known_seals,
-    log::{
-        replay::{Cause, Note},
-        snapshot,
-    },
+    log::{replay::Note, snapshot},
     memory,
     partial_state::PartialState,
     recovery::forks::fork_message,

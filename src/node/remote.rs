@@ -110,7 +110,7 @@ impl Replica for Node {
         let Some(record) = self.store.find_in(page, id).ok()? else {
             return unlogged.map(|statement| statement.bytes().to_vec());
         };
-        Kind::from_tag(record.kind).is_some_and(replay::is_said).then_some(record.bytes)
+        Kind::from_tag(record.kind).is_some_and(Kind::is_said).then_some(record.bytes)
     }
 
     fn window(&self, page: &Id) -> Option<Window> {

@@ -10,7 +10,10 @@ use std::{
     sync::MutexGuard,
 };
 
-use djdns_api::{failure::Failure, report::StorageReason};
+use djdns_api::{
+    failure::Failure,
+    report::{StorageReason, history::Cause},
+};
 use djdns_base::{id::Id, util::mutex::lock};
 use djdns_content::budget::RetentionPriority;
 use djdns_governance::Governance;
@@ -18,11 +21,8 @@ use djdns_page::{genesis::Genesis, name::Name};
 use djdns_store::{PetitionBox, StoreError, page_files::PageFile};
 
 use super::{
-    Node, NodeState,
-    follow_policy::USUAL,
-    links::pages_above,
-    log::replay::{Cause, Note},
-    pages_towards, sentence,
+    Node, NodeState, follow_policy::USUAL, links::pages_above, log::replay::Note, pages_towards,
+    sentence,
 };
 use crate::limits::*;
 

@@ -5,6 +5,7 @@ pub mod held_ballots;
 use djdns_api::{
     error::submit::SubmitError,
     failure::{Failure, FailureKind},
+    report::history::Cause,
 };
 use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
 use djdns_governance::{
@@ -17,10 +18,7 @@ use djdns_store::Record;
 
 use super::{
     Node, NodeState, flow,
-    log::{
-        append::PendingAppend,
-        replay::{Cause, Note},
-    },
+    log::{append::PendingAppend, replay::Note},
     recovery::forks::fork_message,
     sealing::Sealer,
     sentence,

@@ -13,6 +13,7 @@ use djdns_api::{
     failure::Failure,
     increment::{IncrementAdditions, IncrementReport, NotSigningReason, OwnSealVote, PendingSeal},
     problem::Problem,
+    report::history::Cause,
 };
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
@@ -35,10 +36,7 @@ use super::{
     append_seal::{AppendError, SealOrigin},
     flow,
     import::{describe_future_seal, store_new_records},
-    log::{
-        append::PendingAppend,
-        replay::{Cause, Note},
-    },
+    log::{append::PendingAppend, replay::Note},
     sealing::{Sealer, wait_problem},
     sentence,
     submit::check_not_forked,

@@ -35,6 +35,63 @@ impl RowKind {
     }
 }
 
+/// Why a node wrote a change, as its log and [`AuditRow::cause`] name it. A change by a peer has
+/// `synced from` and the peer's key instead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// The page was founded on this machine.
+    Founded,
+    /// A new page came in a bundle.
+    Imported,
+    /// A bundle added to a page that was here.
+    Carried,
+    /// The page came from peers.
+    Fetched,
+    /// Participants of this machine signed it.
+    Submitted,
+    /// This node sealed.
+    Sealed,
+    /// A seal contradicts one that is held (T4).
+    Contradicted,
+    /// The operator decided between two seals (T4).
+    Decided,
+    /// It was taken over from a damaged log (T3).
+    Repaired,
+}
+
+impl Cause {
+    const ALL: [Cause; 9] = [
+        Cause::Founded,
+        Cause::Imported,
+        Cause::Carried,
+        Cause::Fetched,
+        Cause::Submitted,
+        Cause::Sealed,
+        Cause::Contradicted,
+        Cause::Decided,
+        Cause::Repaired,
+    ];
+
+    pub fn word(self) -> &'static str {
+        match self {
+            Cause::Founded => "founded",
+            Cause::Imported => "imported",
+            Cause::Carried => "carried",
+            Cause::Fetched => "fetched",
+            Cause::Submitted => "submitted",
+            Cause::Sealed => "sealed",
+            Cause::Contradicted => "contradicted",
+            Cause::Decided => "decided",
+            Cause::Repaired => "repaired",
+        }
+    }
+
+    /// Reads a stored word.
+    pub fn parse(word: &str) -> Option<Cause> {
+        Cause::ALL.into_iter().find(|cause| cause.word() == word)
+    }
+}
+
 /// A row of `djdns audit`.
 ///
 /// `chain` is the SHA-256 of the previous row's chain (64 zeroes for the first) and the other fields, each

@@ -9,7 +9,7 @@ use djdns_api::{
     change::OperationSubject,
     failure::Failure,
     history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
-    report::history::RowKind,
+    report::history::{Cause, RowKind},
     text::{change::diff::format_rdata, truncate_with_length},
 };
 use djdns_base::{
@@ -26,11 +26,7 @@ use djdns_governance::{
 use djdns_node::{
     Node,
     limits::LOG_LOOKUP_BYTES,
-    log::{
-        replay,
-        replay::{Cause, Note},
-        snapshot::decode_leaves,
-    },
+    log::{replay, replay::Note, snapshot::decode_leaves},
     sentence,
 };
 use djdns_page::{
@@ -147,7 +143,7 @@ impl RowBuilder {
             (bundle::JUMP, _) => self.add_snapshot(bytes),
             (_, Some(Kind::Genesis)) => self.add_genesis(bytes),
             (_, Some(Kind::Seal)) => self.add_seal(bytes, false),
-            (_, Some(kind)) if replay::is_said(kind) => self.add_statement(bytes),
+            (_, Some(kind)) if kind.is_said() => self.add_statement(bytes),
             _ => {}
         }
     }

@@ -13,7 +13,7 @@ use djdns_api::{
     history::{HistoryRow, HistoryRowContents, HistoryRows},
     report::{
         SealChoice,
-        history::{AuditRow, RowKind},
+        history::{AuditRow, Cause, RowKind},
     },
     text::change::diff,
 };
@@ -23,11 +23,7 @@ use djdns_base::{
     util::{people::DisplayNames, plural::to_strings},
 };
 use djdns_governance::{Governance, forks::Decision};
-use djdns_node::{
-    Node,
-    log::{replay::Cause, versions::EntryVersionLog},
-    sentence,
-};
+use djdns_node::{Node, log::versions::EntryVersionLog, sentence};
 use djdns_store::Cursor;
 
 use super::{audit_log, registry::Handlers};

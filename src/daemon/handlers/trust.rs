@@ -20,7 +20,7 @@ use djdns_governance::{
     operation::{Change, RosterChange, SetRoster},
     statement::Statement,
 };
-use djdns_node::{Node, Progress, demo, log::replay, sentence};
+use djdns_node::{Node, Progress, demo, sentence};
 use djdns_page::{Page, name::Name, record::RecordType};
 use djdns_peers::PeersService;
 use djdns_store::Cursor;
@@ -184,7 +184,7 @@ fn find_old_member_signers(
     new.presences().chain(new.open_set()).for_each(|statement| signers.add_statement(statement));
     let read = node.store.read(&id, Cursor::START, &mut |record| {
         let kind = Kind::from_tag(record.kind);
-        if kind.is_some_and(|kind| replay::is_said(kind) && kind != Kind::Seal)
+        if kind.is_some_and(|kind| kind.is_said() && kind != Kind::Seal)
             && let Ok(statement) = Statement::reopen(&record.bytes)
         {
             signers.add_statement(&statement);

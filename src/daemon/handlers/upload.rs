@@ -12,10 +12,7 @@ use djdns_api::{
 };
 use djdns_base::id::Kind;
 use djdns_node::{
-    Node, Progress, import,
-    import::BundleImportResult,
-    log::{replay, replay::PageLog},
-    memory,
+    Node, Progress, import, import::BundleImportResult, log::replay::PageLog, memory,
 };
 use djdns_page::{bundle, limits::FOUNDING_ENTRIES_MAX};
 
@@ -60,7 +57,7 @@ fn stage_part(node: &Node, staged: &mut PageLog, part: StagePage) -> Result<(), 
 
     staged.raw.entries.extend(part.entries.into_iter().map(|entry| entry.0));
     for (kind, bytes) in part.said {
-        let is_said = Kind::from_tag(kind).is_some_and(replay::is_said);
+        let is_said = Kind::from_tag(kind).is_some_and(Kind::is_said);
         if !is_said && !bundle::is_of_jump(kind) {
             return Err(Failure::refused(
                 "the page cannot be imported: its data has a kind of log record that pages do not use",

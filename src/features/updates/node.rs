@@ -9,6 +9,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use djdns_api::report::history::Cause;
 use djdns_base::{
     id::{Id, Kind},
     time::Timestamp,
@@ -23,10 +24,7 @@ use djdns_governance::{
 };
 use djdns_node::{
     Node,
-    log::{
-        append::PendingAppend,
-        replay::{Cause, Note},
-    },
+    log::{append::PendingAppend, replay::Note},
     name_keys::{NameKey, sealing_node},
     name_path::pages_towards,
     sealing::Sealer,

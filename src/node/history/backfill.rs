@@ -7,6 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use anyhow::{Context, anyhow};
 use djdns_api::{
     failure::Failure,
+    report::history::Cause,
     trust::{FalseSeal, HistoryGap, HistoryGapCause},
 };
 use djdns_base::id::{Id, Kind};
@@ -32,7 +33,7 @@ use crate::{
     limits::BACKFILL_BYTES_MAX,
     log::{
         replay,
-        replay::{Cause, Check, Note, PageLog},
+        replay::{Check, Note, PageLog},
         snapshot::decode_leaves,
     },
     memory,
@@ -356,7 +357,7 @@ pub fn read_genesis_entries(node: &Node, page: &Id, position: u64) -> GenesisEnt
         cursor = next;
 
         for Record { kind, bytes, .. } in records {
-            if kind == bundle::JUMP || Kind::from_tag(kind).is_some_and(replay::is_said) {
+            if kind == bundle::JUMP || Kind::from_tag(kind).is_some_and(Kind::is_said) {
                 return (entries, 0);
             }
             if kind == bundle::ENTRIES {

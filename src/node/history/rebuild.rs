@@ -4,7 +4,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use djdns_api::trust::FalseSeal;
+use djdns_api::{report::history::Cause, trust::FalseSeal};
 use djdns_base::id::{Id, Kind};
 use djdns_governance::{
     Governance,
@@ -22,7 +22,7 @@ use djdns_sync::proofs::history::HistorySegment;
 use crate::log::{
     append::PendingAppend,
     replay,
-    replay::{Cause, Note, Start},
+    replay::{Note, Start},
     rewrite::decode_seal_record,
     snapshot::PartialSnapshot,
 };
@@ -82,7 +82,7 @@ impl LogRebuilder {
                 (bundle::LEAVES | bundle::PART | bundle::PASSAGE, _) => self.parts.push(record),
                 (bundle::JUMP, _) => self.end_snapshot(record)?,
                 (_, Some(Kind::Seal)) => self.add_seal(&SealRecord::decode(&record.bytes)?)?,
-                (_, Some(kind)) if replay::is_said(kind) => {
+                (_, Some(kind)) if kind.is_said() => {
                     let statement = Statement::reopen(&record.bytes)?;
                     self.add_statement(&statement, self.listed.contains(&statement.id()));
                 }

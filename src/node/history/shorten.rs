@@ -5,6 +5,7 @@
 use std::{collections::HashSet, sync::Arc};
 
 use anyhow::{Context, ensure};
+use djdns_api::report::history::Cause;
 use djdns_base::id::{Id, Kind};
 use djdns_governance::{
     Governance, chain::certificate_chain::CertificateChain, statement::Statement,
@@ -15,7 +16,7 @@ use crate::{
     Node, NodeState,
     log::{
         replay,
-        replay::{Cause, NOTE, Note},
+        replay::{NOTE, Note},
         rewrite::{decode_seal_record, replay_records},
     },
 };
@@ -94,7 +95,7 @@ impl Node {
         let mut present: HashSet<Id> = records.iter().map(|record| record.id).collect();
         for record in later {
             let is_plain =
-                record.kind == NOTE || Kind::from_tag(record.kind).is_some_and(replay::is_said);
+                record.kind == NOTE || Kind::from_tag(record.kind).is_some_and(Kind::is_said);
             ensure!(is_plain, "a snapshot or a fork has arrived meanwhile");
             let listed = decode_seal_record(&record).map_or_default(|seal| seal.contents);
             for missing in listed.ids().filter(|listed| present.insert(**listed)) {

@@ -10,7 +10,7 @@ use djdns_base::id::{Id, Kind};
 use djdns_governance::{seal::SealRecord, statement::Statement};
 use djdns_store::Record;
 
-use super::replay::{self, FORK, REPAIR_RECORD_KIND};
+use super::replay::{FORK, REPAIR_RECORD_KIND};
 
 /// The first byte of a [`REPAIR_RECORD_KIND`] record. The height follows in 8 bytes, then the fault as text.
 const BEGIN_TAG: u8 = 0;
@@ -66,7 +66,7 @@ impl RepairState {
                 let row = |record: SealRecord| ((record.seal.height, record.seal.id()), record);
                 self.seals.extend(record.map(row));
             }
-            Some(kind) if replay::is_said(kind) => {
+            Some(kind) if kind.is_said() => {
                 Statement::reopen(bytes)
                     .into_iter()
                     .for_each(|found| self.salvage_statement(found));

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use djdns_api::report::history::Cause;
 use djdns_base::{
     id::{Id, Kind},
     key::KnownKeys,
@@ -50,63 +51,6 @@ pub const REPAIR_RECORD_KIND: u8 = 0x43;
 /// Whether records of this kind stay on this machine, and in no bundle.
 pub fn is_local(kind: u8) -> bool {
     [NOTE, FORK, DECISION, REPAIR_RECORD_KIND].contains(&kind)
-}
-
-/// Why this node wrote a change, as [`Note::what`] names it. A change by a peer has
-/// `synced from` and the peer's key instead.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
-    /// The page was founded on this machine.
-    Founded,
-    /// A new page came in a bundle.
-    Imported,
-    /// A bundle added to a page that was here.
-    Carried,
-    /// The page came from peers.
-    Fetched,
-    /// Participants of this machine signed it.
-    Submitted,
-    /// This node sealed.
-    Sealed,
-    /// A seal contradicts one that is held (T4).
-    Contradicted,
-    /// The operator decided between two seals (T4).
-    Decided,
-    /// It was taken over from a damaged log (T3).
-    Repaired,
-}
-
-impl Cause {
-    const ALL: [Cause; 9] = [
-        Cause::Founded,
-        Cause::Imported,
-        Cause::Carried,
-        Cause::Fetched,
-        Cause::Submitted,
-        Cause::Sealed,
-        Cause::Contradicted,
-        Cause::Decided,
-        Cause::Repaired,
-    ];
-
-    pub fn word(self) -> &'static str {
-        match self {
-            Cause::Founded => "founded",
-            Cause::Imported => "imported",
-            Cause::Carried => "carried",
-            Cause::Fetched => "fetched",
-            Cause::Submitted => "submitted",
-            Cause::Sealed => "sealed",
-            Cause::Contradicted => "contradicted",
-            Cause::Decided => "decided",
-            Cause::Repaired => "repaired",
-        }
-    }
-
-    /// Reads a stored word.
-    pub fn parse(word: &str) -> Option<Cause> {
-        Cause::ALL.into_iter().find(|cause| cause.word() == word)
-    }
 }
 
 /// The contents of a page's log or bundle.
@@ -271,7 +215,7 @@ impl PageLog {
             (FORK, _) => self.forks.restore(SealRecord::decode(&bytes).map_err(broken)?),
             (DECISION, _) => self.forks.decide(Decision::decode(&bytes).map_err(broken)?),
             (_, Some(Kind::Genesis)) => self.raw.genesis = bytes,
-            (_, Some(kind)) if is_said(kind) => self.said.push((kind, bytes)),
+            (_, Some(kind)) if kind.is_said() => self.said.push((kind, bytes)),
             _ => return Err(WholeRefusal::UnknownKind(kind)),
         }
         Ok(())
@@ -766,11 +710,6 @@ pub(crate) fn record(kind: Kind, bytes: Vec<u8>) -> Record {
     };
     // They were admitted before they are written.
     Record { kind: kind as u8, id: id.unwrap_or(Id::ZERO), bytes }
-}
-
-/// Whether records of this kind are statements or seals, which follow the founding.
-pub fn is_said(kind: Kind) -> bool {
-    matches!(kind, Kind::Operation | Kind::Ballot | Kind::Batch | Kind::Presence | Kind::Seal)
 }
 
 /// Reports progress every 4096 entries of a page.

@@ -23,12 +23,7 @@ use djdns_page::{
 };
 use djdns_store::{Cursor, Record};
 
-use crate::{
-    Node,
-    limits::LOG_LOOKUP_BYTES,
-    log::{replay::is_said, snapshot::decode_leaves},
-    sentence,
-};
+use crate::{Node, limits::LOG_LOOKUP_BYTES, log::snapshot::decode_leaves, sentence};
 
 /// The operations and batches in a page's log, with the entries that they replaced.
 pub struct EntryVersionLog {
@@ -106,7 +101,7 @@ impl Node {
 }
 
 fn has_statement(records: &[Record]) -> bool {
-    records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(is_said))
+    records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(Kind::is_said))
 }
 
 impl EntryVersionLog {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use djdns_api::{
     failure::Failure,
     problem::{Problem, ProblemKind, Remedy},
+    report::history::Cause,
     trust::TrustFault,
 };
 use djdns_base::id::Id;
@@ -20,10 +21,7 @@ use djdns_store::{Record, page_files::PageFile};
 
 use crate::{
     Node, NodeState,
-    log::{
-        replay,
-        replay::{Cause, Note},
-    },
+    log::{replay, replay::Note},
     sentence,
 };
 

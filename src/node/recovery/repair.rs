@@ -10,7 +10,10 @@
 
 use std::{collections::HashSet, mem::take, sync::Arc};
 
-use djdns_api::problem::{Problem, ProblemKind, Remedy, StorageProblem};
+use djdns_api::{
+    problem::{Problem, ProblemKind, Remedy, StorageProblem},
+    report::history::Cause,
+};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
@@ -33,7 +36,7 @@ use crate::{
     log::{
         append::PendingAppend,
         repair::RepairState,
-        replay::{Cause, Note, REPAIR_RECORD_KIND},
+        replay::{Note, REPAIR_RECORD_KIND},
         rewrite::height_after_record,
     },
 };

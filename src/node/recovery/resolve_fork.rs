@@ -10,7 +10,9 @@ use std::{
     sync::Arc,
 };
 
-use djdns_api::{draft::PageSelector, error::page::PageError, failure::Failure};
+use djdns_api::{
+    draft::PageSelector, error::page::PageError, failure::Failure, report::history::Cause,
+};
 use djdns_base::{
     id::{Id, Kind},
     util::plural::join_displayed,
@@ -33,7 +35,7 @@ use crate::{
     log::{
         append::PendingAppend,
         replay,
-        replay::{Cause, Note, ReopenedPage, WholeRefusal},
+        replay::{Note, ReopenedPage, WholeRefusal},
         rewrite::{
             decode_seal_record, drop_unfinished_snapshot, height_after_record, replay_records,
         },

@@ -1,6 +1,6 @@
 //! Opens the height above the newest seal of a page, checks this node's own proposals, and writes decided seals (S3, S5).
 
-use djdns_api::{error::seal::SealError, problem::HeldBack};
+use djdns_api::{error::seal::SealError, problem::HeldBack, report::history::Cause};
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance,
@@ -15,7 +15,7 @@ use crate::{
     Node, NodeState,
     append_seal::SealOrigin,
     limits::{SEAL_CLOCK_WAIT, SEAL_LEAP, SEAL_LEAP_WAIT, SEAL_LOOK_INTERVAL},
-    log::replay::{Cause, Note},
+    log::replay::Note,
     sentence,
 };
 

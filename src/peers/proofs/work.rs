@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::report::history::Cause;
 use djdns_base::{id::Id, key::PublicKey, time::Tick};
 use djdns_dns::MissingPage;
 use djdns_governance::{
@@ -23,7 +24,6 @@ use djdns_node::{
     history::{backfill, backfill::Backfill, holes},
     known_seals,
     known_seals::recall,
-    log::replay::Cause,
     retention::choice::PageChooser,
 };
 use djdns_os::clock;

@@ -8,9 +8,8 @@
 
 use std::collections::HashMap;
 
-use djdns_api::report::history::{AuditRow, RowKind};
+use djdns_api::report::history::{AuditRow, Cause, RowKind};
 use djdns_base::time;
-use djdns_node::log::replay::Cause;
 
 use super::{AuditFormat, strip_row_prefix};
 

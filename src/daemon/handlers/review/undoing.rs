@@ -22,7 +22,9 @@ use std::{
     collections::{BTreeMap, HashMap},
 };
 
-use djdns_api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry};
+use djdns_api::{
+    change::UndoneWork, failure::Failure, report::history::Cause, timeline::ProposedEntry,
+};
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
@@ -34,7 +36,7 @@ use djdns_governance::{
 use djdns_node::{
     Node,
     log::{
-        replay::{Cause, NOTE, Note},
+        replay::{NOTE, Note},
         versions::EntryVersionLog,
     },
 };

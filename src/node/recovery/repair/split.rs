@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use djdns_api::report::history::Cause;
 use djdns_base::{
     id::{Id, Kind},
     key::KnownKeys,
@@ -13,7 +14,7 @@ use djdns_store::{Record, salvage::SalvagedRecords};
 use crate::log::{
     repair::RepairState,
     replay,
-    replay::{Cause, Check, Note, PageLog, Step},
+    replay::{Check, Note, PageLog, Step},
     rewrite::{decode_seal_record, drop_unfinished_snapshot, height_after_record},
 };
 
@@ -123,7 +124,7 @@ fn last_intact_state(records: &[Record]) -> Option<Governance> {
 /// The number of records that bring the page to this height, and no further.
 fn count_records_to_height(records: &[Record], height: u64) -> usize {
     let is_later = |record: &Record| {
-        Kind::from_tag(record.kind).is_some_and(replay::is_said)
+        Kind::from_tag(record.kind).is_some_and(Kind::is_said)
             || height_after_record(record) > Some(0)
     };
     let end = match height {
