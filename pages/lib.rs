@@ -1,9 +1,15 @@
-//! The zone files, bundles and site of the demonstration, as the program embeds them.
+//! The demonstration: its zone files, bundles and site as the program embeds them, and its keys and ids.
 //!
-//! It is only data, and knows no other crate.
+//! It does not know whether a node stores or serves these pages.
+
+#![warn(clippy::unwrap_used, unreachable_pub)]
+
+mod identities;
+
+pub use identities::{NAMES, bundles, is_demo_page, is_root, key, participants};
 
 /// Name, source and bundle of each page. Subpages come before the page that links to them.
-pub const PAGES: [(&str, &str, &[u8]); 4] = [
+const PAGES: [(&str, &str, &[u8]); 4] = [
     ("music.ct.", include_str!("music.ct.zone"), include_bytes!("music.ct.bundle")),
     ("ff.ct.", include_str!("ff.ct.zone"), include_bytes!("ff.ct.bundle")),
     ("ct.", include_str!("ct.zone"), include_bytes!("ct.bundle")),

@@ -537,7 +537,7 @@ pub(crate) mod tests {
 
     /// An operation of alice's that another participant has yet to vote on.
     pub(crate) fn operation() -> Proposal {
-        let alice = djdns_node::demo::key("alice").unwrap().public();
+        let alice = djdns_demo::key("alice").unwrap().public();
         let away = SecretKey::from_seed(&[9; 32]).public();
         let power = |n: u128| Power(n * POWER_UNITS);
         let set = vec![RecordType::A];
@@ -597,7 +597,7 @@ pub(crate) mod tests {
 
     #[test]
     fn an_operation_is_a_row_with_its_records_below() {
-        let demo = djdns_node::demo::key("alice").unwrap().public();
+        let demo = djdns_demo::key("alice").unwrap().public();
         let known = KeyNames::just(demo, "demo:alice");
         let expect = "\
 ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
@@ -640,7 +640,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
 
     #[test]
     fn a_batch_is_a_row_with_its_first_changes_below() {
-        let demo = djdns_node::demo::key("alice").unwrap().public();
+        let demo = djdns_demo::key("alice").unwrap().public();
         let known = KeyNames::just(demo, "demo:alice");
         let expect = "\
 BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
@@ -702,7 +702,7 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
         check(None, "");
         check(Some(Timestamp(4_107_542_399)), "; final from 2100-02-28T23:59:59Z on");
         check(Some(Timestamp(1)), "; final as soon as `djdns serve` runs");
-        let bob = djdns_node::demo::key("bob").unwrap().public();
+        let bob = djdns_demo::key("bob").unwrap().public();
         let next = NextSigner::Turn(AlternativeSigners { first: vec![bob], more: 0 });
         let progress = SealProgress { page: Name::root(), percent: None, next };
         let delay =

@@ -5,7 +5,6 @@
 
 use djdns_api::error::action::ActionError;
 use djdns_base::key::{PublicKey, SecretKey};
-use djdns_node::demo;
 use djdns_page::name::Name;
 
 use super::{Client, Result, signing};
@@ -16,7 +15,7 @@ use super::{Client, Result, signing};
 /// If the text names no key, or a public key that the user may not have meant.
 pub fn resolve_grantee(client: &mut Client, text: &str, page: Option<&str>) -> Result<PublicKey> {
     let key = signing::resolve_public_key(client, text)?;
-    if demo::key(text).is_some_and(|demo| demo.public() == key) {
+    if djdns_demo::key(text).is_some_and(|demo| demo.public() == key) {
         check_page_has_demo_member(client, text, page)?;
     }
     Ok(key)
@@ -35,7 +34,7 @@ pub(crate) fn unlock_applicant(
     name: Option<&str>,
     page: Option<&str>,
 ) -> Result<SecretKey> {
-    if let Some(name) = name.filter(|name| demo::key(name).is_some())
+    if let Some(name) = name.filter(|name| djdns_demo::key(name).is_some())
         && signing::find_stored_key(client, name)?.is_none()
     {
         check_page_has_demo_member(client, name, page)?;

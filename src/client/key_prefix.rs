@@ -10,7 +10,6 @@ use djdns_base::{
     key::{PublicKey, STUB_CHARS},
     util::plural::join_displayed,
 };
-use djdns_node::demo;
 
 use super::{
     Client, ClientError, Result,
@@ -54,7 +53,7 @@ pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<P
     let Some(prefix) = parse_key_prefix(text) else { return Ok(None) };
     let node = client.call(calls::FindKeys { prefix: prefix.to_owned() })?;
     let own = Keyring::open(client)?.load_all()?.0.into_iter().map(|stored| stored.file.public());
-    let demo = demo::participants().map(|(_, key)| key);
+    let demo = djdns_demo::participants().map(|(_, key)| key);
     let known = node.into_iter().chain(own).chain(demo);
     let mut known: Vec<PublicKey> =
         known.filter(|key| key.short_form().starts_with(prefix)).collect();

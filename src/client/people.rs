@@ -10,7 +10,6 @@ use djdns_api::{
 };
 use djdns_base::key::PublicKey;
 use djdns_governance::presence::is_name;
-use djdns_node::demo;
 use djdns_page::name::Name;
 
 use super::{
@@ -163,7 +162,7 @@ impl Client {
             known.entry(key).or_default().push(name);
         }
         if info.summary.demonstration {
-            for (name, key) in demo::participants() {
+            for (name, key) in djdns_demo::participants() {
                 known.entry(key).or_default().push(name.to_owned());
             }
         }

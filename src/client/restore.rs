@@ -27,7 +27,6 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
 use djdns_config::{Config, limits::CONFIG_BYTES_MAX};
-use djdns_node::demo;
 use djdns_os::{clock, file_names, platform::Platform, privileges, random};
 use djdns_page::name::Name;
 use djdns_store::{
@@ -565,7 +564,7 @@ fn find_hosting_changes(
     let named = |key: PublicKey| -> Option<String> {
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());
         stored.or_else(|| {
-            Some(format!("demo:{}", demo::participants().find(|(_, demo)| *demo == key)?.0))
+            Some(format!("demo:{}", djdns_demo::participants().find(|(_, demo)| *demo == key)?.0))
         })
     };
     let known = KeyNames::load(client);

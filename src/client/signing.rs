@@ -35,7 +35,6 @@ use djdns_governance::{
     presence::is_name,
     statement::{Body, Statement},
 };
-use djdns_node::demo;
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
 
 use super::{
@@ -85,7 +84,7 @@ pub fn unlock_signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
     // If there is no key file of that name, `alice` means `demo:alice`.
     let name = name.unwrap_or_default();
     let demo = name.strip_prefix(DEMO_KEY_PREFIX).unwrap_or(name);
-    match demo::key(demo) {
+    match djdns_demo::key(demo) {
         Some(key) => {
             client.show_note(format!("signing with the public demonstration key of {demo}"));
             Ok(key)
@@ -119,7 +118,7 @@ fn find_key_named_after(ring: &Keyring, person: &str) -> Option<StoredKey> {
 /// As [`resolve_public_key`].
 pub(crate) fn resolve_key_with_demo_note(client: &mut Client, text: &str) -> Result<PublicKey> {
     let key = resolve_public_key(client, text)?;
-    if demo::key(text).is_some_and(|demo| demo.public() == key) {
+    if djdns_demo::key(text).is_some_and(|demo| demo.public() == key) {
         client.show_note(format!("`{text}` is the public demonstration key of {text}"));
     }
     Ok(key)
@@ -135,7 +134,7 @@ pub(crate) fn resolve_key_with_demo_note(client: &mut Client, text: &str) -> Res
 pub fn resolve_public_key(client: &mut Client, text: &str) -> Result<PublicKey> {
     let text: &str = &pasted::key(text);
     if let Some(name) = text.strip_prefix(DEMO_KEY_PREFIX) {
-        let known = demo::key(name).map(|key| key.public());
+        let known = djdns_demo::key(name).map(|key| key.public());
         return known
             .ok_or_else(|| ClientError::invalid(format!("the demonstration has no key `{name}`")));
     }
@@ -188,7 +187,7 @@ fn find_key_by_local_name(client: &Client, name: &str) -> Result<Option<PublicKe
         client.show_hint(format!("`{name}` is your own key here, and also your name for {friend}"));
     }
     let own = own.or(friend);
-    Ok(own.or_else(|| demo::key(name).map(|key| key.public())))
+    Ok(own.or_else(|| djdns_demo::key(name).map(|key| key.public())))
 }
 
 /// The public key that `--as` names, or the user's only key. Needs no passphrase.
@@ -204,7 +203,7 @@ pub fn signer_public_key(client: &mut Client, name: Option<&str>) -> Result<Publ
 
 /// Whether this is a demonstration key, whose secret half is public.
 pub fn is_demo_key(key: &PublicKey) -> bool {
-    demo::participants().any(|(_, demo)| demo == *key)
+    djdns_demo::participants().any(|(_, demo)| demo == *key)
 }
 
 /// Names for public keys in tables and messages.
@@ -255,7 +254,7 @@ impl KeyNames {
     /// The names that this user knows, and then the names that people give themselves.
     pub fn from_chosen_names(client: &Client, names: Vec<(PublicKey, String)>) -> KeyNames {
         let demo =
-            demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
+            djdns_demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = spelling::own_key_display_names(&own.0, &names).into_iter();
         let people =

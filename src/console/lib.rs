@@ -73,7 +73,6 @@ use djdns_client::{
     Client, ClientError, ErrorKind, Result, returning::unfinished::UnfinishedReturn,
     signing::fetch_draft_unchecked,
 };
-use djdns_node::demo;
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
 pub(crate) use markup::build_url;
@@ -433,8 +432,8 @@ impl<'s> Console<'s> {
     fn own_participant_keys_on(&mut self, page: &PageSummary) -> Vec<OwnKey> {
         let mut seats = self.own_participant_keys(&page.page_id.to_string());
         if page.demonstration && self.keys.is_some() {
-            seats.extend(demo::NAMES.iter().filter_map(|name| {
-                Some(OwnKey::new(format!("demo:{name}"), demo::key(name)?.public(), false))
+            seats.extend(djdns_demo::NAMES.iter().filter_map(|name| {
+                Some(OwnKey::new(format!("demo:{name}"), djdns_demo::key(name)?.public(), false))
             }));
         }
         seats

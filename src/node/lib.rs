@@ -63,7 +63,7 @@ mod append_seal;
 mod changes;
 mod content_store;
 mod copied_home;
-pub mod demo;
+mod demo_lifetime;
 pub mod dht_memory;
 mod directory;
 mod doubts;

@@ -85,7 +85,7 @@ impl Node {
 
     /// Whether the log of a demonstration page is not read yet.
     pub(crate) fn is_loading_demonstration(&self) -> bool {
-        self.loading.lock_pending().iter().any(crate::demo::is_demo_page)
+        self.loading.lock_pending().iter().any(djdns_demo::is_demo_page)
     }
 
     /// Returns when every log is read.

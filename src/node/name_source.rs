@@ -5,7 +5,6 @@ use djdns_base::id::Id;
 use djdns_page::name::{Name, Owner};
 
 use super::{Node, name_path::responsible_page};
-use crate::demo;
 
 impl Node {
     /// The page that a name comes from, and how. The page may be missing or damaged.
@@ -20,7 +19,7 @@ impl Node {
     /// The page that `page` would replace for a name, unless it is only a demonstration.
     pub fn page_replaced_by(&self, name: &Name, page: &Id) -> Option<Id> {
         let (current, _) = self.name_source(name)?;
-        (current != *page && !demo::is_demo_page(&current)).then_some(current)
+        (current != *page && !djdns_demo::is_demo_page(&current)).then_some(current)
     }
 
     /// Whether a page has records at or below a name, or covers it by a wildcard, delegation or DNAME.

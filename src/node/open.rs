@@ -19,10 +19,7 @@ use super::{
     partial_state::PartialState,
     recovery::{forks::load_ignored_rivals, repair::gaps::GapFinder},
 };
-use crate::{
-    demo,
-    limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX},
-};
+use crate::limits::{CHECKPOINT_BYTES_MAX, CHECKPOINT_GROWTH_BYTES, CHECKPOINT_RENEWED_LEAVES_MAX};
 
 /// Why a page cannot be read from its log.
 #[derive(Debug, thiserror::Error)]
@@ -92,7 +89,7 @@ impl Node {
     /// Stores the pages of the demonstration that are missing, and returns its root.
     pub(crate) fn store_demonstration(&self) -> anyhow::Result<Id> {
         let mut root = Id::ZERO;
-        for bytes in demo::bundles() {
+        for bytes in djdns_demo::bundles() {
             let mut page_log = PageLog::default();
             for (kind, bytes) in bundle::read(bytes)? {
                 page_log.take(kind, bytes.to_vec())?;

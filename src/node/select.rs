@@ -20,7 +20,6 @@ use super::{
     recovery::damage::may_be_id_prefix,
     retention::choice::PageChooser,
 };
-use crate::demo;
 
 impl Node {
     /// The page with this name, or whose id starts with these digits. Of several with one name it
@@ -101,17 +100,18 @@ impl Node {
         }
 
         let state = self.lock_state();
-        let is_trusted = responsible_page(&state, page.name())
-            .is_some_and(|(id, source)| source != NameSource::Records && !demo::is_demo_page(&id));
+        let is_trusted = responsible_page(&state, page.name()).is_some_and(|(id, source)| {
+            source != NameSource::Records && !djdns_demo::is_demo_page(&id)
+        });
 
         let light = state.light.copies.iter().filter(|(_, copy)| copy.name == *page.name());
         let mut namesakes = state.directory.pages_named(page.name()).chain(light.map(|(id, _)| id));
         let has_real_root =
-            state.anchors.get(&Name::root()).is_some_and(|id| !demo::is_demo_page(id));
+            state.anchors.get(&Name::root()).is_some_and(|id| !djdns_demo::is_demo_page(id));
         let is_chosen =
             |id: &Id| has_real_root || self.who_chose_page_locked(&state, id) == PageChooser::User;
 
-        is_trusted || namesakes.any(|id| !demo::is_demo_page(id) && is_chosen(id))
+        is_trusted || namesakes.any(|id| !djdns_demo::is_demo_page(id) && is_chosen(id))
     }
 
     /// The trusted page with this name or these first digits, if it is missing.
@@ -158,7 +158,8 @@ pub fn parent_page(node: &Node, name: &Name) -> ParentPage {
     let Some(above) = name.parent() else { return ParentPage::None };
 
     let state = node.lock_state();
-    let responsible = responsible_page(&state, &above).filter(|(id, _)| !demo::is_demo_page(id));
+    let responsible =
+        responsible_page(&state, &above).filter(|(id, _)| !djdns_demo::is_demo_page(id));
     let Some((page, _)) = responsible else { return ParentPage::None };
 
     match state.page_name(&page) {

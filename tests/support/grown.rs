@@ -43,7 +43,7 @@ pub struct Grown {
 
 /// The only participant of the page `bench.`.
 pub fn author() -> SecretKey {
-    djdns_node::demo::key("alice").expect("a person of the demonstration")
+    djdns_demo::key("alice").expect("a person of the demonstration")
 }
 
 impl Grown {

@@ -14,7 +14,6 @@ use djdns_governance::{
     operation::{Change, Operation, SetEntry},
     statement::{Body, Statement},
 };
-use djdns_node::demo;
 use djdns_page::{
     Page, RawPage,
     entry::{Rdata, RecordSet, RecordSets},
@@ -25,7 +24,7 @@ use djdns_page::{
 };
 
 pub fn key(person: &str) -> SecretKey {
-    demo::key(person).expect("a person of the demonstration")
+    djdns_demo::key(person).expect("a person of the demonstration")
 }
 
 pub fn public(person: &str) -> PublicKey {
@@ -80,7 +79,7 @@ pub fn submission(statements: &[&Statement]) -> SubmitStatements {
 
 /// A page with these addresses, moderated by all people of the demonstration.
 pub fn found(name: &str, contents: impl IntoIterator<Item = (Owner, Ipv4Addr)>) -> (Page, RawPage) {
-    found_by(name, demo::NAMES.map(|person| (public(person), 1)), contents)
+    found_by(name, djdns_demo::NAMES.map(|person| (public(person), 1)), contents)
 }
 
 /// As many keys, each with the same power.

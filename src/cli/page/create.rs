@@ -23,7 +23,6 @@ use djdns_client::{
     pages::{founders, lookup, survival::Survival},
     participant, signing,
 };
-use djdns_node::demo;
 use djdns_page::{genesis::Parameters, name::Name};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -201,7 +200,7 @@ fn read_founders(
         context.require_consent(&Risk::new(doubts, "Found the page as the file was read?"), yes)?;
     }
 
-    for (name, key) in demo::participants() {
+    for (name, key) in djdns_demo::participants() {
         if founders.members.iter().any(|(founder, _)| *founder == key) {
             context.show_note(format!(
                 "warning: the key of `{name}` is public, so anyone can vote with it"

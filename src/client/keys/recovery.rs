@@ -7,7 +7,6 @@ use djdns_api::{
     report::{Member, PageSummary, StorageReason},
 };
 use djdns_base::key::PublicKey;
-use djdns_node::demo;
 
 use crate::{Client, ClientError, Result};
 
@@ -62,7 +61,7 @@ fn list_non_demo_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
 
 fn is_hosted_without_key(participant: &Member, node: PublicKey, own: &[PublicKey]) -> bool {
     // Demonstration keys need no file.
-    let demo = demo::participants().map(|(_, key)| key);
+    let demo = djdns_demo::participants().map(|(_, key)| key);
     participant.uses_node(node) && own.iter().copied().chain(demo).all(|key| key != participant.key)
 }
 
@@ -113,7 +112,7 @@ mod tests {
         assert!(is_hosted_without_key(&participant(ann, here), here, &[]));
         assert!(!is_hosted_without_key(&participant(ann, here), here, &[ann]));
         assert!(!is_hosted_without_key(&participant(ann, there), here, &[]));
-        let alice = demo::key("alice").unwrap().public();
+        let alice = djdns_demo::key("alice").unwrap().public();
         assert!(!is_hosted_without_key(&participant(alice, here), here, &[]));
     }
 }

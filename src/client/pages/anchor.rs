@@ -14,7 +14,6 @@ use djdns_api::{
     report::replacement::{NameSource, ReplacementComparison},
 };
 use djdns_base::{id::Id, limits::MEETING_PUNCH_DURATION};
-use djdns_node::demo;
 use djdns_os::clock;
 use djdns_page::name::Name;
 
@@ -135,7 +134,7 @@ impl NewAnchor<'_> {
             page: self.page,
             joining,
             // The demonstration is nothing to go back to.
-            replaced: Some(current).filter(|current| !demo::is_demo_page(current)),
+            replaced: Some(current).filter(|current| !djdns_demo::is_demo_page(current)),
             replaced_is_above,
         })
     }

@@ -9,7 +9,6 @@ use djdns_api::{
 use djdns_base::id::Id;
 use djdns_beacon::root_offer::RootOffer;
 use djdns_governance::known_seal::KnownSeal;
-use djdns_node::demo;
 use djdns_page::name::Name;
 
 use crate::{
@@ -22,7 +21,8 @@ impl Client {
     /// a real root keeps it. `is_wanted`: the user has agreed already.
     pub fn offer_root(&mut self, name: &Name, line: &str, is_wanted: bool) -> Result<()> {
         let Some(RootOffer { page, seal }) = RootOffer::find_in_text(line) else { return Ok(()) };
-        if self.call(calls::ReadStatus)?.root().is_some_and(|root| !demo::is_demo_page(&root)) {
+        if self.call(calls::ReadStatus)?.root().is_some_and(|root| !djdns_demo::is_demo_page(&root))
+        {
             return Ok(());
         }
 

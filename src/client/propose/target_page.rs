@@ -9,7 +9,6 @@ use djdns_api::{
     plan::PageToChange,
     text::{display_domain, record_kinds::explain_name_outside_pages},
 };
-use djdns_node::demo;
 use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
@@ -26,7 +25,7 @@ impl Client {
                 return None;
             }
             if let Ok(page) = self.call(calls::plan::LocateName { name: name.clone() })
-                && !demo::is_root(&page.id)
+                && !djdns_demo::is_root(&page.id)
                 && (!page.name.is_root() || !self.is_new_top_level_name(name))
             {
                 return None;
@@ -45,7 +44,7 @@ impl Client {
     ) -> Result<(PageToChange, Owner)> {
         let name = self.qualify_with_club(name);
         let page = self.call(calls::plan::LocateName { name: name.clone() })?;
-        if demo::is_root(&page.id) && options.key.is_none() {
+        if djdns_demo::is_root(&page.id) && options.key.is_none() {
             return Err(ClientError::not_found(explain_name_outside_pages(&name)));
         }
 
@@ -77,7 +76,7 @@ impl Client {
 
         let declared =
             DeclaredOrigin::find(text).and_then(|origin| self.find_page_at(origin.name()));
-        let page = match declared.filter(|page| !demo::is_root(&page.id)) {
+        let page = match declared.filter(|page| !djdns_demo::is_root(&page.id)) {
             Some(page) => page.selector,
             None => self.resolve_only_page(None)?,
         };

@@ -14,9 +14,7 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{Governance, machines::MachineList, presence::Presence};
-use djdns_node::{
-    Node, Progress, demo, light::state::CopyChoice, petitions::inbox, select::stored_name,
-};
+use djdns_node::{Node, Progress, light::state::CopyChoice, petitions::inbox, select::stored_name};
 
 use super::{Api, grants, light, registry::Handlers, survey::NodeSurvey};
 
@@ -27,7 +25,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         move_to_successor(cx.api, old, new, cx.progress)
     });
     handlers.add(|cx, calls::CarryOverIfRenewed { old, new }| {
-        let is_meant = cx.node.is_renewal(&old, &new) && !demo::is_demo_page(&old);
+        let is_meant = cx.node.is_renewal(&old, &new) && !djdns_demo::is_demo_page(&old);
         is_meant.then(|| move_to_successor(cx.api, old, new, cx.progress)).transpose()
     });
     handlers.add(|cx, calls::FindNeighbors { page }| {
@@ -54,7 +52,7 @@ fn move_to_successor(
     if old == new {
         return Err(Failure::refused("the old page and the new page are the same"));
     }
-    if demo::is_demo_page(&new) {
+    if djdns_demo::is_demo_page(&new) {
         return Err(Failure::refused("the new page is a demonstration, whose keys are public"));
     }
     if !node.is_page_in_use(&new) {

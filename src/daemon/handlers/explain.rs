@@ -17,7 +17,7 @@ use djdns_dns::{
     suffix,
 };
 use djdns_governance::{Governance, Proposal, State, agenda::AgendaItem, operation::Register};
-use djdns_node::{Node, demo, recovery::forks, root_names, select::find_answering_page};
+use djdns_node::{Node, recovery::forks, root_names, select::find_answering_page};
 use djdns_page::{
     name::{Name, Owner},
     origin_version,
@@ -187,7 +187,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     explain_ancestor_pages(node, &way, &mut explained);
 
     let is_made_up = governance.page().is_demonstration();
-    if is_made_up || way.iter().any(|step| demo::is_demo_page(&step.page)) {
+    if is_made_up || way.iter().any(|step| djdns_demo::is_demo_page(&step.page)) {
         explained.reasons.push(AnswerReason::Demonstration { is_only_link: !is_made_up });
     }
     explained

@@ -5,7 +5,7 @@ use djdns_api::{
     petition::{Petition, PetitionState},
 };
 use djdns_governance::{Governance, Proposal, State, known_seal::KnownSeal, operation::Change};
-use djdns_node::{demo, select};
+use djdns_node::select;
 use djdns_page::{entry::RecordSet, name::Owner, record::PageLink};
 use djdns_peers::genesis_lookup::LookupPurpose;
 
@@ -93,7 +93,7 @@ pub(super) fn check_links(
         let stored = select::stored_name(api.node, &page);
         let check = match stored.or_else(|| api.peers()?.cached_page_name(&page)) {
             Some(actual) if actual != name => LinkCheck::Failed(LinkDefect::OtherName(actual)),
-            _ if is_parent_real && demo::is_demo_page(&page) => {
+            _ if is_parent_real && djdns_demo::is_demo_page(&page) => {
                 LinkCheck::Failed(LinkDefect::Demonstration)
             }
             Some(_) => LinkCheck::Passed,

@@ -3,7 +3,6 @@
 use djdns_api::{error::page::PageError, failure::Failure, limits::JOIN_PATIENCE};
 use djdns_dns::{Answer, MissingPage, View, query_name::QueryName};
 use djdns_governance::Governance;
-use djdns_node::demo;
 use djdns_page::{
     name::{Name, to_ascii},
     record::RecordType,
@@ -36,7 +35,8 @@ impl Api<'_> {
         // `Node::select` explains a stored page that is damaged, or has the name of another page.
         let is_stored = |link: &MissingPage| {
             let state = self.node.lock_state();
-            let has_namesake = state.directory.pages_named(&name).any(|id| !demo::is_demo_page(id));
+            let has_namesake =
+                state.directory.pages_named(&name).any(|id| !djdns_demo::is_demo_page(id));
             has_namesake || state.page_name(&link.page).is_some()
         };
         match missing.filter(|link| !is_stored(link) && !self.node.is_damaged(&link.page)) {

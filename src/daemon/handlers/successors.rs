@@ -405,7 +405,7 @@ impl SuccessorDescriber<'_> {
             self.node.chosen_successor(self.old.page()),
         ];
 
-        let is_kept = expected.contains(&Some(current)) || djdns_node::demo::is_demo_page(&current);
+        let is_kept = expected.contains(&Some(current)) || djdns_demo::is_demo_page(&current);
         (!is_kept).then_some(current)
     }
 }

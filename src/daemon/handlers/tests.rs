@@ -26,7 +26,6 @@ use djdns_governance::{
     ballot::Choice::{Approve, Reject, Withdraw},
     limits::SOFT_CHAIN_MAX,
 };
-use djdns_node::demo;
 use djdns_page::{Page, RawPage};
 
 use self::home::{Home, found, key, name};
@@ -40,7 +39,7 @@ www   CNAME brick
 ";
 
 fn demo(who: &str) -> SecretKey {
-    demo::key(who).unwrap()
+    djdns_demo::key(who).unwrap()
 }
 
 fn page() -> (Page, RawPage) {

@@ -20,7 +20,7 @@ use djdns_governance::{
     operation::{Change, RosterChange, SetRoster},
     statement::Statement,
 };
-use djdns_node::{Node, Progress, demo, sentence};
+use djdns_node::{Node, Progress, sentence};
 use djdns_page::{Page, name::Name, record::RecordType};
 use djdns_peers::PeersService;
 use djdns_store::Cursor;
@@ -90,7 +90,7 @@ fn compare_with_current_page(
 ) -> Result<Option<ReplacementComparison>, Failure> {
     let node = api.node;
     let other_source = || node.name_source(name).filter(|(current, _)| *current != page);
-    let needs_consent = |current: &Id| !demo::is_demo_page(current);
+    let needs_consent = |current: &Id| !djdns_demo::is_demo_page(current);
     if awaits_file_import(api, &page) && !other_source().is_some_and(|(id, _)| needs_consent(&id)) {
         return Ok(None);
     }

@@ -11,7 +11,7 @@ use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_config::sites::SiteSettings;
 use djdns_content::budget::RetentionPriority;
 use djdns_governance::{Governance, State, operation::Register};
-use djdns_node::{Node, demo, page_index::PageEntryIndex, sentence};
+use djdns_node::{Node, page_index::PageEntryIndex, sentence};
 use djdns_page::{Page, codec, name::Owner, rdata::SiteRecord, record::RecordType};
 use djdns_store::files::SITE_VERSIONS;
 use tokio::sync::Notify;
@@ -390,7 +390,7 @@ pub(crate) fn add_site_part(node: &Node, bytes: &[u8]) -> Result<(), Failure> {
 
 /// Whether this is the site that the demonstration's root has from the start.
 fn is_demonstration_site(page: &Id, record: &SiteRecord) -> bool {
-    demo::is_root(page) && built_in::has_version(record)
+    djdns_demo::is_root(page) && built_in::has_version(record)
 }
 
 /// The served and the proposed versions of a page.

@@ -50,7 +50,7 @@ fn a_vote_is_followed_to_the_seal_of_another_node() {
     voter.hears_of("club", operation);
     voter.types(&["vote", "club", operation, "--as", "demo:bob"]);
 
-    let bob = djdns_node::demo::key("bob").expect("a key").public().stub();
+    let bob = djdns_demo::key("bob").expect("a key").public().stub();
     let line = logged(&voter, &["statement stored", &page[..8], &bob, operation]);
     let ballot = &line.split_once(" id=").expect("an id").1[..8];
     logged(&sealer, &["peer{key=", "statement stored", ballot]);

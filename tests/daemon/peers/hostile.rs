@@ -12,7 +12,6 @@ use djdns_network::limits::{
     NETWORK_REQUEST_BYTES_MAX, NETWORK_STREAMS_MAX, NETWORK_WINDOW_BYTES,
     NETWORK_WORKED_ON_PER_PEER_MAX,
 };
-use djdns_node::demo;
 use djdns_page::{
     Page,
     entry::{Rdata, RecordSets},
@@ -95,7 +94,8 @@ impl Drop for Siege {
 /// A page of two participants with a seal every second, and 6 MB of text.
 fn large_page() -> (Page, djdns_page::RawPage) {
     let name = Name::parse("club").unwrap();
-    let roster = roster_rows(["alice", "bob"].map(|who| (demo::key(who).unwrap().public(), 1)));
+    let roster =
+        roster_rows(["alice", "bob"].map(|who| (djdns_demo::key(who).unwrap().public(), 1)));
     let parameters = Parameters { seal_interval: 1, ..Parameters::default() };
     let salt = Id::hash(&[b"a page under attack"]);
     let genesis = RawGenesis::new(name.clone(), roster, parameters, clock::now() - 10, salt);

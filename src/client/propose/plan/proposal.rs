@@ -32,7 +32,6 @@ use djdns_governance::{
     owners::owned_name_for_record,
     statement::Statement,
 };
-use djdns_node::demo;
 use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::OpenRename};
 
 use super::{
@@ -680,7 +679,7 @@ pub fn count_free_slots(client: &mut Client, plan: &EditPlan, changes: usize) ->
 /// A draft with slots for so many changes. Without an author it has the slots of a demonstration key.
 fn fetch_draft_with_slots(client: &mut Client, plan: &EditPlan, changes: usize) -> Result<Draft> {
     let author: Option<PublicKey> =
-        plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+        plan.author().or_else(|| Some(djdns_demo::key(djdns_demo::NAMES[0])?.public()));
     let author = author.ok_or(ClientError::UnexpectedResponse)?;
 
     let slots = changes.min(OPEN_OPERATIONS_MAX as usize) + 1;

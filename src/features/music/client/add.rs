@@ -16,7 +16,6 @@ use djdns_client::{
         plan::{EditPlan, count_free_slots},
     },
 };
-use djdns_node::demo;
 use djdns_os::clock;
 use djdns_page::{rdata, rdata::Style, zonefile::TTL_DEFAULT};
 
@@ -67,7 +66,7 @@ pub fn add_music(
         true => EditPlan::dry_run(client, page, &options.propose)?,
         false => EditPlan::for_page(client, page, &options.propose)?,
     };
-    let user = plan.author().or_else(|| Some(demo::key(demo::NAMES[0])?.public()));
+    let user = plan.author().or_else(|| Some(djdns_demo::key(djdns_demo::NAMES[0])?.public()));
     let user = user.ok_or(ClientError::UnexpectedResponse)?;
     let files = files::find_music_files(client, paths)?;
     let now = clock::now();

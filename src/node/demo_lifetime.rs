@@ -5,10 +5,10 @@
 
 use djdns_api::failure::Failure;
 use djdns_base::id::Id;
+use djdns_demo::is_demo_page;
 use djdns_page::{name::Name, outside_use::OutsideUse};
 use djdns_store::files;
 
-use super::is_demo_page;
 use crate::{Node, NodeState, links::scan_linked_pages, pages_towards};
 
 /// The content of the file `demonstration`, which is empty until real use begins.

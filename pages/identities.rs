@@ -1,9 +1,7 @@
-//! The demonstration: pages of five participants whose secret keys are public.
+//! The ids of the pages, and their five participants, whose secret keys are public.
 //!
 //! Anyone can derive these keys from this file, so they protect nothing. The pages are embedded as bundles
 //! and pass the same checks as others. A test rebuilds them from the zone files beside them and compares.
-
-mod lifetime;
 
 use std::sync::LazyLock;
 
@@ -11,8 +9,9 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
-use djdns_demo::PAGES;
 use djdns_page::{bundle, genesis::Genesis};
+
+use crate::PAGES;
 
 /// The names of the participants.
 pub const NAMES: [&str; 5] = ["alice", "bob", "carol", "dave", "erin"];
@@ -32,7 +31,7 @@ pub fn participants() -> impl Iterator<Item = (&'static str, PublicKey)> {
 }
 
 /// The embedded bundles. Subpages come before the page that links to them, and the root page is last.
-pub(crate) fn bundles() -> impl Iterator<Item = &'static [u8]> {
+pub fn bundles() -> impl Iterator<Item = &'static [u8]> {
     PAGES.iter().map(|(_, _, bundle)| *bundle)
 }
 
@@ -148,7 +147,7 @@ mod tests {
         for ((name, bundle), (_, _, embedded)) in found_from_sources().unwrap().iter().zip(PAGES) {
             let stem = if name == "." { "root" } else { name.trim_end_matches('.') };
             if std::env::var_os("DJDNS_BLESS").is_some() {
-                let path = format!("{}/../../pages/{stem}.bundle", env!("CARGO_MANIFEST_DIR"));
+                let path = format!("{}/{stem}.bundle", env!("CARGO_MANIFEST_DIR"));
                 std::fs::write(path, bundle).unwrap();
             } else {
                 let is_same = bundle == embedded;
