@@ -10,7 +10,7 @@ use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{grants::StoredAccess, text::grants::describe_stored_access};
 use djdns_client::{ClientError, Result, repair::RepairReport};
-use djdns_store::files::NODE_KEY;
+use djdns_datadir::files::NODE_KEY_FILE;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -92,7 +92,7 @@ impl RepairCommand {
             text += "no file is lost\n";
         }
         output::print(&text)?;
-        if staged.contains(&NODE_KEY.name) {
+        if staged.contains(&NODE_KEY_FILE) {
             context.show_note(
                 "warning: this node has the key of the backup's node. Never run two nodes with one key: they can fork every page",
             );

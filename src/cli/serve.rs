@@ -35,7 +35,6 @@ use djdns_daemon::{
 use djdns_dns::{Places, Upstream};
 use djdns_node::Node;
 use djdns_os::{autostart, clock, platform::Platform, process};
-use djdns_store::StoreError;
 
 use super::{GlobalOptions, beginning, context::CommandContext, hooks::SystemService};
 
@@ -144,10 +143,7 @@ const DISK_MOUNT_TIMEOUT: Duration = Duration::from_secs(60);
 const DISK_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 fn is_locked_by_command(error: &anyhow::Error) -> bool {
-    match error.downcast_ref() {
-        Some(StoreError::Locked { holder, .. }) => !holder.starts_with(LOCK_HOLDER_NAME),
-        _ => false,
-    }
+    djdns_datadir::lock_holder(error).is_some_and(|holder| !holder.starts_with(LOCK_HOLDER_NAME))
 }
 
 /// The data directory. With --data-dir it is known even if the configuration is wrong.

@@ -195,7 +195,7 @@ pub(super) fn client_despite_config_error(context: &CommandContext) -> Option<Cl
             djdns_config::data_dir_despite_errors(options.config_file.as_deref(), &read_env_var)
         });
     let own = || {
-        djdns_config::default_data_dir(&read_env_var).ok().filter(|dir| !djdns_node::is_new(dir))
+        djdns_config::default_data_dir(&read_env_var).ok().filter(|dir| !djdns_datadir::is_new(dir))
     };
     let dir = chosen.or_else(own).or_else(|| service_dir().map(Path::to_owned))?;
 

@@ -1,20 +1,17 @@
 //! Writes everything that this machine cannot fetch again to one file.
 //!
-//! Reads the files of the data directory, with or without a running daemon.
+//! [`djdns_datadir::backup`] supplies the node's files, with or without a running daemon. This module adds the user's.
 
 pub(crate) mod archive;
 pub(super) mod earlier;
 pub(super) mod named_files;
-mod pages;
 mod proxy_login;
 pub(super) mod sudo;
 mod target;
 
 use std::{
-    fs::{self, File},
     io::{self, ErrorKind, Write},
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use djdns_api::{
@@ -27,18 +24,10 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
 use djdns_config::file;
-use djdns_os::{clock, platform::Platform};
-use djdns_store::{
-    Store,
-    backup::{
-        Part, SavedFile,
-        survey::{BackupSurvey, FileVerdict},
-    },
-    content,
-    content::PinnedContent,
-    disk::RealDisk,
-    files::{FileClass, FileFormat, FileSpec, LostFile, NODE_KEY},
+use djdns_datadir::backup::{
+    BackupSource, FileContents, OpenFile, ReadError, Scope, list_replaced_nodes,
 };
+use djdns_os::{clock, platform::Platform};
 use zeroize::Zeroizing;
 
 use self::{
@@ -165,19 +154,13 @@ struct BackupSummary {
 
 /// The files that go into a backup.
 struct BackupSelection {
-    dir: PathBuf,
-    survey: BackupSurvey,
-    files: Vec<SavedFile>,
-    /// `None` if the music is left out.
-    music: Option<Vec<PinnedContent>>,
+    source: BackupSource,
     /// Whether the keys and secrets of the node, and the identity keys of this process's user, are included.
     keys: bool,
     /// The user who has run `sudo`, if she has identity keys.
     sudo_user: Option<SudoUser>,
     /// Whether the identity keys of that user, or else of this process's user, are included.
     owner_keys: bool,
-    /// The node's keys that are left out, and that cannot be made again.
-    left_out_keys: Vec<String>,
     machine: OldMachineSetup,
 }
 
@@ -195,40 +178,12 @@ impl BackupSelection {
 
         let dir = client.existing_data_dir()?;
         let mut machine = describe_machine(client, &dir);
-        let survey = BackupSurvey::open(&dir).map_err(ClientError::refused)?;
-        let files = survey
-            .expected_files(&|dir| list_backup_paths(client.feature_list(), dir))
-            .map_err(|(path, error)| read_error(&path, &error))?;
-        let is_kept = |file: &SavedFile| keys || !matches!(file.part, Part::Secret | Part::Node);
-        let (files, left_out): (Vec<SavedFile>, Vec<SavedFile>) =
-            files.into_iter().partition(is_kept);
-        // A new node makes the other secrets by itself.
-        let is_missed = |file: &SavedFile| {
-            let declared =
-                FileSpec::for_path(&file.name).filter(|file| file.class == FileClass::Secret);
-            declared.is_some_and(|file| matches!(file.format, FileFormat::Framed(_)))
-                && dir.join(&file.path).exists()
-        };
-        let has_signed =
-            left_out.iter().any(|file| file.part == Part::Node && file.name != NODE_KEY.name);
-        machine.left_out = left_out.into_iter().filter(is_missed).map(|file| file.name).collect();
-        let missed = machine.left_out.iter().filter_map(|name| FileSpec::for_path(name));
-        let missed = missed.chain(has_signed.then_some(NODE_KEY));
-        let left_out_keys = missed.map(|file| file.holds.to_owned()).collect();
-
-        let music = (!options.no_music).then(|| content::pinned(&dir));
-        let music = music.transpose().map_err(ClientError::refused)?;
-        Ok(BackupSelection {
-            dir,
-            survey,
-            files,
-            music,
-            keys,
-            sudo_user,
-            owner_keys,
-            left_out_keys,
-            machine,
-        })
+        let scope = Scope { keys, music: !options.no_music };
+        let features = client.feature_list();
+        let source = BackupSource::open(&dir, scope, &|dir| list_backup_paths(features, dir))
+            .map_err(data_dir_error)?;
+        machine.left_out.clone_from(&source.left_out_files);
+        Ok(BackupSelection { source, keys, sudo_user, owner_keys, machine })
     }
 
     /// Calls `action` with the client of the user whose backup this is.
@@ -263,10 +218,8 @@ impl BackupSelection {
     }
 
     fn write(&self, client: &Client, out: &mut dyn Write) -> Result<BackupSummary, BackupError> {
-        let BackupSelection { dir, survey, files, music, machine, .. } = self;
-        let sizes =
-            files.iter().map(|file| fs::metadata(dir.join(&file.path)).map_or(0, |m| m.len()));
-        let total = sizes.chain(music.iter().flatten().map(|music| music.bytes)).sum();
+        let BackupSelection { source, machine, .. } = self;
+        let total = source.total_bytes();
         let about = BackupHeader::new(clock::now(), machine.node.clone(), self.keys);
         let mut saving = BackupBuilder {
             writer: ArchiveWriter::new(out, &about)?,
@@ -285,39 +238,22 @@ impl BackupSelection {
             // Root may have keys of its own.
             keys.extend(saving.add_identity_keys(client, self.keys)?);
         }
-        saving.contents.left_out_keys.extend(self.left_out_keys.iter().cloned());
+        saving.contents.left_out_keys.extend(source.left_out_keys.iter().cloned());
         saving.add_text(
             archive::MACHINE_FILE,
             &serde_json::to_string(machine).map_err(ClientError::refused)?,
         )?;
-        saving.add_data_files(survey, dir, files)?;
-        if let Some(music) = music {
-            saving.add_music(dir, music)?;
-        }
+        saving.add_data_files(source)?;
+        saving.add_music(source)?;
         saving.writer.finish()?;
         let BackupBuilder { contents, also, mut left_out, mut damage, .. } = saving;
-        left_out.extend(self.omitted_parts());
+        left_out.extend(source.omitted_parts());
         let also = (!also.is_empty()).then(|| format!("the backup also has: {}", also.join("; ")));
         let left_out = format!("the backup leaves out: {}", left_out.join("; "));
         damage.dedup();
         let warnings = damage.iter().map(|damage| format!("warning: {damage}"));
         let notes = also.into_iter().chain([left_out]).chain(warnings).collect();
         Ok(BackupSummary { contents, notes, is_damaged: !damage.is_empty(), keys })
-    }
-
-    /// The parts of the data directory that the backup lacks.
-    fn omitted_parts(&self) -> Vec<String> {
-        let is_left_out = |file: &&FileSpec| {
-            !self.keys && file.class == FileClass::Secret && self.dir.join(file.name).exists()
-        };
-        let mut all: Vec<String> =
-            FileSpec::all_checked().filter(is_left_out).map(|file| file.holds.to_owned()).collect();
-        all.extend(self.music.is_none().then(|| "the music".to_owned()));
-        all.extend(
-            self.survey.unknown_files().iter().map(|name| format!("the unknown file {name:?}")),
-        );
-        all.push("caches, and what peers can supply".to_owned());
-        all
     }
 }
 
@@ -338,10 +274,9 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
         }
     }
 
-    let store = Store::open_read_only(Arc::new(RealDisk), dir);
     OldMachineSetup {
-        node: djdns_node::key::read_existing_public_key(dir).map(|key| key.to_string()),
-        earlier_nodes: store.map_or_default(|store| OldMachineSetup::replaced_nodes(&store)),
+        node: djdns_datadir::read_node_key(dir).map(|key| key.to_string()),
+        earlier_nodes: list_replaced_nodes(dir),
         had_daemon,
         was_nameserver: is_system_nameserver(),
         had_https,
@@ -403,25 +338,20 @@ impl BackupBuilder<'_> {
     }
 
     /// Adds the first bytes of an open file, and returns their hash.
-    fn add_file(
-        &mut self,
-        name: &str,
-        path: &Path,
-        file: &mut File,
-        size: u64,
-    ) -> Result<Id, BackupError> {
+    fn add_file(&mut self, name: &str, file: OpenFile) -> Result<Id, BackupError> {
+        let OpenFile { path, mut file, size } = file;
         let on_progress = &mut |bytes| {
             self.done += bytes;
             self.progress.update("writing the backup", self.done, self.total);
         };
-        self.writer.add(name, size, file, on_progress).map_err(|unwritten| match unwritten {
+        self.writer.add(name, size, &mut file, on_progress).map_err(|unwritten| match unwritten {
             ArchiveWriteError::From(error) if error.kind() == ErrorKind::UnexpectedEof => {
                 BackupError::Other(ClientError::refused(format!(
                     "no backup was written: {} became shorter while it was read\nRun the command again",
                     path.display()
                 )))
             }
-            ArchiveWriteError::From(error) => BackupError::Other(read_error(path, &error)),
+            ArchiveWriteError::From(error) => BackupError::Other(read_error(&path, &error)),
             unwritten => unwritten.into(),
         })
     }
@@ -548,71 +478,32 @@ impl BackupBuilder<'_> {
         Ok(())
     }
 
-    /// Verifies and adds the files of the data directory. Skips files that were removed meanwhile.
-    fn add_data_files(
-        &mut self,
-        survey: &BackupSurvey,
-        dir: &Path,
-        files: &[SavedFile],
-    ) -> Result<(), BackupError> {
-        let node = djdns_node::key::read_existing_public_key(dir);
-        self.damage.extend(pages::describe_missing_pages(&survey.store, node));
-        for saved in files {
-            let path = dir.join(&saved.path);
-            let name = format!("{}{}", archive::DATA_DIR, saved.name);
-            let verdict = survey.verify_file(saved).map_err(|error| read_error(&path, &error))?;
-            let recorded = survey.recorded_loss(saved).map(LostFile::title);
-            let bytes = match verdict {
-                FileVerdict::Nothing => {
-                    self.damage.extend(recorded);
-                    continue;
+    /// Adds the files of the data directory.
+    fn add_data_files(&mut self, source: &BackupSource) -> Result<(), BackupError> {
+        let mut reader = source.read_files();
+        while let Some((name, contents)) = reader.next_file().map_err(data_dir_error)? {
+            let name = format!("{}{name}", archive::DATA_DIR);
+            match contents {
+                FileContents::Bytes(bytes) => {
+                    self.done += bytes.len() as u64;
+                    self.writer.add(&name, bytes.len() as u64, &mut &bytes[..], &mut |_| {})?;
                 }
-                FileVerdict::Damaged(damage) => {
-                    self.damage.push(damage);
-                    continue;
+                FileContents::Log(log) => {
+                    self.add_file(&name, log)?;
                 }
-                FileVerdict::Log(page) => {
-                    let Some((mut file, size)) = open_with_size(&path)? else {
-                        let is_gone = path.parent().is_none_or(|folder| !folder.exists());
-                        self.damage.extend(
-                            (!is_gone).then(|| format!("the log of the page {page} is missing")),
-                        );
-                        continue;
-                    };
-                    let (size, damage) =
-                        pages::verify_page_log(&survey.store, &page, node, &mut file, size);
-                    self.damage.extend(damage);
-                    self.contents.pages += 1;
-                    self.add_file(&name, &path, &mut file, size)?;
-                    continue;
-                }
-                FileVerdict::Prefix(verified) => {
-                    let Some((mut file, size)) = open_with_size(&path)? else { continue };
-                    self.add_file(&name, &path, &mut file, size.min(verified))?;
-                    None
-                }
-                FileVerdict::DamagedVotes(bytes, damage) => {
-                    self.damage.push(damage);
-                    Some(bytes)
-                }
-                FileVerdict::Bytes(bytes) => Some(bytes),
-            };
-            if let Some(bytes) = bytes {
-                self.done += bytes.len() as u64;
-                self.writer.add(&name, bytes.len() as u64, &mut &bytes[..], &mut |_| {})?;
             }
-            self.damage.extend(recorded);
-            self.contents.node_key |= saved.name == "node.key";
-            let is_listed =
-                |file: &&FileSpec| file.class != FileClass::Cache && saved.part != Part::Node;
-            let holds = FileSpec::for_path(&saved.name).filter(is_listed).map(|file| file.holds);
-            self.also.extend(holds.filter(|holds| !self.also.contains(holds)));
         }
+
+        let findings = reader.findings;
+        self.contents.pages = findings.pages;
+        self.contents.node_key = findings.has_node_key;
+        self.also.extend(findings.other_contents);
+        self.damage.extend(findings.damage);
         Ok(())
     }
 
-    fn add_music(&mut self, dir: &Path, music: &[PinnedContent]) -> Result<(), BackupError> {
-        let missing = content::count_lost_pinned(dir);
+    fn add_music(&mut self, source: &BackupSource) -> Result<(), BackupError> {
+        let missing = source.count_lost_music();
         if missing > 0 {
             self.damage.push(format!(
                 "the data directory has lost {}",
@@ -620,12 +511,12 @@ impl BackupBuilder<'_> {
             ));
         }
         let mut damaged = 0;
-        for PinnedContent { content, path, bytes } in music {
-            let Some((mut file, _)) = open_with_size(path)? else { continue };
-            let name = format!("{}{content}", archive::MUSIC_DIR);
-            damaged += usize::from(self.add_file(&name, path, &mut file, *bytes)? != *content);
+        for opened in source.open_music() {
+            let (content, file) = opened.map_err(data_dir_error)?;
             self.contents.music += 1;
-            self.contents.music_bytes += bytes;
+            self.contents.music_bytes += file.size;
+            let name = format!("{}{content}", archive::MUSIC_DIR);
+            damaged += usize::from(self.add_file(&name, file)? != content);
         }
         if damaged > 0 {
             self.damage.push(ActionError::DamagedMusicInBackup { files: damaged }.to_string());
@@ -638,15 +529,10 @@ fn list_key_names(client: &Client) -> Result<Vec<String>> {
     Keyring::open(client)?.names()
 }
 
-/// Opens a file, and returns its size. `None` if it does not exist any more.
-fn open_with_size(path: &Path) -> Result<Option<(File, u64)>> {
-    let opened = File::open(path).and_then(|file| {
-        let size = file.metadata()?.len();
-        Ok((file, size))
-    });
-    match opened {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        opened => opened.map(Some).map_err(|error| read_error(path, &error)),
+fn data_dir_error(error: ReadError) -> ClientError {
+    match error {
+        ReadError::File { path, source } => read_error(&path, &source),
+        error => ClientError::refused(error),
     }
 }
 

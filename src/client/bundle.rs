@@ -117,7 +117,7 @@ pub fn import_incremental_bundle(
         check_page_id(file, client.resolve_page_id(page)?)?;
     }
     client.check_data_dir_mounted(&client.data_dir()?)?;
-    if !client.daemon_runs()? && djdns_node::is_new(&client.data_dir()?) {
+    if !client.daemon_runs()? && djdns_datadir::is_new(&client.data_dir()?) {
         return Err(ClientError::refused(IncrementError::NoPage { page: found }));
     }
     client.call(transfer::ImportIncrement { file: Rdata(file.into()) })

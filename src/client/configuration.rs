@@ -22,7 +22,6 @@ use djdns_daemon::{
     ports::{FallbackPorts, ListenerAddresses},
 };
 use djdns_os::clock;
-use djdns_store::files::PORTS;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -163,7 +162,7 @@ fn apply_moved_ports(settings: &mut [Setting], config: &djdns_config::Config, da
             addresses.retain(SocketAddr::is_ipv4);
         }
         setting.value = to_strings(&addresses);
-        setting.source = data_dir.join(PORTS.name).display().to_string();
+        setting.source = FallbackPorts::path(data_dir).display().to_string();
     }
 }
 

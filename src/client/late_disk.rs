@@ -17,14 +17,11 @@
 //!
 //! There is no marker if neither the daemon nor a command may write beside the configuration file.
 
-use std::{path::Path, sync::Arc};
+use std::path::Path;
 
 use djdns_api::error::action::ActionError;
-use djdns_base::id::Id;
 use djdns_config::in_use::{DataDirMarker, DataDirUsage};
-use djdns_node::key;
-use djdns_page::genesis::Genesis;
-use djdns_store::{Store, disk::RealDisk};
+use djdns_datadir::demo::has_own_pages;
 
 use super::{Client, Result, session::read_env_var};
 
@@ -38,7 +35,7 @@ impl Client {
         let Some(marker) = self.data_dir_marker() else { return Ok(()) };
         let Some(usage) = marker.read(dir) else { return Ok(()) };
 
-        if !marker.is_disk_mounted() && (djdns_node::is_new(dir) || is_stray_node(dir, &usage)) {
+        if !marker.is_disk_mounted() && (djdns_datadir::is_new(dir) || is_stray_node(dir, &usage)) {
             return Err(
                 ActionError::DataDirGone { dir: dir.to_owned(), marker: marker.path }.into()
             );
@@ -49,7 +46,7 @@ impl Client {
     /// Records the node in `dir`, if that is the configured data directory.
     pub fn record_data_dir_in_use(&self, dir: &Path) {
         let Some(marker) = self.data_dir_marker() else { return };
-        if djdns_node::is_new(dir) || !marker.is_for_dir(dir) {
+        if djdns_datadir::is_new(dir) || !marker.is_for_dir(dir) {
             return;
         }
 
@@ -75,17 +72,5 @@ fn is_stray_node(dir: &Path, usage: &DataDirUsage) -> bool {
 }
 
 fn read_node_key(dir: &Path) -> Option<String> {
-    key::read_existing_public_key(dir).map(|key| key.to_string())
-}
-
-/// Whether a data directory may have other pages than the demonstration.
-fn has_own_pages(dir: &Path) -> bool {
-    let Ok(store) = Store::open_read_only(Arc::new(RealDisk), dir) else { return true };
-    let is_demonstration = |page: &Id| {
-        let genesis =
-            store.first_unchecked(page).and_then(|record| Genesis::decode(&record.bytes).ok());
-        genesis.is_some_and(|genesis| genesis.raw().demonstration)
-    };
-
-    !store.pages().is_ok_and(|pages| pages.iter().all(is_demonstration))
+    djdns_datadir::read_node_key(dir).map(|key| key.to_string())
 }

@@ -1,6 +1,7 @@
 //! The actions of a user: identity keys and signing, founding and joining, proposals and votes, backups and notices.
 //!
-//! It parses no command line, prints nothing and reads no terminal. It reaches the node only by calls.
+//! It parses no command line, prints nothing and reads no terminal. It reaches an open node only by calls, also in its own process.
+//! Without a node, it works on a data directory through [`djdns_datadir`].
 //!
 //! The root crate's `Client` forwards to this crate's [`Client`], and has the documentation for other programs.
 
@@ -79,7 +80,6 @@ pub mod tree_file;
 mod ui;
 pub mod undo;
 mod uninstall;
-mod untouched;
 pub mod user_files;
 pub mod vote;
 pub mod vote_flow;
@@ -125,17 +125,12 @@ pub use djdns_base::{
     key::{KeyRefusal, KnownKeys, PublicKey, RawKey, Signature, SignerRefusal, WrongSignature},
     time::Timestamp,
 };
-pub use djdns_dns::transfer::secondary::Refusal as TransferRefusal;
 pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
 pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
 pub use djdns_page::{
     genesis::{ParameterRefusal, Parameters},
     name::{Name, NameRefusal, Owner},
     record::RecordType,
-};
-pub use djdns_store::{
-    LogFault, Notice as LogNotice,
-    files::{FileLossKind, FileNotice},
 };
 pub use djdns_sync::{Pace, light_copy::Staleness};
 pub use error::{ClientError, ErrorKind, Result};

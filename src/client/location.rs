@@ -86,7 +86,7 @@ impl NodeLocation {
         let own = djdns_config::default_data_dir(env);
         // A directory that systemd has prepared for a unit is that unit's node, even while it is empty.
         let is_prepared = env("STATE_DIRECTORY").is_some_and(|dir| !dir.is_empty());
-        let has_own = is_prepared || own.as_ref().is_ok_and(|dir| !djdns_node::is_new(dir));
+        let has_own = is_prepared || own.as_ref().is_ok_and(|dir| !djdns_datadir::is_new(dir));
         if !has_own && let Some(dir) = service() {
             return Ok(NodeLocation { data_dir: dir.to_owned(), source: LocationSource::Service });
         }

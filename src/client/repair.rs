@@ -10,11 +10,8 @@ use djdns_api::{
     text::{missing_key, user_files},
     user_files::UserFile,
 };
+use djdns_datadir::{files, repair::Replacement, write::hand_over};
 use djdns_os::privileges;
-use djdns_store::{
-    backup::{hand_over, survey::stage_repair},
-    files::FileSpec,
-};
 use zeroize::Zeroizing;
 
 use super::{
@@ -131,7 +128,7 @@ impl Client {
         let mut user_files = Vec::new();
         let mut is_own = false;
 
-        let mut found = Vec::new();
+        let mut found: Vec<Replacement> = Vec::new();
         let mut keys = Vec::new();
         let take = &mut |about: &archive::BackupHeader, member: &mut ArchiveEntry<'_>| {
             is_own |= node.is_some() && about.node == node;
@@ -159,9 +156,7 @@ impl Client {
             }
             let name = member.name.strip_prefix(archive::DATA_DIR);
             let row = wanted.iter().find(|(wanted, _)| Some(wanted.as_str()) == name);
-            let Some((file, hash)) =
-                row.and_then(|(name, hash)| Some((FileSpec::for_path(name)?, hash)))
-            else {
+            let Some((name, hash)) = row.filter(|(name, _)| files::is_declared(name)) else {
                 return Ok(());
             };
             if member.size > REPAIRED_FILE_BYTES_MAX {
@@ -172,12 +167,7 @@ impl Client {
                 bytes.extend_from_slice(part);
                 Ok(())
             })?;
-            // The backup may be that of another node.
-            if file.has_valid_format(&bytes)
-                && (hash.is_none() || file.fingerprint(&bytes) == *hash)
-            {
-                found.push((file, bytes));
-            }
+            found.extend(Replacement::verify(name, *hash, bytes));
             Ok(())
         };
         archive::read(backup, from, take)?;
@@ -212,18 +202,18 @@ impl Client {
 
         let dir = self.existing_data_dir()?;
         if !reopens {
-            let names = found.iter().map(|(file, _)| file.name.to_owned()).collect();
+            let names = found.iter().map(|file| file.name().to_owned()).collect();
             self.call(calls::MarkUnconfirmed { names })?;
         }
-        for (file, bytes) in &found {
-            stage_repair(&dir, file, bytes).map_err(anyhow::Error::from)?;
+        for file in &found {
+            file.stage(&dir)?;
         }
         // Without a daemon, the next request opens the data directory again.
         self.disconnect();
         if privileges::is_root() {
-            hand_over(&dir).map_err(anyhow::Error::from)?;
+            hand_over(&dir)?;
         }
-        Ok(RepairReport { files: found.into_iter().map(|(file, _)| file.name).collect(), keys })
+        Ok(RepairReport { files: found.iter().map(Replacement::name).collect(), keys })
     }
 
     /// Adds a key of a backup in place of its damaged file, and returns the name of the new file.

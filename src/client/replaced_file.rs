@@ -6,8 +6,6 @@ use std::{
     path::Path,
 };
 
-use djdns_store::files::FileSpec;
-
 use crate::{
     Client, ClientError, Result, Risk,
     secrets::{SEARCH_CHUNK_BYTES, SecretKind, SecretSearch},
@@ -59,6 +57,6 @@ impl Client {
         let data_dir = self.data_dir().ok().and_then(|dir| dir.canonicalize().ok());
         let inside = data_dir.and_then(|dir| real.strip_prefix(dir).ok());
         let inside = inside.map(|path| path.to_string_lossy().replace('\\', "/"));
-        inside.is_some_and(|path| FileSpec::for_path(&path).is_some())
+        inside.is_some_and(|path| djdns_datadir::files::is_declared(&path))
     }
 }

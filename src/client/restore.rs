@@ -27,16 +27,15 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
 use djdns_config::{Config, limits::CONFIG_BYTES_MAX};
-use djdns_os::{clock, file_names, platform::Platform, privileges, random};
-use djdns_page::name::Name;
-use djdns_store::{
-    StoreError,
-    backup::{Part, RestoreError, RestoreSession, SavedFile, hand_over},
-    content::{ContentError, ContentStore, StagedFileBatch},
+use djdns_datadir::{
+    restore::{BeginError, DataFile, Restore},
+    write::{WriteError, hand_over},
 };
+use djdns_os::{file_names, platform::Platform, privileges};
+use djdns_page::name::Name;
 use zeroize::Zeroizing;
 
-use super::{hooks::list_backup_paths, untouched::has_only_pristine_demo};
+use super::hooks::list_backup_paths;
 use crate::{
     BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
     backup::{
@@ -175,7 +174,7 @@ impl Client {
         // The daemon may belong to another user than the one who restores.
         self.disconnect();
         if privileges::is_root() {
-            hand_over(&dir).map_err(|error| store_write_error(&dir, error))?;
+            hand_over(&dir).map_err(|error| write_error(&dir, error))?;
         }
         let host = host.map_err(|error| {
             ClientError::refused(format!(
@@ -189,7 +188,7 @@ impl Client {
         })?;
         Ok(Restored {
             contents,
-            node: djdns_node::key::read_existing_public_key(&dir),
+            node: djdns_datadir::read_node_key(&dir),
             data_dir: dir,
             hosting: host,
         })
@@ -223,10 +222,7 @@ struct PartialRestore<'a> {
 /// The data directory that takes the files.
 struct RestoreDestination {
     dir: PathBuf,
-    restoring: RestoreSession,
-    content: ContentStore,
-    /// Music files that are synced together.
-    staged: StagedFileBatch,
+    restore: Restore,
 }
 
 impl PartialRestore<'_> {
@@ -263,7 +259,7 @@ impl PartialRestore<'_> {
         } else if let Some(key) = name.strip_prefix(archive::REPLACED_KEYS_DIR) {
             let key = key.rsplit_once('.').map_or(key, |(name, _public)| name);
             self.replaced_keys.push(self.read_key(key, member)?);
-        } else if let Some(file) = name.strip_prefix(archive::DATA_DIR).and_then(SavedFile::named) {
+        } else if let Some(file) = name.strip_prefix(archive::DATA_DIR).and_then(DataFile::named) {
             self.restore_data_file(&file, member)?;
         } else if let Some(music) = name.strip_prefix(archive::MUSIC_DIR).and_then(Id::from_hex) {
             self.restore_music_file(&music, member)?;
@@ -304,35 +300,29 @@ impl PartialRestore<'_> {
         Ok((name.to_owned(), key))
     }
 
-    fn restore_data_file(&mut self, file: &SavedFile, member: &mut ArchiveEntry<'_>) -> Result<()> {
-        if file.part == Part::Node && !self.same_node {
+    fn restore_data_file(&mut self, file: &DataFile, member: &mut ArchiveEntry<'_>) -> Result<()> {
+        if file.is_of_old_node() && !self.same_node {
             return Ok(());
         }
-        self.contents.pages += usize::from(matches!(file.part, Part::Log(_)));
-        self.contents.node_key |= file.name == "node.key";
-        let RestoreDestination { dir, restoring, .. } = self.open_destination()?;
-        let dir = dir.clone();
-        let mut written = restoring.create(file).map_err(|error| store_write_error(&dir, error))?;
-        self.copy_entry(member, &mut |bytes| {
-            written.write(bytes).map_err(|error| store_write_error(&dir, error))
-        })
+        self.contents.pages += usize::from(file.is_page_log());
+        self.contents.node_key |= file.is_node_key();
+        let dir = self.open_destination()?.dir.clone();
+        let failed = |error| write_error(&dir, error);
+        let mut writer = self.open_destination()?.restore.create_file(file).map_err(failed)?;
+        self.copy_entry(member, &mut |bytes| writer.write(bytes).map_err(failed))
     }
 
     fn restore_music_file(&mut self, music: &Id, member: &mut ArchiveEntry<'_>) -> Result<()> {
         let dir = self.open_destination()?.dir.clone();
-        let failed = |error| content_write_error(&dir, error);
-        let mut incoming = self.open_destination()?.content.add(random::bytes()).map_err(failed)?;
-        self.copy_entry(member, &mut |bytes| incoming.write(bytes).map_err(failed))?;
-        let RestoreDestination { content, staged, .. } = self.open_destination()?;
-        let digested = content.stage(staged, incoming, clock::now()).map_err(failed)?;
-        if digested.content == *music {
+        let failed = |error| write_error(&dir, error);
+        let mut writer = self.open_destination()?.restore.create_music().map_err(failed)?;
+        self.copy_entry(member, &mut |bytes| writer.write(bytes).map_err(failed))?;
+        if self.open_destination()?.restore.add_music(writer, music).map_err(failed)? {
             self.contents.music += 1;
             self.contents.music_bytes += member.size;
-            return Ok(());
+        } else {
+            self.damaged_music += 1;
         }
-        content.commit(staged, clock::now()).map_err(failed)?;
-        content.forget(&digested.content).map_err(failed)?;
-        self.damaged_music += 1;
         Ok(())
     }
 
@@ -352,23 +342,14 @@ impl PartialRestore<'_> {
     fn open_destination(&mut self) -> Result<&mut RestoreDestination> {
         if self.destination.is_none() {
             let dir = destination_dir(self.client, self.settings.as_deref())?;
-            let restoring = RestoreSession::begin_over(
-                &dir,
-                &|dir| list_backup_paths(self.client.feature_list(), dir),
-                has_only_pristine_demo,
-            )
-            .map_err(|error| match error {
-                RestoreError::Taken { dir, found } => dir_not_empty_error(&dir, &found),
-                RestoreError::Store(error) => store_write_error(&dir, error),
+            let features = self.client.feature_list();
+            let restore = Restore::begin(&dir, &|dir| list_backup_paths(features, dir));
+            let restore = restore.map_err(|error| match error {
+                BeginError::NotEmpty(found) => dir_not_empty_error(&dir, &found),
+                BeginError::Write(error) => write_error(&dir, error),
+                BeginError::Content(error) => ClientError::refused(error),
             })?;
-            let content = ContentStore::open(&restoring.part(), u64::MAX, clock::now());
-            let content = content.map_err(ClientError::refused)?;
-            self.destination = Some(RestoreDestination {
-                dir,
-                restoring,
-                content,
-                staged: StagedFileBatch::default(),
-            });
+            self.destination = Some(RestoreDestination { dir, restore });
         }
         self.destination.as_mut().ok_or(ClientError::UnexpectedResponse)
     }
@@ -386,13 +367,13 @@ impl PartialRestore<'_> {
 
     /// Puts everything in its place, after the whole backup was checked.
     fn commit(mut self) -> Result<(PathBuf, BackupContents)> {
-        let RestoreDestination { dir, content, staged, .. } = self.open_destination()?;
-        content.commit(staged, clock::now()).map_err(|error| content_write_error(dir, error))?;
+        let RestoreDestination { dir, restore } = self.open_destination()?;
+        restore.sync_music().map_err(|error| write_error(dir, error))?;
         match SudoUser::for_restore(self.client)? {
             Some(user) => user.with_own_files(self.client, |client| self.add_user_data(client))?,
             None => self.add_user_data(self.client)?,
         }
-        let Some(RestoreDestination { dir, restoring, .. }) = self.destination.take() else {
+        let Some(RestoreDestination { dir, restore }) = self.destination.take() else {
             return Err(ClientError::UnexpectedResponse);
         };
         if let Some(settings) = &self.settings {
@@ -404,12 +385,8 @@ impl PartialRestore<'_> {
             named_files::restore(self.client, &dir, settings, &self.settings_files)?;
         }
         let machine = serde_json::to_vec(&self.machine).map_err(ClientError::refused)?;
-        restoring.record_old_machine(&machine).map_err(|error| store_write_error(&dir, error))?;
-        let progress = &mut self.progress;
-        let on_progress = &mut |at: djdns_store::Progress| {
-            progress.update("checking logs", at.done_bytes, at.total_bytes);
-        };
-        restoring.finish(on_progress).map_err(|error| store_write_error(&dir, error))?;
+        let on_progress = &mut |done, total| self.progress.update("checking logs", done, total);
+        restore.finish(&machine, on_progress).map_err(|error| write_error(&dir, error))?;
         if self.damaged_music > 0 {
             self.client.report_omission(format!(
                 "everything is restored but {}\nThe damage happened before the backup was made",
@@ -421,21 +398,10 @@ impl PartialRestore<'_> {
 }
 
 /// Why a backup cannot be written to the data directory.
-fn store_write_error(dir: &Path, error: StoreError) -> ClientError {
-    match error {
-        StoreError::DiskFull { .. } => disk_full_error(dir),
-        error => anyhow::Error::from(error).into(),
+fn write_error(dir: &Path, error: WriteError) -> ClientError {
+    if !error.is_disk_full() {
+        return error.into();
     }
-}
-
-fn content_write_error(dir: &Path, error: ContentError) -> ClientError {
-    match error {
-        ContentError::DiskFull => disk_full_error(dir),
-        error => ClientError::refused(error),
-    }
-}
-
-fn disk_full_error(dir: &Path) -> ClientError {
     ClientError::refused(format!(
         "the disk is full: nothing was restored. Free space for {} and try again",
         dir.display()
@@ -559,7 +525,7 @@ fn find_hosting_changes(
     has_node_key: bool,
     pages: Vec<PageSummary>,
 ) -> Result<Vec<HostingChange>> {
-    let new = djdns_node::key::read_existing_public_key(dir).map_or_default(|key| key.to_string());
+    let new = djdns_datadir::read_node_key(dir).map_or_default(|key| key.to_string());
     let own = Keyring::open(client)?.load_all()?.0;
     let named = |key: PublicKey| -> Option<String> {
         let stored = own.iter().find(|own| own.file.public() == key).map(|own| own.name.clone());

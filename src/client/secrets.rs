@@ -17,7 +17,7 @@ use std::{
 };
 
 use djdns_base::limits::KIB;
-use djdns_store::files::{NODE_KEY, PLAYER_PASSWORD};
+use djdns_datadir::files::{NODE_KEY_FILE, PLAYER_PASSWORD_FILE};
 
 use crate::{Client, SecretText, keys::file::read_text};
 
@@ -96,8 +96,8 @@ impl SecretSearch {
     pub fn for_client(client: &Client) -> SecretSearch {
         let mut search = SecretSearch::default();
         if let Ok(data_dir) = client.data_dir() {
-            search.add_file(SecretKind::NodeKey, &data_dir.join(NODE_KEY.name));
-            search.add_file(SecretKind::PlayerPassword, &data_dir.join(PLAYER_PASSWORD.name));
+            search.add_file(SecretKind::NodeKey, &data_dir.join(NODE_KEY_FILE));
+            search.add_file(SecretKind::PlayerPassword, &data_dir.join(PLAYER_PASSWORD_FILE));
             for (kind, value) in client.features().flat_map(|feature| feature.secrets(&data_dir)) {
                 search.add_value(kind, &value);
             }

@@ -24,9 +24,7 @@ use djdns_base::{features::FeatureList, key::PublicKey, time::Tick, util::mutex:
 use djdns_beacon::limits::BEACON_RECORD_LETTERS;
 use djdns_config::Config;
 use djdns_daemon::handlers::session::NodeSession;
-use djdns_node::Node;
 use djdns_os::{clock, path_error, privileges, users};
-use djdns_store::StoreError;
 use djdns_sync::limits::PEERS_PORT;
 
 use self::daemon_link::DaemonLink;
@@ -82,10 +80,6 @@ impl ClientFactory {
 /// Attempts to open a data directory that another command has locked, and the pause between them.
 pub const LOCK_ATTEMPTS_MAX: usize = 100;
 pub const LOCK_RETRY_DELAY: Duration = Duration::from_millis(30);
-
-fn is_lock_error(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(StoreError::Locked { .. }))
-}
 
 /// The failure of a daemon that listens but cannot be reached.
 fn daemon_unreachable_error(dir: &Path, error: &io::Error) -> ClientError {
@@ -304,7 +298,7 @@ impl Client {
     pub(crate) fn existing_data_dir(&self) -> Result<PathBuf> {
         let dir = self.location_for_file_access()?.data_dir;
         self.check_data_dir_mounted(&dir)?;
-        if djdns_node::is_new(&dir) {
+        if djdns_datadir::is_new(&dir) {
             return Err(no_data_error(&dir));
         }
         Ok(dir)
@@ -479,7 +473,7 @@ impl Client {
         }
         self.check_data_dir_mounted(&location.data_dir)?;
         // To read from a directory that does not exist is a typing error, or comes too early.
-        if !self.may_create && djdns_node::is_new(&location.data_dir) {
+        if !self.may_create && djdns_datadir::is_new(&location.data_dir) {
             return Err(no_data_error(&location.data_dir));
         }
 
@@ -497,10 +491,11 @@ impl Client {
         on_progress: &mut dyn FnMut(&str, u64, u64),
     ) -> Result<NodeConnection> {
         let program = self.options.program.as_deref().unwrap_or("a program that uses djdns");
+        let mut open = || NodeSession::open(self.features, dir, program, on_progress);
         for _ in 0..LOCK_ATTEMPTS_MAX {
-            match Node::open(self.features, dir, program, on_progress) {
-                Err(error) if is_lock_error(&error) => {}
-                opened => return Ok(self.open_in_process_session(&opened?)),
+            match open() {
+                Err(error) if djdns_datadir::lock_holder(&error).is_some() => {}
+                opened => return Ok(self.connect_in_process(opened?)),
             }
             clock::pause(LOCK_RETRY_DELAY);
             match Connection::connect(dir) {
@@ -513,7 +508,7 @@ impl Client {
                 _ => {}
             }
         }
-        Ok(self.open_in_process_session(&Node::open(self.features, dir, program, on_progress)?))
+        Ok(self.connect_in_process(open()?))
     }
 
     /// Closes the connection, so that other commands can use the data directory. The next request
@@ -539,19 +534,15 @@ impl Client {
         }
     }
 
-    /// Opens a session in this process.
-    ///
-    /// It makes no seal that became due meanwhile. Otherwise every copy of a data directory that a command
-    /// only reads would fork its pages.
-    fn open_in_process_session(&self, node: &Arc<Node>) -> NodeConnection {
+    /// Prepares a node that this process has just opened.
+    fn connect_in_process(&self, session: NodeSession) -> NodeConnection {
         if let Ok(config) = self.config() {
-            node.set_content_max(config.content.bytes_max());
-            node.apply_feature_settings(&config);
+            session.apply_settings(&config);
         }
-        for notice in node.notices_except_damage() {
+        for notice in session.opening_notices() {
             self.show_hint(notice);
         }
-        NodeConnection::Direct(Box::new(NodeSession::offline(node.clone())))
+        NodeConnection::Direct(Box::new(session))
     }
 
     /// Whether the user may be asked a question of this kind. An option that gives the answer, such as `--yes`, is up to the caller.
@@ -619,8 +610,9 @@ mod tests {
     #[test]
     fn a_client_in_the_daemon_has_no_files() {
         let dir = tempfile::tempdir().unwrap();
-        let node = Node::open(FeatureList::EMPTY, dir.path(), "a test", &mut |_, _, _| {}).unwrap();
-        let mut client = Client::new_inside_daemon(NodeSession::offline(node));
+        let session =
+            NodeSession::open(FeatureList::EMPTY, dir.path(), "a test", &mut |_, _, _| {});
+        let mut client = Client::new_inside_daemon(session.unwrap());
         for client in [&client, &client.new_sharing_connection()] {
             assert!(
                 client.keys().is_err() && client.config().is_err() && client.data_dir().is_err()

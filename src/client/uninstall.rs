@@ -71,7 +71,7 @@ impl Client {
             items.extend(files.map(|file| item(InstalledItemKind::Log, Some(&file))));
         }
         items.extend(
-            (!djdns_node::is_new(&data_dir))
+            (!djdns_datadir::is_new(&data_dir))
                 .then(|| item(InstalledItemKind::Data, Some(&data_dir))),
         );
         let settings = djdns_config::own_file(&read_env_var).ok().filter(|file| file.is_file());

@@ -12,11 +12,10 @@ use std::{
 
 use djdns_api::{
     problem::{Problem, ProblemKind},
-    user_files::{DAMAGED_SUFFIX, NOTICES_DIR, UserFile},
+    user_files::{DAMAGED_SUFFIX, NEW_SUFFIX, NOTICES_DIR, UserFile},
 };
 use djdns_base::id::Id;
 use djdns_os::{file_system, permissions};
-use djdns_store::atomic_file::NEW_SUFFIX;
 
 use super::{Client, ClientError, Result};
 use crate::user_files::contents::is_intact;

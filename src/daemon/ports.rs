@@ -5,7 +5,7 @@
 use std::{
     collections::BTreeMap,
     net::{Ipv4Addr, SocketAddr},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use djdns_api::problem::{BindFailure, BindReason};
@@ -117,6 +117,11 @@ impl FallbackPorts {
             moved: Vec::new(),
             port_53: Port53Conflicts::load(data_dir),
         }
+    }
+
+    /// The file that keeps the ports of a data directory.
+    pub fn path(data_dir: &Path) -> PathBuf {
+        data_dir.join(PORTS.name)
     }
 
     /// Logs and stores the ports that have moved at this start.

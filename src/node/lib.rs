@@ -132,12 +132,6 @@ pub(crate) use open::ReopenError;
 /// Reports progress of long work: a label, the amount done, the total.
 pub type Progress<'a> = &'a mut dyn FnMut(&str, u64, u64);
 
-/// Whether there is no data directory, or one without a node's files. An unreadable one counts as
-/// used.
-pub fn is_new(data_dir: &Path) -> bool {
-    matches!(data_dir.join("pages").try_exists(), Ok(false))
-}
-
 /// The pages of one data directory.
 pub struct Node {
     pub data_dir: PathBuf,

@@ -17,7 +17,7 @@ const LAYERS: [&[&str]; 9] = [
     &["dns", "http", "api", "text", "control"],
     &["config", "clock", "random"],
     &["node"],
-    &["peers"],
+    &["peers", "datadir"],
     &["daemon"],
     &[
         "main",

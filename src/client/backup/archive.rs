@@ -6,7 +6,7 @@
 //! settings/files/SETTING  the certificates and keys beside it
 //! people, notices/…, …    the user's files beside the keys (see [`UserFile`](djdns_api::user_files::UserFile))
 //! keys/NAME.key           identity keys, as they are stored
-//! data/…                  files of the data directory (see [`SavedFile`](djdns_store::backup::SavedFile))
+//! data/…                  files of the data directory (see [`DataFile`](djdns_datadir::restore::DataFile))
 //! music/HASH              whole contents, by the SHA-256 of their bytes
 //! checksum                SHA-256 over the name, size and SHA-256 of each file before it
 //! ```
@@ -18,7 +18,6 @@ use std::{
 };
 
 use djdns_base::id::{Id, sha256::Hasher};
-use djdns_store::migrate::DATA_FORMAT;
 use serde::{Deserialize, Serialize};
 use tar::{Archive, EntryType, Header};
 use zeroize::Zeroizing;
@@ -75,7 +74,7 @@ impl BackupHeader {
             made,
             node,
             keys,
-            data_format: DATA_FORMAT,
+            data_format: djdns_datadir::FORMAT,
         }
     }
 }
@@ -361,7 +360,7 @@ fn parse_header(backup: &str, text: &str) -> Result<BackupHeader, ArchiveReadErr
     let damaged = |_| ArchiveReadError::Damaged(backup.to_owned());
     let CommonHeaderFields { format, djdns: version, data_format } =
         serde_json::from_str(text).map_err(damaged)?;
-    if format != FORMAT_VERSION || data_format > DATA_FORMAT {
+    if format != FORMAT_VERSION || data_format > djdns_datadir::FORMAT {
         return Err(ArchiveReadError::Newer { file: backup.to_owned(), version });
     }
     serde_json::from_str(text).map_err(damaged)
@@ -451,7 +450,7 @@ mod tests {
         let newer = BackupHeader { format: 2, djdns: "9.1".to_owned(), ..about() };
         let said = found(&written(&newer, &[])).unwrap_err();
         assert!(said.contains("a newer djdns (9.1)"), "{said}");
-        let newer = BackupHeader { data_format: DATA_FORMAT + 1, ..about() };
+        let newer = BackupHeader { data_format: djdns_datadir::FORMAT + 1, ..about() };
         let said = found(&written(&newer, &[])).unwrap_err();
         assert!(said.contains("a newer djdns"), "{said}");
     }

@@ -6,8 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_datadir::write::hand_over;
 use djdns_os::{permissions, privileges, users};
-use djdns_store::backup::hand_over;
 
 use crate::{
     Client, ClientError, Result, keys::ring::Keyring, location::LocationSource,
@@ -48,7 +48,7 @@ impl SudoUser {
     ) -> Result<T> {
         self.create_key_dir()?;
         let outcome = action(&self.client(client));
-        hand_over(&self.key_dir).map_err(anyhow::Error::from)?;
+        hand_over(&self.key_dir)?;
         outcome
     }
 

@@ -152,7 +152,7 @@ impl Client {
         let key = if self.daemon_runs().ok()? {
             self.node_key()?
         } else {
-            djdns_node::key::read_existing_public_key(&self.location().ok()?.data_dir)?
+            djdns_datadir::read_node_key(&self.location().ok()?.data_dir)?
         };
         Some(key.raw())
     }

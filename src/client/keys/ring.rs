@@ -11,7 +11,6 @@ use djdns_base::key::PublicKey;
 use djdns_os::{
     file_names, file_system, pending_file::PendingFile, permissions, platform::Platform,
 };
-use djdns_store::disk::sync_dir;
 use zeroize::Zeroizing;
 
 use super::{
@@ -253,7 +252,7 @@ impl Keyring {
             |()| if key.path.exists() { file_system::remove_file(&key.path) } else { Ok(()) };
         let moved = file_system::rename_new(&key.path, to)
             .and_then(unlink)
-            .and_then(|()| sync_dir(&self.dir));
+            .and_then(|()| file_system::sync_dir(&self.dir));
         moved.map_err(|error| ClientError::from_file_error("renamed", &key.path, &error))?;
         self.known_keys();
         Ok(())

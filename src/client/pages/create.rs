@@ -5,12 +5,12 @@
 
 use djdns_api::{control::calls, error::note::ActionNote, text::root_names};
 use djdns_base::{id::Id, key::PublicKey, util::advice::advice};
-use djdns_dns::icann;
 use djdns_governance::founding;
 use djdns_os::{clock, random};
 use djdns_page::{
     entry::Rdata,
     genesis::{Genesis, Parameters, RawGenesis},
+    icann,
     name::Name,
     roster_rows,
 };

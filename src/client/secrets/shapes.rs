@@ -7,7 +7,7 @@ use std::{iter, ops::Range};
 
 use data_encoding::{BASE32_NOPAD, BASE64};
 use djdns_base::util::text_file;
-use djdns_store::files::{FileFormat, FileSpec, NODE_KEY};
+use djdns_datadir::files::{NODE_KEY_FILE, has_known_header};
 use memchr::memmem;
 
 use super::SecretKind;
@@ -38,10 +38,8 @@ pub(super) fn is_file_of(kind: SecretKind, name: &str, head: &[u8]) -> bool {
         // A tar archive begins with the name of its first file.
         Backup => head.starts_with(b"djdns-backup\0"),
         IdentityKey => head.starts_with(b"djdns-key "),
-        NodeKey => name == NODE_KEY.name,
-        DataFile => FileSpec::all().any(
-            |file| matches!(file.format, FileFormat::Framed(magic) if head.starts_with(&magic)),
-        ),
+        NodeKey => name == NODE_KEY_FILE,
+        DataFile => has_known_header(head),
         TransferKey => name.ends_with(".key") && is_base64_key(head),
         PrivateKey => is_binary_key(head),
         SitePassword => has_basic_auth_login(name, head) || is_htpasswd(head),

@@ -8,7 +8,6 @@ use std::{
     fs,
     net::SocketAddr,
     path::{self, Path, PathBuf},
-    sync::Arc,
 };
 
 use djdns_api::text::{
@@ -18,13 +17,9 @@ use djdns_api::text::{
 use djdns_config::{Config, ConfigError, limits::CONFIG_BYTES_MAX};
 use djdns_daemon::certificate;
 use djdns_os::{clock, path_error, permissions, port_owner, systemd};
-use djdns_store::{Store, disk::RealDisk};
 
 use super::SettingChange;
-use crate::{
-    Client, ClientError, Result, location::service_dir, session::read_env_var,
-    untouched::has_only_pristine_demo,
-};
+use crate::{Client, ClientError, Result, location::service_dir, session::read_env_var};
 
 /// The next text of a configuration file.
 pub(super) struct SettingsDraft<'a> {
@@ -147,7 +142,7 @@ impl SettingsDraft<'_> {
         let Some(new) = self.data_dir(config.data_dir.clone()) else { return Ok(()) };
         // An ordinary user cannot look into the service's directory.
         let is_service = Some(new.as_path()) == service_dir();
-        let has_node = new.join("pages").is_dir() || is_service && !djdns_node::is_new(&new);
+        let has_node = new.join("pages").is_dir() || is_service && !djdns_datadir::is_new(&new);
         if !has_node && let Some(cause) = find_data_dir_obstacle(&new) {
             return Err(self.to_refusal_error(text::describe_unusable_data_dir(&new, &cause)));
         }
@@ -160,7 +155,7 @@ impl SettingsDraft<'_> {
         let named = djdns_config::data_dir_despite_errors(Some(self.path), &read_env_var);
         let Some(old) = self.data_dir(named) else { return Ok(()) };
         let is_of_service = Some(old.as_path()) == service_dir();
-        let has_data = old.join("pages").is_dir() || is_of_service && !djdns_node::is_new(&old);
+        let has_data = old.join("pages").is_dir() || is_of_service && !djdns_datadir::is_new(&old);
         let is_same = old.canonicalize().is_ok_and(|old| new.canonicalize().ok() == Some(old));
         // A user's own file does not affect the service.
         if !has_data || is_same || is_of_service && !self.is_file_of_service() {
@@ -181,7 +176,7 @@ impl SettingsDraft<'_> {
         };
 
         // A service would keep the machine's DNS port, and its old directory.
-        if !is_of_service && !left.starts_at_boot && has_only_demonstration(&old) {
+        if !is_of_service && !left.starts_at_boot && djdns_datadir::demo::is_untouched(&old) {
             client.warn(text::warn_of_abandoned_demo(&left));
             return Ok(());
         }
@@ -220,11 +215,6 @@ fn dns_listeners(config: &Config) -> Vec<ConfiguredListener> {
         }
     }
     listeners
-}
-
-/// A new directory gets the demonstration again, so nothing is lost with such a directory.
-fn has_only_demonstration(dir: &Path) -> bool {
-    Store::open_read_only(Arc::new(RealDisk), dir).is_ok_and(|store| has_only_pristine_demo(&store))
 }
 
 fn inspect_dir(dir: &Path) -> DirState {

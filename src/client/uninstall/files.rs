@@ -7,26 +7,19 @@ use std::{
 
 use djdns_api::{
     text::error::action::UNINSTALLER_LOCK_HOLDER,
-    user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
+    user_files::{DAMAGED_SUFFIX, LOCK_FILE, NEW_SUFFIX, NOTICES_DIR, UserFile},
 };
 use djdns_base::key::PublicKey;
+use djdns_datadir::files;
 use djdns_os::{
     clock, file_system,
     lock_file::{LockError, LockFile},
 };
-use djdns_store::{atomic_file::NEW_SUFFIX, files::FileSpec};
 
 use crate::{ClientError, Result, session::LOCK_RETRY_DELAY};
 
-/// Hexadecimal digits in a row that make a name an id (choice: the shortest id in a file's name).
-const ID_DIGITS_MIN: usize = 16;
-
 /// Attempts to lock the data directory (choice: 30 s; a daemon closes its connections before it releases the lock).
 const LOCK_TRIES_MAX: usize = 1000;
-
-fn contains_hex_id(text: &str) -> bool {
-    text.split(|letter: char| !letter.is_ascii_hexdigit()).any(|run| run.len() >= ID_DIGITS_MIN)
-}
 
 /// Whether djdns has written the file at this path of the key directory, beside the keys.
 fn is_own_key_dir_file(dir: &Path, path: &str) -> bool {
@@ -82,38 +75,11 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
         )),
         LockError::Io(error) => ClientError::from_file_error("locked", &lock_file, &error),
     })?;
-    let is_declared = |folder: &str| {
-        let mut tops = FileSpec::all().filter_map(|file| file.name.split_once('/'));
-        folder.starts_with("restore.") || tops.any(|(top, _)| top == folder)
-    };
-    delete_own_files(dir, "", &is_declared, &|path| path != "lock" && is_data_file(path))?;
+    delete_own_files(dir, "", &files::is_own_folder, &|path| {
+        path != "lock" && files::is_own_file(path)
+    })?;
     drop(lock);
-    delete_own_files(dir, "", &is_declared, &is_data_file)
-}
-
-/// Whether djdns has written the file at this path of a data directory.
-///
-/// The data directory may be a folder that has other things too, so a declared pattern alone is not enough.
-fn is_data_file(path: &str) -> bool {
-    let path = path.strip_suffix(NEW_SUFFIX).unwrap_or(path);
-    let Some(declared) = FileSpec::for_path(path) else { return path == "mail.damaged" };
-    let original =
-        || path.split_once(".damaged-").map(|(name, _)| name).or(path.strip_suffix(".repaired"));
-    match path.split_once('/') {
-        _ if declared.name == path || path == "light/users" => true,
-        Some(("index", name)) => {
-            ["conf", "db"].contains(&name)
-                || name.starts_with("snap.")
-                || name.starts_with("blobs/")
-        }
-        Some(("restore.part" | "restore.whole" | "restore.old", rest)) => is_data_file(rest),
-        Some(("content" | "light" | "pages" | "sites" | "tasks" | "votes", rest))
-            if contains_hex_id(rest) =>
-        {
-            true
-        }
-        _ => original().is_some_and(is_data_file),
-    }
+    delete_own_files(dir, "", &files::is_own_folder, &files::is_own_file)
 }
 
 /// Deletes the files below `dir` whose paths pass `is_own`, and the folders that they leave empty. Returns what remains.
@@ -187,18 +153,5 @@ mod tests {
             delete_keys(dir.path(), &[]).unwrap(),
             ["dismissed.txt", "people"].map(|name| dir.path().join(name))
         );
-    }
-
-    #[test]
-    fn only_files_of_djdns_count_as_data() {
-        let own = "node.key light/users peers.new index/db pages/ID/log sites/ab/ID sites/versions content/ab/ID.tree \
-                   votes/ID-ID anchors.damaged-1 sites/versions.damaged-2 restore.old/pages/ID/log tasks/ID/out/a";
-        let foreign = "notes.txt notes.new sites/blog/index.html content/film.mp4 index/a.html tasks/todo \
-                       a.damaged-1 car.repaired restore.sh/a pages/ID/notes.txt pages/cv/log votes/2024.csv";
-        for (paths, expected) in [(own, true), (foreign, false)] {
-            for path in paths.split(' ') {
-                assert_eq!(is_data_file(&path.replace("ID", &"ab".repeat(32))), expected, "{path}");
-            }
-        }
     }
 }

@@ -1,6 +1,6 @@
 //! The session of one client: it passes each call to its handler, and keeps what lasts from one call to the next.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
 use djdns_api::{
     control::{
@@ -11,6 +11,7 @@ use djdns_api::{
     failure::Failure,
 };
 use djdns_base::features::FeatureList;
+use djdns_config::Config;
 use djdns_node::{Node, Progress, submit::held_ballots};
 use djdns_os::{control_socket, users};
 
@@ -30,7 +31,34 @@ pub struct NodeSession {
 }
 
 impl NodeSession {
-    /// A session for a client that has opened the data directory itself.
+    /// Opens the node of a data directory in this process. `holder` names the process in the directory's lock.
+    ///
+    /// It makes no seal that became due meanwhile. Otherwise every copy of a data directory that a command
+    /// only reads would fork its pages.
+    ///
+    /// # Errors
+    /// As [`Node::open`].
+    pub fn open(
+        features: FeatureList,
+        dir: &Path,
+        holder: &str,
+        progress: Progress,
+    ) -> anyhow::Result<NodeSession> {
+        Node::open(features, dir, holder, progress).map(NodeSession::offline)
+    }
+
+    /// Applies the settings that matter to a node without a daemon.
+    pub fn apply_settings(&self, config: &Config) {
+        self.node.set_content_max(config.content.bytes_max());
+        self.node.apply_feature_settings(config);
+    }
+
+    /// What the opening of the node has to tell the user. A call that needs a damaged page reports that itself.
+    pub fn opening_notices(&self) -> Vec<String> {
+        self.node.notices_except_damage()
+    }
+
+    /// A session with a node that no daemon serves.
     pub fn offline(node: Arc<Node>) -> NodeSession {
         NodeSession::new(node, None)
     }

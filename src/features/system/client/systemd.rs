@@ -719,7 +719,7 @@ pub(super) fn unit_runs_data_dir(data_dir: &Path) -> bool {
 pub(crate) fn missing_data_dir() -> Option<PathBuf> {
     let record = ServiceRecord::load(&FilesystemRoot::new(Path::new("/"))).ok()??;
     let data_dir = PathBuf::from(record.data_dir);
-    (matches!(record.daemon, DaemonUnitKind::Own { .. }) && djdns_node::is_new(&data_dir))
+    (matches!(record.daemon, DaemonUnitKind::Own { .. }) && djdns_datadir::is_new(&data_dir))
         .then_some(data_dir)
 }
 

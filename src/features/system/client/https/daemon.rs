@@ -23,7 +23,7 @@ pub(crate) struct GatewayDaemonInfo {
 impl GatewayDaemonInfo {
     /// `None` if the directory has no node. Fails if its daemon has another version.
     fn from_data_dir(data_dir: &Path) -> Result<Option<GatewayDaemonInfo>> {
-        let Some(data_dir) = data_dir.canonicalize().ok().filter(|dir| !djdns_node::is_new(dir))
+        let Some(data_dir) = data_dir.canonicalize().ok().filter(|dir| !djdns_datadir::is_new(dir))
         else {
             return Ok(None);
         };

@@ -87,7 +87,7 @@ fn canonicalize_path(path: &Path) -> PathBuf {
 /// The service gets access to everything in the directory, so a mistyped path must not pass.
 pub(crate) fn check_data_dir(dir: &Path) -> Result<()> {
     let has_files = dir.read_dir().is_ok_and(|mut entries| entries.next().is_some());
-    match has_files && djdns_node::is_new(dir) {
+    match has_files && djdns_datadir::is_new(dir) {
         true => Err(ClientError::refused(format!(
             "{} has files, but no pages\nChoose a data directory of djdns, or an empty directory",
             dir.display()

@@ -67,7 +67,7 @@ pub(crate) fn write_files(
 /// Creates the data directory as its user. The service never does that, because a missing directory may only be unmounted.
 pub(crate) fn create_data_dir(record: &ServiceRecord) -> anyhow::Result<()> {
     let DaemonUnitKind::Own { user, group, .. } = record.daemon else { return Ok(()) };
-    if !djdns_node::is_new(record.data_dir.as_ref()) {
+    if !djdns_datadir::is_new(record.data_dir.as_ref()) {
         return Ok(());
     }
 
@@ -216,7 +216,7 @@ pub(crate) fn start_user_daemon(record: &ServiceRecord) -> bool {
     by_command.envs(home_dir(*user).map(|home| ("HOME", home)));
     by_command.args(["serve", "--background", "--data-dir", &record.data_dir]).args(options);
 
-    let has_node = !djdns_node::is_new(record.data_dir.as_ref());
+    let has_node = !djdns_datadir::is_new(record.data_dir.as_ref());
     runs()
         || has_node
             && [by_unit, by_command].iter_mut().any(|start| run_command(start).is_ok() && runs())
