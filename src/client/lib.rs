@@ -1,7 +1,7 @@
 //! The actions of a user: identity keys and signing, founding and joining, proposals and votes, backups and notices.
 //!
 //! It parses no command line, prints nothing and reads no terminal. It reaches an open node only by calls, also in its own process.
-//! Without a node, it works on a data directory through [`djdns_datadir`].
+//! Without a node, it works on a data directory through `datadir`. Only `uninstall` deletes that directory itself.
 //!
 //! The root crate's `Client` forwards to this crate's [`Client`], and has the documentation for other programs.
 
