@@ -3,7 +3,6 @@
 pub mod advice;
 pub mod backoff;
 pub mod chunks;
-pub mod crypto_provider;
 pub mod extensions;
 pub mod folding;
 pub mod memo;

@@ -28,11 +28,12 @@ use data_encoding::BASE64;
 use djdns_api::problem::DaemonProblem;
 use djdns_base::{
     time::Timestamp,
-    util::{crypto_provider::crypto_provider, mutex::lock, text_file},
+    util::{mutex::lock, text_file},
 };
 use djdns_config::{file, tls::CertificateFiles};
 use djdns_dns::{Places, Tls, encrypted::TlsError};
 use djdns_os::{
+    crypto_provider::crypto_provider,
     file_system,
     permissions::{create_private, create_public, exposed_mode, private_command},
 };

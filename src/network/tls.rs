@@ -6,10 +6,8 @@
 
 use std::sync::Arc;
 
-use djdns_base::{
-    key::{KeyRefusal, PublicKey, RawKey, SecretKey},
-    util::crypto_provider::crypto_provider,
-};
+use djdns_base::key::{KeyRefusal, PublicKey, RawKey, SecretKey};
+use djdns_os::crypto_provider::crypto_provider;
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError,

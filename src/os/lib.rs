@@ -1,4 +1,5 @@
-//! Everything that differs between Linux, macOS and Windows, the real clock and randomness, and the shared tokio runtime.
+//! Everything that differs between Linux, macOS and Windows, the real clock and randomness, the cryptography of TLS, and the shared
+//! tokio runtime.
 //!
 //! It knows nothing of pages, DNS or peers.
 //!
@@ -35,6 +36,7 @@ pub mod change_notices;
 pub mod clock;
 pub mod confinement;
 pub mod control_socket;
+pub mod crypto_provider;
 pub mod descriptors;
 pub mod desktop;
 #[cfg(unix)]

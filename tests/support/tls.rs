@@ -2,5 +2,5 @@
 
 /// The cryptography that djdns is built with.
 pub fn crypto_provider() -> std::sync::Arc<rustls::crypto::CryptoProvider> {
-    djdns_base::util::crypto_provider::crypto_provider().into()
+    djdns_os::crypto_provider::crypto_provider().into()
 }

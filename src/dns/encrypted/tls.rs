@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use djdns_base::util::crypto_provider::crypto_provider;
+use djdns_os::crypto_provider::crypto_provider;
 use quinn::crypto::rustls::QuicServerConfig;
 use tokio_rustls::rustls::{
     self, ServerConfig,

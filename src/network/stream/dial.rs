@@ -9,9 +9,8 @@ use std::{
 };
 
 use anyhow::{Context as _, bail};
-use djdns_base::util::crypto_provider::crypto_provider;
 use djdns_beacon::{scope::is_global, web_address::WebAddress};
-use djdns_os::root_certificates;
+use djdns_os::{crypto_provider::crypto_provider, root_certificates};
 use futures_util::future::select_ok;
 use http::{Request, StatusCode, Uri, header};
 use hyper::client::conn::http1;

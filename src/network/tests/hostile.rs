@@ -4,7 +4,8 @@
 
 use std::sync::atomic::Ordering;
 
-use djdns_base::{time::MonotonicClock, util::crypto_provider::crypto_provider};
+use djdns_base::time::MonotonicClock;
+use djdns_os::crypto_provider::crypto_provider;
 use quinn::{Connection, Endpoint, RecvStream, SendStream, TransportConfig};
 use rustls::{
     pki_types::{CertificateDer, PrivateKeyDer},

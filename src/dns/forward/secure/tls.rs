@@ -11,8 +11,8 @@ use std::{
     },
 };
 
-use djdns_base::{time::Timestamp, util::crypto_provider::crypto_provider};
-use djdns_os::root_certificates;
+use djdns_base::time::Timestamp;
+use djdns_os::{crypto_provider::crypto_provider, root_certificates};
 use djdns_page::name::Name;
 use tokio::net::TcpStream;
 use tokio_rustls::{

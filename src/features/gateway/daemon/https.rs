@@ -15,12 +15,15 @@ use djdns_api::{
     features::gateway::{HttpsProblem, HttpsReport},
     limits::TEXT_FILE_BYTES_MAX,
 };
-use djdns_base::util::{crypto_provider::crypto_provider, mutex::lock};
+use djdns_base::util::mutex::lock;
 use djdns_config::file;
 use djdns_daemon::handle::DaemonHandle;
 use djdns_dns::View;
 use djdns_node::Node;
-use djdns_os::{clock, platform::Platform, port_helper, runtime, sockets::is_address_missing};
+use djdns_os::{
+    clock, crypto_provider::crypto_provider, platform::Platform, port_helper, runtime,
+    sockets::is_address_missing,
+};
 use djdns_page::name::Name;
 use djdns_web::WebLookupResult;
 use rustls::{

@@ -4,8 +4,7 @@ use std::sync::LazyLock;
 
 use data_encoding::HEXLOWER;
 use djdns_api::features::services::{url::UrlHost, visit::ServiceFault};
-use djdns_base::util::crypto_provider::crypto_provider;
-use djdns_os::{root_certificates, runtime::spawn_blocking};
+use djdns_os::{crypto_provider::crypto_provider, root_certificates, runtime::spawn_blocking};
 use djdns_web::http::dane;
 use rustls::{
     CertificateError, RootCertStore,

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use djdns_base::util::crypto_provider::crypto_provider;
+use djdns_os::crypto_provider::crypto_provider;
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
     client::{

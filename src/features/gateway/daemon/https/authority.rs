@@ -212,7 +212,7 @@ impl LeafSigner {
 
 #[cfg(test)]
 mod tests {
-    use djdns_base::util::crypto_provider::crypto_provider;
+    use djdns_os::crypto_provider::crypto_provider;
     use rustls::{
         RootCertStore,
         client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
