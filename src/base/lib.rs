@@ -1,4 +1,4 @@
-//! Ids, keys, times, and the small helpers that several crates share.
+//! Ids, keys, times, the plain terms of connections between nodes, and the small helpers that several crates share.
 //!
 //! It knows nothing of pages, and uses no clock, randomness, files or sockets.
 
@@ -10,6 +10,7 @@ pub mod key;
 pub mod limits;
 pub mod time;
 pub mod util;
+pub mod wire;
 
 /// Whether the compiler optimises this build. The dev profile has no debug assertions, so they do not show that.
 pub const IS_OPTIMISED: bool = !cfg!(unoptimised);

@@ -46,3 +46,8 @@ pub const REQUEST_BYTES_MAX: usize = 64 * KIB;
 pub const NOTE_BYTES_MAX: usize = 4 * MIB;
 
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Open requests to one peer (choice).
+pub const ASKS_PER_PEER_MAX: usize = 8;
+/// The least rate of a connection on which a transfer continues (N6, choice: an eighth of a throttled mobile plan).
+pub(crate) const TRANSFER_BYTES_PER_SECOND_MIN: u64 = 1000;

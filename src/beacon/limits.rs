@@ -51,3 +51,12 @@ pub const HOSTS_PER_REFERRAL: usize = 4;
 /// The length of a web address, and how many are stored, sent in one response, and in use for one page (choice).
 pub(crate) const WEB_ADDRESS_BYTES_MAX: usize = 200;
 pub const WEB_ADDRESSES_SENT_MAX: usize = 4;
+
+// Connections between nodes (N1, N6).
+/// Connections opened by this node, at a time: a share that peers cannot fill (N7).
+pub const NETWORK_OUTBOUND_MAX: usize = 64;
+/// The longest time for a handshake with the first messages after it (choice: three losses of a
+/// packet, RFC 9002 section 6.2).
+pub const NETWORK_HANDSHAKE_TIME: Duration = Duration::from_secs(10);
+/// A stream ends if no packet is read or written for this long (choice: more than the longest pause between keep-alives).
+pub const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(45);

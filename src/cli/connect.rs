@@ -4,8 +4,8 @@ use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::report::peers::ConnectReport;
 use djdns_api::{report::peers::DialledAddress, text::peers::display_host};
+use djdns_base::wire::connection_path::is_relayed;
 use djdns_client::Result;
-use djdns_sync::introduction::is_relayed;
 
 use super::{context::CommandContext, output};
 

@@ -12,11 +12,11 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     util::{pasted, people::DisplayNames},
+    wire::connection_path::ConnectionPath,
 };
 use djdns_beacon::{Code, web_address::WebAddress};
 use djdns_config::peers::Contact;
 use djdns_os::clock;
-use djdns_sync::introduction::ConnectionPath;
 
 use super::{
     dht_entry,

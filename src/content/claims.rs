@@ -125,7 +125,7 @@ mod tests {
         };
 
         let bytes = encode_request(files(16));
-        assert!(djdns_sync::request_kind::RequestKind::Content.matches(&bytes));
+        assert!(djdns_base::wire::request_kind::RequestKind::Content.matches(&bytes));
         assert_eq!(decode_request(&bytes), Some(files(16)));
 
         assert_eq!(decode_request(&encode_request(files(9))), None);

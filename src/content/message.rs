@@ -209,7 +209,7 @@ mod tests {
             Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 16].into()) }),
         ] {
             let bytes = request.encode();
-            assert!(djdns_sync::request_kind::RequestKind::Content.matches(&bytes));
+            assert!(djdns_base::wire::request_kind::RequestKind::Content.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
             assert!(djdns_sync::message::Request::decode(&bytes).is_err());
         }

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use djdns_base::util::rate_limiter::Rate;
-use djdns_sync::limits::{NETWORK_HANDSHAKE_TIME, NETWORK_OUTBOUND_MAX};
+use djdns_beacon::limits::{NETWORK_HANDSHAKE_TIME, NETWORK_OUTBOUND_MAX};
 
 use crate::limits::{
     NETWORK_ANSWERS_BYTES, NETWORK_ASK_BURST, NETWORK_ASK_RATE, NETWORK_HALF_OPEN_EASY,

@@ -17,9 +17,9 @@ use data_encoding::HEXLOWER;
 use djdns_base::{
     time::Tick,
     util::{mutex::lock, rate_limiter::RateLimiter},
+    wire::request_kind::RequestKind,
 };
 use djdns_os::{runtime, runtime::spawn_blocking};
-use djdns_sync::request_kind::RequestKind;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc},

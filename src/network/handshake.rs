@@ -6,9 +6,8 @@
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, wire::connection_path::ConnectionPath};
 use djdns_os::runtime;
-use djdns_sync::introduction::ConnectionPath;
 use quinn::{Connection, ConnectionError, Endpoint, Incoming, RecvStream, SendStream};
 use tokio::{
     task::JoinSet,

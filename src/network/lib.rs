@@ -27,10 +27,10 @@ use djdns_base::{
     key::{PublicKey, SecretKey},
     time::{MonotonicClock, Tick},
     util::extensions::Extensions,
+    wire::{ResponseProgress, connection_path::is_relayed},
 };
 use djdns_beacon::limits::INTRODUCTION_PORT_MIN;
 use djdns_os::runtime;
-use djdns_sync::{ResponseProgress, introduction::is_relayed};
 use futures_util::future::BoxFuture;
 use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
 use tokio::{sync::Semaphore, time::timeout};

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use djdns_base::limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB};
-use djdns_sync::limits::{NETWORK_HANDSHAKE_TIME, NETWORK_OUTBOUND_MAX};
+use djdns_beacon::limits::{NETWORK_HANDSHAKE_TIME, NETWORK_OUTBOUND_MAX};
 
 /// Packets of a probe, and the timeout of each (choice).
 pub(crate) const PROBE_TRIES: usize = 2;

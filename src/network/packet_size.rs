@@ -8,9 +8,8 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_base::{key::PublicKey, util::mutex::lock, wire::connection_path::ConnectionPath};
 use djdns_os::runtime;
-use djdns_sync::introduction::ConnectionPath;
 use tokio::time::sleep;
 
 use super::{

@@ -5,10 +5,9 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use djdns_base::time::Tick;
-use djdns_beacon::scope::is_global;
+use djdns_base::{time::Tick, wire::connection_path::ConnectionPath};
+use djdns_beacon::{limits::NETWORK_HANDSHAKE_TIME, scope::is_global};
 use djdns_os::refused_sends::{SendRefusal, is_on_link};
-use djdns_sync::{introduction::ConnectionPath, limits::NETWORK_HANDSHAKE_TIME};
 
 use super::Network;
 use crate::limits::{REFUSED_ADDRESS_RETENTION, REFUSED_ADDRESSES_MAX};

@@ -2,7 +2,7 @@
 //!
 //! Such a connection is the same QUIC, whose TLS proves the keys. It runs on an endpoint of its own, whose socket is the
 //! [`StreamSocket`]. The addresses of that socket stay in this module. Everywhere else the peer has the IP address of the
-//! stream's other end, and the port [`STREAM_PORT`](djdns_sync::introduction::STREAM_PORT).
+//! stream's other end, and the port [`STREAM_PORT`](djdns_base::wire::connection_path::STREAM_PORT).
 
 pub mod dial;
 mod socket;
@@ -15,8 +15,8 @@ use std::{
 
 use bytes::Bytes;
 use djdns_base::key::{PublicKey, SecretKey};
+use djdns_beacon::limits::STREAM_IDLE_TIMEOUT;
 use djdns_os::runtime;
-use djdns_sync::limits::*;
 use futures_util::{
     SinkExt as _, StreamExt as _,
     stream::{SplitSink, SplitStream},

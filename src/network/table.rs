@@ -9,9 +9,10 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-use djdns_base::{key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_base::{
+    key::PublicKey, time::Tick, util::mutex::lock, wire::connection_path::ConnectionPath,
+};
 use djdns_os::runtime;
-use djdns_sync::introduction::ConnectionPath;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 
 use super::{

@@ -2,8 +2,7 @@
 
 use std::{pin::Pin, time::Duration};
 
-use djdns_base::time::Tick;
-use djdns_sync::transfer_timeout::TransferTimeout;
+use djdns_base::{time::Tick, wire::transfer_timeout::TransferTimeout};
 use quinn::Connection;
 use tokio::time::timeout;
 

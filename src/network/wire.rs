@@ -9,7 +9,7 @@
 //! notices   0x01  ( length:u32  bytes )…
 //! ```
 
-use djdns_sync::ResponseProgress;
+use djdns_base::wire::ResponseProgress;
 
 use crate::limits::{NETWORK_BUFFER_BYTES, NETWORK_NOTICE_BYTES_MAX, NETWORK_REQUEST_BYTES_MAX};
 

@@ -6,12 +6,12 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, wire::connection_path::ConnectionPath};
+use djdns_beacon::limits::NETWORK_HANDSHAKE_TIME;
 use djdns_network::{ConnectError, Network, Peer, PeerLook, limits::NETWORK_ADDRESSES_TRIED_MAX};
 use djdns_node::root_names::local_networks;
 use djdns_os::{clock, random};
 use djdns_page::reverse_name;
-use djdns_sync::{introduction::ConnectionPath, limits::NETWORK_HANDSHAKE_TIME};
 use tokio::task::JoinSet;
 
 use super::{PeersContext, reachability::as_public_ipv4};

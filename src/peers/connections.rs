@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, wire::request_kind::RequestKind};
 use djdns_network::{CloseReason, ConnectionHandler, Misbehaviour, Peer};
 use djdns_node::{
     flow,
@@ -13,7 +13,7 @@ use djdns_node::{
     petitions::{outbox, polls},
 };
 use djdns_os::clock;
-use djdns_sync::{Input, parent_report::ParentReport, request_kind::RequestKind};
+use djdns_sync::{Input, parent_report::ParentReport};
 
 use super::{PeersContext, hooks, lock};
 

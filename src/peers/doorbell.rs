@@ -18,6 +18,7 @@ use djdns_base::{
     key::{PublicKey, SecretKey},
     limits::MEETING_PUNCH_DURATION,
     time::Tick,
+    wire::connection_path::ConnectionPath,
 };
 use djdns_beacon::{Beacon, hints::ConnectionHints, limits::*};
 use djdns_discovery::{
@@ -27,7 +28,7 @@ use djdns_discovery::{
 use djdns_network::{Peer, PeerLook, limits::*};
 use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_sync::{
-    introduction::{ConnectionPath, IntroductionLimiter, IntroductionTarget},
+    introduction::{IntroductionLimiter, IntroductionTarget},
     limits::*,
 };
 use futures_util::future::{join_all, join3};

@@ -2,12 +2,15 @@
 
 use std::{sync::Mutex, time::Duration};
 
-use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_base::{
+    key::PublicKey,
+    util::mutex::lock,
+    wire::{ResponseProgress, request_kind::RequestKind},
+};
 use djdns_network::{AskError, Network, ProgressCallback};
 use djdns_os::clock;
 use djdns_sync::{
-    AskFailed, Input, RequestId, ResponseProgress, SMALL_PAGE_RESPONSE_BYTES_MAX,
-    limits::ASK_PATIENCE, request_kind::RequestKind,
+    AskFailed, Input, RequestId, SMALL_PAGE_RESPONSE_BYTES_MAX, limits::ASK_PATIENCE,
 };
 use tokio::{sync::oneshot, time::sleep};
 

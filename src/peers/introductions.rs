@@ -8,15 +8,15 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, wire::connection_path::ConnectionPath};
 use djdns_beacon::Beacon;
 use djdns_network::{ConnectError, Peer, PeerLook};
 use djdns_os::clock;
 use djdns_sync::{
     PeerSource,
     introduction::{
-        ANSWER_BYTES_MAX, ConnectionPath, DialStep, IntroducedNode, IntroductionLimiter,
-        IntroductionRequest, IntroductionTarget,
+        ANSWER_BYTES_MAX, DialStep, IntroducedNode, IntroductionLimiter, IntroductionRequest,
+        IntroductionTarget,
     },
     limits::*,
 };

@@ -10,8 +10,8 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
-use djdns_sync::{Input, RequestId, ResponseProgress, SourceReport, SyncEngine};
+use djdns_base::{id::Id, key::PublicKey, util::mutex::lock, wire::ResponseProgress};
+use djdns_sync::{Input, RequestId, SourceReport, SyncEngine};
 use tokio::sync::oneshot;
 
 use crate::limits::{JOBS_LOOKS_MAX, JOBS_NOTICES_BYTES_MAX};

@@ -7,7 +7,7 @@ use std::{
 };
 
 pub(super) use djdns_api::peers::{Reachability, RouterKind};
-use djdns_base::{key::PublicKey, time::Tick};
+use djdns_base::{key::PublicKey, time::Tick, wire::connection_path::ConnectionPath};
 use djdns_beacon::{Beacon, limits::*};
 use djdns_discovery::{
     dht::{
@@ -20,11 +20,7 @@ use djdns_discovery::{
 use djdns_network::{Network, Peer, limits::*};
 use djdns_os::{clock, random, runtime::spawn_blocking};
 use djdns_page::{codec, codec::tagged};
-use djdns_sync::{
-    NetworkGroup,
-    introduction::{ConnectionPath, IntroductionLimiter},
-    limits::*,
-};
+use djdns_sync::{NetworkGroup, introduction::IntroductionLimiter, limits::*};
 use futures_util::future::join_all;
 use tokio::{
     sync::Notify,

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::report::connections::PeerRoute;
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, wire::connection_path::ConnectionPath};
 use djdns_network::Network;
-use djdns_sync::introduction::ConnectionPath;
 
 use super::PeersService;
 

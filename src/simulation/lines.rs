@@ -5,11 +5,12 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::time::Tick;
-use djdns_peers::limits::REQUEST_PROGRESS_INTERVAL;
-use djdns_sync::{
-    AskFailed, Input, Moment, RequestId, ResponseProgress, transfer_timeout::TransferTimeout,
+use djdns_base::{
+    time::Tick,
+    wire::{ResponseProgress, transfer_timeout::TransferTimeout},
 };
+use djdns_peers::limits::REQUEST_PROGRESS_INTERVAL;
+use djdns_sync::{AskFailed, Input, Moment, RequestId};
 
 use super::{ScenarioWorld, ScheduledEvent};
 

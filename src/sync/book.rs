@@ -25,6 +25,7 @@ use djdns_base::{
     key::PublicKey,
     time::{Tick, to_millis},
     util::backoff::Backoff,
+    wire::connection_path::ConnectionPath,
 };
 use djdns_beacon::Beacon;
 pub use group::NetworkGroup;
@@ -32,7 +33,7 @@ pub(crate) use web::WebAddressEntry;
 pub use web::{WebAddressBook, WebAddressSource};
 
 use super::{Moment, PeerSource};
-use crate::{introduction::ConnectionPath, limits::*};
+use crate::limits::*;
 
 /// The known nodes.
 #[derive(Clone, Debug)]

@@ -10,6 +10,7 @@ use djdns_base::{
     key::PublicKey,
     time::{Tick, to_millis},
     util::rate_limiter::{Rate, RateLimiter},
+    wire::connection_path::is_relayed,
 };
 use djdns_beacon::Beacon;
 use djdns_page::entry::Rdata;
@@ -533,8 +534,7 @@ impl SyncEngine {
     /// Sends this node's beacon to the relayed peers, which then try its new addresses (N11).
     fn greet_relayed_peers(&mut self) {
         let peers = self.manager.peers.iter().map(|(key, peer)| (*key, peer.address));
-        let relayed: Vec<_> =
-            peers.filter(|(_, at)| super::introduction::is_relayed(*at)).collect();
+        let relayed: Vec<_> = peers.filter(|(_, at)| is_relayed(*at)).collect();
         for (key, address) in relayed {
             self.send_greeting(&key, address, true);
         }

@@ -177,33 +177,6 @@ impl IntroductionRequest {
     }
 }
 
-/// The port in the address of a peer whose packets travel in a stream (N17). No service has it.
-pub const STREAM_PORT: u16 = 4;
-
-/// How the packets of a connection travel. A connection replaces a connection of an earlier way.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ConnectionPath {
-    Relay,
-    Stream,
-    /// Only such a peer can be called at its address, and sees the address of this node.
-    Udp,
-}
-
-impl ConnectionPath {
-    pub fn from_address(peer: SocketAddr) -> ConnectionPath {
-        match peer.port() {
-            0 => ConnectionPath::Relay,
-            STREAM_PORT => ConnectionPath::Stream,
-            _ => ConnectionPath::Udp,
-        }
-    }
-}
-
-/// Whether the address of a peer is that of its relay, which the port 0 marks (N11). No node can be called there.
-pub fn is_relayed(address: SocketAddr) -> bool {
-    ConnectionPath::from_address(address) == ConnectionPath::Relay
-}
-
 /// From how far an address is reached: this machine, a private network, or the internet. `None`: no node has it.
 fn address_scope(ip: IpAddr) -> Option<u8> {
     let ip = ip.to_canonical();
@@ -286,10 +259,9 @@ impl DialSequence {
 
 #[cfg(test)]
 mod tests {
-    use djdns_base::key::SecretKey;
+    use djdns_base::{key::SecretKey, wire::request_kind::RequestKind};
 
     use super::*;
-    use crate::request_kind::RequestKind;
 
     const EXPIRES: u64 = 1_800_000_000;
 

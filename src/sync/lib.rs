@@ -23,6 +23,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::{Tick, Timestamp},
+    wire::ResponseProgress,
 };
 use djdns_beacon::{Beacon, web_address::WebAddress};
 use djdns_governance::{
@@ -82,7 +83,6 @@ mod peer_state;
 mod proof_request;
 pub mod proofs;
 mod reconcile;
-pub mod request_kind;
 mod response_meter;
 mod rounds;
 mod seal_delta;
@@ -92,7 +92,6 @@ mod small_page;
 mod snapshot;
 mod stall;
 mod timers;
-pub mod transfer_timeout;
 mod want_list;
 
 pub use book::{
@@ -110,7 +109,6 @@ pub use masking::Direction;
 pub use page_lookup::LookupTerms;
 pub use peer_state::is_seal_due;
 pub use reconcile::{open_set, open_set_with};
-pub use response_meter::ResponseProgress;
 pub use serve::{SharedPeerData, answer};
 pub use small_page::{
     RESPONSE_BYTES_MAX as SMALL_PAGE_RESPONSE_BYTES_MAX, SmallPage, respond as small_page_response,

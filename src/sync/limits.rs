@@ -48,9 +48,6 @@ const _: () = assert!(SEAL_IDS_MAX * LISTED_ID_BYTES + 100_000 <= ANSWER_BYTES_M
 /// The memory for the seats of a ladder that is being fetched (N20, choice: about 300,000 different seats).
 pub(crate) const LADDER_MEMORY_MAX: usize = 256 * MIB;
 
-/// A stream ends if no packet is read or written for this long (choice: more than the longest pause between keep-alives).
-pub const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(45);
-
 pub(crate) const WEB_ADDRESSES_MAX: usize = 32;
 pub(crate) const PAGE_STREAMS_MAX: usize = 2;
 /// How long UDP is tried alone (choice: two handshakes on a slow line).

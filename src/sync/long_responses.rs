@@ -161,7 +161,7 @@ fn may_duplicate_response(second: &Request, first: &Request) -> bool {
 mod tests {
     use std::net::SocketAddr;
 
-    use djdns_base::key::SecretKey;
+    use djdns_base::{key::SecretKey, wire::ResponseProgress};
 
     use super::*;
     use crate::{
@@ -169,7 +169,6 @@ mod tests {
         dialling::PeerLinkState,
         message::{Standing, StatementsRequest},
         peer_state::PeerState,
-        response_meter::ResponseProgress,
     };
 
     const MEGABYTE: u64 = 1_000_000;

@@ -164,14 +164,13 @@ fn salted_key_hash(salt: &[u8; MEMBERSHIP_SALT_BYTES], key: &PublicKey) -> Id {
 
 #[cfg(test)]
 mod tests {
-    use djdns_base::key::SecretKey;
+    use djdns_base::{key::SecretKey, wire::request_kind::RequestKind};
     use djdns_page::{
         genesis::{Parameters, RawGenesis},
         roster_rows,
     };
 
     use super::*;
-    use crate::request_kind::RequestKind;
 
     const SALT: [u8; MEMBERSHIP_SALT_BYTES] = [7; MEMBERSHIP_SALT_BYTES];
 

@@ -1,6 +1,8 @@
 //! Greetings, clock comparison and peer exchange (D5, D6).
 
-use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
+use djdns_base::{
+    id::Id, key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath,
+};
 use djdns_beacon::Beacon;
 
 use super::{
@@ -8,7 +10,7 @@ use super::{
     engine::SyncEngine,
     message::{Hello, Request},
 };
-use crate::{introduction::ConnectionPath, limits::*};
+use crate::limits::*;
 
 impl SyncEngine {
     /// Handles the greeting of a peer.

@@ -12,11 +12,13 @@ use std::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
+    limits::ASKS_PER_PEER_MAX,
     time::{Tick, to_millis},
     util::{
         backoff::Backoff,
         rate_limiter::{Rate, RateLimiter},
     },
+    wire::ResponseProgress,
 };
 use djdns_beacon::Beacon;
 use rand_xoshiro::{
@@ -31,7 +33,7 @@ use super::{
     dialling::PeerLinkState,
     message::{Notice, Request},
     named_nodes::{NamedBy, NamedNodes},
-    response_meter::{ResponseMeter, ResponseProgress},
+    response_meter::ResponseMeter,
 };
 use crate::limits::*;
 

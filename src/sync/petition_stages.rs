@@ -90,8 +90,9 @@ impl StagesResponse {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::wire::request_kind::RequestKind;
+
     use super::*;
-    use crate::request_kind::RequestKind;
 
     /// G13 refuses: a request for too many petitions, and a response with another number of stages.
     #[test]

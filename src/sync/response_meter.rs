@@ -2,21 +2,17 @@
 
 use std::time::Duration;
 
-use djdns_base::time::{Tick, to_millis};
+use djdns_base::{
+    time::{Tick, to_millis},
+    wire::{ResponseProgress, transfer_timeout::TransferTimeout},
+};
 
-use super::{RequestId, transfer_timeout::TransferTimeout};
+use super::RequestId;
 
 /// A response is long if its rest takes more than this (choice: cancelling a shorter one saves next to nothing).
 const LONG_RESPONSE_THRESHOLD: Duration = Duration::from_secs(3);
 /// Added to the patience for a peer's first bytes (choice: the largest request, on a slow line that it shares).
 const REQUEST_SEND_ALLOWANCE: Duration = Duration::from_secs(20);
-
-/// How much of a response has arrived. Both are zero before its first byte.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ResponseProgress {
-    pub received_bytes: u64,
-    pub announced_bytes: u64,
-}
 
 /// The measurement of one response.
 #[derive(Clone, Copy, Debug)]

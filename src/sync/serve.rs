@@ -13,6 +13,7 @@ use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
     util::mutex::lock,
+    wire::request_kind::RequestKind,
 };
 use djdns_beacon::Beacon;
 use djdns_governance::{covered::is_covered, limits::*, seal::SealRecord, snapshot::Window};
@@ -35,7 +36,6 @@ use super::{
         OpenAnswer, Parts, Request, Standing, StatementsRequest, WindowRequest, write_items,
     },
     named_nodes::NamedNodes,
-    request_kind::RequestKind,
     seal_delta,
     seals::{batch_operations, statement_kind},
 };

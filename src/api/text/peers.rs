@@ -5,8 +5,7 @@ use std::{
     net::SocketAddr,
 };
 
-use djdns_base::util::plural::format_count;
-use djdns_sync::introduction::ConnectionPath;
+use djdns_base::{util::plural::format_count, wire::connection_path::ConnectionPath};
 
 use super::display_domain;
 use crate::{

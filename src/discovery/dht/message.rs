@@ -59,7 +59,7 @@ pub fn read_nodes(answer: &[u8], peer: SocketAddr) -> Vec<SocketAddrV4> {
 
 #[cfg(test)]
 mod tests {
-    use djdns_sync::request_kind::RequestKind;
+    use djdns_base::wire::request_kind::RequestKind;
 
     use super::*;
 

@@ -133,7 +133,7 @@ mod tests {
             Request::Fetch(fetch),
         ] {
             let bytes = request.encode();
-            assert!(djdns_sync::request_kind::RequestKind::Agents.matches(&bytes));
+            assert!(djdns_base::wire::request_kind::RequestKind::Agents.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
         }
         assert_eq!(Request::decode(&[0x92, 21, 1]), None);

@@ -10,9 +10,10 @@ use std::{
 };
 
 use bytes::Bytes;
-use djdns_base::{key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_base::{
+    key::PublicKey, time::Tick, util::mutex::lock, wire::connection_path::ConnectionPath,
+};
 use djdns_os::runtime;
-use djdns_sync::introduction::ConnectionPath;
 use futures_util::{FutureExt, Stream, StreamExt, future::ready, stream};
 use quinn::{Connection, Endpoint};
 use tokio::time::{sleep, timeout};

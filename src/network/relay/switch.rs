@@ -18,9 +18,9 @@ use djdns_base::{
     key::{PublicKey, RawKey},
     time::{MonotonicClock, Tick},
     util::mutex::lock,
+    wire::connection_path::ConnectionPath,
 };
 use djdns_os::runtime;
-use djdns_sync::introduction::ConnectionPath;
 use quinn::{
     AsyncUdpSocket, Connection, UdpPoller,
     udp::{RecvMeta, Transmit},

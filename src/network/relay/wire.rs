@@ -9,9 +9,11 @@
 //! ```
 
 use bytes::Bytes;
-use djdns_base::key::{PublicKey, RawKey};
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    wire::request_kind::RequestKind,
+};
 use djdns_page::{codec, codec::tagged};
-use djdns_sync::request_kind::RequestKind;
 
 use crate::limits::RELAY_PACKET_BYTES;
 

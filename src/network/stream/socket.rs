@@ -10,10 +10,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use djdns_base::util::mutex::lock;
+use djdns_base::{util::mutex::lock, wire::connection_path::STREAM_PORT};
 use djdns_beacon::scope::rate_limit_subnet;
 use djdns_os::open_files;
-use djdns_sync::introduction::STREAM_PORT;
 use quinn::{
     AsyncUdpSocket, UdpPoller,
     udp::{RecvMeta, Transmit},

@@ -13,7 +13,12 @@ use std::{
 };
 
 use djdns_api::report::history::Cause;
-use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Tick,
+    wire::{ResponseProgress, request_kind::RequestKind, transfer_timeout::time_at_minimum_rate},
+};
 use djdns_dns::MissingPage;
 use djdns_governance::{
     chain::TrustedSeal,
@@ -28,10 +33,8 @@ use djdns_node::{
 };
 use djdns_os::clock;
 use djdns_sync::{
-    Pace, Replica, ResponseProgress, local_seat_excerpts,
+    Pace, Replica, local_seat_excerpts,
     proofs::{PeerRequestFn, known_seal},
-    request_kind::RequestKind,
-    transfer_timeout::time_at_minimum_rate,
 };
 
 use crate::{

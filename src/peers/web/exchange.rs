@@ -6,11 +6,13 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{key::PublicKey, limits::*, util::backoff::Backoff};
+use djdns_base::{
+    key::PublicKey, limits::*, util::backoff::Backoff, wire::connection_path::ConnectionPath,
+};
 use djdns_beacon::{limits::*, scope::is_global, web_address::WebAddress};
 use djdns_os::runtime::spawn_blocking;
 use djdns_page::{codec, codec::tagged};
-use djdns_sync::{WebAddressSource, introduction::ConnectionPath, limits::*};
+use djdns_sync::{WebAddressSource, limits::*};
 use tokio::{net::lookup_host, time::sleep};
 
 use crate::{PeersContext, ability::RequestFamily, limits::*};

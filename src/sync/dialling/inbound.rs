@@ -6,13 +6,13 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, net::SocketAddr, time::Duration};
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, wire::connection_path::is_relayed};
 use djdns_beacon::scope::rate_limit_subnet;
 
 use super::turnover::pick_lowest_ranked;
 use crate::{
-    book::NetworkGroup, engine::SyncEngine, introduction::is_relayed, limits::*,
-    named_nodes::NamedBy, peer_manager::ConnectedPeer,
+    book::NetworkGroup, engine::SyncEngine, limits::*, named_nodes::NamedBy,
+    peer_manager::ConnectedPeer,
 };
 
 const NO_CAPACITY_REASON: &str = "this node is full, and needs the place for another peer";

@@ -1,11 +1,8 @@
 //! Whether a page has the sources that this node's role needs, and which of them it keeps (N19).
 
-use djdns_base::{key::PublicKey, time::Tick};
+use djdns_base::{key::PublicKey, time::Tick, wire::connection_path::ConnectionPath};
 
-use crate::{
-    introduction::ConnectionPath,
-    limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED},
-};
+use crate::limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED};
 
 /// What this node is on a page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

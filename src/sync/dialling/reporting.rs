@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, util::backoff::Backoff};
+use djdns_base::{
+    id::Id, key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath,
+};
 use djdns_beacon::{Beacon, limits::*};
 use djdns_page::entry::Rdata;
 
@@ -13,8 +15,8 @@ use super::{
     state::ReferralRequest,
 };
 use crate::{
-    Output, PeerSource, book::NetworkGroup, engine::SyncEngine, introduction::ConnectionPath,
-    limits::*, peer_manager::ConnectedPeer,
+    Output, PeerSource, book::NetworkGroup, engine::SyncEngine, limits::*,
+    peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {

@@ -5,7 +5,7 @@ use std::{
     mem::replace,
 };
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{id::Id, key::PublicKey, time::Tick, wire::connection_path::ConnectionPath};
 use djdns_beacon::scope::is_global;
 
 use super::{
@@ -13,8 +13,8 @@ use super::{
     state::NetworkFacts,
 };
 use crate::{
-    Pace, engine::SyncEngine, introduction::ConnectionPath, limits::*, named_nodes::NamedBy,
-    page::PageSync, peer_manager::ConnectedPeer,
+    Pace, engine::SyncEngine, limits::*, named_nodes::NamedBy, page::PageSync,
+    peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {

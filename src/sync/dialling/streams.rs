@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey};
-use djdns_beacon::{scope::is_global, web_address::WebAddress};
+use djdns_base::{id::Id, key::PublicKey, wire::connection_path::ConnectionPath};
+use djdns_beacon::{limits::STREAM_IDLE_TIMEOUT, scope::is_global, web_address::WebAddress};
 
 use super::policy::LocalPageRole;
 use crate::{
     Output, PeerSource,
     book::{WebAddressBook, WebAddressEntry, WebAddressSource},
     engine::SyncEngine,
-    introduction::ConnectionPath,
     limits::*,
     page::PageSync,
     peer_manager::ConnectedPeer,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::SocketAddr, time::Duration};
 
-use djdns_base::{key::PublicKey, util::backoff::Backoff};
+use djdns_base::{key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath};
 use djdns_beacon::Beacon;
 
 use super::state::UpgradeRetry;
@@ -10,7 +10,6 @@ use crate::{
     Output,
     book::KnownNode,
     engine::SyncEngine,
-    introduction::ConnectionPath,
     limits::{RELAY_DIRECT_RETRY_FIRST, RELAY_DIRECT_RETRY_MAX},
 };
 

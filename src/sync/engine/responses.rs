@@ -1,12 +1,12 @@
 //! Decodes the responses of peers, and passes each response to the page that requested it.
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, wire::ResponseProgress};
 use djdns_page::entry::Rdata;
 
 use super::SyncEngine;
 use crate::{
-    AskFailed, Replica, RequestId, ResponseProgress, delta_codec::Common, long_responses,
-    message::Request, peer_manager::OpenRequest, rounds, seal_delta,
+    AskFailed, Replica, RequestId, delta_codec::Common, long_responses, message::Request,
+    peer_manager::OpenRequest, rounds, seal_delta,
 };
 
 impl SyncEngine {

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::{NETWORK_OUTBOUND_MAX, PAGES_TOLD_MAX, WANTS_MAX};
+use djdns_beacon::limits::NETWORK_OUTBOUND_MAX;
+
+use super::{PAGES_TOLD_MAX, WANTS_MAX};
 
 /// The nodes that a parent's host remembers for one link (choice: a few of a club's machines).
 pub(crate) const LINK_HOSTS_MAX: usize = 4;

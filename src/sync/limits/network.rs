@@ -4,15 +4,8 @@ use std::time::Duration;
 
 use djdns_page::limits::NAME_BYTES_MAX;
 
-/// Connections opened by this node, at a time: a share that peers cannot fill (N7).
-pub const NETWORK_OUTBOUND_MAX: usize = 64;
-/// The longest time for a handshake with the first messages after it (choice: three losses of a
-/// packet, RFC 9002 section 6.2).
-pub const NETWORK_HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// Silence after which a peer is shown as silent (choice: one keep-alive and one check missed).
 pub const NETWORK_SILENT: Duration = Duration::from_secs(8);
-/// The least rate of a connection on which a transfer continues (N6, choice: an eighth of a throttled mobile plan).
-pub(crate) const TRANSFER_BYTES_PER_SECOND_MIN: u64 = 1000;
 
 /// Pauses before a page with few or no peers looks for more: after a new peer, then, and at most
 /// (choice).

@@ -66,7 +66,7 @@ pub(crate) const OPEN_ANSWER_BYTES_MAX: usize = SUBTREES_ROWS_MAX * (OPEN_PIECE_
 /// Beacons of a page's peers in one answer (choice).
 pub const PEERS_ANSWER_MAX: usize = 16;
 /// Peers that connected to this node (choice: many). Those that this node connects to come on top:
-/// at most [`NETWORK_OUTBOUND_MAX`](super::NETWORK_OUTBOUND_MAX).
+/// at most [`NETWORK_OUTBOUND_MAX`](djdns_beacon::limits::NETWORK_OUTBOUND_MAX).
 pub const PEERS_MAX: usize = 128;
 /// Connections that a node opens without being asked (choice: as in similar networks).
 pub const OUTBOUND_WANTED: usize = 8;
@@ -90,8 +90,7 @@ pub(crate) const PAGE_SOURCES_WANTED: usize = 4;
 pub(crate) const MEET_INTERVAL: Duration = Duration::from_secs(120);
 /// Nodes listed by a page to which it connects at one time (choice).
 pub(crate) const KNOWN_TRIED_MAX: usize = 4;
-/// Open requests to one peer, and to one that repeatedly did not answer (choice).
-pub(crate) const ASKS_PER_PEER_MAX: usize = 8;
+/// Open requests to a peer that repeatedly did not answer (choice).
 pub(crate) const ASKS_PER_PEER_MIN: usize = 2;
 /// Consecutive timeouts of a peer before others may take its place (choice: more than a minute and
 /// a half without an answer).

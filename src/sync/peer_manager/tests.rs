@@ -1,6 +1,6 @@
 //! Tests of the requests to peers, and of their credit.
 
-use djdns_base::{id::Id, key::SecretKey};
+use djdns_base::{id::Id, key::SecretKey, limits::ASKS_PER_PEER_MAX};
 
 use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, wire::connection_path::STREAM_PORT};
 use djdns_beacon::{Beacon, web_address::WebAddress};
 use djdns_governance::{
     Governance,
@@ -20,7 +20,6 @@ use super::{
 use crate::{
     Input, NetworkFacts, Output, PeerSource, Replica, SourceReport, WebAddressSource, answer,
     dialling::Referral,
-    introduction::STREAM_PORT,
     limits::*,
     message::{Follow, Notice, Standing},
 };

@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_base::{key::PublicKey, util::mutex::lock, wire::connection_path::ConnectionPath};
 use djdns_network::{
     ConnectError, Network, Peer,
     fault::{CloseCode, close_with_code, is_closed_with_code, to_connect_error},
@@ -14,7 +14,6 @@ use djdns_network::{
 };
 use djdns_os::runtime;
 use djdns_page::name::Name;
-use djdns_sync::introduction::ConnectionPath;
 use futures_util::future::BoxFuture;
 use quinn::Connection;
 use tokio::{sync::watch, time::timeout};

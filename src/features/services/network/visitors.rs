@@ -11,14 +11,13 @@ use std::{
 };
 
 use bytes::BytesMut;
-use djdns_base::{key::PublicKey, util::mutex::lock};
+use djdns_base::{key::PublicKey, util::mutex::lock, wire::connection_path::is_relayed};
 use djdns_beacon::scope::{RateLimitSubnet, rate_limit_subnet};
 use djdns_network::{
     Network, NetworkState,
     fault::{CloseCode, close_with_code},
 };
 use djdns_os::runtime;
-use djdns_sync::introduction::is_relayed;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf, split},

@@ -6,9 +6,10 @@
 
 use std::time::Duration;
 
-use djdns_base::time::Tick;
-
-use crate::limits::{ASKS_PER_PEER_MAX, TRANSFER_BYTES_PER_SECOND_MIN};
+use crate::{
+    limits::{ASKS_PER_PEER_MAX, TRANSFER_BYTES_PER_SECOND_MIN},
+    time::Tick,
+};
 
 /// Earlier traffic lets a pause last so many times the patience (choice: two lost packets in a row, behind a queue of seconds).
 const PAUSE_FACTOR_MAX: u32 = 3;
