@@ -17,7 +17,6 @@ use data_encoding::HEXLOWER;
 use djdns_base::{
     time::Tick,
     util::{mutex::lock, rate_limiter::RateLimiter},
-    wire::request_kind::RequestKind,
 };
 use djdns_os::{runtime, runtime::spawn_blocking};
 use quinn::{Connection, RecvStream, SendStream, VarInt};
@@ -463,8 +462,8 @@ impl PeerConnection {
             Some(Ok(request)) => request,
         };
         self.trace_message("request", &request);
-        if RequestKind::is_for_file_bytes(&request) {
-            // Files leave in the order of their requests, and after votes. Streams of equal priority would all end together.
+        if shared.handler.is_bulk_request(&request) {
+            // Bulk answers leave last, in the order of their requests. Streams of equal priority would all end together.
             let position = i32::try_from(exchange.send.id().index()).unwrap_or(i32::MAX);
             let _ = exchange.send.set_priority(-1 - position);
         }

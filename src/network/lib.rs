@@ -1,6 +1,6 @@
 //! QUIC connections between nodes, through routers, relays and WebSockets (N1, N6).
 //!
-//! It carries bytes, and does not know what a request means.
+//! It carries bytes, and does not know what a request means, except its own request to relay.
 //!
 //! A connection carries requests, answers and notices as bytes; a [`ConnectionHandler`] gives them their meaning.
 //! Data only travels in answers, and the peer that sent the request sets their maximum length. Notices are short.
@@ -128,6 +128,10 @@ pub trait ConnectionHandler: Send + Sync + 'static {
     /// A peer sent a notice: 1 to [`NETWORK_NOTICE_BYTES_MAX`](crate::limits::NETWORK_NOTICE_BYTES_MAX)
     /// bytes.
     fn told(&self, key: &PublicKey, notice: Vec<u8>);
+    /// Whether all other traffic may overtake the answer to this request. It must not block.
+    fn is_bulk_request(&self, _request: &[u8]) -> bool {
+        false
+    }
     /// Answers a request of 1 to [`NETWORK_REQUEST_BYTES_MAX`](crate::limits::NETWORK_REQUEST_BYTES_MAX) bytes.
     /// Called on a thread where it may block. None: the request is not understood.
     fn asked(&self, peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>>;

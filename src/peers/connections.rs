@@ -100,6 +100,10 @@ impl ConnectionHandler for PeerConnectionHandler {
         self.0.queue.push_input(Input::Notice { peer: *key, notice });
     }
 
+    fn is_bulk_request(&self, request: &[u8]) -> bool {
+        RequestKind::is_for_file_bytes(request)
+    }
+
     fn asked(&self, peer: &Peer, request: Vec<u8>) -> Option<Vec<u8>> {
         let _peer = flow::peer_span(&peer.key).entered();
         let shared = &self.0;
