@@ -25,12 +25,12 @@ use djdns_api::{
     excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery},
     history::HistoryRow,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, time::Moment};
 use djdns_daemon::handlers::session::NodeSession;
 use djdns_node::env::Environment;
 use djdns_page::name::Name;
 use djdns_store::{disk::RealDisk, fake::FakeDisk};
-use djdns_sync::{Input, LookupTerms, Moment, Output, SyncEngine};
+use djdns_sync::{Input, LookupTerms, Output, SyncEngine};
 use serde_json::{Value, json};
 use support::{
     daemon::{Home, program},

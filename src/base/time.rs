@@ -3,6 +3,7 @@
 //! A point in time is a `Tick` or a `Timestamp`, and a span is a `Duration`. Documented fields and the signed statements of
 //! `governance` keep plain numbers, whose unit their documentation names.
 
+mod moment;
 mod tick;
 mod timestamp;
 
@@ -12,7 +13,7 @@ use jiff::{
 };
 
 pub use self::tick::Tick;
-pub use self::{tick::MonotonicClock, timestamp::Timestamp};
+pub use self::{moment::Moment, tick::MonotonicClock, timestamp::Timestamp};
 use crate::util::plural::format_count;
 
 /// A time in UTC as in RFC 3339, without fractions of a second.

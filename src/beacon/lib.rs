@@ -29,6 +29,7 @@ pub mod hints;
 mod invitation;
 pub mod limits;
 mod pages;
+mod peer_source;
 pub mod root_offer;
 pub mod scope;
 pub mod ticket;
@@ -41,6 +42,7 @@ pub use pages::{
     beacons_among, beacons_at, beacons_of, beacons_of_link, beacons_of_node, find_host_names,
     find_web_addresses, join_link_strings, split_into_link_strings, texts_of_record,
 };
+pub use peer_source::PeerSource;
 pub use verified::BeaconCache;
 
 /// A well-formed beacon with a valid signature: its node claims that it can be reached at these

@@ -187,8 +187,8 @@ mod tests {
         report::connections::PeerRoute,
     };
     use djdns_base::{id::Id, key::SecretKey, time::Timestamp};
+    use djdns_beacon::PeerSource;
     use djdns_page::name::Name;
-    use djdns_sync::PeerSource;
 
     use super::*;
 

@@ -12,8 +12,8 @@ use djdns_base::{
     time::lasted,
     util::{advice::Advice, plural::join_displayed},
 };
+use djdns_beacon::PeerSource;
 use djdns_client::Result;
-use djdns_sync::PeerSource;
 use maud::{Html, html};
 
 use super::{

@@ -1,6 +1,6 @@
 //! Requests for content between peers, and their answers (C3).
 //!
-//! They continue the tags of `djdns_sync::message::Request`. A node that does not know them says so, and is not asked
+//! Their tags are in the table of `base::wire::request_kind`. A node that does not know them says so, and is not asked
 //! again on this connection. Pieces travel without an encoding of their own: they are long, and proved by the tree.
 
 use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
@@ -192,6 +192,8 @@ impl PieceAnswer {
 
 #[cfg(test)]
 mod tests {
+    use djdns_base::wire::request_kind::RequestKind;
+
     use super::*;
     use crate::tree::Digester;
 
@@ -209,9 +211,8 @@ mod tests {
             Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 16].into()) }),
         ] {
             let bytes = request.encode();
-            assert!(djdns_base::wire::request_kind::RequestKind::Content.matches(&bytes));
+            assert!(RequestKind::Content.matches(&bytes));
             assert_eq!(Request::decode(&bytes), Some(request));
-            assert!(djdns_sync::message::Request::decode(&bytes).is_err());
         }
         let uneven = Request::Inventory(InventoryOf { page: root, roots: Rdata([1; 9].into()) });
         assert_eq!(Request::decode(&uneven.encode()), None);
@@ -224,8 +225,9 @@ mod tests {
                 None
             );
         }
-        let other = djdns_sync::message::Request::Genesis(root);
-        assert_eq!(Request::decode(&other.encode()), None);
+        let of_sync_engine = codec::encode(&(1u8, root));
+        assert!(RequestKind::Sync.matches(&of_sync_engine));
+        assert_eq!(Request::decode(&of_sync_engine), None);
     }
 
     #[test]

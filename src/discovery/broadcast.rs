@@ -12,9 +12,8 @@ use std::{
 };
 
 use djdns_base::time::{MonotonicClock, Tick, Timestamp, to_millis};
-use djdns_beacon::{Beacon, limits::*};
+use djdns_beacon::{Beacon, PeerSource, limits::*};
 use djdns_os::{refused_sends::SendRefusal, runtime, sockets, udp};
-use djdns_sync::PeerSource;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{net::UdpSocket, sync::watch, task::AbortHandle, time};
 

@@ -14,9 +14,8 @@ use djdns_base::{
     time::{MonotonicClock, Tick, Timestamp},
     util::mutex::lock,
 };
-use djdns_beacon::{Beacon, limits::*};
+use djdns_beacon::{Beacon, PeerSource, limits::*};
 use djdns_os::{limits::*, process, runtime};
-use djdns_sync::PeerSource;
 use mdns_sd::{
     Receiver, ResolvedService, ScopedIp, ServiceDaemon, ServiceEvent, ServiceInfo, TxtProperty,
 };

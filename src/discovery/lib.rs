@@ -20,10 +20,9 @@ use std::{net::SocketAddr, sync::Arc};
 
 /// The parser of broadcast datagrams, for tests and fuzzing.
 pub use broadcast::packet::Packet;
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 pub use djdns_os::interfaces::{DefaultRoute, NetworkChanges, default_routes};
 use djdns_os::refused_sends::SendRefusal;
-use djdns_sync::PeerSource;
 pub use interfaces::{
     beacon_addresses, is_on_container_bridge, own_addresses, public_ipv6, publishable_addresses,
 };

@@ -3,9 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use djdns_base::{key::PublicKey, time::Tick};
+use djdns_beacon::PeerSource;
 use djdns_page::{codec, name::Name};
 use djdns_sync::{
-    Input, NetworkFacts, PeerSource, SourceReport, SyncEngine,
+    Input, NetworkFacts, SourceReport, SyncEngine,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
 };
 use tokio::time::sleep;

@@ -8,12 +8,12 @@ use djdns_api::{
     report::peers::{ConnectReport, DialledAddress},
 };
 use djdns_base::key::PublicKey;
-use djdns_beacon::{Beacon, Code, Short, limits::NETWORK_HANDSHAKE_TIME};
+use djdns_beacon::{Beacon, Code, PeerSource, Short, limits::NETWORK_HANDSHAKE_TIME};
 use djdns_config::peers::Contact;
 use djdns_network::{ConnectError, Peer};
 use djdns_os::clock;
 use djdns_page::name::Name;
-use djdns_sync::{Input, PeerSource, introduction::IntroductionTarget};
+use djdns_sync::{Input, introduction::IntroductionTarget};
 use tokio::{net::lookup_host, time::sleep};
 
 use super::{

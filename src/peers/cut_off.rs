@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use djdns_api::{peers::DhtState, problem::PeerProblem};
 use djdns_base::id::Id;
-use djdns_sync::{PeerSource, limits::*, message::Request};
+use djdns_beacon::PeerSource;
+use djdns_sync::{limits::*, message::Request};
 use futures_util::future::select_ok;
 
 use super::{PeersContext, PeersService, reachability::is_global};

@@ -9,11 +9,10 @@ use std::{
 };
 
 use djdns_base::{key::PublicKey, wire::connection_path::ConnectionPath};
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 use djdns_network::{ConnectError, Peer, PeerLook};
 use djdns_os::clock;
 use djdns_sync::{
-    PeerSource,
     introduction::{
         ANSWER_BYTES_MAX, DialStep, IntroducedNode, IntroductionLimiter, IntroductionRequest,
         IntroductionTarget,

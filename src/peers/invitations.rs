@@ -2,11 +2,13 @@
 
 use djdns_api::limits::JOIN_LOOKED_EVERY;
 use djdns_base::{id::Id, time::Timestamp};
-use djdns_beacon::{Beacon, Invitation, hints::ConnectionHints, ticket::InvitationTicket};
+use djdns_beacon::{
+    Beacon, Invitation, PeerSource, hints::ConnectionHints, ticket::InvitationTicket,
+};
 use djdns_discovery::limits::MEETINGS_MAX;
 use djdns_node::dht_memory::AcceptedInvitation;
 use djdns_os::clock;
-use djdns_sync::{Input, PeerSource};
+use djdns_sync::Input;
 
 use super::{PeersService, doorbell::DialTarget};
 use crate::limits::{INVITATION_ADDRESS_TIMEOUT, INVITATION_INTRODUCER_TIMEOUT};

@@ -22,6 +22,7 @@ use djdns_api::problem::PeerProblem;
 use djdns_base::{
     id::Id,
     key::PublicKey,
+    time::Moment,
     util::{extensions::Extensions, mutex::lock, opaque::OpaqueBox},
 };
 use djdns_beacon::Beacon;
@@ -34,7 +35,7 @@ use djdns_network::{Bounds, Network, NetworkError, upnp::Routers};
 use djdns_node::{Node, retention::policy};
 use djdns_os::{clock, interfaces::NetworkChanges, runtime::Spawner};
 use djdns_sync::{
-    Book, Event, Input, Moment, SharedPeerData, SyncEngine,
+    Book, Event, Input, SharedPeerData, SyncEngine,
     limits::{CONNECTIONS_PER_ADDRESS, *},
 };
 use tokio::sync::Notify;

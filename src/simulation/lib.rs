@@ -20,9 +20,10 @@ use std::{
 
 use djdns_api::text::simulation::scenario_replay_command;
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::PeerSource;
 use djdns_governance::Governance;
 use djdns_node::log::replay::PageLog;
-use djdns_sync::{AskFailed, Input, PeerSource, Replica, RequestId};
+use djdns_sync::{AskFailed, Input, Replica, RequestId};
 use schemars::JsonSchema;
 use serde::Serialize;
 

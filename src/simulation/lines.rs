@@ -6,11 +6,11 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use djdns_base::{
-    time::Tick,
+    time::{Moment, Tick},
     wire::{ResponseProgress, transfer_timeout::TransferTimeout},
 };
 use djdns_peers::limits::REQUEST_PROGRESS_INTERVAL;
-use djdns_sync::{AskFailed, Input, Moment, RequestId};
+use djdns_sync::{AskFailed, Input, RequestId};
 
 use super::{ScenarioWorld, ScheduledEvent};
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::time::to_millis;
+use djdns_base::time::{Moment, to_millis};
 use djdns_sync::{
-    Input, Moment, NetworkFacts, SourceReport,
+    Input, NetworkFacts, SourceReport,
     limits::{ASK_PATIENCE, NETWORK_SILENT, UNTOLD_AGAIN},
 };
 

@@ -23,16 +23,15 @@ use std::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    time::{Tick, to_millis},
+    time::{Moment, Tick, to_millis},
     util::backoff::Backoff,
     wire::connection_path::ConnectionPath,
 };
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 pub use group::NetworkGroup;
 pub(crate) use web::WebAddressEntry;
 pub use web::{WebAddressBook, WebAddressSource};
 
-use super::{Moment, PeerSource};
 use crate::limits::*;
 
 /// The known nodes.

@@ -5,12 +5,16 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Moment, Tick},
+};
 use djdns_governance::known_seal::KnownSeal;
 use djdns_page::limits::*;
 
 use super::{
-    Event, FollowPolicy, HeldSeal, HistoryRefusal, Moment, Pace, Replica,
+    Event, FollowPolicy, HeldSeal, HistoryRefusal, Pace, Replica,
     error::SyncError,
     ladder::{HeadsRequest, LadderRequest},
     message::{CertificatesRequest, Request, Standing},

@@ -8,16 +8,15 @@ use std::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    time::{Tick, to_millis},
+    time::{Moment, Tick, to_millis},
     util::rate_limiter::{Rate, RateLimiter},
     wire::connection_path::is_relayed,
 };
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 use djdns_page::entry::Rdata;
 
 use super::{
-    AskFailed, Event, FollowPolicy, Input, Moment, Output, Pace, PeerReport, PeerSource, Progress,
-    Replica, Stall,
+    AskFailed, Event, FollowPolicy, Input, Output, Pace, PeerReport, Progress, Replica, Stall,
     book::Book,
     context::PageContext,
     dialling::DiallerState,

@@ -8,13 +8,12 @@ mod searches;
 use std::collections::BTreeSet;
 
 use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 
 use self::searches::HostSearchState;
 pub(super) use self::searches::HostSearches;
 use super::{
-    Pace, PeerSource, Replica, book::KnownNode, engine::SyncEngine, message::Request,
-    named_nodes::NamedBy,
+    Pace, Replica, book::KnownNode, engine::SyncEngine, message::Request, named_nodes::NamedBy,
 };
 use crate::limits::*;
 

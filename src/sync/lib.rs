@@ -13,19 +13,13 @@
 #![warn(clippy::unwrap_used, unreachable_pub)]
 
 use std::{
-    fmt,
     net::{IpAddr, SocketAddr},
     sync::Arc,
     time::Duration,
 };
 
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    time::{Tick, Timestamp},
-    wire::ResponseProgress,
-};
-use djdns_beacon::{Beacon, web_address::WebAddress};
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::{Beacon, PeerSource, web_address::WebAddress};
 use djdns_governance::{
     Governance,
     chain::certificate_chain::CertificateChain,
@@ -120,25 +114,6 @@ pub mod petition_stages;
 
 use message::PetitionAnswer;
 
-/// The time by the two clocks of the driver.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Moment {
-    /// The machine's clock, in seconds since 1970 (UTC). It may be wrong, and may jump.
-    pub unix: u64,
-    /// A monotonic clock, in milliseconds. All timeouts use it.
-    pub ticks: u64,
-}
-
-impl Moment {
-    pub fn tick(self) -> Tick {
-        Tick(self.ticks)
-    }
-
-    pub fn timestamp(self) -> Timestamp {
-        Timestamp(self.unix)
-    }
-}
-
 /// Identifies a request that is under way.
 pub type RequestId = u64;
 
@@ -213,28 +188,6 @@ pub enum Pace {
     Every(Duration),
     /// Never. Peers still get the held state, and local changes.
     Paused,
-}
-
-/// How a node was found (N7).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum PeerSource {
-    /// It connected to this node.
-    Inbound,
-    /// The operator named it.
-    Told,
-    /// DNS-SD on the local network (D2).
-    Lan,
-    /// The UDP broadcast on the local network (D2).
-    Broadcast,
-    /// The DHT (D3).
-    Dht,
-    /// A held page names it (D6).
-    Page,
-    /// A peer passed on its beacon (D5).
-    Exchange,
-    /// It was in the address book.
-    Remembered,
 }
 
 /// An action for the driver.
@@ -598,13 +551,6 @@ pub trait Replica {
         _is_answer: bool,
     ) -> Result<Option<RoundMessages>, String> {
         Ok(None)
-    }
-}
-
-/// One word, as in JSON.
-impl fmt::Display for PeerSource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.serialize(f)
     }
 }
 

@@ -11,7 +11,7 @@ use std::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    time::{Tick, Timestamp},
+    time::{Moment, Tick, Timestamp},
     util::{
         backoff::Backoff,
         rate_limiter::{Rate, RateLimiter},
@@ -22,7 +22,7 @@ use djdns_governance::{chain::ChainProof, light_seal::LightSealState};
 use djdns_page::{codec, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
-use super::{Moment, page_lookup::read_genesis};
+use super::page_lookup::read_genesis;
 use crate::limits::*;
 
 #[cfg(test)]

@@ -3,10 +3,10 @@
 use djdns_base::{
     id::Id, key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath,
 };
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 
 use super::{
-    Event, PeerSource, Replica,
+    Event, Replica,
     engine::SyncEngine,
     message::{Hello, Request},
 };

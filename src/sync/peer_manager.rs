@@ -13,7 +13,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     limits::ASKS_PER_PEER_MAX,
-    time::{Tick, to_millis},
+    time::{Moment, Tick, to_millis},
     util::{
         backoff::Backoff,
         rate_limiter::{Rate, RateLimiter},
@@ -27,7 +27,7 @@ use rand_xoshiro::{
 };
 
 use super::{
-    AskFailed, Event, Moment, Output, RequestId,
+    AskFailed, Event, Output, RequestId,
     audience::Audience,
     book::Book,
     dialling::PeerLinkState,

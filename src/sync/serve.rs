@@ -12,6 +12,7 @@ use std::{
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
+    time::Moment,
     util::mutex::lock,
     wire::request_kind::RequestKind,
 };
@@ -26,7 +27,7 @@ use djdns_page::{
 };
 
 use super::{
-    LocalPage, Moment, Replica,
+    LocalPage, Replica,
     audience::Audience,
     delta_codec::{self, Common},
     ladder::{self, full_ladder_response},

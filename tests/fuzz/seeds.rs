@@ -2,12 +2,12 @@
 
 use std::{fs, path::PathBuf};
 
-use djdns_base::key::SecretKey;
-use djdns_beacon::Beacon;
+use djdns_base::{key::SecretKey, time::Moment};
+use djdns_beacon::{Beacon, PeerSource};
 use djdns_discovery::Packet;
 use djdns_dns::transfer::{Algorithm, Key, tsig::Signer};
 use djdns_page::{bundle, name::Name, record::RecordType};
-use djdns_sync::{Book, Moment, PeerSource, Source};
+use djdns_sync::{Book, Source};
 
 use super::bodies::golden_page;
 

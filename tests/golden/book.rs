@@ -1,8 +1,8 @@
 //! Golden address books: how they are made, and what they decode to (N7).
 
-use djdns_base::key::SecretKey;
-use djdns_beacon::Beacon;
-use djdns_sync::{Book, Moment, PeerSource, Source};
+use djdns_base::{key::SecretKey, time::Moment};
+use djdns_beacon::{Beacon, PeerSource};
+use djdns_sync::{Book, Source};
 
 use super::make::{Sample, key};
 

@@ -5,9 +5,8 @@
 use std::net::SocketAddr;
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::serde_text};
-use djdns_beacon::web_address::WebAddress;
+use djdns_beacon::{PeerSource, web_address::WebAddress};
 use djdns_page::name::Name;
-use djdns_sync::PeerSource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 

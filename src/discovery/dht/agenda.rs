@@ -5,9 +5,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Moment, Tick},
+    util::backoff::Backoff,
+};
 use djdns_beacon::{Short, limits::*};
-use djdns_sync::Moment;
 
 use super::topic::Topic;
 use crate::limits::*;

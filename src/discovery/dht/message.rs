@@ -1,6 +1,6 @@
 //! The request by which a peer is asked for nodes of the DHT (D3).
 //!
-//! Its tag continues those of [`djdns_sync::message::Request`]. One contact of any kind is enough to join the DHT, and no
+//! Its tag is in the table of `base::wire::request_kind`. One contact of any kind is enough to join the DHT, and no
 //! public host is needed.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};

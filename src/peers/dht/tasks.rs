@@ -11,7 +11,7 @@ use std::{
 
 use djdns_api::report::StorageReason;
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_beacon::{Beacon, Short, limits::*};
+use djdns_beacon::{Beacon, PeerSource, Short, limits::*};
 use djdns_discovery::dht::{
     Dht, JobPriority,
     agenda::{Facts, PageFacts, Task},
@@ -19,7 +19,7 @@ use djdns_discovery::dht::{
 };
 use djdns_network::{Network, Peer};
 use djdns_os::{clock, random};
-use djdns_sync::{Input, LookupTerms, PeerSource, Replica, limits::*};
+use djdns_sync::{Input, LookupTerms, Replica, limits::*};
 use futures_util::future::join_all;
 use tokio::{sync::Semaphore, task::JoinSet, time::timeout};
 

@@ -1,10 +1,10 @@
 //! Passes messages and files to and from a node, under the eyes of its watch.
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, time::Moment};
 use djdns_governance::{increment::IncrementalBundle, rounds::messages::RoundMessages};
 use djdns_node::{Node, visit};
 use djdns_page::codec;
-use djdns_sync::{Input, Moment, Output, Replica, answer, message::Request};
+use djdns_sync::{Input, Output, Replica, answer, message::Request};
 
 use super::{SimulatedNode, watch::MessageChannel};
 use crate::byzantine::LyingReplica;

@@ -10,13 +10,12 @@ use std::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    time::to_millis,
+    time::{Moment, to_millis},
 };
-use djdns_beacon::{Beacon, limits::BEACON_LIFE};
+use djdns_beacon::{Beacon, PeerSource, limits::BEACON_LIFE};
 use djdns_discovery::limits::DOORBELL_POLL_INTERVAL;
 use djdns_sync::{
-    Book, Event, Input, Moment, NetworkFacts, Output, PeerSource, SharedPeerData, SourceReport,
-    SyncEngine, answer,
+    Book, Event, Input, NetworkFacts, Output, SharedPeerData, SourceReport, SyncEngine, answer,
     limits::{PACKET_BESIDE_BYTES, PACKET_BYTES, PEERS_ANSWER_MAX},
     message::{Address, Follow, Hello, Notice, Request, Standing, VERSION},
 };

@@ -8,12 +8,12 @@ use djdns_base::{
     key::{KeyRefusal, PublicKey, RawKey},
     util::octets,
 };
-use djdns_beacon::{Beacon, BeaconRefusal};
+use djdns_beacon::{Beacon, BeaconRefusal, PeerSource};
 use djdns_page::{codec, codec::CodecRefusal, entry::Rdata};
 use serde::{Deserialize, Serialize};
 
 use super::{Book, DialAttempts, KnownNode, Lie, Source, UnkeyedAddress};
-use crate::{PeerSource, limits::*};
+use crate::limits::*;
 
 const VERSION: u8 = 1;
 

@@ -2,13 +2,17 @@
 
 use std::{cmp::Reverse, collections::BTreeSet, net::IpAddr, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::{Moment, Tick},
+};
 use djdns_beacon::web_address::WebAddress;
 use djdns_page::codec;
 use serde::{Deserialize, Serialize};
 
 use super::{Book, DialAttempts};
-use crate::{Moment, limits::WEB_ADDRESSES_MAX};
+use crate::limits::WEB_ADDRESSES_MAX;
 
 /// How long a node is believed to lack a page (choice: a gateway may join the page later).
 const PAGE_LIST_LIFETIME: Duration = Duration::from_secs(900);

@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_beacon::{Beacon, scope::is_global};
+use djdns_beacon::{Beacon, PeerSource, scope::is_global};
 
 use super::policy::PeerDemand;
 use crate::{
-    Output, PeerSource,
+    Output,
     book::{BeaconOutcome, Candidate, Source},
     engine::SyncEngine,
 };

@@ -3,11 +3,11 @@
 use std::{collections::BTreeSet, net::SocketAddr};
 
 use djdns_base::{key::PublicKey, time::Tick};
-use djdns_beacon::scope::is_global;
+use djdns_beacon::{PeerSource, scope::is_global};
 
 use super::{inbound::InboundAdmission, policy::LocalPageRole, state::PeerLinkState};
 use crate::{
-    Output, PeerSource,
+    Output,
     book::{Candidate, Link},
     engine::SyncEngine,
     limits::*,

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use djdns_base::{
     id::Id, key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath,
 };
-use djdns_beacon::{Beacon, limits::*};
+use djdns_beacon::{Beacon, PeerSource, limits::*};
 use djdns_page::entry::Rdata;
 
 use super::{
@@ -15,8 +15,7 @@ use super::{
     state::ReferralRequest,
 };
 use crate::{
-    Output, PeerSource, book::NetworkGroup, engine::SyncEngine, limits::*,
-    peer_manager::ConnectedPeer,
+    Output, book::NetworkGroup, engine::SyncEngine, limits::*, peer_manager::ConnectedPeer,
 };
 
 impl SyncEngine {

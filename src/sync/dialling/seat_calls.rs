@@ -10,11 +10,11 @@ use std::{
 };
 
 use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
-use djdns_beacon::{Beacon, find_host_names, find_web_addresses};
+use djdns_beacon::{Beacon, PeerSource, find_host_names, find_web_addresses};
 
 use super::{policy::LocalPageRole, turnover::pick_lowest_ranked};
 use crate::{
-    Output, Pace, PeerSource, Replica,
+    Output, Pace, Replica,
     book::{KnownNode, WebAddressSource},
     engine::SyncEngine,
     limits::*,

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use djdns_base::{id::Id, key::PublicKey, wire::connection_path::ConnectionPath};
-use djdns_beacon::{limits::STREAM_IDLE_TIMEOUT, scope::is_global, web_address::WebAddress};
+use djdns_beacon::{
+    PeerSource, limits::STREAM_IDLE_TIMEOUT, scope::is_global, web_address::WebAddress,
+};
 
 use super::policy::LocalPageRole;
 use crate::{
-    Output, PeerSource,
+    Output,
     book::{WebAddressBook, WebAddressEntry, WebAddressSource},
     engine::SyncEngine,
     limits::*,

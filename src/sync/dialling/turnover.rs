@@ -10,11 +10,11 @@ use std::{
 };
 
 use djdns_base::{id::Id, key::PublicKey, time::Tick};
-use djdns_beacon::scope::is_global;
+use djdns_beacon::{PeerSource, scope::is_global};
 
 use super::state::PeerReplacement;
 use crate::{
-    Output, PeerSource,
+    Output,
     book::{KnownNode, Link, NetworkGroup},
     engine::SyncEngine,
     limits::*,

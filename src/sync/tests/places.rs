@@ -6,7 +6,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},
@@ -18,7 +18,7 @@ use super::{
     turnover::{Lone, closed},
 };
 use crate::{
-    Input, LookupTerms, NetworkFacts, Output, PeerSource, Replica,
+    Input, LookupTerms, NetworkFacts, Output, Replica,
     limits::*,
     message::{Follow, Notice, Request, Standing, write_items},
 };

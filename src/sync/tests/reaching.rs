@@ -1,6 +1,6 @@
 //! Wanted pages, snapshots, peer exchange and clock comparison (N2, N5, P6, D5, D6).
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, time::Moment};
 use djdns_governance::Governance;
 use djdns_page::name::Name;
 
@@ -10,8 +10,8 @@ use super::{
     town::*,
 };
 use crate::{
-    Book, Event, FollowPolicy, Input, LookupTerms, Moment, Output, Pace, Replica, SyncEngine,
-    limits::*, message::Request,
+    Book, Event, FollowPolicy, Input, LookupTerms, Output, Pace, Replica, SyncEngine, limits::*,
+    message::Request,
 };
 
 fn want(town: &mut Town, at: usize, page: Id, name: Name) {

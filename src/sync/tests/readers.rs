@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use djdns_base::{id::Id, key::PublicKey, wire::connection_path::STREAM_PORT};
-use djdns_beacon::{Beacon, web_address::WebAddress};
+use djdns_beacon::{Beacon, PeerSource, web_address::WebAddress};
 use djdns_governance::{
     Governance,
     presence::Presence,
@@ -18,7 +18,7 @@ use super::{
     turnover::{Lone, closed},
 };
 use crate::{
-    Input, NetworkFacts, Output, PeerSource, Replica, SourceReport, WebAddressSource, answer,
+    Input, NetworkFacts, Output, Replica, SourceReport, WebAddressSource, answer,
     dialling::Referral,
     limits::*,
     message::{Follow, Notice, Standing},

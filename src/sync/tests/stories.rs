@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use djdns_base::{id::Id, limits::ASKS_PER_PEER_MAX};
+use djdns_base::{id::Id, limits::ASKS_PER_PEER_MAX, time::Moment};
 use djdns_governance::{Governance, attest::Attestation, statement::Statement};
 use proptest::prelude::*;
 
 use super::{people::*, town::*};
 use crate::{
-    Event, FollowPolicy, Input, Moment, Pace, Replica,
+    Event, FollowPolicy, Input, Pace, Replica,
     limits::{NETWORK_SILENT, PEER_REQUESTS_BURST, PEER_REQUESTS_INTERVAL},
     message::{Follow, Notice, Standing},
 };

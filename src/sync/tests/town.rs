@@ -5,13 +5,13 @@ use std::{
     net::SocketAddr,
 };
 
-use djdns_base::{id::Id, key::SecretKey};
+use djdns_base::{id::Id, key::SecretKey, time::Moment};
 use djdns_beacon::Beacon;
 use djdns_page::{codec, name::Name};
 
 use super::{
     super::{
-        AskFailed, Event, Input, Moment, Output, RequestId, SharedPeerData, answer,
+        AskFailed, Event, Input, Output, RequestId, SharedPeerData, answer,
         message::{Notice, Request},
     },
     shelf::Shelf,

@@ -2,11 +2,12 @@
 
 use std::net::SocketAddr;
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, time::Moment};
+use djdns_beacon::PeerSource;
 
 use super::{people::*, town::*};
 use crate::{
-    Input, Moment, Output, PeerSource, Replica,
+    Input, Output, Replica,
     limits::*,
     message::{Follow, News, Notice, Standing},
 };

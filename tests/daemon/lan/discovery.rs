@@ -14,11 +14,10 @@ use std::{
 };
 
 use djdns_base::key::SecretKey;
-use djdns_beacon::Beacon;
+use djdns_beacon::{Beacon, PeerSource};
 use djdns_discovery::{Discovery, Options, Packet, Sighting, own_addresses};
 use djdns_os::{clock, interfaces::NetworkChanges};
 use djdns_peers::limits::LAN_BROADCAST_PORT;
-use djdns_sync::PeerSource;
 use hickory_proto::{
     op::{Message, MessageType, OpCode},
     rr::{

@@ -12,7 +12,9 @@ use std::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    time::Moment,
 };
+use djdns_beacon::PeerSource;
 use djdns_dns::{Answer, MissingPage, answer::Part, query_name::QueryName};
 use djdns_governance::{
     ballot::{Ballot, Choice},
@@ -32,8 +34,8 @@ use djdns_page::{
 };
 use djdns_store::fake::{Bytes, FakeDisk, Names, Survival};
 use djdns_sync::{
-    AskFailed, Event, Input, LookupTerms, Moment, Output, PeerSource, SharedPeerData, SourceReport,
-    SyncEngine, message::Request,
+    AskFailed, Event, Input, LookupTerms, Output, SharedPeerData, SourceReport, SyncEngine,
+    message::Request,
 };
 
 const BEGIN: u64 = 1_795_132_800;

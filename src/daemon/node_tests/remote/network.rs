@@ -5,11 +5,11 @@ use std::{
     net::SocketAddr,
 };
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, time::Moment};
 use djdns_page::name::Name;
 use djdns_sync::{
-    Event, Input, LookupTerms, Moment, Output, SourceReport, SyncEngine, answer,
-    decode_underlying_request, message::Request,
+    Event, Input, LookupTerms, Output, SourceReport, SyncEngine, answer, decode_underlying_request,
+    message::Request,
 };
 
 use super::{Home, Id};
