@@ -51,3 +51,8 @@ pub const DAY: Duration = Duration::from_secs(24 * 3600);
 pub const ASKS_PER_PEER_MAX: usize = 8;
 /// The least rate of a connection on which a transfer continues (N6, choice: an eighth of a throttled mobile plan).
 pub(crate) const TRANSFER_BYTES_PER_SECOND_MIN: u64 = 1000;
+
+/// The UDP port of this node for its peers (N1).
+pub const PEERS_PORT: u16 = 31415;
+/// UDP port of the DHT (choice: beside those for peers and for the broadcast).
+pub const DHT_PORT: u16 = 31417;

@@ -10,3 +10,16 @@ pub struct ResponseProgress {
     pub received_bytes: u64,
     pub announced_bytes: u64,
 }
+
+/// How many bytes a relay forwards. 0: no limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RelayLimits {
+    /// Per second, between nodes of its own pages: in total, and for one pair.
+    pub rate: u64,
+    pub pair_rate: u64,
+    /// Per second, for all other pairs.
+    pub stranger_rate: u64,
+    pub stranger_pair_rate: u64,
+    /// Per day, for all other pairs.
+    pub stranger_daily: u64,
+}

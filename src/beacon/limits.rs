@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use djdns_base::limits::PRESENCE_BEACON_BYTES_MAX;
+use djdns_base::limits::{KIB, MIB, PRESENCE_BEACON_BYTES_MAX};
 
 /// Letters of an invitation: the longest name, a page id and the longest beacon.
 pub(crate) const INVITATION_BYTES_MAX: usize = 800;
@@ -60,3 +60,17 @@ pub const NETWORK_OUTBOUND_MAX: usize = 64;
 pub const NETWORK_HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 /// A stream ends if no packet is read or written for this long (choice: more than the longest pause between keep-alives).
 pub const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(45);
+/// Peers that connected to this node (choice: many). Those that this node connects to come on top:
+/// at most [`NETWORK_OUTBOUND_MAX`].
+pub const PEERS_MAX: usize = 128;
+
+// The default limits of a relay (N11).
+/// Bytes per second that a relay forwards between nodes of its own pages: in total, and for one pair (choice: 64 Mbit/s,
+/// and a song in a second).
+pub const RELAY_RATE: u64 = 8 * MIB as u64;
+pub const RELAY_PAIR_RATE: u64 = 4 * MIB as u64;
+/// The same for all other pairs (choice: a tenth of a home's uplink, and a song faster than it plays).
+pub const RELAY_STRANGER_RATE: u64 = 512 * KIB as u64;
+pub const RELAY_STRANGER_PAIR_RATE: u64 = 256 * KIB as u64;
+/// Bytes per day that a relay forwards for strangers, on average (choice: some hundred songs).
+pub const RELAY_STRANGER_DAILY_BYTES: u64 = 2048 * MIB as u64;

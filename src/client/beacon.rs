@@ -3,7 +3,10 @@
 use std::net::SocketAddr;
 
 use djdns_api::{control::calls, error::action::ActionError, report::BeaconReport};
-use djdns_base::{key::PublicKey, limits::PRESENCE_BEACON_BYTES_MAX};
+use djdns_base::{
+    key::PublicKey,
+    limits::{PEERS_PORT, PRESENCE_BEACON_BYTES_MAX},
+};
 use djdns_beacon::{Code, Short, limits::BEACON_RECORD_LETTERS};
 use djdns_daemon::{
     ports,
@@ -11,7 +14,6 @@ use djdns_daemon::{
 };
 use djdns_os::clock;
 use djdns_page::{entry::RecordSet, record::RecordType};
-use djdns_sync::limits::PEERS_PORT;
 
 use super::{
     Proposal, ProposeOptions,

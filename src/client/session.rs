@@ -20,12 +20,13 @@ use djdns_api::{
     limits::CONTROL_SILENCE,
     text::error::client::OLDER_DAEMON_MESSAGE,
 };
-use djdns_base::{features::FeatureList, key::PublicKey, time::Tick, util::mutex::lock};
+use djdns_base::{
+    features::FeatureList, key::PublicKey, limits::PEERS_PORT, time::Tick, util::mutex::lock,
+};
 use djdns_beacon::limits::BEACON_RECORD_LETTERS;
 use djdns_config::Config;
 use djdns_daemon::handlers::session::NodeSession;
 use djdns_os::{clock, path_error, privileges, users};
-use djdns_sync::limits::PEERS_PORT;
 
 use self::daemon_link::DaemonLink;
 use super::{

@@ -1,6 +1,6 @@
 //! The settings `udp` and `max-inbound` of `[peers]`.
 
-use djdns_sync::limits::PEERS_MAX;
+use djdns_beacon::limits::PEERS_MAX;
 use serde::Deserialize;
 
 #[derive(Clone, Copy, Default)]

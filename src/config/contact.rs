@@ -6,10 +6,9 @@ use std::{
     str::FromStr,
 };
 
-use djdns_base::util::pasted;
+use djdns_base::{limits::PEERS_PORT, util::pasted};
 use djdns_beacon::{Code, CodeRefusal};
 use djdns_page::{name, name::Name};
-use djdns_sync::limits::PEERS_PORT;
 
 /// A peer that the user names.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::{
     str::FromStr,
 };
 
-use djdns_discovery::limits::DHT_PORT;
+use djdns_base::limits::DHT_PORT;
 use djdns_page::name::Name;
 use serde::{Deserialize, Deserializer, de};
 

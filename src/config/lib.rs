@@ -548,13 +548,13 @@ mod tests {
             dht,
             light_copies: Some(true),
             udp: Some(true),
-            max_inbound: (djdns_sync::limits::PEERS_MAX as i64).try_into().ok(),
+            max_inbound: (djdns_beacon::limits::PEERS_MAX as i64).try_into().ok(),
             relay: Some(true),
-            relay_rate: size(djdns_network::limits::RELAY_RATE),
-            relay_pair_rate: size(djdns_network::limits::RELAY_PAIR_RATE),
-            relay_stranger_rate: size(djdns_network::limits::RELAY_STRANGER_RATE),
-            relay_stranger_pair_rate: size(djdns_network::limits::RELAY_STRANGER_PAIR_RATE),
-            relay_stranger_daily: size(djdns_network::limits::RELAY_STRANGER_DAILY_BYTES),
+            relay_rate: size(djdns_beacon::limits::RELAY_RATE),
+            relay_pair_rate: size(djdns_beacon::limits::RELAY_PAIR_RATE),
+            relay_stranger_rate: size(djdns_beacon::limits::RELAY_STRANGER_RATE),
+            relay_stranger_pair_rate: size(djdns_beacon::limits::RELAY_STRANGER_PAIR_RATE),
+            relay_stranger_daily: size(djdns_beacon::limits::RELAY_STRANGER_DAILY_BYTES),
             ..Peers::default()
         };
         let content = content::Content {

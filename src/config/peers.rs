@@ -8,9 +8,8 @@ use std::{
     str::FromStr,
 };
 
-use djdns_base::util::plural::join_displayed;
-use djdns_network::stream::dial::ProxyUrl;
-use djdns_sync::limits::PEERS_PORT;
+use djdns_base::{limits::PEERS_PORT, util::plural::join_displayed};
+use djdns_http::proxy_url::ProxyUrl;
 use serde::{Deserialize, Deserializer, de};
 
 pub use super::contact::Contact;

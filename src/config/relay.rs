@@ -1,6 +1,10 @@
 //! The settings of `[peers]` that limit what this node relays for other nodes (N11).
 
-use djdns_network::{limits::*, relay::RelayLimits};
+use djdns_base::wire::RelayLimits;
+use djdns_beacon::limits::{
+    RELAY_PAIR_RATE, RELAY_RATE, RELAY_STRANGER_DAILY_BYTES, RELAY_STRANGER_PAIR_RATE,
+    RELAY_STRANGER_RATE,
+};
 
 use super::{peers::Peers, size::Size};
 

@@ -3,7 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use djdns_beacon::web_address::WebAddress;
-use djdns_network::stream::dial::ProxyUrl;
+use djdns_http::proxy_url::ProxyUrl;
 use serde::Deserialize;
 
 use crate::contact::Contact;

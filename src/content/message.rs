@@ -225,7 +225,7 @@ mod tests {
                 None
             );
         }
-        let of_sync_engine = codec::encode(&(1u8, root));
+        let of_sync_engine = codec::encode(&(2u8, root));
         assert!(RequestKind::Sync.matches(&of_sync_engine));
         assert_eq!(Request::decode(&of_sync_engine), None);
     }

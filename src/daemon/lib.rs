@@ -24,7 +24,10 @@ use djdns_api::{
         problem,
     },
 };
-use djdns_base::util::{mutex::lock, plural::join_displayed};
+use djdns_base::{
+    util::{mutex::lock, plural::join_displayed},
+    wire::RelayLimits,
+};
 use djdns_config::{
     Config,
     connections::ConnectionSettings,
@@ -35,7 +38,7 @@ use djdns_config::{
     streams::StreamSettings,
 };
 use djdns_dns::{Cookies, EncryptedListeners, Listeners, Places, Service, Upstream};
-use djdns_network::{NetworkError, relay::RelayLimits};
+use djdns_network::NetworkError;
 use djdns_node::{Node, limits::SEAL_LOOK_INTERVAL, retention};
 use djdns_os::{
     clock, control_socket,

@@ -4,8 +4,6 @@
 
 use std::time::Duration;
 
-/// UDP port of the DHT (choice: beside those for peers and for the broadcast).
-pub const DHT_PORT: u16 = 31417;
 /// Length of a slot, in which every node announces once (D4).
 pub const DHT_SLOT: Duration = Duration::from_secs(900);
 /// The share of its phase after which a node announces itself when it starts (choice: half a minute at most).

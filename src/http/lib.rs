@@ -1,4 +1,4 @@
-//! The HTTP server's accept loop, ranges and metrics, and the client for shared services.
+//! The HTTP server's accept loop, ranges and metrics, the client for shared services, and the URLs of proxies.
 //!
 //! It does not know pages: its caller supplies every response.
 //!
@@ -39,6 +39,7 @@ pub mod departure;
 pub mod limits;
 pub mod metrics;
 pub mod proxy;
+pub mod proxy_url;
 pub mod range;
 pub mod upload_socket;
 pub mod upstream;

@@ -151,15 +151,6 @@ pub(crate) const NETWORK_RESERVED_CONNECTIONS: usize = NETWORK_OUTBOUND_MAX / 2;
 /// Unfinished handshakes beyond the limit, only from the IP addresses of named nodes (choice).
 pub(crate) const NETWORK_RESERVED_HALF_OPEN: usize = 32;
 
-/// Bytes per second that a relay forwards between nodes of its own pages: in total, and for one pair (choice: 64 Mbit/s,
-/// and a song in a second).
-pub const RELAY_RATE: u64 = 8 * MIB as u64;
-pub const RELAY_PAIR_RATE: u64 = 4 * MIB as u64;
-/// The same for all other pairs (choice: a tenth of a home's uplink, and a song faster than it plays).
-pub const RELAY_STRANGER_RATE: u64 = 512 * KIB as u64;
-pub const RELAY_STRANGER_PAIR_RATE: u64 = 256 * KIB as u64;
-/// Bytes per day that a relay forwards for strangers, on average (choice: some hundred songs).
-pub const RELAY_STRANGER_DAILY_BYTES: u64 = 2048 * MIB as u64;
 /// The least burst of a rate limit, which is otherwise one second of the rate (choice: a few handshakes).
 pub(crate) const RELAY_BURST_MIN: u64 = 16 * KIB as u64;
 /// Traffic of a pair that counts as light: bytes per second, and in a burst (choice: votes, seals and a small page).

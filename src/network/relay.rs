@@ -13,10 +13,11 @@ use std::sync::Arc;
 use djdns_base::{
     key::{PublicKey, SecretKey},
     time::MonotonicClock,
+    wire::RelayLimits,
 };
 use quinn::{Endpoint, IdleTimeout, TokioRuntime, TransportConfig, VarInt};
 
-pub use self::quota::{RelayLimits, RelayStats};
+pub use self::quota::RelayStats;
 use self::{connect::DialLocks, switch::RelaySwitch};
 use super::{Bounds, Network, NetworkError, build_transport_config, quic, reset};
 use crate::limits::{RELAY_IDLE_TIMEOUT, RELAY_KEEP_ALIVE_INTERVAL};

@@ -8,14 +8,13 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::features::FeatureList;
+use djdns_base::{features::FeatureList, wire::RelayLimits};
 use tokio::{
     sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel},
     time::timeout,
 };
 
 use super::*;
-use crate::relay::RelayLimits;
 
 /// Timeout for events that must happen (choice: long enough for a busy machine).
 pub const SURELY: Duration = Duration::from_secs(20);

@@ -21,7 +21,7 @@ use djdns_api::{peers, peers::DhtState};
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    limits::MEETING_PUNCH_DURATION,
+    limits::{DHT_PORT, MEETING_PUNCH_DURATION, PEERS_PORT},
     time::{MonotonicClock, Tick},
     util::backoff::Backoff,
 };

@@ -10,12 +10,11 @@ use std::{
 };
 
 use djdns_api::problem::PeerProblem;
-use djdns_base::util::backoff::Backoff;
+use djdns_base::{limits::PEERS_PORT, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 use djdns_config::public_address::{PublicAddress, PublicAddressHost, is_usable_by_others};
 use djdns_governance::host_addresses::HOST_ENTRY_PREFIX;
 use djdns_page::name::Name;
-use djdns_sync::limits::PEERS_PORT;
 use tokio::{sync::Notify, time::timeout};
 
 use super::{PeersContext, PeersService, lock};

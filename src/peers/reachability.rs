@@ -7,7 +7,9 @@ use std::{
 };
 
 pub(super) use djdns_api::peers::{Reachability, RouterKind};
-use djdns_base::{key::PublicKey, time::Tick, wire::connection_path::ConnectionPath};
+use djdns_base::{
+    key::PublicKey, limits::PEERS_PORT, time::Tick, wire::connection_path::ConnectionPath,
+};
 use djdns_beacon::{Beacon, limits::*};
 use djdns_discovery::{
     dht::{

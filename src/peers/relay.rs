@@ -4,10 +4,8 @@
 
 use std::sync::Arc;
 
-use djdns_network::{
-    Network,
-    relay::{RelayLimits, RelayStats},
-};
+use djdns_base::wire::RelayLimits;
+use djdns_network::{Network, relay::RelayStats};
 use djdns_os::runtime::spawn_blocking;
 use tokio::time::{sleep, timeout};
 

@@ -9,7 +9,8 @@ use std::{
 };
 
 use djdns_api::problem::PeerProblem;
-use djdns_sync::{PeerReport, limits::PEERS_PORT};
+use djdns_base::limits::PEERS_PORT;
+use djdns_sync::PeerReport;
 
 use super::PeersContext;
 

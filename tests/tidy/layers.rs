@@ -13,8 +13,8 @@ use super::source::{
 const LAYERS: [&[&str]; 9] = [
     &["base", "page", "governance", "beacon", "sync", "content", "features"],
     &["store", "os"],
-    &["network", "discovery"],
-    &["dns", "http", "api", "text", "control"],
+    &["http", "network", "discovery"],
+    &["dns", "api", "text", "control"],
     &["config", "clock", "random"],
     &["node"],
     &["peers", "datadir"],

@@ -6,7 +6,7 @@ use djdns_api::{
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     links::ParentPage,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, limits::PEERS_PORT};
 use djdns_beacon::{
     Invitation, beacons_among,
     hints::ConnectionHints,
@@ -23,7 +23,6 @@ use djdns_page::{
     record::RecordType,
 };
 use djdns_peers::genesis_lookup::LookupPurpose;
-use djdns_sync::limits::PEERS_PORT;
 
 use super::{
     Api,

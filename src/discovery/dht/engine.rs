@@ -12,6 +12,7 @@ use std::{
 
 use djdns_base::{
     id::Id,
+    limits::DHT_PORT,
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };

@@ -13,23 +13,11 @@ use std::collections::BTreeMap;
 use djdns_base::{
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
+    wire::RelayLimits,
 };
 
 use super::wire::UncheckedNodeKey;
 use crate::limits::*;
-
-/// How many bytes a relay forwards. 0: no limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RelayLimits {
-    /// Per second, between nodes of its own pages: in total, and for one pair.
-    pub rate: u64,
-    pub pair_rate: u64,
-    /// Per second, for all other pairs.
-    pub stranger_rate: u64,
-    pub stranger_pair_rate: u64,
-    /// Per day, for all other pairs.
-    pub stranger_daily: u64,
-}
 
 /// The traffic that a relay has forwarded since its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -73,10 +61,8 @@ fn new_rate_limiter(rate: u64, now: Tick) -> Option<RateLimiter> {
     (rate > 0).then(|| RateLimiter::new(Rate::per_second(rate.max(RELAY_BURST_MIN), rate), now))
 }
 
-impl RelayLimits {
-    fn pair_rate_limiter(&self, is_own: bool, now: Tick) -> Option<RateLimiter> {
-        new_rate_limiter(if is_own { self.pair_rate } else { self.stranger_pair_rate }, now)
-    }
+fn new_pair_rate_limiter(limits: &RelayLimits, is_own: bool, now: Tick) -> Option<RateLimiter> {
+    new_rate_limiter(if is_own { limits.pair_rate } else { limits.stranger_pair_rate }, now)
 }
 
 impl RelayedPair {
@@ -128,7 +114,7 @@ impl RelayQuota {
             return false;
         }
         let light = RateLimiter::new(Rate::per_second(RELAY_LIGHT_BURST, RELAY_LIGHT_RATE), now);
-        let rate = self.limits.pair_rate_limiter(is_own, now);
+        let rate = new_pair_rate_limiter(&self.limits, is_own, now);
         self.pairs.insert((from, to), RelayedPair { is_own, rate, light, used_at: now });
         true
     }
@@ -180,7 +166,8 @@ impl RelayQuota {
         for ((from, to), pair) in &mut self.pairs {
             let is_own = is_own(from) && is_own(to);
             if is_own != pair.is_own {
-                (pair.is_own, pair.rate) = (is_own, self.limits.pair_rate_limiter(is_own, now));
+                (pair.is_own, pair.rate) =
+                    (is_own, new_pair_rate_limiter(&self.limits, is_own, now));
             }
         }
     }
@@ -197,6 +184,11 @@ fn find_pair(
 
 #[cfg(test)]
 mod tests {
+    use djdns_beacon::limits::{
+        RELAY_PAIR_RATE, RELAY_RATE, RELAY_STRANGER_DAILY_BYTES, RELAY_STRANGER_PAIR_RATE,
+        RELAY_STRANGER_RATE,
+    };
+
     use super::*;
 
     const LIMITS: RelayLimits = RelayLimits {

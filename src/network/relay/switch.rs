@@ -18,7 +18,7 @@ use djdns_base::{
     key::{PublicKey, RawKey},
     time::{MonotonicClock, Tick},
     util::mutex::lock,
-    wire::connection_path::ConnectionPath,
+    wire::{RelayLimits, connection_path::ConnectionPath},
 };
 use djdns_os::runtime;
 use quinn::{
@@ -29,7 +29,7 @@ use tokio::sync::mpsc;
 
 use super::{
     OwnNodePredicate,
-    quota::{ForwardVerdict, RelayLimits, RelayQuota, RelayStats},
+    quota::{ForwardVerdict, RelayQuota, RelayStats},
     routes::{ENDPOINT_ADDRESS, RelayPath, RelayRouteTable},
     wire::{ConnectionSide, DatagramReassembler, RelayMessage, RelayMessageKind, UncheckedNodeKey},
 };

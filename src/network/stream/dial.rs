@@ -1,7 +1,6 @@
 //! Opens a WebSocket to a web address, directly or through an HTTP or SOCKS5 proxy (N17).
 
 use std::{
-    fmt,
     net::{IpAddr, SocketAddr},
     pin::pin,
     sync::Arc,
@@ -10,6 +9,7 @@ use std::{
 
 use anyhow::{Context as _, bail};
 use djdns_beacon::{scope::is_global, web_address::WebAddress};
+use djdns_http::proxy_url::{PROXY_FORMS_HINT, ProxyUrl, proxy_from_environment};
 use djdns_os::{crypto_provider::crypto_provider, root_certificates};
 use futures_util::future::select_ok;
 use http::{Request, StatusCode, Uri, header};
@@ -20,12 +20,11 @@ use hyper_util::{
             HttpConnector,
             proxy::{SocksV5, Tunnel},
         },
-        proxy::matcher::{Intercept, Matcher},
+        proxy::matcher::Intercept,
     },
     rt::TokioIo,
 };
 use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
-use serde::Deserialize;
 use tokio::{
     net::{TcpStream, lookup_host},
     task::spawn_blocking,
@@ -40,48 +39,6 @@ use crate::limits::*;
 
 /// The head start of a proxy (choice). A laptop keeps its setting where the proxy does not exist.
 const PROXY_HEAD_START: Duration = Duration::from_secs(3);
-const PROXY_FORMS_HINT: &str = "a proxy is written as http://HOST:PORT or socks5://HOST:PORT\n\
-                           USER:PASSWORD@ may come before the host, with %40 for @ and %2F for /";
-
-/// The URL of a proxy. It is displayed without its credentials.
-#[derive(Clone, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
-pub struct ProxyUrl(String);
-
-impl ProxyUrl {
-    fn intercept(&self, to: &Uri) -> Option<Intercept> {
-        Matcher::builder().all(escape_proxy_url(&self.0)).build_lossy().intercept(to)
-    }
-}
-
-impl TryFrom<String> for ProxyUrl {
-    type Error = &'static str;
-
-    fn try_from(text: String) -> Result<ProxyUrl, &'static str> {
-        let url = ProxyUrl(text);
-        let found =
-            url.intercept(&Uri::from_static("https://example.org")).ok_or(PROXY_FORMS_HINT)?;
-
-        // After an unescaped character, a part of the password would be taken for the host.
-        let host = url.0.rsplit('@').next().unwrap_or_default();
-        let has_host = found.uri().authority().is_some_and(|found| host.contains(found.as_str()));
-        let is_known = matches!(found.uri().scheme_str(), Some("http" | "socks5" | "socks5h"));
-        if has_host && is_known { Ok(url) } else { Err(PROXY_FORMS_HINT) }
-    }
-}
-
-impl fmt::Display for ProxyUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Some((start, host)) = self.0.rsplit_once('@') else { return f.write_str(&self.0) };
-        write!(f, "{}://***@{host}", start.split_once("://").map_or("http", |(scheme, _)| scheme))
-    }
-}
-
-impl fmt::Debug for ProxyUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
 
 /// One attempt to open a stream.
 pub struct WebSocketDialer {
@@ -222,24 +179,6 @@ async fn request_websocket(
     Ok(ClientBuilder::new().limits(websocket_limits()).take_over(io))
 }
 
-/// The proxy of the environment. As in curl, an empty variable counts as unset.
-fn proxy_from_environment(
-    variable: impl Fn(&str) -> Option<String>,
-    to: &Uri,
-) -> Option<Intercept> {
-    let first = |names: &[&str]| {
-        names.iter().filter_map(|name| variable(name)).find(|value| !value.is_empty())
-    };
-    let proxy = first(&["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"])?;
-    let exceptions = first(&["NO_PROXY", "no_proxy"]).unwrap_or_default();
-    Matcher::builder().all(escape_proxy_url(&proxy)).no(exceptions).build_lossy().intercept(to)
-}
-
-/// Users of Windows domains write `DOMAIN\user`, which is no valid part of a URL.
-fn escape_proxy_url(proxy: &str) -> String {
-    proxy.replace('\\', "%5C")
-}
-
 /// The proxy gets the name unresolved, because this network may have no resolver.
 async fn open_proxy_tunnel(proxy: &Intercept, to: Uri) -> anyhow::Result<TcpStream> {
     let mut tcp = HttpConnector::new();
@@ -271,17 +210,6 @@ async fn open_proxy_tunnel(proxy: &Intercept, to: Uri) -> anyhow::Result<TcpStre
 mod tests {
     use super::*;
 
-    #[test]
-    fn no_password_is_displayed() {
-        let shown =
-            |text: &str| ProxyUrl::try_from(text.to_owned()).ok().map(|url| url.to_string());
-        assert_eq!(shown("socks5://ann:se%40cret@proxy:1080").unwrap(), "socks5://***@proxy:1080");
-        assert_eq!(shown("ann:secret@proxy:3128").unwrap(), "http://***@proxy:3128");
-        for invalid in ["http://ann:12/cret@proxy", "http://ann:se@cret@proxy", "ftp://proxy", ""] {
-            assert_eq!(shown(invalid), None, "{invalid}");
-        }
-    }
-
     #[tokio::test]
     async fn a_strangers_address_leads_to_no_local_server() {
         let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -309,22 +237,6 @@ mod tests {
             dial.proxy_target().unwrap().authority().unwrap().to_string()
         };
         assert_eq!([true, false].map(target), ["192.0.2.1:443", "club.example:443"]);
-    }
-
-    #[test]
-    fn the_environment_is_read_as_by_curl() {
-        let variable = |name: &str| match name {
-            "https_proxy" => Some(r"socks5://OFFICE\ann:secret@proxy.example:1080".to_owned()),
-            "no_proxy" => Some("near.example".to_owned()),
-            _ => Some(String::new()),
-        };
-
-        let proxy =
-            proxy_from_environment(variable, &Uri::from_static("https://club.example")).unwrap();
-        assert_eq!(proxy.raw_auth(), Some((r"OFFICE\ann", "secret")));
-        assert!(
-            proxy_from_environment(variable, &Uri::from_static("https://near.example")).is_none()
-        );
     }
 
     #[tokio::test]

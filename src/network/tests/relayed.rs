@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use djdns_base::wire::RelayLimits;
 use tokio::{net::UdpSocket, time::sleep};
 
 use super::*;
-use crate::relay::RelayLimits;
 
 impl Node {
     async fn connect_relayed(&self, to: &Node) -> Option<Peer> {

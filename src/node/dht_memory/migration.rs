@@ -2,7 +2,7 @@
 //!
 //! Such a file has only addresses. The nodes of a private DHT all have the port of djdns, so another port shows the public DHT.
 
-use djdns_discovery::limits::DHT_PORT;
+use djdns_base::limits::DHT_PORT;
 use djdns_store::{Store, files, migrate::MigrationStep};
 
 use super::{DhtMemory, PublicDhtPermission};

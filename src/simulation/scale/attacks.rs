@@ -1,8 +1,7 @@
 //! Attackers with many keys: some surround one node, or most nodes withhold all news (N7).
 
 use djdns_base::key::PublicKey;
-use djdns_beacon::PeerSource;
-use djdns_sync::limits::PEERS_MAX;
+use djdns_beacon::{PeerSource, limits::PEERS_MAX};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -145,7 +145,7 @@ fn honest_address(n: usize, seed: u64) -> [u8; 4] {
 }
 
 fn make_address_and_beacon(key: &SecretKey, ip: [u8; 4]) -> Result<(SocketAddr, Beacon), String> {
-    let address = SocketAddr::from((ip, djdns_sync::limits::PEERS_PORT));
+    let address = SocketAddr::from((ip, djdns_base::limits::PEERS_PORT));
     let beacon = Beacon::sign(key, &[address], SIMULATION_START_TIME + BEACON_LIFE.as_secs());
     beacon.map(|beacon| (address, beacon)).map_err(|why| why.to_string())
 }

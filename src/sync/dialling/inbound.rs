@@ -7,7 +7,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, net::SocketAddr, time::Duration};
 
 use djdns_base::{key::PublicKey, wire::connection_path::is_relayed};
-use djdns_beacon::scope::rate_limit_subnet;
+use djdns_beacon::{limits::PEERS_MAX, scope::rate_limit_subnet};
 
 use super::turnover::pick_lowest_ranked;
 use crate::{

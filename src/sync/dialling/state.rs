@@ -12,7 +12,7 @@ use djdns_base::{
     time::Tick,
     util::rate_limiter::{Rate, RateLimiter},
 };
-use djdns_beacon::web_address::WebAddress;
+use djdns_beacon::{limits::PEERS_MAX, web_address::WebAddress};
 
 use super::{policy::PeerDemand, referrals::RecentReaders, report::SourceStatus};
 use crate::limits::*;

@@ -7,8 +7,6 @@ use djdns_page::limits::{ENTRY_BYTES_MAX, PIECE_BYTES_MAX};
 
 // The driver that keeps this node in sync with its peers (peers).
 
-/// The UDP port of this node for its peers (N1).
-pub const PEERS_PORT: u16 = 31415;
 /// How long a page is searched for a query, when no peer has it (choice).
 pub const MISS_SOUGHT: Duration = Duration::from_secs(60);
 
@@ -65,9 +63,6 @@ pub(crate) const OPEN_PIECE_BYTES: usize = 16 * KIB;
 pub(crate) const OPEN_ANSWER_BYTES_MAX: usize = SUBTREES_ROWS_MAX * (OPEN_PIECE_BYTES + KIB) + 64;
 /// Beacons of a page's peers in one answer (choice).
 pub const PEERS_ANSWER_MAX: usize = 16;
-/// Peers that connected to this node (choice: many). Those that this node connects to come on top:
-/// at most [`NETWORK_OUTBOUND_MAX`](djdns_beacon::limits::NETWORK_OUTBOUND_MAX).
-pub const PEERS_MAX: usize = 128;
 /// Connections that a node opens without being asked (choice: as in similar networks).
 pub const OUTBOUND_WANTED: usize = 8;
 /// Interval at which an outbound peer is replaced by another node, and the age from which on peers without news may be

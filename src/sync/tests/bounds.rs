@@ -1,6 +1,7 @@
 //! Limits on peers that send too much (N6).
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, time::Moment};
+use djdns_beacon::limits::PEERS_MAX;
 use djdns_governance::limits::*;
 
 use super::{people::*, stories::seal_often, town::*};
@@ -89,7 +90,7 @@ fn inbound_peers_are_limited() {
     for n in 0..=PEERS_MAX + VISITORS_MAX {
         let peer = djdns_base::key::SecretKey::from_seed(Id::hash(&[&n.to_be_bytes()]).as_bytes())
             .public();
-        let now = crate::Moment { unix: BEGIN, ticks: n as u64 };
+        let now = Moment { unix: BEGIN, ticks: n as u64 };
         let joined = Input::Joined { peer, address: address(n), outbound: false };
         let outputs = house.sync.handle(now, joined, &house.shelf);
         let is_closed = outputs.iter().any(|output| matches!(output, crate::Output::Close { .. }));
@@ -97,7 +98,7 @@ fn inbound_peers_are_limited() {
     }
     assert_eq!(house.sync.peers().len(), PEERS_MAX + VISITORS_MAX);
     // Outbound peers have their own limit (N7).
-    let now = crate::Moment { unix: BEGIN, ticks: 1000 };
+    let now = Moment { unix: BEGIN, ticks: 1000 };
     let joined = Input::Joined { peer: node_key(1).public(), address: address(1), outbound: true };
     house.sync.handle(now, joined, &house.shelf);
     assert_eq!(house.sync.peers().len(), PEERS_MAX + VISITORS_MAX + 1);
@@ -113,7 +114,7 @@ fn reconnecting_does_not_restore_credit() {
     let mut ticks = 0;
     let mut feed = |input| {
         ticks += 10;
-        let now = crate::Moment { unix: BEGIN, ticks };
+        let now = Moment { unix: BEGIN, ticks };
         house.sync.handle(now, input, &house.shelf)
     };
     let mut visit = |is_honest: bool| {

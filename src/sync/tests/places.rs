@@ -5,8 +5,9 @@ use std::net::SocketAddr;
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    limits::PEERS_PORT,
 };
-use djdns_beacon::{Beacon, PeerSource};
+use djdns_beacon::{Beacon, PeerSource, limits::PEERS_MAX};
 use djdns_governance::{
     presence::Presence,
     statement::{Body, Statement},

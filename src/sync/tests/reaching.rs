@@ -1,6 +1,7 @@
 //! Wanted pages, snapshots, peer exchange and clock comparison (N2, N5, P6, D5, D6).
 
 use djdns_base::{id::Id, time::Moment};
+use djdns_beacon::PeerSource;
 use djdns_governance::Governance;
 use djdns_page::name::Name;
 
@@ -537,7 +538,7 @@ fn few_of_many_unverified_beacons_are_tried() {
         seed[..4].copy_from_slice(&n.to_be_bytes());
         let key = djdns_base::key::SecretKey::from_seed(&seed);
         let beacon = djdns_beacon::Beacon::sign(&key, &victim, BEGIN + 86_400).unwrap();
-        town.input(0, Input::Found { beacon, how: crate::PeerSource::Lan });
+        town.input(0, Input::Found { beacon, how: PeerSource::Lan });
         town.run(10);
         tried = town.tried;
     }

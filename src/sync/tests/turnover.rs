@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use djdns_base::{key::PublicKey, time::Moment};
-use djdns_beacon::PeerSource;
+use djdns_beacon::{PeerSource, limits::PEERS_MAX};
 
 use super::{people::*, town::*};
 use crate::{

@@ -3,8 +3,8 @@
 use std::{net::SocketAddr, sync::Arc};
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_beacon::limits::PEERS_MAX;
 use djdns_network::{ConnectionHandler, Misbehaviour, Network, Options, Peer};
-use djdns_sync::limits::PEERS_MAX;
 
 use super::*;
 

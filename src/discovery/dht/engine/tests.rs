@@ -1,6 +1,6 @@
 //! Engines that exchange datagrams in memory.
 
-use djdns_base::{key::SecretKey, util::octets};
+use djdns_base::{key::SecretKey, limits::DHT_PORT, util::octets};
 
 use super::*;
 use crate::dht::krpc::MutableItem;
