@@ -3,7 +3,7 @@
 use std::{collections::HashSet, net::SocketAddr};
 
 use djdns_base::{id::Id, key::PublicKey, util::serde_text};
-use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_diagnostics::secondary::SecondaryState;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 

@@ -270,7 +270,8 @@ fn format_duration(seconds: f64) -> String {
 mod tests {
     use djdns_api::report::running::{Bucket, PageStats};
     use djdns_base::{id::Id, time::Timestamp};
-    use djdns_dns::transfer::{metrics::End, refusal::Refusal};
+    use djdns_diagnostics::transfer_refusal::Refusal;
+    use djdns_dns::transfer::metrics::End;
     use djdns_page::name::Name;
 
     use super::*;

@@ -34,7 +34,7 @@ use djdns_client::{
     session::read_env_var, signing::KeyNames,
 };
 use djdns_config::paths;
-use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_diagnostics::secondary::SecondaryState;
 use djdns_os::clock;
 use djdns_page::outside_use::OutsideUse;
 

@@ -113,8 +113,8 @@ pub use djdns_api::{
     problem::{
         BindFailure, BindReason, ConfigFault, DaemonProblem, FetchProgress, HeldBack, LiteralPath,
         LogDamage, MemoryLimit, NameProblem, OtherProblem, OtherRemedy, Outage, PeerProblem,
-        Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, SecondaryFault, SecondaryProblem,
-        SettingProblem, Severity, StaleReason, StorageProblem,
+        Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, SettingProblem, Severity,
+        StaleReason, StorageProblem,
     },
     proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
     quorum::{QuorumObstacle, SealProgress},
@@ -125,6 +125,7 @@ pub use djdns_base::{
     key::{KeyRefusal, KnownKeys, PublicKey, RawKey, Signature, SignerRefusal, WrongSignature},
     time::Timestamp,
 };
+pub use djdns_diagnostics::secondary::{SecondaryFault, SecondaryProblem};
 pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
 pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
 pub use djdns_page::{

@@ -24,6 +24,7 @@ use djdns_base::{
 };
 use djdns_beacon::Beacon;
 use djdns_config::settings::Settings;
+use djdns_diagnostics::secondary::SecondaryState;
 use djdns_dns::{
     Answer, Forward, QueryObserver, Rcode, Upstream, View,
     encrypted::DOH_PATH,
@@ -33,7 +34,6 @@ use djdns_dns::{
     limits::{FORWARD_FAILURES_OUTAGE, FORWARD_FAILURES_TOLD},
     query_name::QueryName,
     service::OutsideQuery,
-    transfer::secondary::SecondaryState,
 };
 use djdns_node::Node;
 use djdns_os::{clock, firewall, firewall::BlockRule, interfaces, runtime::Spawner};

@@ -21,7 +21,8 @@ use djdns_base::{
     util::people::{DisplayNames, DisplayWithNames},
 };
 use djdns_config::door::HttpListen;
-use djdns_dns::{Access, transfer::secondary::SecondaryState};
+use djdns_diagnostics::secondary::SecondaryState;
+use djdns_dns::Access;
 use djdns_http::{
     Audience, Health, Http, PageRequest, RunningServer, StatusProvider,
     metrics::{Family, Histogram},

@@ -86,11 +86,10 @@ pub use djdns_api::{
     problem::LiteralPath, problem::LogDamage, problem::MemoryLimit, problem::NameProblem,
     problem::OtherProblem, problem::OtherRemedy, problem::Outage, problem::PeerProblem,
     problem::Problem, problem::ProblemArea, problem::ProblemKind, problem::Remedy,
-    problem::RestoreStep, problem::SecondaryFault, problem::SecondaryProblem,
-    problem::SettingProblem, problem::Severity, problem::StaleReason, problem::StorageProblem,
-    proposal::Batch, proposal::Proposal, proposal::ProposalList, proposal::ProposalState,
-    proposal::Vote, quorum::QuorumObstacle, quorum::SealProgress, report::Power,
-    report::history::AuditRow,
+    problem::RestoreStep, problem::SettingProblem, problem::Severity, problem::StaleReason,
+    problem::StorageProblem, proposal::Batch, proposal::Proposal, proposal::ProposalList,
+    proposal::ProposalState, proposal::Vote, quorum::QuorumObstacle, quorum::SealProgress,
+    report::Power, report::history::AuditRow,
 };
 #[doc(inline)]
 pub use djdns_base::{
@@ -116,7 +115,10 @@ pub use djdns_client::{
     TrustedPage, Ui, Verification, ZoneFile,
 };
 #[doc(inline)]
-pub use djdns_dns::transfer::secondary::Refusal as TransferRefusal;
+pub use djdns_diagnostics::{
+    secondary::{SecondaryFault, SecondaryProblem},
+    transfer_refusal::Refusal as TransferRefusal,
+};
 #[doc(inline)]
 pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
 #[doc(inline)]

@@ -170,9 +170,6 @@ pub(crate) const DNS_REPLY_BYTES_MAX: usize = 512;
 pub const DNS_WORKERS_MAX: usize = 64;
 
 // Transfers to secondaries.
-/// Transfers at a time; the next secondary is asked to try again (choice: each may keep an old state
-/// in memory, and a message).
-pub(crate) const TRANSFERS_MAX: usize = 16;
 /// Places of the state that a transfer reads at a time (choice: some messages need two such
 /// batches).
 pub(crate) const TRANSFER_BATCH: usize = 256;
@@ -221,8 +218,6 @@ pub(crate) const MIRROR_REFUSED_TOLD: Duration = Duration::from_secs(3600);
 pub(crate) const SECONDARY_LAG_MAX: Duration = Duration::from_secs(10);
 /// Interval at which a secondary that is up to date is asked for its serial (choice: the SOA's default refresh).
 pub(crate) const SERIAL_CHECK_INTERVAL: Duration = Duration::from_secs(3600);
-/// Bytes of all subpages that the zone of a public domain takes (choice: as many as a host keeps, about 150,000 names).
-pub const PUBLIC_SUBPAGES_BYTES_MAX: usize = 16 * MIB;
 
 /// Timeout of one group of resolvers for a name of the home (choice: they are near, and three groups fit in the time of
 /// one query).

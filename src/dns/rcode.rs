@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use djdns_diagnostics::rcode::rcode_mnemonic;
+
 /// A response code, extended ones included (RFC 6895 section 2.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default, PartialOrd, Ord, Hash)]
 pub struct Rcode(pub u16);
@@ -22,24 +24,8 @@ impl Rcode {
     pub const BADCOOKIE: Rcode = Rcode(23);
 }
 
-/// The mnemonic of RFC 6895 section 2.3.
 impl fmt::Display for Rcode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match *self {
-            Rcode::NOERROR => "NOERROR",
-            Rcode::FORMERR => "FORMERR",
-            Rcode::SERVFAIL => "SERVFAIL",
-            Rcode::NXDOMAIN => "NXDOMAIN",
-            Rcode::NOTIMP => "NOTIMP",
-            Rcode::REFUSED => "REFUSED",
-            Rcode::YXDOMAIN => "YXDOMAIN",
-            Rcode(7) => "YXRRSET",
-            Rcode(8) => "NXRRSET",
-            Rcode::NOTAUTH => "NOTAUTH",
-            Rcode(10) => "NOTZONE",
-            Rcode::BADVERS => "BADVERS",
-            Rcode::BADCOOKIE => "BADCOOKIE",
-            Rcode(other) => return write!(f, "RCODE{other}"),
-        })
+        f.write_str(&rcode_mnemonic(self.0))
     }
 }

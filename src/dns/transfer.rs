@@ -13,6 +13,10 @@ use std::{
 
 use arc_swap::ArcSwap;
 use djdns_base::id::Id;
+use djdns_diagnostics::{
+    limits::TRANSFERS_MAX,
+    transfer_refusal::{KeyDescription, Refusal},
+};
 use djdns_page::{
     Page, apex, apex::Nameservers, credential::Credential, name::Name, record::RecordType,
 };
@@ -25,7 +29,6 @@ use super::{
     answer::{EDE_NOT_READY, EDE_NOT_SUPPORTED, EDE_OTHER, EDE_PROHIBITED, Part},
     query::Question,
 };
-use crate::limits::TRANSFERS_MAX;
 
 mod ixfr;
 pub mod metrics;
@@ -35,7 +38,6 @@ pub mod public_zone;
 mod records;
 pub mod refusal;
 pub(crate) mod secondaries;
-pub mod secondary;
 pub mod serial_checks;
 mod stream;
 #[cfg(test)]
@@ -48,7 +50,6 @@ pub(crate) use ixfr::ZoneHistory;
 pub(crate) use metrics::TransferMetrics;
 use metrics::{RunningTransfer, TransferEvent};
 pub use notify::{Notifier, NotifyOutcome};
-use refusal::Refusal;
 pub use secondaries::{Moment, Secondaries};
 pub(crate) use stream::Transfer;
 pub use tsig::{Algorithm, Key};
@@ -267,13 +268,17 @@ impl Transfers {
                 ));
             }
             Ok(None) => {
-                self.record_refusal(client, query, &Refusal::unsigned(&key));
+                let expected = KeyDescription {
+                    name: key.display_name(),
+                    algorithm: key.algorithm().to_string(),
+                };
+                self.record_refusal(client, query, &Refusal::unsigned(expected));
                 return reply_unsigned(refused_answer("zone transfers require a TSIG signature"));
             }
             Ok(Some(signed)) => signed,
         };
         if let Err(fault) = signed.check(&key, &[], self.now()) {
-            let refusal = Refusal::of(fault, &signed, &key, self.now());
+            let refusal = refusal::explain_tsig_fault(fault, &signed, &key, self.now());
             self.record_refusal(client, query, &refusal);
             return reply_with_tsig_error(signed, fault, key);
         }

@@ -19,7 +19,7 @@ use super::{address_table::AddressTable, forward::dnssec::ValidationSettings};
 use crate::limits::OVERRIDE_REVERSE_NAMES_MAX;
 
 pub mod home_network;
-pub mod local_entry;
+mod local_entry;
 
 use home_network::HomeNetwork;
 

@@ -11,7 +11,7 @@ use super::source::{
 
 /// The crates and parts of each layer. A new one is listed here first.
 const LAYERS: [&[&str]; 9] = [
-    &["base", "page", "governance", "beacon", "sync", "content", "features"],
+    &["base", "page", "governance", "beacon", "sync", "content", "diagnostics", "features"],
     &["store", "os"],
     &["http", "network", "discovery"],
     &["dns", "api", "text", "control"],

@@ -3,7 +3,7 @@
 use std::{io, net::SocketAddr};
 
 use djdns_base::time::Timestamp;
-pub use djdns_dns::transfer::secondary::{SecondaryFault, SecondaryProblem};
+use djdns_diagnostics::secondary::SecondaryProblem;
 use djdns_os::{port_owner, port_owner::Holder};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};

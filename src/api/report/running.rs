@@ -9,7 +9,7 @@ use djdns_base::{
     time::Timestamp,
     util::{plural::to_strings, serde_text},
 };
-use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_diagnostics::secondary::SecondaryState;
 use djdns_page::name::Name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
 //! The sentences about where the answer for a name outside the pages comes from.
 
-use djdns_dns::upstream::local_entry::{LocalEntry, LocalEntryData};
+use djdns_diagnostics::local_entry::{LocalEntry, LocalEntryData};
 use djdns_page::name::Name;
 
 use crate::lookup::{AnswerOrigin, ForwardTrace, LookupResult};

@@ -17,7 +17,7 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_client::{Result, UserStatus};
-use djdns_dns::transfer::secondary::SecondaryState;
+use djdns_diagnostics::secondary::SecondaryState;
 use djdns_page::{name::Name, outside_use::OutsideUse};
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -12,10 +12,10 @@ use std::{
 
 use djdns_api::{problem::DaemonProblem, report::running::MirrorStats};
 use djdns_base::util::mutex::lock;
+use djdns_diagnostics::secondary::{SecondaryFault, SecondaryReport, SecondaryState};
 use djdns_dns::transfer::{
     Moment, Rules, Secondaries, Transfers,
     metrics::TransferEvent,
-    secondary::{SecondaryFault, SecondaryReport, SecondaryState},
     serial_checks::{SerialCheckResult, SerialChecks},
 };
 use djdns_os::{clock, random};

@@ -7,9 +7,9 @@
 use std::sync::Arc;
 
 use djdns_base::id::Id;
+use djdns_diagnostics::secondary::is_newer_serial;
 use djdns_page::{Page, name::Name, trie::Trie};
 
-use super::secondary::is_newer_serial;
 use crate::limits::{TRANSFER_PAST_BYTES_MAX, TRANSFER_PAST_MAX, TRANSFER_PATH_BYTES};
 
 /// The newest sealed state of a page, and earlier ones within limits.

@@ -11,10 +11,11 @@ use std::{
 };
 
 use djdns_base::util::{mutex::lock, plural::size};
+use djdns_diagnostics::transfer_refusal::Refusal;
 use djdns_page::name::Name;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::refusal::{RecentRefusals, Refusal};
+use super::refusal::RecentRefusals;
 use crate::{Transport, options::Client};
 
 /// Receives the outcome of transfer requests, on the thread that answers DNS. Refusals over UDP are not reported, because their

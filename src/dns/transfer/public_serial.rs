@@ -4,8 +4,7 @@
 //! follows the clock, and a serial from an old backup catches up at its next step.
 
 use djdns_base::time::Timestamp;
-
-use super::secondary::is_newer_serial;
+use djdns_diagnostics::secondary::is_newer_serial;
 
 /// The serial that was published last. Serials have 32 bits and wrap around (RFC 1982).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

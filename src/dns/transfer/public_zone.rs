@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use djdns_base::id::Id;
+use djdns_diagnostics::limits::PUBLIC_SUBPAGES_BYTES_MAX;
 use djdns_page::{
     Page, apex, codec,
     entry::{Entry, Rdata, RecordSet},
@@ -16,7 +17,7 @@ use djdns_page::{
     trie::Trie,
 };
 
-use crate::{MissingPage, limits::PUBLIC_SUBPAGES_BYTES_MAX};
+use crate::MissingPage;
 
 #[cfg(test)]
 mod tests;

@@ -1,68 +1,33 @@
-//! Reasons to refuse a transfer, and a limit on how often they are logged.
+//! The refusal for each TSIG error, and a limit on how often refusals are logged.
 //!
 //! The time is an argument, in seconds since 1970.
 
 use std::net::IpAddr;
 
-pub use super::secondary::Refusal;
+use djdns_diagnostics::transfer_refusal::Refusal;
+
 use super::tsig::{Fault, Key, TsigMessage};
-use crate::limits::{REFUSAL_LOG_INTERVAL, REFUSALS_LOGGED_MAX, TRANSFERS_MAX};
-use std::fmt;
+use crate::limits::{REFUSAL_LOG_INTERVAL, REFUSALS_LOGGED_MAX};
 
-impl Refusal {
-    /// Names of the refusals in metrics.
-    #[doc(hidden)]
-    pub const WORDS: [&str; 10] = [
-        "not-allowed",
-        "unsigned",
-        "other-secret",
-        "unknown-key",
-        "other-algorithm",
-        "other-time",
-        "shortened",
-        "malformed",
-        "no-page",
-        "busy",
-    ];
-
-    /// Index into [`Refusal::WORDS`].
-    #[doc(hidden)]
-    pub fn index(&self) -> usize {
-        match self {
-            Refusal::NotAllowed => 0,
-            Refusal::Unsigned { .. } => 1,
-            Refusal::OtherSecret(_) => 2,
-            Refusal::UnknownKey { .. } => 3,
-            Refusal::OtherAlgorithm { .. } => 4,
-            Refusal::OtherTime(_) => 5,
-            Refusal::Shortened => 6,
-            Refusal::Malformed => 7,
-            Refusal::NoPage => 8,
-            Refusal::Busy => 9,
-        }
-    }
-
-    /// The refusal of a request without a signature, which names the expected key.
-    pub fn unsigned(key: &Key) -> Refusal {
-        Refusal::Unsigned { key: key.display_name(), algorithm: key.algorithm().to_string() }
-    }
-
-    /// The refusal that matches a TSIG error.
-    #[doc(hidden)]
-    pub fn of(fault: Fault, signed: &TsigMessage, key: &Key, now: u64) -> Refusal {
-        let key_name = key.display_name();
-        match fault {
-            Fault::Form => Refusal::Malformed,
-            Fault::BadSignature => Refusal::OtherSecret(key_name),
-            Fault::BadKey if signed.names(key) => Refusal::OtherAlgorithm {
-                came: signed.algorithm(),
-                key: key_name,
-                algorithm: key.algorithm().to_string(),
-            },
-            Fault::BadKey => Refusal::UnknownKey { came: signed.key(), key: key_name },
-            Fault::BadTime => Refusal::OtherTime(signed.ahead(now)),
-            Fault::BadTruncation => Refusal::Shortened,
-        }
+/// The refusal that matches a TSIG error.
+pub(super) fn explain_tsig_fault(
+    fault: Fault,
+    signed: &TsigMessage,
+    key: &Key,
+    now: u64,
+) -> Refusal {
+    let key_name = key.display_name();
+    match fault {
+        Fault::Form => Refusal::Malformed,
+        Fault::BadSignature => Refusal::OtherSecret(key_name),
+        Fault::BadKey if signed.names(key) => Refusal::OtherAlgorithm {
+            came: signed.algorithm(),
+            key: key_name,
+            algorithm: key.algorithm().to_string(),
+        },
+        Fault::BadKey => Refusal::UnknownKey { came: signed.key(), key: key_name },
+        Fault::BadTime => Refusal::OtherTime(signed.ahead(now)),
+        Fault::BadTruncation => Refusal::Shortened,
     }
 }
 
@@ -87,49 +52,6 @@ impl RecentRefusals {
         }
         self.0.push((from, reason, now));
         true
-    }
-}
-
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        use Refusal::*;
-        match self {
-            NotAllowed => write!(f, "its address is not in `allow` of [transfer]"),
-            Unsigned { key, algorithm } => {
-                write!(f, "its request has no TSIG signature. Use the key {key} ({algorithm})")
-            }
-            OtherSecret(key) => write!(
-                f,
-                "its secret for the key {key} differs (BADSIG). Both servers need the secret from `secret-file`"
-            ),
-            UnknownKey { came, key } => write!(
-                f,
-                "it signed with the unknown key {came} (BADKEY). The key of [transfer] is {key}"
-            ),
-            OtherAlgorithm { came, key, algorithm } => write!(
-                f,
-                "it signed with {came}, but the key {key} is for {algorithm} (BADKEY). Set the same algorithm on \
-                 both sides"
-            ),
-            OtherTime(seconds) => write!(
-                f,
-                "its clock is {} s {} this machine's clock (BADTIME). Correct the clock that is wrong",
-                seconds.unsigned_abs(),
-                if *seconds < 0 { "behind" } else { "ahead of" }
-            ),
-            Shortened => {
-                write!(f, "its MAC is truncated (BADTRUNC). Configure it to send the full MAC")
-            }
-            Malformed => write!(f, "its request or signature is malformed (FORMERR)"),
-            NoPage => write!(
-                f,
-                "no page of that name is stored here, or `pages` in [transfer] leaves it out. See `djdns page list`"
-            ),
-            Busy => write!(
-                f,
-                "{TRANSFERS_MAX} transfers are running, which is the limit. The client must retry later"
-            ),
-        }
     }
 }
 

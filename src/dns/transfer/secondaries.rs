@@ -15,11 +15,13 @@ use std::{
 };
 
 use djdns_base::time::{Tick, Timestamp};
+use djdns_diagnostics::secondary::{
+    SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState,
+};
 use djdns_page::name::Name;
 
 use super::{
     notify::{Messages, Notifier, NotifyOutcome, UnsignedAnswer},
-    secondary::{SecondaryFault, SecondaryProblem, SecondaryReport, SecondaryState},
     tsig::Key,
 };
 use crate::{
@@ -50,7 +52,7 @@ impl Moment {
     ) -> SecondaryProblem {
         let now = Timestamp(self.seconds);
         let since = since.map(|since| now - self.tick().since(since));
-        SecondaryProblem { address: address.to_string(), fault, since, now }
+        SecondaryProblem::new(address.to_string(), fault, since, now)
     }
 }
 

@@ -11,6 +11,7 @@ use std::{
 };
 
 use djdns_base::{time::Tick, util::backoff::Backoff};
+use djdns_diagnostics::secondary::{SecondaryFault, SecondaryProblem, is_newer_serial};
 use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 use djdns_page::{name::Name, record::RecordType};
 use hickory_proto::{
@@ -21,7 +22,6 @@ use hickory_proto::{
 use super::{
     Moment,
     notify::Messages,
-    secondary::{SecondaryFault, SecondaryProblem, is_newer_serial},
     tsig::{self, Key, Signer},
 };
 use crate::{

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use djdns_diagnostics::limits::TRANSFERS_MAX;
 use djdns_page::{
     entry::{Entry, RecordSets},
     entry_key,
@@ -11,7 +12,6 @@ use djdns_page::{
 };
 
 use super::{tsig::Signer, *};
-use crate::limits::TRANSFERS_MAX;
 
 const NOW: u64 = 1_700_000_000;
 

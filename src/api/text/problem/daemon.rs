@@ -9,7 +9,7 @@ use djdns_base::util::{
     advice::{Advice, advice, display_advice},
     plural::size,
 };
-use djdns_dns::limits::PUBLIC_SUBPAGES_BYTES_MAX;
+use djdns_diagnostics::limits::PUBLIC_SUBPAGES_BYTES_MAX;
 use djdns_os::{platform::Platform, port_owner};
 use djdns_page::name::Name;
 

@@ -1,6 +1,7 @@
 //! The names of a public domain while its subpages come, change and go.
 
 use djdns_base::key::SecretKey;
+use djdns_diagnostics::limits::PUBLIC_SUBPAGES_BYTES_MAX;
 use djdns_page::{
     Changes, Head,
     entry::RecordSets,

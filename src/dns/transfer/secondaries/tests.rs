@@ -3,12 +3,12 @@
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use djdns_base::util::plural::to_strings;
+use djdns_diagnostics::transfer_refusal::Refusal;
 
 use super::*;
 use crate::{
     limits::NOTIFY_SILENCE,
     transfer::{
-        secondary::Refusal,
         tsig,
         tsig::{Algorithm, Fault},
     },

@@ -1,6 +1,6 @@
-//! The state of secondaries, as plain data. `dns::transfer` finds it, and `text` describes it.
+//! The state of secondaries, as plain data. `dns::transfer` finds it.
 
-pub(crate) mod sentences;
+mod sentences;
 
 use std::net::IpAddr;
 
@@ -8,6 +8,8 @@ use djdns_base::{time::Timestamp, util::serde_text};
 use djdns_page::name::Name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::transfer_refusal::Refusal;
 
 /// A secondary that gets NOTIFY.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -32,6 +34,18 @@ pub struct SecondaryProblem {
     pub since: Option<Timestamp>,
     /// The time of this report.
     pub now: Timestamp,
+}
+
+impl SecondaryProblem {
+    #[doc(hidden)]
+    pub fn new(
+        address: String,
+        fault: SecondaryFault,
+        since: Option<Timestamp>,
+        now: Timestamp,
+    ) -> SecondaryProblem {
+        SecondaryProblem { address, fault, since, now }
+    }
 }
 
 /// What is wrong with a secondary. `rcode` is a DNS response code.
@@ -66,22 +80,7 @@ pub enum SecondaryReport {
     Problem(SecondaryProblem),
 }
 
-/// Why a request for a page or its SOA is refused.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-pub enum Refusal {
-    NotAllowed,
-    Unsigned { key: String, algorithm: String },
-    OtherSecret(String),
-    UnknownKey { came: String, key: String },
-    OtherAlgorithm { came: String, key: String, algorithm: String },
-    OtherTime(i64),
-    Shortened,
-    Malformed,
-    NoPage,
-    Busy,
-}
-
 /// Whether a serial is newer than another (RFC 1982 section 3.2).
-pub(crate) fn is_newer_serial(serial: u32, other: u32) -> bool {
+pub fn is_newer_serial(serial: u32, other: u32) -> bool {
     serial.wrapping_sub(other).cast_signed() > 0
 }

@@ -1,9 +1,6 @@
 //! The sentences about secondaries.
 
-use std::{
-    fmt::{self, Display, Formatter},
-    net::IpAddr,
-};
+use std::fmt::{self, Display, Formatter};
 
 use djdns_base::{
     time,
@@ -11,13 +8,13 @@ use djdns_base::{
 };
 use djdns_page::name::Name;
 
-use crate::{
-    Rcode,
-    transfer::{
-        secondary::{Refusal, SecondaryFault, SecondaryProblem, SecondaryReport, is_newer_serial},
-        tsig::Fault,
-    },
-};
+use super::{SecondaryFault, SecondaryProblem, SecondaryReport, is_newer_serial};
+use crate::rcode::rcode_mnemonic;
+
+// TSIG errors (RFC 8945 section 3).
+const BADSIG: u16 = 16;
+const BADKEY: u16 = 17;
+const BADTIME: u16 = 18;
 
 display_advice!(SecondaryProblem);
 
@@ -34,7 +31,7 @@ impl SecondaryProblem {
         };
         let predicate = match &self.fault {
             Refused { page, from, refusal } => {
-                return advice!("{}{aside}", describe_refused_transfer(page, *from, refusal));
+                return advice!("refused to transfer {page} to {from}: {refusal}{aside}");
             }
             Foreign { sentence } => return Advice::quoting(sentence).and(&aside),
             Silent => advice!(
@@ -42,18 +39,18 @@ impl SecondaryProblem {
             ),
             Unsigned { rcode, error, key, algorithm } => advice!(
                 "responds with {} and no valid signature{since}: {}",
-                Rcode(*rcode),
+                rcode_mnemonic(*rcode),
                 tsig_error_advice(*error, key, algorithm)
             ),
             RejectsAll { pages, rcode } => advice!(
                 "rejects NOTIFY for every page ({pages} so far, {}){since}. Add zones for them there, \
                  or allow NOTIFY from this machine",
-                Rcode(*rcode)
+                rcode_mnemonic(*rcode)
             ),
             Fails { page, more, rcode } => advice!(
                 "fails on NOTIFY for {} ({}){since}. See the secondary's log for the cause",
                 pages(page, more),
-                Rcode(*rcode)
+                rcode_mnemonic(*rcode)
             ),
             OtherSerial { page, more, serial: Some(serial), newest }
                 if is_newer_serial(*serial, *newest) =>
@@ -92,20 +89,12 @@ impl Display for SecondaryReport {
     }
 }
 
-pub(crate) fn describe_refused_transfer(page: &Name, from: IpAddr, refusal: &Refusal) -> String {
-    format!("refused to transfer {page} to {from}: {refusal}")
-}
-
 /// What to check after a response with this TSIG error.
 fn tsig_error_advice(error: Option<u16>, key: &str, algorithm: &str) -> String {
-    let is = |fault: Fault| error == Some(fault as u16);
-    if is(Fault::BadSignature) {
-        format!("its secret for the key {key} differs (BADSIG)")
-    } else if is(Fault::BadKey) {
-        format!("it has no key {key} for {algorithm} (BADKEY)")
-    } else if is(Fault::BadTime) {
-        "its clock or this machine's clock is wrong (BADTIME)".into()
-    } else {
-        format!("check that it has the key {key} with the same secret")
+    match error {
+        Some(BADSIG) => format!("its secret for the key {key} differs (BADSIG)"),
+        Some(BADKEY) => format!("it has no key {key} for {algorithm} (BADKEY)"),
+        Some(BADTIME) => "its clock or this machine's clock is wrong (BADTIME)".into(),
+        _ => format!("check that it has the key {key} with the same secret"),
     }
 }

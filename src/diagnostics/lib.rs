@@ -1,0 +1,11 @@
+//! The findings of `dns` that reports contain, as plain data with their sentences.
+//!
+//! It finds nothing itself, and uses no clock, files or sockets.
+
+#![warn(clippy::unwrap_used, unreachable_pub)]
+
+pub mod limits;
+pub mod local_entry;
+pub mod rcode;
+pub mod secondary;
+pub mod transfer_refusal;
