@@ -5,4 +5,3 @@ pub mod music;
 pub mod services;
 pub mod sites;
 pub mod system;
-pub mod web;

@@ -24,6 +24,7 @@ use std::{
 };
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_diagnostics::{settings::SettingProblem, upstream::LeftOut};
 use djdns_os::confinement::ConfinementGap;
 use djdns_page::name::Name;
 use djdns_store::files::FileLossKind;
@@ -40,7 +41,6 @@ pub use self::{
 use super::{
     public_names::PublicNamesProblem,
     quorum::{QuorumObstacle, SealProgress},
-    upstream::LeftOut,
 };
 use crate::features::{
     gateway::{GatewayProblem, HttpsProblem},

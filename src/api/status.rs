@@ -3,7 +3,7 @@
 use std::{collections::HashSet, net::SocketAddr};
 
 use djdns_base::{id::Id, key::PublicKey, util::serde_text};
-use djdns_diagnostics::secondary::SecondaryState;
+use djdns_diagnostics::{secondary::SecondaryState, upstream::LeftOut};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,6 @@ use super::{
         Away, PageCount,
         running::{EncryptedDoors, Rule, UpstreamReport},
     },
-    upstream::LeftOut,
 };
 
 /// Proposals of a page that are listed as waiting (choice: a few lines, so that one page does not hide other pages).

@@ -111,10 +111,9 @@ pub use djdns_api::{
     page::{FetchState, ImportOutcome},
     petition::{Petition, PetitionList, PetitionState},
     problem::{
-        BindFailure, BindReason, ConfigFault, DaemonProblem, FetchProgress, HeldBack, LiteralPath,
-        LogDamage, MemoryLimit, NameProblem, OtherProblem, OtherRemedy, Outage, PeerProblem,
-        Problem, ProblemArea, ProblemKind, Remedy, RestoreStep, SettingProblem, Severity,
-        StaleReason, StorageProblem,
+        BindFailure, BindReason, DaemonProblem, FetchProgress, HeldBack, LogDamage, MemoryLimit,
+        NameProblem, OtherProblem, OtherRemedy, Outage, PeerProblem, Problem, ProblemArea,
+        ProblemKind, Remedy, RestoreStep, Severity, StaleReason, StorageProblem,
     },
     proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
     quorum::{QuorumObstacle, SealProgress},
@@ -125,7 +124,10 @@ pub use djdns_base::{
     key::{KeyRefusal, KnownKeys, PublicKey, RawKey, Signature, SignerRefusal, WrongSignature},
     time::Timestamp,
 };
-pub use djdns_diagnostics::secondary::{SecondaryFault, SecondaryProblem};
+pub use djdns_diagnostics::{
+    secondary::{SecondaryFault, SecondaryProblem},
+    settings::{ConfigFault, LiteralPath, SettingProblem},
+};
 pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
 pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
 pub use djdns_page::{

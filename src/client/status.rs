@@ -12,7 +12,7 @@ use djdns_api::{
     people::{ProposalSetback, ProposalWithSetback},
     problem::{
         DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
-        SettingProblem, steps::RemedyStep,
+        steps::RemedyStep,
     },
     quorum::NextSigner,
     report::{RemovalReport, connections::ConnectionsReport},
@@ -22,6 +22,7 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, util::people::DisplayWithNames};
 use djdns_config::paths;
+use djdns_diagnostics::settings::SettingProblem;
 use djdns_page::name::Name;
 
 use super::{

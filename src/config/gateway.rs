@@ -4,8 +4,7 @@ pub mod public;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use djdns_api::features::web::is_valid_gateway_domain;
-use djdns_page::name::Name;
+use djdns_page::{name::Name, web_host::is_valid_gateway_domain};
 use serde::{Deserialize, Deserializer};
 
 use crate::{

@@ -8,7 +8,7 @@
 
 use std::path::{Path, PathBuf};
 
-use djdns_api::problem::ConfigFault;
+use djdns_diagnostics::settings::ConfigFault;
 use djdns_store::{atomic_file, disk::RealDisk};
 
 use super::{

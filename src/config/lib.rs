@@ -67,8 +67,8 @@ pub mod variables;
 pub mod watch;
 pub mod web;
 
-use djdns_api::problem::ConfigFault;
 use djdns_base::util::text_file;
+use djdns_diagnostics::{settings::ConfigFault, upstream::Reason};
 use djdns_dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrder};
 use djdns_os::platform::Platform;
 use djdns_page::{apex::Nameservers, name::Name};
@@ -77,7 +77,6 @@ use peers::Peers;
 use public::PublicDomain;
 use settings::Origin;
 use source::ConfigSource;
-use system_dns::Reason;
 use tls::CertificateFiles;
 use transfer::Transfer;
 use upstream::{Addresses, Domain, OneName, Servers, TopLevel};

@@ -11,7 +11,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_api::problem::LiteralPath;
+use djdns_diagnostics::settings::LiteralPath;
 use djdns_os::{platform::Platform, users};
 
 use super::{Environment, directories, non_empty_var};

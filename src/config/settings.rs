@@ -8,8 +8,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_api::problem::SettingProblem;
 use djdns_base::util::text_file;
+use djdns_diagnostics::{
+    settings::SettingProblem,
+    upstream::{LeftOut, Reason},
+};
 use djdns_dns::{Overrides, Upstream, Upstreams, upstream::UpstreamOrder};
 use djdns_os::platform::Platform;
 use djdns_page::name::Name;
@@ -18,7 +21,7 @@ use super::{
     Config, file,
     home_network::{self, DefaultUpstreams, LocalIpv6Subnets},
     hosts::Hosts,
-    system_dns::{self, LeftOut, NothingFound},
+    system_dns::{self, NothingFound},
     system_files,
     upstream::Address,
 };
@@ -208,7 +211,7 @@ fn filter_out_self(
     left_out: &mut Vec<LeftOut>,
 ) -> Vec<Upstream> {
     let itself = |upstream: &&Upstream| match system_dns::refusal(upstream.address, own) {
-        Some(reason @ system_dns::Reason::Itself) => {
+        Some(reason @ Reason::Itself) => {
             let file = PathBuf::from(from.to_string());
             left_out.push(LeftOut { address: upstream.address, reason, file });
             false

@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_api::problem::ConfigFault;
+use djdns_diagnostics::settings::ConfigFault;
 use toml::{
     Table, Value,
     de::{DeTable, DeValue},

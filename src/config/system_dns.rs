@@ -10,9 +10,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub(crate) use djdns_api::upstream::{LeftOut, Reason};
-use djdns_api::{
-    problem::SettingProblem, text::problem::describe_no_upstream, upstream::CONTAINER_NAMESERVER,
+use djdns_diagnostics::{
+    settings::SettingProblem,
+    upstream::{CONTAINER_NAMESERVER, LeftOut, Reason, describe_no_upstream},
 };
 use djdns_dns::Upstream;
 use djdns_os::{interfaces, resolver_settings};

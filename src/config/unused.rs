@@ -9,7 +9,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_api::{problem::SettingProblem, text::problem::explain_unusable_host_name};
+use djdns_diagnostics::{
+    settings::{SettingProblem, explain_unusable_host_name},
+    upstream::Reason,
+};
 use djdns_page::name::Name;
 use serde::{Deserialize, de::IgnoredAny};
 use toml::Spanned;
@@ -18,7 +21,7 @@ use super::{
     Config, ConfigError, Environment, directories, errors, own_file, paths,
     patterns::{PositionedMessage, RawPatternSections, is_ordinary_name},
     peers::Contact,
-    system_dns::{self, Reason},
+    system_dns,
     upstream::{Address, Domain, TopLevel},
 };
 

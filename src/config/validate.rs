@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use djdns_api::problem::SettingProblem;
+use djdns_diagnostics::settings::SettingProblem;
 use djdns_dns::Access;
 
 use super::{Config, ConfigError, door::HttpListen};

@@ -12,10 +12,10 @@ use std::{
 use arc_swap::ArcSwap;
 use djdns_api::{
     files::{SERVICE_CHANGES_FILE, SYSTEM_CHANGES_FILE},
-    problem::{BindReason, DaemonProblem, Outage, Problem, ProblemKind, SettingProblem},
+    problem::{BindReason, DaemonProblem, Outage, Problem, ProblemKind},
     report::running::{EncryptedDoors, Rule, UpstreamReport},
     status::UpstreamStatus,
-    upstream::{LeftOut, ResolverRequirements},
+    upstream::ResolverRequirements,
 };
 use djdns_base::{
     features::FeatureList,
@@ -24,7 +24,7 @@ use djdns_base::{
 };
 use djdns_beacon::Beacon;
 use djdns_config::settings::Settings;
-use djdns_diagnostics::secondary::SecondaryState;
+use djdns_diagnostics::{secondary::SecondaryState, settings::SettingProblem, upstream::LeftOut};
 use djdns_dns::{
     Answer, Forward, QueryObserver, Rcode, Upstream, View,
     encrypted::DOH_PATH,

@@ -13,7 +13,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use djdns_api::{
-    problem::{ConfigFault, DaemonProblem, InternalProblem, Problem},
+    problem::{DaemonProblem, InternalProblem, Problem},
     text::problem::QUERY_LOG_IS_ON,
     upstream::ResolverRequirements,
 };
@@ -29,6 +29,7 @@ use djdns_config::{
     transfer::TransferError,
     watch::{Change, ConfigWatcher, Watch},
 };
+use djdns_diagnostics::settings::ConfigFault;
 use djdns_dns::{
     Access, Forward, Overrides, Upstream,
     access::NoAccessList,

@@ -4,8 +4,8 @@
 
 use std::{env, net::SocketAddr};
 
-use djdns_api::problem::SettingProblem;
 use djdns_config::{Config, door::HttpListen, unused};
+use djdns_diagnostics::settings::SettingProblem;
 use djdns_dns::Upstream;
 use djdns_node::Node;
 use djdns_page::name::Name;

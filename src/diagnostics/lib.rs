@@ -1,4 +1,4 @@
-//! The findings of `dns` that reports contain, as plain data with their sentences.
+//! The findings of `dns` and `config` that reports contain, as plain data with their sentences.
 //!
 //! It finds nothing itself, and uses no clock, files or sockets.
 
@@ -8,4 +8,6 @@ pub mod limits;
 pub mod local_entry;
 pub mod rcode;
 pub mod secondary;
+pub mod settings;
 pub mod transfer_refusal;
+pub mod upstream;

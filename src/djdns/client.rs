@@ -82,14 +82,13 @@ pub use djdns_api::{
     machines::MemberMachines, machines::RemovedMachine, names::ClaimState, names::FollowedName,
     names::Scope, page::FetchState, page::ImportOutcome, petition::Petition,
     petition::PetitionList, petition::PetitionState, problem::BindFailure, problem::BindReason,
-    problem::ConfigFault, problem::DaemonProblem, problem::FetchProgress, problem::HeldBack,
-    problem::LiteralPath, problem::LogDamage, problem::MemoryLimit, problem::NameProblem,
-    problem::OtherProblem, problem::OtherRemedy, problem::Outage, problem::PeerProblem,
-    problem::Problem, problem::ProblemArea, problem::ProblemKind, problem::Remedy,
-    problem::RestoreStep, problem::SettingProblem, problem::Severity, problem::StaleReason,
-    problem::StorageProblem, proposal::Batch, proposal::Proposal, proposal::ProposalList,
-    proposal::ProposalState, proposal::Vote, quorum::QuorumObstacle, quorum::SealProgress,
-    report::Power, report::history::AuditRow,
+    problem::DaemonProblem, problem::FetchProgress, problem::HeldBack, problem::LogDamage,
+    problem::MemoryLimit, problem::NameProblem, problem::OtherProblem, problem::OtherRemedy,
+    problem::Outage, problem::PeerProblem, problem::Problem, problem::ProblemArea,
+    problem::ProblemKind, problem::Remedy, problem::RestoreStep, problem::Severity,
+    problem::StaleReason, problem::StorageProblem, proposal::Batch, proposal::Proposal,
+    proposal::ProposalList, proposal::ProposalState, proposal::Vote, quorum::QuorumObstacle,
+    quorum::SealProgress, report::Power, report::history::AuditRow,
 };
 #[doc(inline)]
 pub use djdns_base::{
@@ -117,6 +116,7 @@ pub use djdns_client::{
 #[doc(inline)]
 pub use djdns_diagnostics::{
     secondary::{SecondaryFault, SecondaryProblem},
+    settings::{ConfigFault, LiteralPath, SettingProblem},
     transfer_refusal::Refusal as TransferRefusal,
 };
 #[doc(inline)]

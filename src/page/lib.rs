@@ -39,6 +39,7 @@ pub mod reverse_name;
 mod state;
 pub mod trie;
 pub mod trie_codec;
+pub mod web_host;
 pub mod zonefile;
 
 use entry::{Entry, EntryError, EntryRef, Rdata, RecordSets};

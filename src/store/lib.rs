@@ -69,7 +69,7 @@ use log::{RecordLocation, WriteAheadLog};
 pub use petition_box::PetitionBox;
 use pinned_dir::PinnedDir;
 use report::io_error_context;
-pub use report::{FaultKind, LogFault, Notice, StoreError, serialize_path_lossy};
+pub use report::{FaultKind, LogFault, Notice, StoreError};
 use scan::{LogScanner, POINT_READ_BYTES, SEQUENTIAL_READ_BYTES, ScanStep};
 
 /// A stored record: opaque bytes with a kind and an optional id.

@@ -7,8 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::{id::Id, limits::NOTE_BYTES_MAX};
-use serde::{Deserialize, Serialize, Serializer};
+use djdns_base::{id::Id, limits::NOTE_BYTES_MAX, util::serde_text};
+use serde::{Deserialize, Serialize};
 
 use super::frame::FileHeadFault;
 use crate::limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, LOG_FRAME_BYTES_MAX};
@@ -76,7 +76,7 @@ pub enum StoreError {
     path.display()
 )]
 pub struct LogFault {
-    #[serde(serialize_with = "serialize_path_lossy")]
+    #[serde(serialize_with = "serde_text::path")]
     #[doc(hidden)]
     pub path: PathBuf,
     /// Offset of the first invalid frame.
@@ -127,14 +127,9 @@ pub enum Notice {
     #[error("the index had page {0}, whose log is missing")]
     PageGone(Id),
     #[error("{} was left by an interrupted change. It was removed", .0.display())]
-    Leftover(#[serde(serialize_with = "serialize_path_lossy")] PathBuf),
+    Leftover(#[serde(serialize_with = "serde_text::path")] PathBuf),
     #[error("{} is not a djdns file and was left unchanged", .0.display())]
-    Stray(#[serde(serialize_with = "serialize_path_lossy")] PathBuf),
-}
-
-/// Writes a path also if it is not UTF-8.
-pub fn serialize_path_lossy<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_str(&path.display())
+    Stray(#[serde(serialize_with = "serde_text::path")] PathBuf),
 }
 
 /// Adds operation and file to an I/O error. A full disk and missing permissions have errors of their own.

@@ -1,9 +1,9 @@
-//! Problems of the daemon's listeners, certificate and settings.
+//! Problems of the daemon's listeners, certificate and secondaries.
 
 use std::{io, net::SocketAddr};
 
 use djdns_base::time::Timestamp;
-use djdns_diagnostics::secondary::SecondaryProblem;
+use djdns_diagnostics::{secondary::SecondaryProblem, settings::ConfigFault};
 use djdns_os::{port_owner, port_owner::Holder};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
@@ -110,86 +110,4 @@ impl BindFailure {
         };
         BindFailure { address, is_udp, reason, cause: error.to_string() }
     }
-}
-
-/// A path whose `~` or variable is not expanded.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum LiteralPath {
-    /// The variable or the user is unknown.
-    Unknown { path: String, cause: String },
-    /// The path exists as it is written, at `literal`. It was meant to be at `expanded`.
-    Exists { path: String, literal: String, expanded: String },
-}
-
-/// An error of the configuration.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum ConfigFault {
-    /// The file cannot be read.
-    Unreadable { file: String, cause: String },
-    /// A line is invalid, or has no effect. `message` is the error of the parser.
-    Wrong { file: String, line: usize, message: String },
-    /// Neither of these variables is set, so the option has to name a directory.
-    NoHome { home: String, variable: String, option: String },
-    /// The daemon cannot use a certificate, a secret or an address that the configuration names.
-    Unusable { cause: String },
-}
-
-/// A setting or a file of this machine that has no effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum SettingProblem {
-    /// The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error.
-    ///
-    /// Remedy: Correct the line that `djdns config check` names.
-    InFile(ConfigFault),
-    /// A value of `--peer` is neither an address nor a host name.
-    ///
-    /// Remedy: Give each peer in its own `--peer`.
-    PeerArgument { name: Name },
-    /// The path of the data directory or the key directory has a `~` or a variable that is taken literally.
-    ///
-    /// Remedy: Write the full path, or move the directory as the message says.
-    LiteralDirectory { is_for_keys: bool, path: LiteralPath },
-    /// Settings have changed that a reload does not apply.
-    ///
-    /// Remedy: Restart djdns.
-    RestartNeeded { settings: Vec<String> },
-    /// `allow` is set, but djdns listens only on localhost.
-    ///
-    /// Remedy: Add an address of this machine to `dns`.
-    AllowUnused,
-    /// `allow` has so wide a prefix that much of the internet may send queries to djdns.
-    ///
-    /// Remedy: List only your own networks.
-    OpenResolver { prefix: String, address: SocketAddr },
-    /// `tls-cert` is set, but encrypted DNS is off.
-    ///
-    /// Remedy: Set `dot`, `doh` or `doq`.
-    CertificateUnused,
-    /// A rule has no effect, because a page answers its domain.
-    ///
-    /// Remedy: Remove the rule from `[rules]`.
-    RuleUnused { domain: Name },
-    /// A name in `[public]` has no effect, because no page has that name.
-    ///
-    /// Remedy: Correct the name, or join the page.
-    PublicPageMissing { page: Name },
-    /// A file that djdns would use, such as the hosts file, cannot be read.
-    ///
-    /// Remedy: Let the user of djdns read the file.
-    FileUnreadable { file: String, cause: String },
-    /// The system's configuration file is not read, because a user who is not an administrator can change it.
-    ///
-    /// Remedy: Let only administrators change the file.
-    FileUntrusted { file: String },
-    /// The configuration file is a link to nothing.
-    ///
-    /// Remedy: Correct the link, or remove it.
-    BrokenLink { file: String, target: String },
-    /// No configuration exists, but a file with a similar name does.
-    ///
-    /// Remedy: Rename the file as the message says.
-    FileMisnamed { file: String, expected: String },
 }

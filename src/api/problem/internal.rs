@@ -3,10 +3,11 @@
 //! Programs see them as [`OtherProblem`] and [`OtherRemedy`], so a variant here is no promise to them.
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_diagnostics::settings::ConfigFault;
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigFault, FetchProgress};
+use super::FetchProgress;
 use crate::{
     features::{gateway::UncertifiableHost, services::ShareEnd, system::NameserverProblem},
     grants::GrantProblem,

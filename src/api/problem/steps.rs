@@ -5,12 +5,13 @@
 use std::net::IpAddr;
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_diagnostics::settings::SettingProblem;
 use djdns_page::name::Name;
 
 use super::{
     DaemonProblem, HeldBack, InternalProblem, InternalRemedy, NameProblem, OtherProblem,
-    OtherRemedy, PeerProblem, Problem, ProblemKind, Remedy, RestoreStep, SettingProblem,
-    StorageProblem, notices::NoticeProblem, stop::PageStall,
+    OtherRemedy, PeerProblem, Problem, ProblemKind, Remedy, RestoreStep, StorageProblem,
+    notices::NoticeProblem, stop::PageStall,
 };
 use crate::{
     copied_home::CopiedHomeStage,
@@ -546,16 +547,7 @@ fn help_for_setting(problem: &SettingProblem) -> ProblemHelp {
     match problem {
         RestartNeeded { .. } => Steps(vec![RemedyStep::RestartDaemon]),
         PeerArgument { .. } | LiteralDirectory { .. } => ADMINISTRATOR,
-        InFile(_)
-        | AllowUnused
-        | OpenResolver { .. }
-        | CertificateUnused
-        | RuleUnused { .. }
-        | PublicPageMissing { .. }
-        | FileUnreadable { .. }
-        | FileUntrusted { .. }
-        | BrokenLink { .. }
-        | FileMisnamed { .. } => change_settings(),
+        _ => change_settings(),
     }
 }
 

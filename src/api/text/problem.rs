@@ -15,7 +15,6 @@ use std::{
 };
 
 pub(crate) use daemon::TAKE_PORT_53_HINT;
-pub use daemon::explain_unusable_host_name;
 use djdns_base::{
     limits::TOO_LARGE_MESSAGE,
     time::{lasted, since},
@@ -25,6 +24,7 @@ use djdns_base::{
         plural::{format_count, singular_or_plural, size},
     },
 };
+use djdns_diagnostics::upstream::describe_no_upstream;
 use djdns_os::platform::Platform;
 use djdns_page::name::Name;
 use djdns_store::files::{FileSpec, loss::describe_file_loss};
@@ -119,15 +119,6 @@ pub fn problems_in_areas<'p>(
     listed_problems(problems).filter(|problem| {
         problem.kind != ProblemKind::QueryLogOn && areas.contains(&problem.area())
     })
-}
-
-/// Says that no upstream resolver is known, and why these configured resolvers are not used.
-pub fn describe_no_upstream(left_out: &[impl Display]) -> Advice {
-    let reasons: String = left_out.iter().map(|resolver| format!("{resolver}\n")).collect();
-    advice!(
-        "names outside the pages do not resolve, because no upstream resolver is known";
-        "{reasons}Set a resolver with --upstream, or with `upstreams = [\"192.0.2.53\"]` in the configuration"
-    )
 }
 
 /// A problem in the output of a daemon that starts. Most first starts lack port 53, so that takes only one line.

@@ -2,7 +2,7 @@
 //!
 //! Do not use them on a field with `#[serde(flatten)]`, whose serializer claims that every format is human-readable.
 
-use std::fmt::Display;
+use std::{fmt::Display, path::Path};
 
 use serde::{Serialize, Serializer};
 
@@ -71,6 +71,11 @@ pub mod addresses {
         let texts = Vec::<String>::deserialize(deserializer)?;
         texts.iter().map(|text| text.parse().map_err(D::Error::custom)).collect()
     }
+}
+
+/// Writes a path also if it is not UTF-8, as text in every format.
+pub fn path<S: Serializer>(path: &Path, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(&path.display())
 }
 
 #[cfg(test)]

@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use djdns_api::{
-    problem::{ProblemKind, SettingProblem},
-    text::shell_word::shell_quote,
-};
+use djdns_api::{problem::ProblemKind, text::shell_word::shell_quote};
 use djdns_client::{
     ClientError, Result,
     settings_file::{SettingChange, SettingsFile},
 };
 use djdns_config::edit::SettingName;
+use djdns_diagnostics::settings::SettingProblem;
 use djdns_os::clock;
 use schemars::JsonSchema;
 use serde::Serialize;

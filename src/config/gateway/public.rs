@@ -2,8 +2,7 @@
 
 use std::net::SocketAddr;
 
-use djdns_api::features::web::is_certifiable;
-use djdns_page::name::Name;
+use djdns_page::{name::Name, web_host::is_certifiable};
 use serde::{Deserialize, Serialize};
 
 /// The section `[gateway]`.

@@ -2,12 +2,9 @@
 
 use clap::{Args, Subcommand};
 use djdns_api::{
-    features::{
-        services::{
-            share::{AdmittedGateway, Proxy, Share},
-            url::ServiceUrl,
-        },
-        web::is_certifiable,
+    features::services::{
+        share::{AdmittedGateway, Proxy, Share},
+        url::ServiceUrl,
     },
     grants::StoredAccess,
     text::{display_domain, shell_word::quote_page_name},
@@ -18,6 +15,7 @@ use djdns_cli::{
     propose::ProposerArgs, table, table::TextTable,
 };
 use djdns_client::{ClientError, Name, Result};
+use djdns_page::web_host::is_certifiable;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -147,7 +147,7 @@ fn validate_share(api: Api<'_>, share: Share) -> Result<Share, ShareError> {
     if !share
         .gateways
         .iter()
-        .all(|gateway| djdns_api::features::web::is_valid_gateway_domain(&gateway.domain))
+        .all(|gateway| djdns_page::web_host::is_valid_gateway_domain(&gateway.domain))
     {
         return Err(ShareError::InvalidGateway);
     }

@@ -2,17 +2,15 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use djdns_api::{
-    text::{
-        features::{
-            gateway::https_command,
-            system::{format_https_command, format_setcap_hint},
-        },
-        plain_text::format_list_item,
+use djdns_api::text::{
+    features::{
+        gateway::https_command,
+        system::{format_https_command, format_setcap_hint},
     },
-    upstream::CONTAINER_NAMESERVER,
+    plain_text::format_list_item,
 };
 use djdns_base::{time::date, util::plural::join_displayed};
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 use djdns_os::platform::Platform;
 
 use super::api::{

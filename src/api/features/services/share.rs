@@ -3,14 +3,11 @@
 use std::fmt;
 
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_page::name::Name;
+use djdns_page::{name::Name, web_host::is_valid_gateway_domain};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::features::{
-    services::url::{ServiceUrl, UrlHost},
-    web::is_valid_gateway_domain,
-};
+use crate::features::services::url::{ServiceUrl, UrlHost};
 
 /// A service that this machine shares under one name of one page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

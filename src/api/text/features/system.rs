@@ -7,11 +7,11 @@ use djdns_base::{
     time::date,
     util::advice::{Advice, advice, display_advice},
 };
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 
 use crate::{
     features::system::{NameserverProblem, OutageCause},
     text::{features::gateway::https_command, shell_word::shell_quote},
-    upstream::CONTAINER_NAMESERVER,
 };
 
 /// The command that makes the https setup have these labels.

@@ -1,10 +1,12 @@
 //! Makes a pass for a member's phone (W7).
 
-use djdns_api::features::web::is_valid_gateway_domain;
 use djdns_base::time::Timestamp;
 use djdns_client::{Client, ClientError, Result, SecretText, signing};
 use djdns_os::clock;
-use djdns_page::name::{Name, to_ascii};
+use djdns_page::{
+    name::{Name, to_ascii},
+    web_host::is_valid_gateway_domain,
+};
 
 use crate::{
     calls, pass,

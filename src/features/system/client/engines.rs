@@ -1,6 +1,7 @@
 //! Finds the machine's container engines, and reads the nameservers in their settings.
 
-use djdns_api::{features::system::ContainerEngine, upstream::CONTAINER_NAMESERVER};
+use djdns_api::features::system::ContainerEngine;
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 
 use super::files::FilesystemRoot;
 

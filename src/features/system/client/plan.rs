@@ -4,8 +4,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use djdns_api::upstream::CONTAINER_NAMESERVER;
 use djdns_client::{ClientError, Result};
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 use serde::{Deserialize, Serialize};
 
 use super::files::PathEntry;

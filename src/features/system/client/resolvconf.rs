@@ -5,8 +5,8 @@
 //!
 //! Debian's lists the network's servers after djdns, so a program that starts before djdns can send a page name to these servers.
 
-use djdns_api::upstream::CONTAINER_NAMESERVER;
 use djdns_client::Result;
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 
 use super::{
     detect::OriginalFiles,

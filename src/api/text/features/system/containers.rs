@@ -4,11 +4,11 @@ use djdns_base::util::{
     advice::{Advice, advice},
     plural::{join_displayed, singular_or_plural},
 };
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 
 use crate::{
     features::system::{BlockedContainerNetwork, ContainerEngine, CutOffNetworks, RelayBarrier},
     text::plain_text::sanitize,
-    upstream::CONTAINER_NAMESERVER,
 };
 
 impl CutOffNetworks {

@@ -10,8 +10,9 @@
 
 use std::net::IpAddr;
 
-use djdns_api::{features::system::NameserverProblem, upstream::CONTAINER_NAMESERVER};
+use djdns_api::features::system::NameserverProblem;
 use djdns_client::Client;
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 
 use super::{commands::systemctl, relay, units::RELAY_UNIT};
 use crate::{

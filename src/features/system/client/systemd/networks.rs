@@ -10,13 +10,11 @@
 
 use std::net::IpAddr;
 
-use djdns_api::{
-    features::system::{
-        BlockedContainerNetwork, ContainerEngine, CutOffNetworks, NameserverProblem, RelayBarrier,
-    },
-    upstream::CONTAINER_NAMESERVER,
+use djdns_api::features::system::{
+    BlockedContainerNetwork, ContainerEngine, CutOffNetworks, NameserverProblem, RelayBarrier,
 };
 use djdns_config::system_dns::SAVED_RESOLV_CONF;
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 use djdns_os::{interfaces, privileges, systemd};
 use serde::Deserialize;
 

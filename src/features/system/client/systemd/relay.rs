@@ -19,9 +19,9 @@ use std::{
 };
 
 use anyhow::Context;
-use djdns_api::upstream::CONTAINER_NAMESERVER;
 use djdns_config::system_dns;
 use djdns_daemon::systemd::notify;
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 use djdns_discovery::is_on_container_bridge;
 use djdns_os::{interfaces::INTERFACES_DIR, network_namespace, privileges, runtime};
 use tokio::{

@@ -9,8 +9,8 @@
 //! If the user has refused the fallback, the other program's file is overwritten, unless it is a link to the file of a resolver
 //! manager. A VPN that forwards to djdns loses its entry when the fallback applies, and has to be restarted after `disable`.
 
-use djdns_api::upstream::CONTAINER_NAMESERVER;
 use djdns_client::Result;
+use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 
 use super::{commands::systemctl, fallback, record::ServiceRecord, units};
 use crate::{

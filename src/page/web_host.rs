@@ -1,6 +1,6 @@
-//! The data of web hosts that reports contain.
+//! The names that can be hosts of the web.
 
-use djdns_page::name::Name;
+use crate::name::Name;
 
 /// Whether a name can be a gateway's domain: a host of several labels that no program takes for this machine or for an address.
 pub fn is_valid_gateway_domain(name: &Name) -> bool {
