@@ -24,8 +24,7 @@ use std::{
 };
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_diagnostics::{settings::SettingProblem, upstream::LeftOut};
-use djdns_os::confinement::ConfinementGap;
+use djdns_diagnostics::{confinement::ConfinementGap, settings::SettingProblem, upstream::LeftOut};
 use djdns_page::name::Name;
 use djdns_store::files::FileLossKind;
 use serde::{Deserialize, Serialize};

@@ -125,11 +125,12 @@ pub use djdns_base::{
     time::Timestamp,
 };
 pub use djdns_diagnostics::{
+    confinement::ConfinementGap,
     secondary::{SecondaryFault, SecondaryProblem},
     settings::{ConfigFault, LiteralPath, SettingProblem},
 };
 pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
-pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
+pub use djdns_os::port_owner::Holder as PortHolder;
 pub use djdns_page::{
     genesis::{ParameterRefusal, Parameters},
     name::{Name, NameRefusal, Owner},

@@ -1,9 +1,10 @@
-//! The findings of `dns` and `config` that reports contain, as plain data with their sentences.
+//! The findings of `dns`, `config` and `sandbox` that reports contain, as plain data with their sentences.
 //!
 //! It finds nothing itself, and uses no clock, files or sockets.
 
 #![warn(clippy::unwrap_used, unreachable_pub)]
 
+pub mod confinement;
 pub mod limits;
 pub mod local_entry;
 pub mod rcode;

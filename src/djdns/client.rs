@@ -115,6 +115,7 @@ pub use djdns_client::{
 };
 #[doc(inline)]
 pub use djdns_diagnostics::{
+    confinement::ConfinementGap,
     secondary::{SecondaryFault, SecondaryProblem},
     settings::{ConfigFault, LiteralPath, SettingProblem},
     transfer_refusal::Refusal as TransferRefusal,
@@ -122,7 +123,7 @@ pub use djdns_diagnostics::{
 #[doc(inline)]
 pub use djdns_governance::{attestations::Stale as UnconfirmedReason, ballot::Choice};
 #[doc(inline)]
-pub use djdns_os::{confinement::ConfinementGap, port_owner::Holder as PortHolder};
+pub use djdns_os::port_owner::Holder as PortHolder;
 #[doc(inline)]
 pub use djdns_page::{
     genesis::ParameterRefusal, genesis::Parameters, name::Name, name::NameRefusal, name::Owner,

@@ -23,7 +23,7 @@ use self::linux as system;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 use self::portable as system;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use system::{RouteKind, find_route_kind};
+pub use system::{RouteKind, find_route_kind};
 pub use system::{ipv6_states, is_local};
 
 use super::platform::Platform;

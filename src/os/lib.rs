@@ -1,12 +1,12 @@
-//! Everything that differs between Linux, macOS and Windows, the real clock and randomness, the cryptography of TLS, and the shared
-//! tokio runtime.
+//! Everything but the sandbox that differs between Linux, macOS and Windows, the real clock and randomness, the cryptography of TLS,
+//! and the shared tokio runtime.
 //!
 //! It knows nothing of pages, DNS or peers.
 //!
 //! Each function is named for what its caller needs, and uses portable types. Where systems differ, a module has a submodule
 //! for each variant.
 //!
-//! `tests/tidy` keeps `std::os`, rustix, libc, nix and the kernel's file systems out of all other modules. This module
+//! `tests/tidy` keeps `std::os`, rustix, libc, nix and the kernel's file systems out of all other crates but `sandbox`. This module
 //! imports only layer 0, and only layer 4 and above may read its [`clock`].
 //!
 //! | submodule | uses | is compiled for |
@@ -34,7 +34,6 @@ pub mod autostart;
 pub mod browser;
 pub mod change_notices;
 pub mod clock;
-pub mod confinement;
 pub mod control_socket;
 pub mod crypto_provider;
 pub mod descriptors;

@@ -12,7 +12,7 @@ use super::source::{
 /// The crates and parts of each layer. A new one is listed here first.
 const LAYERS: [&[&str]; 9] = [
     &["base", "page", "governance", "beacon", "sync", "content", "diagnostics", "features"],
-    &["store", "os"],
+    &["store", "sandbox", "os"],
     &["http", "network", "discovery"],
     &["dns", "api", "text", "control"],
     &["config", "clock", "random"],

@@ -1,4 +1,4 @@
-//! Only `src/os` depends on the operating system, so that a port changes one directory.
+//! Only `src/os` and `src/sandbox` depend on the operating system, so that a port changes two directories.
 //!
 //! Tests inside `src` are exempt.
 
@@ -38,7 +38,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let mut refusals = Vec::new();
     for source in outside_tests(sources) {
         let (here, tokens) = (source.module(), source.tokens_outside_tests());
-        let is_os = here.first().is_some_and(|name| name == "os");
+        let is_os = here.first().is_some_and(|name| name == "os" || name == "sandbox");
         let mut refuse = |line: usize, what: &str, why: &str| {
             refusals.push(format!("{}:{line}: `{what}` {why}", source.path));
         };

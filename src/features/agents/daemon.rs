@@ -16,11 +16,10 @@ use djdns_api::text::{plain_text::sanitize, shell_word::shell_quote};
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
 use djdns_content::limits::*;
 use djdns_node::Node;
-use djdns_os::{
-    confinement, confinement::ConfinementSupport, permissions, runtime::spawn_blocking,
-};
+use djdns_os::{permissions, runtime::spawn_blocking};
 use djdns_page::entry::Rdata;
 use djdns_peers::{content::download::DownloadError, handle::PeersHandle, limits::*};
+use djdns_sandbox::ConfinementSupport;
 use djdns_store::content::Pin;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
@@ -209,7 +208,7 @@ fn run_job_in_folder(
     let agent = PublicKey::from_prevalidated(job.agent);
     let policy = with_agents(node, |agents| agents.policy(&agent)).map_err(io::Error::other)?;
     if let Some(gap) = ConfinementSupport::get().find_gap(policy.has_sockets()) {
-        return failed(&confinement::refusal().unwrap_or_else(|| gap.advice().fact));
+        return failed(&djdns_sandbox::refusal().unwrap_or_else(|| gap.advice().fact));
     }
     let is_wanted = || with_agents(node, |agents| agents.is_wanted(id)).unwrap_or(true);
     let _ = remove_folder(folder);

@@ -11,7 +11,7 @@ use djdns_base::{
 use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_governance::Governance;
 use djdns_node::Node;
-use djdns_os::{confinement, control_socket, permissions, users};
+use djdns_os::{control_socket, permissions, users};
 use djdns_page::name::{Name, Owner, to_ascii};
 use djdns_store::content::Pin;
 
@@ -301,7 +301,7 @@ fn check_name_is_free(
 
 /// Fails on a system that cannot confine programs.
 fn check_system_supported() -> Result<(), Failure> {
-    confinement::refusal().map_or(Ok(()), |refusal| Err(Failure::refused(refusal)))
+    djdns_sandbox::refusal().map_or(Ok(()), |refusal| Err(Failure::refused(refusal)))
 }
 
 /// Only the daemon's own user and root may choose programs, because they run with the daemon's rights.

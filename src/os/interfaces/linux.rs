@@ -20,7 +20,7 @@ const DATAGRAM_BYTES_MAX: usize = 32 * 1024;
 
 /// Where the packets to an address arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RouteKind {
+pub enum RouteKind {
     /// On this machine: an interface has the address, or a local route covers it.
     Local,
     Remote,
@@ -34,7 +34,7 @@ pub fn is_local(address: IpAddr) -> bool {
 }
 
 /// `None` if there is no route, or the kernel does not say.
-pub(crate) fn find_route_kind(address: IpAddr) -> Option<RouteKind> {
+pub fn find_route_kind(address: IpAddr) -> Option<RouteKind> {
     /// The offset of `rtm_type` in `struct rtmsg`.
     const TYPE: usize = 7;
     let address = address.to_canonical();

@@ -30,7 +30,7 @@ pub struct ListenerId(u64);
 
 impl ListenerId {
     /// The id of an open socket.
-    pub(crate) fn for_socket(socket: &OwnedFd) -> io::Result<ListenerId> {
+    pub fn for_socket(socket: &OwnedFd) -> io::Result<ListenerId> {
         Ok(ListenerId(rustix::fs::fstat(socket)?.st_ino))
     }
 
@@ -40,7 +40,7 @@ impl ListenerId {
     }
 
     /// As [`ListenerId::is_of_this_program`], for the process with this id.
-    pub(crate) fn is_of_program(self, process: u32) -> bool {
+    pub fn is_of_program(self, process: u32) -> bool {
         port_owner::is_held_by_program(&process.to_string(), self.0)
     }
 }

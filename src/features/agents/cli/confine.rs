@@ -10,7 +10,8 @@ use std::{
 use clap::Args;
 use djdns_cli::context::CommandContext;
 use djdns_client::{ClientError, Result};
-use djdns_os::{confinement, confinement::NetworkAccess, descriptors};
+use djdns_os::descriptors;
+use djdns_sandbox::NetworkAccess;
 
 use crate::daemon::confine::{ResourceLimits, TaskAccess, run_confined};
 
@@ -59,7 +60,7 @@ pub(crate) struct ConfineCommand {
 
 impl ConfineCommand {
     pub(crate) fn run(self, _: &mut CommandContext) -> Result<()> {
-        if let Some(refusal) = confinement::refusal() {
+        if let Some(refusal) = djdns_sandbox::refusal() {
             return Err(ClientError::refused(refusal));
         }
         let ConfineCommand { time, memory, files, capability, program, .. } = self;

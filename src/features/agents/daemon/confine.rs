@@ -17,12 +17,9 @@ use std::{
     time::Duration,
 };
 
-use djdns_os::{
-    clock, confinement,
-    confinement::{
-        ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, NetworkAccess, TaskPaths,
-    },
-    privileges, stdio,
+use djdns_os::{clock, privileges, stdio};
+use djdns_sandbox::{
+    ConfinedProcesses, ConfinementRules, ExitReason, FileAccess, NetworkAccess, TaskPaths,
 };
 
 use crate::limits::{JOB_FILES_MAX, JOB_MEASURED_EVERY, JOB_PROCESSES_MAX, JOB_THREADS_MAX};
@@ -124,7 +121,7 @@ pub(crate) fn run_confined(
         file_bytes: limits.files.saturating_add(1),
         threads: 2 * JOB_THREADS_MAX as u64,
     };
-    let mut processes = confinement::start(&mut command, rules)?;
+    let mut processes = djdns_sandbox::start(&mut command, rules)?;
     drop(command);
 
     let mut copiers = Vec::new();
@@ -203,7 +200,7 @@ impl ResourceMonitor<'_> {
         let mut count = 0;
         let mut folders = vec![self.folder.to_owned()];
         while let Some(folder) = folders.pop() {
-            if confinement::make_listable(&folder)
+            if djdns_sandbox::make_listable(&folder)
                 .is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
             {
                 return Err(TerminationReason::Nesting);

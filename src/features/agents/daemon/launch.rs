@@ -14,11 +14,8 @@ use djdns_base::key::PublicKey;
 use djdns_config::secret_paths::known_secret_paths;
 use djdns_daemon::live_config::LiveConfig;
 use djdns_node::Node;
-use djdns_os::{
-    clock,
-    confinement::{FileAccess, TaskPaths},
-    permissions, process,
-};
+use djdns_os::{clock, permissions, process};
+use djdns_sandbox::{FileAccess, TaskPaths};
 
 use super::secrets;
 use crate::{

@@ -9,7 +9,8 @@ use djdns_api::{
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_config::secret_paths::known_secret_paths;
 use djdns_node::Node;
-use djdns_os::{confinement, confinement::ConfinementSupport, permissions};
+use djdns_os::permissions;
+use djdns_sandbox::ConfinementSupport;
 
 use crate::{
     api::SenderReport,
@@ -79,7 +80,7 @@ pub(crate) fn check_change(
 
 fn check_writable(path: &Path) -> Result<(), Failure> {
     let shown = path.display();
-    if confinement::controls_processes(path) {
+    if djdns_sandbox::controls_processes(path) {
         return Err(Failure::refused(format!(
             "tasks cannot be allowed to write {shown}, because they could stop the daemon there"
         )));

@@ -16,7 +16,7 @@ use rustix::{
     },
 };
 
-use crate::confinement::{ExitReason, ResourceUsage};
+use crate::{ExitReason, ResourceUsage};
 
 /// A confined program and all processes that it has started. Dropping it kills them.
 pub struct ConfinedProcesses {

@@ -23,7 +23,7 @@ use landlock::{
 };
 use rustix::fs::{FileType, Mode, OFlags};
 
-use crate::confinement::TaskPaths;
+use crate::TaskPaths;
 
 /// Programs, libraries, and the data that runtimes read when they start.
 const SYSTEM_READ_PATHS: [&str; 21] = [

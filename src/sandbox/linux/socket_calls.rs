@@ -12,6 +12,10 @@ use std::{
 };
 
 use djdns_base::util::mutex::lock;
+use djdns_os::{
+    interfaces::{self, RouteKind},
+    tcp_owner::{self, ListenerId},
+};
 use rustix::{
     io::Errno,
     net::{
@@ -26,11 +30,7 @@ use super::{
     caller::{InterceptedSyscall, ResolvedFile, SyscallReply},
     paths::{FileAccess, descriptor_path},
 };
-use crate::{
-    confinement::NetworkAccess,
-    interfaces::{self, RouteKind},
-    tcp_owner::{self, ListenerId},
-};
+use crate::NetworkAccess;
 
 /// The size of `struct sockaddr_storage`.
 pub(super) const ADDRESS_BYTES_MAX: usize = 128;

@@ -1,8 +1,27 @@
-//! Says what a machine lacks to confine programs.
+//! What a machine lacks to confine programs.
 
 use djdns_base::util::advice::{Advice, advice, display_advice};
+use serde::{Deserialize, Serialize};
 
-use super::{ConfinementGap, UNSUPPORTED_REASON};
+/// Why other systems start no program.
+pub const UNSUPPORTED_REASON: &str =
+    "djdns cannot confine programs on this system, so an agent can run a program only on Linux";
+
+/// A means of confinement that this machine lacks, so that no task runs. `can_signal` means that a task could also signal the daemon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ConfinementGap {
+    /// Landlock, which the kernel lacks, or a service manager or container forbids.
+    Landlock { is_forbidden: bool },
+    /// Filters of seccomp.
+    Filter { can_signal: bool },
+    /// The supervision of system calls.
+    Supervision { can_signal: bool },
+    /// The system call with which the supervisor connects the sockets of a task. Tasks without the network and ports still run.
+    Connections,
+    /// The system has no means at all.
+    System,
+}
 
 display_advice!(ConfinementGap);
 

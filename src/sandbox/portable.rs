@@ -2,9 +2,9 @@
 
 use std::{io, path::Path, process::Command};
 
-use super::{
-    ConfinementGap, ConfinementRules, ExitReason, ResourceUsage, TaskPaths, UNSUPPORTED_REASON,
-};
+use djdns_diagnostics::confinement::{ConfinementGap, UNSUPPORTED_REASON};
+
+use super::{ConfinementRules, ExitReason, ResourceUsage, TaskPaths};
 
 /// Why no program can run here.
 pub fn refusal() -> Option<String> {

@@ -1,7 +1,11 @@
 //! Runs a program that takes input from strangers, so that it cannot harm djdns or its user (A7).
 //!
-//! Only Linux can do that. Other systems have a [`refusal`], and start no program. Nor does a Linux with a [`ConfinementGap`].
+//! It knows nothing of agents or their messages: its caller supplies the program and its permissions.
+//!
+//! Only Linux can confine a program. Other systems have a [`refusal`], and start no program. Nor does a Linux with a
+//! [`ConfinementGap`](djdns_diagnostics::confinement::ConfinementGap).
 
+#![warn(clippy::unwrap_used, unreachable_pub)]
 #![cfg_attr(
     any(not(target_os = "linux"), feature = "portable"),
     expect(dead_code, reason = "only Linux reads the rules and reports an ending")
@@ -9,9 +13,6 @@
 
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
-
-mod gap;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
@@ -21,26 +22,6 @@ mod portable;
 pub use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub use portable::*;
-
-/// Why other systems start no program.
-pub(crate) const UNSUPPORTED_REASON: &str =
-    "djdns cannot confine programs on this system, so an agent can run a program only on Linux";
-
-/// A means of confinement that this machine lacks, so that no task runs. `can_signal` means that a task could also signal the daemon.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum ConfinementGap {
-    /// Landlock, which the kernel lacks, or a service manager or container forbids.
-    Landlock { is_forbidden: bool },
-    /// Filters of seccomp.
-    Filter { can_signal: bool },
-    /// The supervision of system calls.
-    Supervision { can_signal: bool },
-    /// The system call with which the supervisor connects the sockets of a task. Tasks without the network and ports still run.
-    Connections,
-    /// The system has no means at all.
-    System,
-}
 
 /// The permissions of a program.
 pub struct ConfinementRules {

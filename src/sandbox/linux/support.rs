@@ -4,6 +4,7 @@
 
 use std::{fs::File, io, sync::OnceLock, thread};
 
+use djdns_diagnostics::confinement::ConfinementGap;
 use rustix::{
     process::{
         Pid, PidfdFlags, PidfdGetfdFlags, Signal, WaitOptions, kill_process, pidfd_getfd,
@@ -13,7 +14,6 @@ use rustix::{
 };
 
 use super::filter::{LANDLOCK_SIGNAL_VERSION, SeccompFilter};
-use crate::confinement::ConfinementGap;
 
 /// The means of confinement.
 #[derive(Clone, Copy, Debug)]
