@@ -74,3 +74,6 @@ pub const RELAY_STRANGER_RATE: u64 = 512 * KIB as u64;
 pub const RELAY_STRANGER_PAIR_RATE: u64 = 256 * KIB as u64;
 /// Bytes per day that a relay forwards for strangers, on average (choice: some hundred songs).
 pub const RELAY_STRANGER_DAILY_BYTES: u64 = 2048 * MIB as u64;
+
+/// How long a node polls its doorbell often, while a caller is likely (choice).
+pub const DOORBELL_EAGER_TIME: Duration = Duration::from_secs(120);

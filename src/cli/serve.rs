@@ -13,7 +13,7 @@ use crate::json::contract::prints_no_json;
 use clap::Args;
 use djdns_api::{files::SERVICE_DATA_DIR, text::shell_word::shell_quote};
 use djdns_client::{
-    ClientError, Options, Result, background,
+    Client, ClientError, Options, Result, background,
     location::LocationSource,
     session::{LOCK_ATTEMPTS_MAX, LOCK_RETRY_DELAY, greet_daemon_at, read_env_var},
 };
@@ -436,7 +436,9 @@ impl ServeCommand {
             &node,
             bound,
             &options,
-            read_only::serve_path,
+            |session, asked, now| {
+                read_only::serve_path(Client::new_inside_daemon(session), asked, now)
+            },
             startup,
         )?)
     }

@@ -206,6 +206,11 @@ pub fn is_demo_key(key: &PublicKey) -> bool {
     djdns_demo::participants().any(|(_, demo)| demo == *key)
 }
 
+/// The keys of the demonstration, each with the name by which `--key` chooses it.
+pub fn list_demo_keys() -> impl Iterator<Item = (PublicKey, String)> {
+    djdns_demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")))
+}
+
 /// Names for public keys in tables and messages.
 pub struct KeyNames(DisplayNames);
 
@@ -253,13 +258,11 @@ impl KeyNames {
 
     /// The names that this user knows, and then the names that people give themselves.
     pub fn from_chosen_names(client: &Client, names: Vec<(PublicKey, String)>) -> KeyNames {
-        let demo =
-            djdns_demo::participants().map(|(name, key)| (key, format!("{DEMO_KEY_PREFIX}{name}")));
         let own = Keyring::open(client).and_then(|ring| ring.load_all()).unwrap_or_default();
         let own = spelling::own_key_display_names(&own.0, &names).into_iter();
         let people =
             AddressBook::open(client).map_or_default(|people| people.display_names(client, &names));
-        let known = own.chain(people).chain(demo);
+        let known = own.chain(people).chain(list_demo_keys());
 
         let chosen = names.into_iter().map(|(key, name)| (key, format!("{name} ({})", key.stub())));
         KeyNames(DisplayNames::new(known.chain(chosen)))

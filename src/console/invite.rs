@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use djdns_api::{report::PageSummary, text::display_domain_ascii};
-use djdns_beacon::Invitation;
+use djdns_beacon::{Invitation, limits::DOORBELL_EAGER_TIME};
 use djdns_client::{Result, dht_entry};
-use djdns_discovery::limits::DOORBELL_EAGER_TIME;
 use maud::{Html, html};
 use qrcode::{Color, EcLevel, QrCode};
 

@@ -70,8 +70,9 @@ use djdns_api::report::PageSummary;
 pub(crate) use djdns_base::util::people::DisplayNames;
 use djdns_base::{features::FeatureList, id::Id, key::PublicKey, time::Timestamp};
 use djdns_client::{
-    Client, ClientError, ErrorKind, Result, returning::unfinished::UnfinishedReturn,
-    signing::fetch_draft_unchecked,
+    Client, ClientError, ErrorKind, Result,
+    returning::unfinished::UnfinishedReturn,
+    signing::{fetch_draft_unchecked, list_demo_keys},
 };
 pub(crate) use form::RefusedForm;
 pub(crate) use joining::PendingJoin;
@@ -432,9 +433,7 @@ impl<'s> Console<'s> {
     fn own_participant_keys_on(&mut self, page: &PageSummary) -> Vec<OwnKey> {
         let mut seats = self.own_participant_keys(&page.page_id.to_string());
         if page.demonstration && self.keys.is_some() {
-            seats.extend(djdns_demo::NAMES.iter().filter_map(|name| {
-                Some(OwnKey::new(format!("demo:{name}"), djdns_demo::key(name)?.public(), false))
-            }));
+            seats.extend(list_demo_keys().map(|(key, name)| OwnKey::new(name, key, false)));
         }
         seats
     }

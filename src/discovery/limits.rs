@@ -76,7 +76,6 @@ pub(crate) const DOORBELL_RING_FUTURE_MARGIN: Duration = Duration::from_secs(75)
 /// Interval at which the doorbell is polled, and DHT nodes that are queried each time (choice: 5 MB a day).
 pub const DOORBELL_POLL_INTERVAL: Duration = Duration::from_secs(15);
 pub const DOORBELL_NODES_PER_POLL: usize = 2;
-pub const DOORBELL_EAGER_TIME: Duration = Duration::from_secs(120);
 
 /// Meetings at a time with nodes of a known key, and as many with bare addresses (choice).
 pub const MEETINGS_MAX: usize = 16;

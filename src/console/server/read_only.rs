@@ -2,23 +2,21 @@
 
 use djdns_base::time::Timestamp;
 use djdns_client::{Client, signing::KeyNames};
-use djdns_daemon::handlers::session::NodeSession;
 use djdns_http::PageRequest;
 use http_body_util::Full;
 use hyper::{Response, body::Bytes};
 
 use crate::{Console, FormFields, response};
 
-/// The page or file at a path, made with a session of the daemon. `None` if the console has none.
+/// The page or file at a path, made with a client inside the daemon. `None` if the console has none.
 pub fn serve_path(
-    session: NodeSession,
+    mut client: Client,
     asked: &PageRequest<'_>,
     now: Timestamp,
 ) -> Option<Response<Full<Bytes>>> {
-    if let Some(file) = response::build_asset_response(session.feature_list(), asked.path) {
+    if let Some(file) = response::build_asset_response(client.feature_list(), asked.path) {
         return Some(file);
     }
-    let mut client = Client::new_inside_daemon(session);
     let known = KeyNames::load(&mut client);
     let mut console = Console::read_only(&mut client, known.people(), asked.host, now);
     console
