@@ -6,6 +6,7 @@ use djdns_api::limits::TEXT_FILE_BYTES_MAX;
 use djdns_base::util::text_file;
 use djdns_client::{ClientError, Result, input::InputLimit, session::read_env_var};
 use djdns_config::paths;
+use djdns_daemon::handlers::problems::collect_sealing_problems;
 use djdns_simulation::Outcome;
 use djdns_simulation::laptops::LaptopSimReport;
 use djdns_simulation::scale::Report;
@@ -133,7 +134,7 @@ impl SimulateCommand {
     fn simulate_lives(&self, context: &mut CommandContext) -> Result<()> {
         let mut lives = Vec::new();
         for seed in self.seeds() {
-            let life = life::run_seed(seed);
+            let life = life::run_seed(seed, collect_sealing_problems);
             if !context.json {
                 output::print(&format_outcome(&life.outcome))?;
             }

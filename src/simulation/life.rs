@@ -30,6 +30,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_api::problem::Problem;
 use djdns_base::{id::Id, time::to_millis};
 use djdns_governance::{Governance, height::OpenHeight, rounds::Vote};
 use djdns_node::Node;
@@ -74,6 +75,9 @@ pub struct LifeOutcome {
     pub reached: RareStateCounts,
 }
 
+/// Finds the problems that keep the changes of a node from becoming final. The members follow their remedies.
+pub type ProblemFinder = fn(&Node) -> Vec<Problem>;
+
 /// Why a run has failed, as [`Outcome::failure`] reports it.
 type RunFailure = String;
 
@@ -97,6 +101,7 @@ struct SimulatedPerson {
 struct ClubSimulation<'s> {
     world: ScenarioWorld<'s>,
     seed: u64,
+    find_problems: ProblemFinder,
     page: Id,
     people: Vec<SimulatedPerson>,
     /// What has happened, for the report of a failure.
@@ -106,7 +111,7 @@ struct ClubSimulation<'s> {
 }
 
 /// Runs the life that a seed draws.
-pub fn run_seed(seed: u64) -> LifeOutcome {
+pub fn run_seed(seed: u64, find_problems: ProblemFinder) -> LifeOutcome {
     let founders = FOUNDERS_MIN + (seed % (PERSON_NAMES.len() - FOUNDERS_MIN) as u64) as usize;
     let scenario = empty_scenario(&PERSON_NAMES[..founders]);
     let world = ScenarioWorld::new(&scenario, seed, Crowd::default());
@@ -114,6 +119,7 @@ pub fn run_seed(seed: u64) -> LifeOutcome {
     let mut life = ClubSimulation {
         world,
         seed,
+        find_problems,
         page: Id::ZERO,
         people: Vec::new(),
         story: Vec::new(),

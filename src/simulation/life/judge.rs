@@ -4,9 +4,7 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use djdns_api::problem::{InternalProblem, Problem, ProblemKind, Remedy, stop::PageStall};
 use djdns_base::{key::PublicKey, time::to_millis};
-use djdns_daemon::handlers::problems;
 use djdns_governance::{ballot::Choice, seal::quorum};
-use djdns_node::Node;
 use djdns_page::genesis::Parameters;
 
 use super::{ClubSimulation, RunFailure};
@@ -74,7 +72,8 @@ impl ClubSimulation<'_> {
                 people::participant_secret_key(self.people[*other].name).public() == *member
             })
         };
-        if awaited_members(&node).is_none_or(|members| members.iter().any(is_present)) {
+        let problems = (self.find_problems)(&node);
+        if awaited_members(&problems).is_none_or(|members| members.iter().any(is_present)) {
             return Ok(());
         }
 
@@ -183,7 +182,7 @@ impl ClubSimulation<'_> {
             self.run_host_command(person, is_replacement)?;
         }
 
-        for Problem { kind, remedy, .. } in problems::collect_sealing_problems(&node) {
+        for Problem { kind, remedy, .. } in (self.find_problems)(&node) {
             match (kind, remedy) {
                 (ProblemKind::AfterRestore { .. }, Some(Remedy::Host { .. })) => {
                     self.run_host_command(person, true)?;
@@ -215,19 +214,15 @@ impl ClubSimulation<'_> {
 
             let state = node.lock_state().entry_or_default(&self.page).sealing.describe_next_seal();
             lines.extend(state.map(|state| format!("  {state}")));
-            lines.extend(
-                problems::collect_sealing_problems(node)
-                    .iter()
-                    .map(|problem| format!("  {problem}")),
-            );
+            lines.extend((self.find_problems)(node).iter().map(|problem| format!("  {problem}")));
         }
         lines.join("\n") + "\nThe run has failed"
     }
 }
 
 /// The members whom the replacement of a lost node waits for, as `djdns status` reports them.
-fn awaited_members(node: &Node) -> Option<Vec<PublicKey>> {
-    for problem in problems::collect_sealing_problems(node) {
+fn awaited_members(problems: &[Problem]) -> Option<Vec<PublicKey>> {
+    for problem in problems {
         if let Some(InternalProblem::Stop(stop)) = problem.as_internal()
             && let PageStall::AwaitsWitnesses { members, .. } = &**stop
         {
