@@ -86,13 +86,7 @@ pub(super) fn watch(changed: fn()) -> io::Result<()> {
     let mut handle = ptr::null_mut();
     // SAFETY: the callbacks read none of their arguments, and are never unregistered.
     unsafe {
-        check_code(NotifyUnicastIpAddressChange(
-            AF_UNSPEC,
-            Some(notify),
-            context,
-            false,
-            &mut handle,
-        ))?;
-        check_code(NotifyRouteChange2(AF_UNSPEC, Some(notify), context, false, &mut handle))
+        check_code(NotifyUnicastIpAddressChange(AF_UNSPEC, Some(notify), context, 0, &mut handle))?;
+        check_code(NotifyRouteChange2(AF_UNSPEC, Some(notify), context, 0, &mut handle))
     }
 }

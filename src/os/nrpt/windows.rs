@@ -31,8 +31,7 @@ pub fn rules() -> io::Result<Vec<NrptRule>> {
         let rule = table.open(&key).ok();
         let namespaces = rule.as_ref().and_then(|rule| rule.get_multi_string("Name").ok());
         let servers = rule.as_ref().and_then(|rule| rule.get_string("GenericDNSServers").ok());
-        // The NULs at the end of the value are read as empty strings.
-        let namespaces = namespaces.into_iter().flatten().filter(|name| !name.is_empty()).collect();
+        let namespaces = namespaces.unwrap_or_default();
         NrptRule { key, namespaces, servers: servers.unwrap_or_default() }
     };
     let rules = table.keys()?.map(read).collect();
