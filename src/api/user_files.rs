@@ -11,8 +11,6 @@ use crate::limits::TEXT_FILE_BYTES_MAX;
 pub const NOTICES_DIR: &str = "notices";
 /// The file whose lock a command holds while it changes one of these files.
 pub const LOCK_FILE: &str = "djdns.lock";
-/// Ends the name under which a file is written before it replaces the present one.
-pub const NEW_SUFFIX: &str = ".new";
 /// Ends the name under which a damaged file is kept after it was replaced.
 pub const DAMAGED_SUFFIX: &str = ".damaged";
 

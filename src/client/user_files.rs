@@ -5,17 +5,16 @@ pub mod lock;
 
 use std::{
     fs::{self, File},
-    io::{self, ErrorKind, Read, Write},
+    io::{self, ErrorKind, Read},
     path::{Path, PathBuf},
-    process,
 };
 
 use djdns_api::{
     problem::{Problem, ProblemKind},
-    user_files::{DAMAGED_SUFFIX, NEW_SUFFIX, NOTICES_DIR, UserFile},
+    user_files::{DAMAGED_SUFFIX, NOTICES_DIR, UserFile},
 };
 use djdns_base::id::Id;
-use djdns_os::{file_system, permissions};
+use djdns_os::{file_system, pending_file::PendingFile, permissions};
 
 use super::{Client, ClientError, Result};
 use crate::user_files::contents::is_intact;
@@ -104,22 +103,17 @@ pub(crate) fn dismiss_losses(file: UserFile, dir: &Path) -> io::Result<()> {
 /// Replaces the file in one step. Only its owner can read it. A damaged file is kept, so that `status` still reports it.
 pub fn replace_file(user_file: UserFile, dir: &Path, bytes: &[u8]) -> io::Result<()> {
     let path = user_file_path(user_file, dir);
-    permissions::create_private_dirs(path.parent().unwrap_or(dir))?;
-    // Commands, the console and the watcher may write at the same time.
-    let new = path.with_added_extension(format!("{}{NEW_SUFFIX}", process::id()));
-    let write = || {
-        let mut file =
-            permissions::private_options().write(true).create(true).truncate(true).open(&new)?;
-        file.write_all(bytes)?;
-        file_system::sync(&file)?;
-        drop(file);
-        if !user_file.is_cache() && is_damaged(user_file, dir) {
-            file_system::rename(&path, &damaged_path(user_file, dir))?;
-        }
-        file_system::rename(&new, &path)?;
-        file_system::sync_dir(path.parent().unwrap_or(dir))
-    };
-    write().inspect_err(|_| drop(fs::remove_file(&new)))?;
+    let folder = path.parent().unwrap_or(dir);
+    permissions::create_private_dirs(folder)?;
+
+    // The damaged file keeps its name until its successor is safe on the disk.
+    let pending = PendingFile::stage(&path, bytes, permissions::create_private)?;
+    pending.sync()?;
+    if !user_file.is_cache() && is_damaged(user_file, dir) {
+        file_system::rename(&path, &damaged_path(user_file, dir))?;
+    }
+    pending.rename_into_place()?;
+    file_system::sync_dir(folder)?;
 
     if user_file == UserFile::Retired && !user_file_path(UserFile::RetiredMark, dir).exists() {
         return replace_file(UserFile::RetiredMark, dir, &[]);

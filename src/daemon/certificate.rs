@@ -16,8 +16,7 @@
 
 use std::{
     borrow::Cow,
-    fs::File,
-    io::{self, Write},
+    io,
     net::IpAddr,
     path::{Path, PathBuf},
     sync::Mutex,
@@ -34,10 +33,9 @@ use djdns_config::{file, tls::CertificateFiles};
 use djdns_dns::{Places, Tls, encrypted::TlsError};
 use djdns_os::{
     crypto_provider::crypto_provider,
-    file_system,
+    pending_file::{CreateFileFn, PendingFile},
     permissions::{create_private, create_public, exposed_mode, private_command},
 };
-use djdns_store::disk::sync_dir;
 use rustls::{
     CertificateError, Error, InconsistentKeys, RootCertStore,
     client::{verify_server_cert_signed_by_trust_anchor, verify_server_name},
@@ -563,27 +561,11 @@ pub fn encode_pem(label: &str, der: &[u8]) -> String {
     out + &format!("-----END {label}-----\n")
 }
 
-/// Writes a temporary file and renames it, so that the file is always complete.
-fn write_atomically(
-    path: &Path,
-    text: &str,
-    create: fn(&Path) -> io::Result<File>,
-) -> Result<(), CertificateFault> {
-    let aside = path.with_extension("pem.new");
-    let write = || {
-        // An interrupted start may have left a file that other users can read.
-        match file_system::remove_file(&aside) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-        let mut file = create(&aside)?;
-        file.write_all(text.as_bytes())?;
-        file_system::sync_all(&file)?;
-        drop(file);
-        file_system::rename(&aside, path)?;
-        path.parent().map_or(Ok(()), sync_dir)
-    };
-    write().map_err(|error| CertificateFault::Unwritable(path.to_owned(), error))
+/// Replaces a file in one step. The store removes what an interrupted start has left.
+fn write_atomically(path: &Path, text: &str, create: CreateFileFn) -> Result<(), CertificateFault> {
+    PendingFile::stage(path, text.as_bytes(), create)
+        .and_then(|pending| pending.finish_replacing())
+        .map_err(|error| CertificateFault::Unwritable(path.to_owned(), error))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Tells the files of a data directory from other files, by the store's table.
 
 use djdns_store::{
-    atomic_file::NEW_SUFFIX,
+    atomic_file::strip_temp_suffix,
     files::{FileFormat, FileSpec, NODE_KEY, PLAYER_PASSWORD},
 };
 
@@ -33,7 +33,7 @@ pub fn is_own_folder(folder: &str) -> bool {
 ///
 /// The data directory may be a folder that has other things too, so a declared pattern alone is not enough.
 pub fn is_own_file(path: &str) -> bool {
-    let path = path.strip_suffix(NEW_SUFFIX).unwrap_or(path);
+    let path = strip_temp_suffix(path).unwrap_or(path);
     let Some(declared) = FileSpec::for_path(path) else { return path == "mail.damaged" };
     let original =
         || path.split_once(".damaged-").map(|(name, _)| name).or(path.strip_suffix(".repaired"));
@@ -65,7 +65,8 @@ mod tests {
     #[test]
     fn only_files_of_djdns_count_as_data() {
         let own = "node.key light/users peers.new index/db pages/ID/log sites/ab/ID sites/versions content/ab/ID.tree \
-                   votes/ID-ID anchors.damaged-1 sites/versions.damaged-2 restore.old/pages/ID/log tasks/ID/out/a";
+                   votes/ID-ID anchors.damaged-1 sites/versions.damaged-2 restore.old/pages/ID/log tasks/ID/out/a \
+                   dns-key.pem.7-0.djdns-partial";
         let foreign = "notes.txt notes.new sites/blog/index.html content/film.mp4 index/a.html tasks/todo \
                        a.damaged-1 car.repaired restore.sh/a pages/ID/notes.txt pages/cv/log votes/2024.csv";
         for (paths, expected) in [(own, true), (foreign, false)] {

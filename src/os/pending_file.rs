@@ -1,8 +1,10 @@
-//! Writes a file outside the data directory without harm to the files that are already there.
+//! Writes a file in one step, without harm to the files that are already there.
 //!
 //! The bytes go to `NAME.PROCESS-COUNT.djdns-partial`, which gets its name when it is complete. The writer locks that file, so
 //! the next writer in that folder can tell what an interrupted command has left, and removes it. On Linux a file with secrets has no
 //! name until it is complete, so that an interrupted command leaves nothing.
+//!
+//! The folders of djdns itself use [`PendingFile::stage`]. Only the files that a simulated disk must see are written by the store.
 //!
 //! A command replaces a file of the user only if she has named that file:
 //!
@@ -56,12 +58,26 @@ impl PendingFile {
     /// Begins a file that inherits nothing from an earlier file at `path`.
     pub fn begin(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
         remove_leftovers(path);
+        PendingFile::create_partial(path, create)
+            .map_err(|error| path_error::explained(&next_partial_path(path), error))
+    }
+
+    /// Writes a whole file in a folder of djdns, which may have many files and several writers at once.
+    ///
+    /// The folder is not searched for leftovers. Its owner recognises them by [`parse_partial_name`].
+    pub fn stage(path: &Path, bytes: &[u8], create: CreateFileFn) -> io::Result<PendingFile> {
+        let mut pending = PendingFile::create_partial(path, create)?;
+        pending.write_all(bytes)?;
+        Ok(pending)
+    }
+
+    fn create_partial(path: &Path, create: CreateFileFn) -> io::Result<PendingFile> {
         for _ in 0..NAME_TRIES_MAX {
             let partial = next_partial_path(path);
             let file = match create(&partial) {
                 Ok(file) => file,
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
-                Err(error) => return Err(path_error::explained(&partial, error)),
+                Err(error) => return Err(error),
             };
 
             // Until the file is locked, another writer may take it for a leftover. Not every file system has locks.
@@ -91,7 +107,7 @@ impl PendingFile {
         let mut pending = PendingFile::begin(path, permissions::create_public)?;
         pending.write_all(bytes)?;
         permissions::set_mode(&pending.file, mode)?;
-        file_system::sync(&pending.file)?;
+        pending.sync()?;
         Ok(pending)
     }
 
@@ -148,12 +164,17 @@ impl PendingFile {
         path.clone_into(&mut self.path);
     }
 
+    /// Makes the bytes survive a power failure.
+    pub fn sync(&self) -> io::Result<()> {
+        file_system::sync(&self.file)
+    }
+
     /// Gives the file its name, unless anything has that name, even a broken link.
     ///
     /// # Errors
     /// `AlreadyExists`, or the system's error.
     pub fn finish_new(&self) -> io::Result<()> {
-        file_system::sync(&self.file)?;
+        self.sync()?;
         if let Some(unnamed) = &self.unnamed {
             file_system::link_unnamed(unnamed, &self.path)?;
             return self.sync_folder();
@@ -170,13 +191,18 @@ impl PendingFile {
 
     /// Gives the file its name, in place of an earlier file. Use this only for a file that the user has named, or that djdns wrote.
     pub fn finish_replacing(&self) -> io::Result<()> {
-        file_system::sync(&self.file)?;
+        self.sync()?;
+        self.rename_into_place()?;
+        self.sync_folder()
+    }
+
+    /// [`PendingFile::finish_replacing`] without its syncs of the file and the folder, for a caller that needs fewer of them.
+    pub fn rename_into_place(&self) -> io::Result<()> {
         // A link cannot replace a file.
         if let Some(unnamed) = &self.unnamed {
             file_system::link_unnamed(unnamed, &self.partial)?;
         }
-        file_system::rename(&self.partial, &self.path)?;
-        self.sync_folder()
+        file_system::rename(&self.partial, &self.path)
     }
 
     /// Makes the new name survive a power failure.
@@ -344,7 +370,7 @@ fn remove_leftovers(path: &Path) {
 }
 
 /// The `NAME` of an unfinished file. `None` for any other file.
-fn parse_partial_name(partial: &str) -> Option<&str> {
+pub fn parse_partial_name(partial: &str) -> Option<&str> {
     let (stem, numbers) = partial.strip_suffix(PARTIAL_SUFFIX)?.rsplit_once('.')?;
     let (id, count) = numbers.split_once('-')?;
     (id.parse::<u32>().is_ok() && count.parse::<u32>().is_ok()).then_some(stem)
@@ -419,6 +445,23 @@ mod tests {
 
         drop((first, second));
         assert_eq!(fs::read(&path).unwrap(), b"first");
+        assert_eq!(names(dir.path()), ["a"]);
+    }
+
+    #[test]
+    fn the_last_of_two_staged_files_wins() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        let stage = |bytes: &[u8]| PendingFile::stage(&path, bytes, permissions::create_private);
+        let (first, second) = (stage(b"first").unwrap(), stage(b"second").unwrap());
+        drop(stage(b"abandoned").unwrap());
+        assert!(names(dir.path()).iter().all(|name| parse_partial_name(name) == Some("a")));
+
+        for pending in [second, first] {
+            pending.rename_into_place().unwrap();
+        }
+        assert_eq!(fs::read(&path).unwrap(), b"first");
+        assert!(permissions::is_private(&path));
         assert_eq!(names(dir.path()), ["a"]);
     }
 

@@ -6,6 +6,7 @@
 use std::{io::ErrorKind, path::Path};
 
 use djdns_base::id::Id;
+use djdns_os::pending_file::parse_partial_name;
 
 use super::{
     disk::{Access, Disk},
@@ -20,6 +21,11 @@ pub const HEAD_BYTES: usize = 8 + 32;
 
 /// Suffix of temporary files.
 pub const NEW_SUFFIX: &str = ".new";
+
+/// The name that a temporary file in the data directory was to get. `None` for any other file.
+pub fn strip_temp_suffix(name: &str) -> Option<&str> {
+    name.strip_suffix(NEW_SUFFIX).or_else(|| parse_partial_name(name))
+}
 
 /// Reads the content of an existing file. Returns `None` if it is damaged.
 ///

@@ -35,7 +35,11 @@ use djdns_content::{
     pieces::Pieces,
     tree::{ContentHashes, Digester, Tree, count, length},
 };
-use djdns_os::{file_system, permissions};
+use djdns_os::{
+    file_system,
+    pending_file::{PendingFile, parse_partial_name},
+    permissions,
+};
 pub use pinned::{PinnedContent, count_lost_pinned, pinned};
 pub use serving::DamagedContent;
 
@@ -133,6 +137,9 @@ impl ContentStore {
                 continue;
             }
             let files = list_dir(&folder)?;
+            for leftover in files.iter().filter(|file| is_interrupted_replacement(file)) {
+                let _ = fs::remove_file(leftover);
+            }
             let called = |ending: &'static str| {
                 files
                     .iter()
@@ -721,20 +728,15 @@ fn write_tree(content: &Path, tree: &Tree, pin: Pin) -> Result<(), ContentError>
     replace_atomically(&content.with_extension("tree"), &encode_tree(tree, pin))
 }
 
-/// Replaces a small file, so that it is always whole. One at a time: two writers of one file would share its temporary name.
+/// Replaces a small file, so that it is always whole. The folder is not synced.
 fn replace_atomically(path: &Path, bytes: &[u8]) -> Result<(), ContentError> {
-    static WRITE_LOCK: Mutex<()> = Mutex::new(());
-    let _writing = lock(&WRITE_LOCK);
-    let mut new = path.as_os_str().to_owned();
-    new.push(".new");
-    let new = PathBuf::from(new);
-    let mut file = create_file(&new)?;
-    let written = file.write_all(bytes).and_then(|()| file_system::sync_data(&file));
-    drop(file);
-    written.and_then(|()| file_system::rename(&new, path)).map_err(|error| {
-        let _ = fs::remove_file(&new);
-        io_error_at(path)(error)
-    })
+    PendingFile::stage(path, bytes, permissions::create_private)
+        .and_then(|pending| pending.sync().and_then(|()| pending.rename_into_place()))
+        .map_err(io_error_at(path))
+}
+
+fn is_interrupted_replacement(path: &Path) -> bool {
+    path.file_name().and_then(|name| parse_partial_name(name.to_str()?)).is_some()
 }
 
 fn create_file(path: &Path) -> Result<File, ContentError> {

@@ -13,7 +13,7 @@ use djdns_os::lock_file::{LockError, LockFile};
 use super::{
     INDEX_DIR, LOCK_FILE, LOG_FILE, NEW_PREFIX, OLD_PREFIX, PAGES_DIR, PageLogState, Progress,
     Store, WriterState,
-    atomic_file::{NEW_SUFFIX, ignore_busy_error, is_busy},
+    atomic_file::{ignore_busy_error, is_busy, strip_temp_suffix},
     disk::Disk,
     files::{FileSpec, spare},
     frame::LogPosition,
@@ -355,8 +355,7 @@ fn index_page(
 
 /// Removes the temporary files of interrupted writes.
 fn remove_temp_files(disk: &dyn Disk, dir: &Path) -> Result<(), StoreError> {
-    let is_ours =
-        |name: &String| name.strip_suffix(NEW_SUFFIX).and_then(FileSpec::for_path).is_some();
+    let is_ours = |name: &String| strip_temp_suffix(name).and_then(FileSpec::for_path).is_some();
     for name in disk.list(dir).map_err(io_error_context("list", dir))?.into_iter().filter(is_ours) {
         let new = dir.join(name);
         disk.remove(&new).map_err(io_error_context("remove", &new))?;

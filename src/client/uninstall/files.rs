@@ -7,16 +7,20 @@ use std::{
 
 use djdns_api::{
     text::error::action::UNINSTALLER_LOCK_HOLDER,
-    user_files::{DAMAGED_SUFFIX, LOCK_FILE, NEW_SUFFIX, NOTICES_DIR, UserFile},
+    user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
 };
 use djdns_base::key::PublicKey;
 use djdns_datadir::files;
 use djdns_os::{
     clock, file_system,
     lock_file::{LockError, LockFile},
+    pending_file::parse_partial_name,
 };
 
 use crate::{ClientError, Result, session::LOCK_RETRY_DELAY};
+
+/// Ends the name of a file that an interrupted command of 0.10 has left.
+const NEW_SUFFIX: &str = ".new";
 
 /// Attempts to lock the data directory (choice: 30 s; a daemon closes its connections before it releases the lock).
 const LOCK_TRIES_MAX: usize = 1000;
@@ -41,6 +45,7 @@ fn is_own_key_dir_file(dir: &Path, path: &str) -> bool {
             .is_ok_and(|bytes| crate::user_files::contents::is_intact(file, &bytes))
     };
     ending.ends_with(DAMAGED_SUFFIX)
+        || parse_partial_name(path).is_some()
         || (ending.is_empty() || ending.ends_with(NEW_SUFFIX)) && is_intact()
 }
 
@@ -144,6 +149,7 @@ mod tests {
         for (name, text) in [
             ("dismissed.7.new", &*ids),
             ("recovery.damaged", "x"),
+            ("people.7-0.djdns-partial", "x"),
             ("people", "my friends"),
             ("dismissed.txt", &ids),
         ] {

@@ -8,12 +8,9 @@
 use std::{
     collections::{BTreeSet, HashMap},
     fs::{self, File},
-    io::{self, Read, Write},
+    io::{self, Read},
     path::{Path, PathBuf},
-    sync::{
-        Mutex,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::Mutex,
 };
 
 use djdns_base::{
@@ -25,7 +22,7 @@ use djdns_content::{
     budget,
     budget::{ItemKind, NoSpace, RetentionPriority, StoredItem},
 };
-use djdns_os::{file_system, permissions};
+use djdns_os::{pending_file::PendingFile, permissions};
 use djdns_page::{codec, rdata::SiteRecord};
 use djdns_store::{
     atomic_file,
@@ -59,8 +56,6 @@ pub(crate) enum SiteStoreError {
 pub(crate) struct PartStore {
     dir: PathBuf,
     state: Mutex<PartStoreState>,
-    /// Numbers temporary files.
-    writes: AtomicU64,
 }
 
 #[derive(Default)]
@@ -129,7 +124,7 @@ impl PartStore {
                 None => drop(fs::remove_file(file.path())),
             }
         }
-        PartStore { dir, state: Mutex::new(state), writes: AtomicU64::new(0) }
+        PartStore { dir, state: Mutex::new(state) }
     }
 
     /// The disk space of all parts.
@@ -229,20 +224,20 @@ impl PartStore {
         };
         let path = part_path(&self.dir, &part.root);
         let folder = path.parent().unwrap_or(&self.dir);
-        let new = path.with_extension(self.writes.fetch_add(1, Ordering::Relaxed).to_string());
-        let write = || {
-            permissions::create_private_dirs(folder)?;
-            let mut file = permissions::create_private(&new)?;
-            file.write_all(bytes)?;
-            if is_needed {
-                file_system::sync_data(&file)?;
-            }
-            drop(file);
-            file_system::rename(&new, &path)?;
-            lock(&self.state).insert(part);
-            if is_needed { sync_dir(folder) } else { Ok(()) }
-        };
-        Ok(write().inspect_err(|_| drop(fs::remove_file(&new)))?)
+        permissions::create_private_dirs(folder)?;
+        let pending = PendingFile::stage(&path, bytes, permissions::create_private)?;
+        if is_needed {
+            pending.sync()?;
+        }
+        pending.rename_into_place()?;
+        // Windows may refuse to evict a file that is still open.
+        drop(pending);
+
+        lock(&self.state).insert(part);
+        if is_needed {
+            sync_dir(folder)?;
+        }
+        Ok(())
     }
 
     /// Marks a version's manifest and parts as needed, until the next [`PartStore::retain_versions`].

@@ -144,7 +144,8 @@ impl BackupSurvey {
             for entry in fs::read_dir(self.dir.join(&folder)).into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 let path = format!("{folder}{name}");
-                let is_temporary = name.ends_with(atomic_file::NEW_SUFFIX) || name.starts_with('.');
+                let is_temporary =
+                    atomic_file::strip_temp_suffix(&name).is_some() || name.starts_with('.');
                 if is_temporary || file_system::is_file_manager_file(&name) {
                     continue;
                 }

@@ -48,6 +48,19 @@ fn a_content_is_stored_once() {
     assert!(matches!(store.forget(&first.content), Err(ContentError::Absent(_))));
 }
 
+#[test]
+fn an_interrupted_replacement_is_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = ContentStore::open(dir.path(), 1 << 20, NOW).unwrap();
+    let content = add(&store, &sample(1, 100), 1).unwrap().content;
+    fs::write(store.path(&content).with_extension("tree.7-0.djdns-partial"), "half").unwrap();
+    drop(store);
+
+    let store = ContentStore::open(dir.path(), 1 << 20, NOW).unwrap();
+    assert!(store.get(&content).is_some());
+    assert_eq!(files(dir.path()), 2);
+}
+
 /// C2 refuses: bytes that have changed on the disk, an empty file, and more than there is space for.
 #[test]
 fn changed_bytes_and_a_full_store_are_found() {
