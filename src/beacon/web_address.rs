@@ -62,6 +62,8 @@ fn is_allowed_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || "-._/:[]".contains(c)
 }
 
+/// Signed beacons hold this text, so all nodes must read it alike. The crate `url` would refuse the host `a.1`, turn `127.1` into
+/// `127.0.0.1`, and resolve `..` in a path.
 impl FromStr for WebAddress {
     type Err = String;
 
@@ -120,9 +122,13 @@ mod tests {
     /// N17 accepts: a web address in an invitation.
     #[test]
     fn an_address_survives_an_invitation() {
-        for text in
-            ["https://club.example", "https://club.example:8443/Peers", "https://[2001:db8::1]"]
-        {
+        for text in [
+            "https://club.example",
+            "https://club.example:8443/Peers",
+            "https://[2001:db8::1]",
+            "https://a.1",
+            "https://127.1/a/../b",
+        ] {
             let address: WebAddress = text.parse().unwrap();
             assert_eq!(address.to_string(), text);
             let mail = format!(

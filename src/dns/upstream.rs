@@ -151,6 +151,8 @@ fn parse_host_and_port(
 }
 
 /// Reads `host[:port][/path][#address]`.
+///
+/// The crate `url` would refuse an IPv6 address without brackets or with a zone, accept `127.1`, and rewrite the path.
 fn parse_doh_upstream(rest: &str) -> Result<Upstream, &'static str> {
     let (url, bootstrap) = split_fragment(rest);
     // Providers publish a template (RFC 8484 section 4.1), whose variable is only for GET.
@@ -626,6 +628,7 @@ mod tests {
         check(address, "192.0.2.1:443", "https://192.0.2.1/dns-query#192.0.2.1");
         let v6 = "https://[2001:db8::1]/dns-query#2001:db8::1";
         check(v6, "[2001:db8::1]:443", v6);
+        check("https://2001:db8::1/dns-query", "[2001:db8::1]:443", v6);
     }
 
     #[test]

@@ -126,6 +126,8 @@ fn default_port(is_tls: bool) -> u16 {
     if is_tls { 443 } else { 80 }
 }
 
+/// Only the host is read by the crate `url`. Its whole parser would hide a path such as `/a/..` and the spelling of a host, which
+/// are refused here.
 impl FromStr for ServiceUrl {
     type Err = InvalidUrl;
 
@@ -196,8 +198,8 @@ mod tests {
                 assert_eq!(text.parse::<ServiceUrl>(), Err(error), "{text}");
             }
         };
-        check(InvalidUrl::Scheme, "nas:80 ftp://nas //nas");
-        check(InvalidUrl::Path, "http://nas/app http://nas?token=1 http://nas/#a");
+        check(InvalidUrl::Scheme, "nas:80 ftp://nas //nas http:nas");
+        check(InvalidUrl::Path, "http://nas/app http://nas/a/.. http://nas?token=1 http://nas/#a");
         check(InvalidUrl::Login, "http://ann:secret@nas");
         check(
             InvalidUrl::Authority,

@@ -77,6 +77,9 @@ impl RedirectRule {
 }
 
 /// Checks and escapes a target. Browsers follow a redirect to any port, so it may lead only where the site may load from.
+///
+/// The target is a template in a signed site. The crate `url` would hide the port `:443` and the escapes of a host, which are refused
+/// here, and would refuse the host `a.1`, so that a later rule applied.
 fn parse_target(text: &str, from: &PathPattern) -> Result<Template, IgnoredRuleReason> {
     super::check_encoding(text)?;
     let mut url = text.to_owned();

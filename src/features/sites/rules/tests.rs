@@ -214,7 +214,7 @@ fn repeated_headers_are_joined_or_named() {
 #[test]
 fn no_redirect_leads_to_another_port() {
     let targets = ["http://a/", "https://a:9/", "https://a@b/", "https://:splat", "//a", "data:,"];
-    for target in targets {
+    for target in targets.into_iter().chain(["https://a:443/", "https://%61/"]) {
         assert_eq!(parse(&format!("/* {target}"), "").1, [IgnoredRuleReason::Target], "{target}");
     }
     assert_eq!(answer("/go/* /:splat", "/go//a:9"), "301 /a:9");
