@@ -38,7 +38,7 @@ pub fn start_daemon(mut command: Command, data_dir: &Path) -> Result<u32> {
     let output = thread::spawn(move || {
         let mut bytes = Vec::new();
         let _ = errors.map(|errors| errors.take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes));
-        String::from_utf8_lossy(&bytes).into_owned()
+        String::from_utf8_lossy_owned(bytes)
     });
 
     // A large page can take minutes to load, so the wait has no deadline.

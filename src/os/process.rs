@@ -80,7 +80,7 @@ pub fn output_within(command: &mut Command, timeout: Duration) -> io::Result<Str
         thread::spawn(move || {
             let mut bytes = Vec::new();
             let _ = pipe.map(|mut pipe| pipe.read_to_end(&mut bytes));
-            sender.send(String::from_utf8_lossy(&bytes).into_owned())
+            sender.send(String::from_utf8_lossy_owned(bytes))
         });
         receiver
     }

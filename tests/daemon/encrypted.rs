@@ -33,7 +33,7 @@ fn run(home: &Home, arguments: &[&str]) -> Output {
 fn shown(home: &Home, arguments: &[&str]) -> String {
     let output = run(home, arguments);
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).into_owned()
+    String::from_utf8_lossy_owned(output.stdout)
 }
 
 /// The encrypted listeners in `djdns status`.
@@ -164,7 +164,7 @@ fn a_new_certificate_is_loaded_on_sighup_if_valid() {
     until(&|| shown(&home, &["status"]).contains("the configuration was not reloaded ("));
     assert!(answers(&home, &first));
     let checked = run(&home, &["config", "check", config.to_str().unwrap()]);
-    let said = String::from_utf8_lossy(&checked.stderr).into_owned();
+    let said = String::from_utf8_lossy_owned(checked.stderr);
     assert!(checked.status.code() == Some(1) && said.contains("no certificate in PEM"), "{said}");
     take(&third);
     daemon.signal(Signal::HUP);
@@ -175,7 +175,7 @@ fn a_new_certificate_is_loaded_on_sighup_if_valid() {
     drop(daemon);
     fs::write(&key, "none").unwrap();
     let output = command.stderr(Stdio::piped()).output().expect("the program starts");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let said = String::from_utf8_lossy_owned(output.stderr);
     assert_eq!(output.status.code(), Some(1), "{said}");
     assert!(said.contains("DoT, DoH and DoQ need a certificate"), "{said}");
     assert!(said.contains("key.pem has no private key in PEM"), "{said}");
@@ -188,7 +188,7 @@ fn a_public_or_taken_encrypted_port_is_refused() {
         let mut command = home.serve();
         command.args([flag, address]).stderr(Stdio::piped());
         let output = command.output().expect("the program starts");
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        let said = String::from_utf8_lossy_owned(output.stderr);
         assert_eq!(output.status.code(), Some(1), "{said}");
         assert!(said.contains(expect), "{said}");
     };
@@ -203,7 +203,7 @@ fn a_public_or_taken_encrypted_port_is_refused() {
     let mut command = home.serve();
     command.arg("--dot").args(&twice).stderr(Stdio::piped());
     let said = command.output().expect("the program starts").stderr;
-    let said = String::from_utf8_lossy(&said).into_owned();
+    let said = String::from_utf8_lossy_owned(said);
     assert!(said.contains(&format!("{free} (tcp) is named twice")), "{said}");
     check("--dot", "[::ffff:127.0.0.1]:8530", "127.0.0.1:8530");
 }

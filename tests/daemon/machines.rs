@@ -81,7 +81,7 @@ fn a_read_only_data_directory_is_answered_from() {
         command.arg(program()).args(words.split(' ')).stderr(Stdio::piped());
         let output = command.arg("--data-dir").arg(home.data_dir()).output();
         let output = output.expect("the program starts");
-        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+        String::from_utf8_lossy_owned([output.stdout, output.stderr].concat())
     };
     let status = run("status");
     assert!(status.contains("the data directory is read-only"), "{status}");

@@ -43,8 +43,7 @@ impl Released {
         command.envs(self.clock.environment()).arg("--data-dir").arg(self.home.data_dir());
         command.arg("-q").args(words.split(' ')).stderr(Stdio::piped());
         let output = command.output().expect("it starts");
-        let [printed, error] = [output.stdout, output.stderr]
-            .map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let [printed, error] = [output.stdout, output.stderr].map(String::from_utf8_lossy_owned);
         assert!(output.status.success(), "djdns {words}: {error}");
         printed
     }

@@ -54,7 +54,7 @@ fn unusable_passed_sockets_are_refused() {
         let mut command = home.program(Path::new("/bin/sh"));
         command.args(["-c", script]).arg(serve.get_program()).args(serve.get_args());
         let output = command.stdin(socket).stderr(Stdio::piped()).output().expect("it starts");
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
+        let said = String::from_utf8_lossy_owned(output.stderr);
         assert!(output.status.code() == Some(1) && said.contains(expect), "{said}");
     };
     let tcp = TcpListener::bind("127.0.0.1:0").expect("a port is free");

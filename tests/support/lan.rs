@@ -225,5 +225,5 @@ fn ip(words: &[&str]) -> String {
         words.join(" "),
         String::from_utf8_lossy(&output.stderr).trim()
     );
-    String::from_utf8_lossy(&output.stdout).into_owned()
+    String::from_utf8_lossy_owned(output.stdout)
 }

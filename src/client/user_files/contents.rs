@@ -55,7 +55,7 @@ impl Client {
         }
 
         let _lock = UserFilesLock::acquire_or_explain(&self.key_dir()?)?;
-        let present = String::from_utf8_lossy(&self.read_user_file(file)).into_owned();
+        let present = String::from_utf8_lossy_owned(self.read_user_file(file));
         let known: std::collections::HashSet<&str> = present.lines().collect();
         let mut merged = String::new();
         for row in String::from_utf8_lossy(bytes).lines().filter(|row| !known.contains(row)) {

@@ -223,7 +223,7 @@ impl SystemdUserManager {
 
         let output = command.output()?;
         match output.status.success() {
-            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+            true => Ok(String::from_utf8_lossy_owned(output.stdout)),
             false => {
                 Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
             }

@@ -224,7 +224,7 @@ pub fn create_link(target: &Path, link: &Path) -> io::Result<()> {
 
 /// The path with these bytes. Bytes that are not UTF-8 are replaced.
 pub fn path_from_bytes(bytes: Vec<u8>) -> PathBuf {
-    String::from_utf8_lossy(&bytes).into_owned().into()
+    String::from_utf8_lossy_owned(bytes).into()
 }
 
 /// Identifies one version of one file. It changes when the file is written or replaced.

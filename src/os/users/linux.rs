@@ -17,7 +17,7 @@ pub fn all() -> Vec<User> {
 
 /// The ids of a user's groups, from passwd(5) and group(5). Groups of a directory service are not found.
 pub(crate) fn groups(user: u32) -> Vec<u32> {
-    let read = |path| String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned();
+    let read = |path| String::from_utf8_lossy_owned(fs::read(path).unwrap_or_default());
     let accounts = read("/etc/passwd");
     let groups = read("/etc/group");
     let account = accounts.lines().find_map(|line| {

@@ -85,7 +85,7 @@ fn warn_about_joined_strings(data: &[Token<'_>]) -> Option<String> {
 
 /// Shows the text that readers make of several strings.
 pub fn joining_hint(strings: &[Vec<u8>]) -> String {
-    let text = String::from_utf8_lossy(&strings.concat()).into_owned();
+    let text = String::from_utf8_lossy_owned(strings.concat());
     let short: String = text.chars().take(WORD_BYTES_MAX).collect();
     let more = if short == text { "" } else { "…" };
     let count = strings.len();

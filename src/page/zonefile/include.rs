@@ -80,9 +80,8 @@ pub fn find_includes(bytes: &[u8]) -> Result<(Vec<u8>, Vec<Include>), ZoneError>
                 let differs =
                     push_unescaped(path.raw, &mut unescaped).is_ok() && unescaped != written;
                 includes.push(Include {
-                    path: String::from_utf8_lossy(&written).into_owned(),
-                    unescaped_path: differs
-                        .then(|| String::from_utf8_lossy(&unescaped).into_owned()),
+                    path: String::from_utf8_lossy_owned(written),
+                    unescaped_path: differs.then(|| String::from_utf8_lossy_owned(unescaped)),
                     line: line_number,
                     origin: origin.first().map_or_default(|Token { raw, .. }| raw.to_vec()),
                     bytes: bytes.clone(),

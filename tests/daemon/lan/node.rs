@@ -198,9 +198,7 @@ impl Node {
     /// Runs a command there. Returns all that it printed, also if it failed.
     pub fn says(&self, words: &[&str]) -> String {
         let output = self.command(words).output().expect("the program starts");
-        [output.stdout, output.stderr]
-            .map(|text| String::from_utf8_lossy(&text).into_owned())
-            .concat()
+        [output.stdout, output.stderr].map(String::from_utf8_lossy_owned).concat()
     }
 
     fn program(&self, program: &Path) -> Command {

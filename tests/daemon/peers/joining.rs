@@ -10,7 +10,7 @@ fn remarks(node: &Node, words: &[&str]) -> String {
     let mut command = node.home.program(&program());
     command.arg("--data-dir").arg(node.home.data_dir()).args(words).stderr(Stdio::piped());
     let output = command.output().expect("the program starts");
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
+    let said = String::from_utf8_lossy_owned(output.stderr);
     assert!(output.status.success(), "djdns {}: {said}", words.join(" "));
     said
 }

@@ -115,7 +115,7 @@ impl<'a> OriginalFiles<'a> {
             match self.read(&path)? {
                 PathEntry::Absent => break,
                 PathEntry::File { content, .. } => {
-                    return Ok(String::from_utf8_lossy(&content.bytes()).into_owned());
+                    return Ok(String::from_utf8_lossy_owned(content.bytes()));
                 }
                 PathEntry::Symlink { target } => {
                     path = resolve_link_target(&path, &target.to_string());

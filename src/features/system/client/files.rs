@@ -116,9 +116,7 @@ impl PathEntry {
     /// The text of a file. Empty for a link.
     pub(crate) fn to_text(&self) -> String {
         match self {
-            PathEntry::File { content, .. } => {
-                String::from_utf8_lossy(&content.bytes()).into_owned()
-            }
+            PathEntry::File { content, .. } => String::from_utf8_lossy_owned(content.bytes()),
             _ => String::new(),
         }
     }

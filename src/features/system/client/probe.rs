@@ -280,7 +280,7 @@ pub(crate) fn query_soa_rcode(address: SocketAddr, domain: &str) -> std::io::Res
 pub(crate) fn query_server_version(address: SocketAddr) -> std::io::Result<String> {
     let response =
         send_query(address, "version.bind", RecordType::TXT, CLASS_CHAOS, QUERY_TIMEOUT)?;
-    Ok(String::from_utf8_lossy(&response).into_owned())
+    Ok(String::from_utf8_lossy_owned(response))
 }
 
 /// The response code, and the number of answers.

@@ -67,5 +67,5 @@ pub(crate) fn build_replacement_file(old: &PathEntry, policies: &Value) -> PathE
 /// The text of a file. Follows symbolic links.
 pub(crate) fn read_text(root: &FilesystemRoot, path: &str) -> Option<String> {
     let bytes = file::read(&root.real_path(path), TEXT_FILE_BYTES_MAX).ok()?;
-    Some(String::from_utf8_lossy(&bytes).into_owned())
+    Some(String::from_utf8_lossy_owned(bytes))
 }

@@ -266,7 +266,7 @@ fn await_daemon(machine: &ServiceMachineState) -> anyhow::Result<()> {
 /// The last lines of the daemon's log, for a message. The rollback removes the file.
 fn read_log_tail(machine: &ServiceMachineState) -> String {
     let bytes = file::read(&machine.daemon_file(DAEMON_LOG), SERVICE_LOG_BYTES_MAX);
-    let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
+    let text = String::from_utf8_lossy_owned(bytes.unwrap_or_default());
     let lines: Vec<&str> = text.lines().collect();
     let shown = &lines[lines.len().saturating_sub(LOG_LINES_SHOWN)..];
     shown.iter().map(|line| format!("\n  log: {line}")).collect()
