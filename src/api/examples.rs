@@ -58,7 +58,7 @@ impl Petition {
             proposal_state: is_taken.then_some(ProposalState::Open),
             refused_by: is_refused.then(|| key(1)),
             reason: if is_refused { "that is ours".to_owned() } else { String::new() },
-            expires_in: Duration::from_secs(14 * 86_400),
+            expires_in: Duration::from_hours(14 * 24),
             page,
             purpose: PetitionPurpose::Records(OperationSubject::Entry {
                 owner: owner.clone(),

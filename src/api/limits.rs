@@ -34,9 +34,9 @@ pub const NAME_KEYS_MAX: usize = 256;
 pub const FOLLOW_POLICIES_MAX: usize = 10_000;
 
 /// How long portal mode lasts by default (choice: enough to type a room number and accept the terms).
-pub const PORTAL_DURATION_DEFAULT: Duration = Duration::from_secs(5 * 60);
+pub const PORTAL_DURATION_DEFAULT: Duration = Duration::from_mins(5);
 /// The longest portal mode (choice: enough for a payment or a code by text message, too short to be forgotten).
-pub const PORTAL_DURATION_MAX: Duration = Duration::from_secs(30 * 60);
+pub const PORTAL_DURATION_MAX: Duration = Duration::from_mins(30);
 
 /// Changes of a batch that are described one by one (choice: half a screen).
 pub const REVIEW_PARTS_MAX: usize = 10;

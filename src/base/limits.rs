@@ -45,7 +45,7 @@ pub const REQUEST_BYTES_MAX: usize = 64 * KIB;
 /// Bytes of a file of this kind (choice: the address book, and a margin).
 pub const NOTE_BYTES_MAX: usize = 4 * MIB;
 
-pub const DAY: Duration = Duration::from_secs(24 * 3600);
+pub const DAY: Duration = Duration::from_hours(24);
 
 /// Open requests to one peer (choice).
 pub const ASKS_PER_PEER_MAX: usize = 8;

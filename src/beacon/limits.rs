@@ -20,7 +20,7 @@ pub const BEACON_BYTES_MAX: usize = (PRESENCE_BEACON_BYTES_MAX - BEACON_HEAD_BYT
 /// Phases of a day's slots in a short code: four decimals (D1).
 pub const BEACON_PHASES: u32 = 10_000;
 /// The longest validity of a beacon (choice: 90 days; addresses change hands).
-pub const BEACON_LIFE_MAX: Duration = Duration::from_secs(90 * 24 * 3600);
+pub const BEACON_LIFE_MAX: Duration = Duration::from_hours(90 * 24);
 /// Beacons of one page that are used (choice: more than a node ever asks).
 pub const BEACONS_OF_PAGE_MAX: usize = 256;
 /// Texts of one page that are read as beacons (choice: each costs a signature check, 50 ms in all).
@@ -41,7 +41,7 @@ pub const INTRODUCTION_PORT_MIN: u16 = 1024;
 
 /// Validity of a beacon that a user creates or proposes (choice: long enough for paper, and short
 /// enough that one proposal a month suffices).
-pub const BEACON_LIFE: Duration = Duration::from_secs(60 * 24 * 3600);
+pub const BEACON_LIFE: Duration = Duration::from_hours(60 * 24);
 /// Characters of a code that fits a character-string of DNS (RFC 1035 section 3.3).
 pub const BEACON_RECORD_LETTERS: usize = 255;
 

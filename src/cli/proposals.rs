@@ -629,7 +629,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
             rejecting: [Power(0); 2],
             votes_needed: Some(1),
             expires_at: Some(Timestamp(0)),
-            expires_in: Some(Duration::from_secs(30 * 86_400)),
+            expires_in: Some(Duration::from_hours(30 * 24)),
             first: vec![operation()],
             rivals: Vec::new(),
             is_stranded: false,

@@ -60,12 +60,12 @@ pub(crate) const LOCAL_UPSTREAM_PROBES: u32 = 40;
 pub(crate) const LOCAL_UPSTREAM_PAUSE: Duration = Duration::from_secs(3);
 /// Validity of the generated certificate for them, from its beginning (choice: the longest that
 /// Apple's systems accept).
-pub(crate) const DNS_CERTIFICATE_LIFE: Duration = Duration::from_secs(825 * 86_400);
+pub(crate) const DNS_CERTIFICATE_LIFE: Duration = Duration::from_hours(825 * 24);
 /// Time before its end at which it is generated again (choice: a machine may sleep for weeks).
-pub(crate) const DNS_CERTIFICATE_AHEAD: Duration = Duration::from_secs(60 * 86_400);
+pub(crate) const DNS_CERTIFICATE_AHEAD: Duration = Duration::from_hours(60 * 24);
 /// Time before its end at which users are warned about their own certificate (choice: automatic
 /// renewal has tried for weeks by then).
-pub(crate) const DNS_CERTIFICATE_TOLD: Duration = Duration::from_secs(14 * 86_400);
+pub(crate) const DNS_CERTIFICATE_TOLD: Duration = Duration::from_hours(14 * 24);
 /// Interval of these checks (choice).
 pub(crate) const DNS_CERTIFICATE_LOOK: Duration = Duration::from_secs(86_400);
 /// Checks of the date after a start (choice: for ten minutes, in which a machine has found its network and the time).
@@ -182,7 +182,7 @@ pub(crate) const LEFT_OUT_SUBPAGES_NAMED: usize = 4;
 
 /// Time before its end at which users are reminded of a beacon in a page (choice: the vote takes
 /// some days).
-pub(crate) const BEACON_REMINDED: Duration = Duration::from_secs(14 * 24 * 3600);
+pub(crate) const BEACON_REMINDED: Duration = Duration::from_hours(14 * 24);
 
 /// Size of a service's log file. One older file is kept (choice: about ten thousand lines each).
 pub const SERVICE_LOG_BYTES_MAX: u64 = 1 << 20;

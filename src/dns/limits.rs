@@ -34,13 +34,13 @@ pub(crate) const FORWARD_FAREWELL: Duration = Duration::from_millis(200);
 pub(crate) const FORWARD_STALE_AFTER: Duration = Duration::from_millis(1800);
 /// How long an expired answer may still be used when no upstream answers (RFC 8767 section 5: one
 /// to three days).
-pub(crate) const FORWARD_STALE_MAX: Duration = Duration::from_secs(3 * 24 * 3600);
+pub(crate) const FORWARD_STALE_MAX: Duration = Duration::from_hours(3 * 24);
 /// Seconds that a stale answer may be cached (RFC 8767 section 4).
 pub(crate) const FORWARD_STALE_TTL: u32 = 30;
 /// The longest an answer is cached (RFC 8767 section 4: a week at most; choice: a day).
-pub(crate) const FORWARD_TTL_MAX: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const FORWARD_TTL_MAX: Duration = Duration::from_hours(24);
 /// The longest a negative answer is cached (RFC 2308 section 5: one to three hours).
-pub(crate) const FORWARD_NEGATIVE_TTL_MAX: Duration = Duration::from_secs(3 * 3600);
+pub(crate) const FORWARD_NEGATIVE_TTL_MAX: Duration = Duration::from_hours(3);
 /// How long a query that got only error responses is not forwarded again (RFC 9520 section 3.2: one
 /// second to five minutes).
 pub(crate) const FORWARD_FAILURE_TTL: Duration = Duration::from_secs(5);
@@ -264,4 +264,4 @@ pub const MISS_WAITING_MAX: usize = 256;
 /// domains may have broken signatures).
 pub(crate) const FORGED_DOMAINS_MIN: usize = 3;
 /// How long a forged answer counts against its upstream (choice: broken domains that are visited hours apart do not add up).
-pub(crate) const FORGERY_LIFETIME: Duration = Duration::from_secs(10 * 60);
+pub(crate) const FORGERY_LIFETIME: Duration = Duration::from_mins(10);

@@ -23,7 +23,7 @@ use super::{
 use crate::limits::{DECISION_BYTES_MAX, FORKS_KEPT_MAX};
 
 /// How long any rival of a seal stops its page (choice: the time in which most machines meet).
-const RECENT_SEAL_WINDOW: Duration = Duration::from_secs(7 * 24 * 3600);
+const RECENT_SEAL_WINDOW: Duration = Duration::from_hours(7 * 24);
 
 /// Whether a seal with this date is so new that any rival counts.
 pub(super) fn is_recent(sealed: u64, now: Timestamp) -> bool {

@@ -48,16 +48,16 @@ pub(crate) const DECISION_BYTES_MAX: usize = 128;
 pub const SEAL_AHEAD: Duration = Duration::from_secs(600);
 /// The longest gap in a node's clock that is believed without confirmation (S6, choice: a machine
 /// that is off overnight, and the longest `seal_interval`).
-pub const SEAL_CLOCK_GAP_MAX: Duration = Duration::from_secs(24 * 3600);
+pub const SEAL_CLOCK_GAP_MAX: Duration = Duration::from_hours(24);
 
 // Attestations and freshness.
 /// Bytes of one attestation, without its envelope: two ids of 34 bytes and two numbers of 9.
 pub const ATTESTATION_BYTES_MAX: usize = 128;
 /// How long an attestation is valid (T6, choice: a node that attests four times a day may miss
 /// two).
-pub const ATTESTATION_LIFE: Duration = Duration::from_secs(24 * 3600);
+pub const ATTESTATION_LIFE: Duration = Duration::from_hours(24);
 /// Age at which a node renews its attestation of the newest seal (T6, choice).
-pub const ATTESTATION_RENEWED_AFTER: Duration = Duration::from_secs(6 * 3600);
+pub const ATTESTATION_RENEWED_AFTER: Duration = Duration::from_hours(6);
 /// How far ahead of this machine's clock an attestation may be dated; it is held until it is due
 /// (T7).
 pub(crate) const ATTESTATION_AHEAD_MAX: Duration = Duration::from_secs(3600);
@@ -84,12 +84,12 @@ pub(crate) const PETITIONS_PER_OWNER_MAX: usize = 64;
 /// Bytes of a waiting petition that take one place (G13, choice: the waiting petitions to a page then take 24 MiB at most).
 pub(crate) const PETITION_SLOT_BYTES: usize = 8 * KIB;
 /// How long a petition waits after its arrival, by the node's own clock (G13).
-pub const PETITION_LIFE: Duration = Duration::from_secs(14 * 24 * 3600);
+pub const PETITION_LIFE: Duration = Duration::from_hours(14 * 24);
 /// How far ahead of the node's clock a petition may be dated: one hour, as for attestations (T7).
 pub const PETITION_AHEAD_MAX: Duration = Duration::from_secs(3600);
 
 /// How long an operation stays open after its base, in seal time: 30 days (G10, choice).
-pub const OPERATION_LIFE: Duration = Duration::from_secs(30 * 24 * 3600);
+pub const OPERATION_LIFE: Duration = Duration::from_hours(30 * 24);
 /// Ended operations of a page with outcomes in memory (choice: a registrar's largest change); older
 /// ones are in the log.
 pub(crate) const CLOSED_KEPT_MAX: usize = 131_072;
@@ -155,7 +155,7 @@ pub(crate) const EVIDENCE_ROWS_MAX: usize = 1024;
 pub const DUE_PER_PEER_MAX: usize = 1024;
 
 /// Time after which a participant's node counts as lost, if it was not met (choice: longer than most laptops stay off).
-pub const NODE_LOST_AFTER: Duration = Duration::from_secs(7 * 24 * 3600);
+pub const NODE_LOST_AFTER: Duration = Duration::from_hours(7 * 24);
 
 /// Members above which a page lists only the members who carry the most power (choice: beyond a club, eight names are a sample).
 pub const LARGE_PAGE_MEMBERS: usize = 200;
@@ -178,7 +178,7 @@ pub(crate) const ROUND_DISPUTE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) const ROUNDS_MISSED_CHECKED: u32 = 16;
 
 /// The age of the newest seal from which an author causes a new seal before she proposes (choice: one day of her thirty).
-pub const BASE_SEAL_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
+pub const BASE_SEAL_AGE_MAX: Duration = Duration::from_hours(24);
 
 /// The newest seals whose recent operations are kept from expiring (choice: a batch of 64 newcomers takes a seal for each addition
 /// and each presence, and as many seals remain for other changes).

@@ -57,7 +57,7 @@ pub(crate) const NETWORK_WAITING_BYTES_ALL: u64 = MIB as u64;
 /// Addresses for which a socket remembers that the system refused a send (choice: enough for two peers).
 pub(crate) const REFUSED_ADDRESSES_MAX: usize = 16;
 /// How long it remembers them (choice: longer than the longest pause between calls of a peer).
-pub(crate) const REFUSED_ADDRESS_RETENTION: Duration = Duration::from_secs(20 * 60);
+pub(crate) const REFUSED_ADDRESS_RETENTION: Duration = Duration::from_mins(20);
 /// Time before the next address of a peer is tried in parallel (RFC 8305 section 5).
 pub(crate) const NETWORK_NEXT_ADDRESS: Duration = Duration::from_millis(250);
 /// Addresses of one peer that are tried (as in a beacon).
@@ -224,11 +224,11 @@ pub(crate) const MAPPING_SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const MAPPING_RETRANSMIT_TIMEOUTS: [Duration; 3] =
     [Duration::from_millis(250), Duration::from_millis(500), Duration::from_secs(1)];
 /// The longest lifetime of a PCP error that is obeyed (RFC 6887 section 7.4 recommends it for long errors).
-pub(crate) const PCP_ERROR_LIFETIME_MAX: Duration = Duration::from_secs(30 * 60);
+pub(crate) const PCP_ERROR_LIFETIME_MAX: Duration = Duration::from_mins(30);
 /// Retries without backoff after a mapping was lost (choice: a router starts within some minutes).
 pub(crate) const MAPPING_QUICK_RETRIES: u32 = 20;
 /// The longest pause after a failed request for an IPv6 pinhole (choice: few routers offer one).
-pub(crate) const PINHOLE_RETRY_DELAY_MAX: Duration = Duration::from_secs(2 * 3600);
+pub(crate) const PINHOLE_RETRY_DELAY_MAX: Duration = Duration::from_hours(2);
 /// Bytes of a router's response to a request for a pinhole (choice: they have about 500).
 pub(crate) const PINHOLE_RESPONSE_BYTES_MAX: usize = 16 * 1024;
 

@@ -14,7 +14,7 @@ pub const CHAIN_WINDOW_SEALS: usize = 256;
 /// (choice: windows close at most this late).
 pub const SEAL_LOOK_INTERVAL: Duration = Duration::from_secs(60);
 /// How far a clock may leap from the newest seal before a seal that ends something waits (choice).
-pub(crate) const SEAL_LEAP: Duration = Duration::from_secs(30 * 24 * 3600);
+pub(crate) const SEAL_LEAP: Duration = Duration::from_hours(30 * 24);
 /// How long a node must have run before it seals after such a leap (choice): time enough to set the
 /// clock over the network.
 pub(crate) const SEAL_LEAP_WAIT: Duration = Duration::from_secs(600);
@@ -39,7 +39,7 @@ pub(crate) const FRESHNESS_LOOK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How long authors are notified that another operation was sealed in place of theirs (choice: enough
 /// for a look once a week).
-pub const SUPERSEDED_TOLD: Duration = Duration::from_secs(8 * 24 * 3600);
+pub const SUPERSEDED_TOLD: Duration = Duration::from_hours(8 * 24);
 /// Newest closed operations of a page among which a removal or a rejection is looked for (choice: some days of most pages).
 pub const REMOVALS_SOUGHT_MAX: usize = 256;
 
@@ -116,7 +116,7 @@ pub(crate) const FOLLOW_RETRY_DELAY: Duration = Duration::from_secs(30);
 
 /// Addresses that this machine has lost, and how long each is remembered (choice: a month of daily changes).
 pub(crate) const LOST_ADDRESSES_MAX: usize = 64;
-pub(crate) const LOST_ADDRESS_RETENTION: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const LOST_ADDRESS_RETENTION: Duration = Duration::from_hours(30 * 24);
 /// Names with a lost address that the status lists (choice: a screen).
 pub(crate) const LOST_NAMES_LISTED: usize = 8;
 
@@ -154,7 +154,7 @@ pub(crate) const VERIFY_TRIES: usize = 3;
 /// live).
 pub(crate) const FOLLOW_EVERY_MIN: Duration = Duration::from_secs(10);
 /// The greatest interval (choice: a year).
-pub(crate) const FOLLOW_EVERY_MAX: Duration = Duration::from_secs(365 * 86_400);
+pub(crate) const FOLLOW_EVERY_MAX: Duration = Duration::from_hours(365 * 24);
 
 /// Time for which the other nodes of a new page are not reported as missing (choice: a search in the DHT).
 pub(crate) const NODES_SOUGHT_FOR: Duration = Duration::from_secs(60);

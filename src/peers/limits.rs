@@ -141,7 +141,7 @@ pub(crate) const MISS_HOPE: Duration = Duration::from_secs(10);
 /// Pause before a query starts another search for a page that no peer had, first and at most
 /// (choice: doubled each time).
 pub(crate) const MISS_RETRY_FIRST: Duration = Duration::from_secs(15);
-pub(crate) const MISS_RETRY_MAX: Duration = Duration::from_secs(2 * 60);
+pub(crate) const MISS_RETRY_MAX: Duration = Duration::from_mins(2);
 /// Bytes of notices that wait for the sync engine (N6, choice): four full ones from each of many
 /// peers.
 pub const JOBS_NOTICES_BYTES_MAX: usize = 8 * MIB;

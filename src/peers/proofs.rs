@@ -25,7 +25,7 @@ use super::{PeersContext, lock};
 /// The pause before an attempt (choice: a new peer has reported its pages, and the engine has asked it first).
 const ATTEMPT_DELAY: Duration = Duration::from_millis(500);
 /// The pauses between attempts while no new peer connects (choice).
-const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(6 * 3600));
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_hours(6));
 /// The part of that pause which no new peer ends, as a multiple of the attempt's duration (choice: new peers cannot keep a node busy).
 const MIN_PAUSE_FACTOR: u32 = 10;
 /// The pause between two checks of all pages, as a multiple of the duration of a check (choice).

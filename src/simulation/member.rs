@@ -36,7 +36,7 @@ use super::{byzantine::ByzantineBehaviour, people::SIMULATION_START_TIME};
 pub(crate) const DATA_DIR: &str = "/data";
 const PORT: u16 = 31415;
 /// Lifetime of its beacon, which is renewed after half of that time (choice: longer than most scenarios).
-const BEACON_LIFETIME: Duration = Duration::from_secs(60 * 24 * 3600);
+const BEACON_LIFETIME: Duration = Duration::from_hours(60 * 24);
 
 /// A node of the simulation.
 pub(crate) struct SimulatedNode {

@@ -44,7 +44,7 @@ pub(crate) const LOG_VERIFY_MARK_INTERVAL_BYTES: u64 = MIB as u64;
 pub(crate) const DAMAGED_FILES_KEPT: usize = 9;
 
 /// How long an unfinished content stays after its last piece (choice: a holiday).
-pub(crate) const CONTENT_UNFINISHED_KEPT: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const CONTENT_UNFINISHED_KEPT: Duration = Duration::from_hours(30 * 24);
 /// Added files that are synced together (choice: four for each of the store's 256 folders, which are synced too).
 pub(crate) const CONTENT_BATCH_FILES_MAX: usize = 1024;
 /// Bytes of added files that are synced together (choice: a few seconds of an SD card).

@@ -29,7 +29,7 @@ pub(crate) const RELAY_DIRECT_RETRY_MAX: Duration = Duration::from_secs(3600);
 
 /// A newer attestation of a node replaces the stored one after this time, and peers are asked for one after twice
 /// this time (choice: few writes, and exact enough for a week).
-pub(crate) const LAST_SEEN_RENEW_AFTER: Duration = Duration::from_secs(6 * 3600);
+pub(crate) const LAST_SEEN_RENEW_AFTER: Duration = Duration::from_hours(6);
 /// Nodes of a page whose last attestation is stored (choice: 256 KiB).
 pub(crate) const LAST_SEEN_NODES_MAX: usize = 1024;
 /// Nodes in one request for last attestations, and pages for which one peer is asked (choice).

@@ -17,12 +17,12 @@ pub(crate) const CAPABILITY_WORDS_BYTES_MAX: usize = 200;
 /// Bytes of a card, without its envelope: all of these at their largest.
 pub(crate) const CARD_BYTES_MAX: usize = 8 * KIB;
 /// How long messages are sealed to one key (choice: a stolen key opens no older messages than those of three weeks).
-pub(crate) const MAIL_KEY_LIFE: Duration = Duration::from_secs(7 * 86_400);
+pub(crate) const MAIL_KEY_LIFE: Duration = Duration::from_hours(7 * 24);
 /// How long a message waits for its receiver: as a petition (G13). A key is deleted when no message to it can wait.
-pub(crate) const MESSAGE_LIFE: Duration = Duration::from_secs(14 * 86_400);
+pub(crate) const MESSAGE_LIFE: Duration = Duration::from_hours(14 * 24);
 /// How long a card stays usable while its agent's node is off, and cannot replace it (choice: longer than any absence
 /// after which people still expect their messages).
-pub(crate) const CARD_LIFETIME: Duration = Duration::from_secs(365 * 86_400);
+pub(crate) const CARD_LIFETIME: Duration = Duration::from_hours(365 * 24);
 /// Hosts of its page that keep an agent's messages (choice: with the agent's node and one correspondent they fill a card).
 pub(crate) const MAIL_HOSTS_PER_PAGE: usize = 2;
 /// How far ahead of this clock a card or a message may be dated: one hour, as for attestations (T7).
@@ -64,7 +64,7 @@ pub(crate) const MAIL_FETCHED_EVERY: Duration = Duration::from_secs(60);
 pub(crate) const MAIL_FETCHED_FULL: Duration = Duration::from_secs(600);
 /// The same at a node that hosts no page of the agent, and how many nodes of earlier cards are remembered (choice: each fetch
 /// takes a handshake, and messages wait there only after this node could not be reached).
-pub(crate) const MAIL_SLOW_FETCH_INTERVAL: Duration = Duration::from_secs(12 * 3600);
+pub(crate) const MAIL_SLOW_FETCH_INTERVAL: Duration = Duration::from_hours(12);
 pub(crate) const MAIL_FORMER_HOSTS_MAX: usize = 16;
 /// Attempts of such a fetch (choice: longer than a laptop can be offline without [`MAIL_OFFLINE_AFTER`] noticing it).
 pub(crate) const MAIL_FETCH_ATTEMPTS: u32 = 7;

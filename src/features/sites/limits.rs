@@ -43,7 +43,7 @@ pub(crate) const SITE_PART_DISK_BYTES_MIN: u64 = 4 * KIB as u64;
 /// Previous versions of a name that a node keeps for `revert` (choice: the version before a bad one and its correction).
 pub(crate) const SITE_PREVIOUS_VERSIONS_MAX: usize = 2;
 /// How long a node keeps a version that is no longer served or proposed (choice: a holiday).
-pub(crate) const SITE_UNUSED_RETENTION: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const SITE_UNUSED_RETENTION: Duration = Duration::from_hours(30 * 24);
 /// How long any peer still gets a version that is no longer served or proposed (choice: a download that has begun can end).
 pub(crate) const SITE_REPLACED_PUBLIC_PERIOD: Duration = Duration::from_secs(86_400);
 /// How long a version that was published here and is not proposed is never removed for space (choice: time to store it).
@@ -96,7 +96,7 @@ pub(crate) const SITE_CLEANUP_INTERVAL_MIN: Duration = Duration::from_millis(250
 /// The longest such pause, after a slow check (choice: a new version still reaches its hosts within seconds).
 pub(crate) const SITE_CLEANUP_INTERVAL_MAX: Duration = Duration::from_secs(2);
 /// How long the preview of a version works after it was last listed (choice: a tab may stay open all day).
-pub(crate) const SITE_PREVIEW_TTL: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const SITE_PREVIEW_TTL: Duration = Duration::from_hours(24);
 /// The longest pause before a host retries an incomplete site (choice: a new peer causes a retry too).
 pub(crate) const SITE_RETRY_DELAY_MAX: Duration = Duration::from_secs(3600);
 

@@ -12,7 +12,7 @@ use djdns_governance::{
 use super::{CONNECT_TIME, ClubSimulation, FOUNDERS_MIN, PERSON_NAMES, RunFailure};
 use crate::people;
 
-const DAY: Duration = Duration::from_secs(24 * 3600);
+const DAY: Duration = Duration::from_hours(24);
 /// How long a meeting waits for the next vote on a seal (choice: longer than the timers of the first rounds).
 const STEP_TIMEOUT: Duration = Duration::from_secs(8);
 

@@ -11,7 +11,7 @@ pub(crate) const LINK_HOSTS_MAX: usize = 4;
 /// The links for which a host remembers nodes (choice: several times the largest registry that was tried; at most 20 MB).
 pub(crate) const LINKS_REMEMBERED_MAX: usize = 16_384;
 /// After this long without contact, a remembered node gives way to another node of its rank (choice: a holiday).
-pub(crate) const LINK_HOST_REPLACEABLE_AFTER: Duration = Duration::from_secs(14 * 86_400);
+pub(crate) const LINK_HOST_REPLACEABLE_AFTER: Duration = Duration::from_hours(14 * 24);
 /// How exact the time of that contact is (choice: the file is rarely written).
 pub(crate) const LINK_HOST_TIME_RESOLUTION: Duration = Duration::from_secs(86_400);
 /// The pages that one peer can claim to hold (choice: all that it lists when it connects, and as many later).

@@ -30,10 +30,10 @@ pub(crate) const LIGHT_SEAL_CHECK_VALIDITY: Duration = Duration::from_secs(3);
 /// For how long buckets may lag behind the newest seal before answers are marked as stale (choice: many round trips).
 pub(crate) const LIGHT_STALE_AFTER: Duration = Duration::from_secs(60);
 /// Attestations are requested when the known attestations expire within this time (choice: hosts renew them after 6 h).
-pub(crate) const LIGHT_ATTEST_RENEW_MARGIN: Duration = Duration::from_secs(12 * 3600);
+pub(crate) const LIGHT_ATTEST_RENEW_MARGIN: Duration = Duration::from_hours(12);
 /// The pause after such a request (choice: the response may have a megabyte).
 pub(crate) const LIGHT_ATTEST_PAUSE: Duration = Duration::from_secs(3600);
 /// The age of a seal at which these seats are fetched (choice: two checks, so a page that seals every minute never pays).
 pub(crate) const LIGHT_SEATS_FETCH_AGE: Duration = Duration::from_secs(120);
 /// The pause before a participant's page is fetched whole again after a failure (choice: it is usually too large).
-pub(crate) const LIGHT_FULL_FETCH_RETRY_DELAY: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const LIGHT_FULL_FETCH_RETRY_DELAY: Duration = Duration::from_hours(24);

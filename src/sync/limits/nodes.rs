@@ -14,7 +14,7 @@ pub const MISS_SOUGHT: Duration = Duration::from_secs(60);
 /// have space).
 pub const ASKED_PAGE_BYTES_MAX: u64 = 256 * MIB as u64;
 /// How long a light copy keeps a bucket up to date without a query (choice: a month, for names used with each bill).
-pub(crate) const ASKED_IDLE: Duration = Duration::from_secs(30 * 86_400);
+pub(crate) const ASKED_IDLE: Duration = Duration::from_hours(30 * 24);
 
 /// Pauses between two requests about votes to one peer: with votes of this node, with those of
 /// others, which the peer may get from them, and with none. The last grows up to a limit (choice).
@@ -67,7 +67,7 @@ pub const PEERS_ANSWER_MAX: usize = 16;
 pub const OUTBOUND_WANTED: usize = 8;
 /// Interval at which an outbound peer is replaced by another node, and the age from which on peers without news may be
 /// replaced (choice: within two hours all of them, for four handshakes an hour).
-pub(crate) const TURNOVER_EVERY: Duration = Duration::from_secs(15 * 60);
+pub(crate) const TURNOVER_EVERY: Duration = Duration::from_mins(15);
 /// How often the chance of a node to be such a replacement halves, once for each failure (choice: a node that is always
 /// full is tried once in 16 hours).
 pub(crate) const TURNOVER_DOUBLINGS_MAX: u32 = 6;

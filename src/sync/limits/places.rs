@@ -18,7 +18,7 @@ pub(crate) const VISIT_DURATION_MIN: Duration = Duration::from_millis(1500);
 /// The rate of visits above which a node asks for longer pauses, and the longest such pause (choice: a fifth of the handshakes
 /// that it accepts).
 pub(crate) const VISITS_PER_MINUTE: u32 = 400;
-pub(crate) const REQUESTED_VISIT_PAUSE_MAX: Duration = Duration::from_secs(2 * 3600);
+pub(crate) const REQUESTED_VISIT_PAUSE_MAX: Duration = Duration::from_hours(2);
 /// A node with enough other peers backs off from a stranger whose connection ended sooner (choice: two newcomers do not
 /// keep replacing each other).
 pub(crate) const STRANGER_CONNECTION_TIME_MIN: Duration = Duration::from_secs(120);
@@ -41,7 +41,7 @@ pub(crate) const OUTBOUND_SEAT_PEERS_MAX: usize = 24;
 /// Pauses between the visits of a node with a seat: the first, which doubles, and the longest (choice: 10,000 followers
 /// make 11 visits a second). A pause of 45 s would defeat attackers that keep calling, but means 20 times as many visits.
 pub(crate) const VISIT_PAUSE_FIRST: Duration = Duration::from_secs(4);
-pub(crate) const VISIT_PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
+pub(crate) const VISIT_PAUSE_MAX: Duration = Duration::from_mins(15);
 /// Time after which a visited node is asked for peers (choice: a refusal has arrived by then).
 pub(crate) const VISIT_PEER_REQUEST_DELAY: Duration = Duration::from_secs(2);
 /// Outbound peers that nodes with seats recommended: for one page, and for all pages (choice: as [`SEAT_PEERS_WANTED`]).

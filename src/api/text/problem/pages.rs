@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn a_lost_peer_is_named_with_its_last_contact() {
         let gone = SecretKey::from_seed(&[7; 32]).public();
-        let last_seen = Some((gone, Duration::from_secs(3 * 24 * 3600)));
+        let last_seen = Some((gone, Duration::from_hours(3 * 24)));
         let said = StaleReason::Unconfirmed { reason: Stale::Behind(2), last_seen }.to_string();
         assert!(
             said.ends_with(&format!("{gone}, is not connected and was last seen 3 days ago")),

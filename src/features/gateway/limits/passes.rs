@@ -5,9 +5,9 @@ use std::time::Duration;
 use djdns_base::util::rate_limiter::Rate;
 
 /// How long a pass is valid (choice: a member scans four codes in a year, and a forgotten phone is shut out in a season).
-pub(crate) const PASS_LIFETIME: Duration = Duration::from_secs(90 * 86_400);
+pub(crate) const PASS_LIFETIME: Duration = Duration::from_hours(90 * 24);
 /// How long a browser keeps an expired pass (choice: a member who returns after a season still reads why she is refused).
-pub(crate) const PASS_COOKIE_GRACE: Duration = Duration::from_secs(90 * 86_400);
+pub(crate) const PASS_COOKIE_GRACE: Duration = Duration::from_hours(90 * 24);
 /// How long a browser may reuse the response to a preflight (choice: the origin of each request is checked anyway).
 pub(crate) const PREFLIGHT_CACHE_TIME: Duration = Duration::from_secs(600);
 /// How far the date of a pass may be ahead of the gateway's clock (choice: a laptop's clock that has drifted).

@@ -36,7 +36,7 @@ use crate::{
 /// What a host keeps of a page, unless its user has chosen (choice: about twenty albums).
 const HOST_KEEP_DEFAULT: Keep = Keep { copies: MUSIC_COPIES_DEFAULT, bytes_max: 2048 * MIB as u64 };
 /// How long a copy stays that no page lists, so that a revert finds it (choice: a holiday).
-const UNLISTED_RETENTION: Duration = Duration::from_secs(30 * 86_400);
+const UNLISTED_RETENTION: Duration = Duration::from_hours(30 * 24);
 /// The line of the file that stands for [`ReplicationSettings::keeps_hosted`].
 const HOSTED_LINE: &str = "hosted";
 /// How a line of [`ReplicationSettings::declined`] begins.
