@@ -8,19 +8,20 @@ use super::{tcp_owner, users};
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
-#[cfg(windows)]
-mod pipe;
 #[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
 mod portable;
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
 
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod pipe;
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// Whether the user with this [`user_number`] acts for the daemon: its own user, and root or an administrator.
 pub fn is_operator(user: u32) -> bool {

@@ -5,16 +5,25 @@
 //! Windows refuses to rename, replace or remove some open files, and virus scanners and indexers open every new file for a
 //! moment. So close a file before renaming it, and use [`rename`] and [`remove`], which wait for other programs.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
-mod portable;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 mod tree;
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
+
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        mod unix;
+        use self::{linux as system, unix as family};
+    }
+    unix => {
+        mod portable;
+        mod unix;
+        use self::{portable as system, unix as family};
+    }
+    windows => {
+        mod windows;
+        use self::{windows as family, windows as system};
+    }
+}
 
 use std::{
     fs::{self, File},
@@ -25,12 +34,6 @@ use std::{
 };
 
 pub(crate) use self::family::has_other_names;
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-use self::linux as system;
-#[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
-use self::portable as system;
-#[cfg(unix)]
-use self::unix as family;
 pub use self::{
     family::{
         FileVersion, changed_at, create_link, file_number, free_bytes, is_same_file, modified_at,
@@ -39,8 +42,6 @@ pub use self::{
     },
     system::{allocate, sync_all, sync_data, sync_tree},
 };
-#[cfg(windows)]
-use self::{windows as family, windows as system};
 use super::permissions::create_private;
 use crate::limits::{BUSY_FILE_PAUSE_MAX, BUSY_FILE_TIMEOUT};
 

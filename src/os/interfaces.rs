@@ -1,15 +1,22 @@
 //! Routes, address states and indices of network interfaces, and notifications of their changes.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
 #[cfg(target_os = "macos")]
 mod macos;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-mod portable;
 #[cfg(any(target_os = "macos", test))]
 mod route_messages;
 #[cfg(windows)]
 mod windows;
+
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        use self::linux as system;
+    }
+    _ => {
+        mod portable;
+        use self::portable as system;
+    }
+}
 
 use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr},
@@ -18,10 +25,6 @@ use std::{
 
 use tokio::{runtime::Handle, sync::watch};
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-use self::linux as system;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-use self::portable as system;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 pub use system::{RouteKind, find_route_kind};
 pub use system::{ipv6_states, is_local};

@@ -5,15 +5,17 @@ use std::{
     path::{Path, PathBuf},
 };
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
+cfg_select! {
+    unix => {
+        mod unix;
+        use self::unix as system;
+    }
+    windows => {
+        mod windows;
+        use self::windows as system;
+    }
+}
 
-#[cfg(unix)]
-use self::unix as system;
-#[cfg(windows)]
-use self::windows as system;
 pub use system::remove;
 
 /// Adds or replaces the entry, and returns its file. `icon` is an SVG image, which Windows cannot show.

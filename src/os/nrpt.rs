@@ -2,15 +2,16 @@
 //!
 //! On other systems the table does not exist.
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// A local rule.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,17 +5,18 @@
 
 #[cfg(any(windows, test))]
 mod accounts;
-#[cfg(windows)]
-mod acl;
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
 
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod acl;
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 use super::platform::Platform;
 

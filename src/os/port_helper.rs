@@ -2,15 +2,16 @@
 //!
 //! Windows lets every user bind these ports, and has no helper.
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// The name that marks the address that https adds to the loopback interface. Interface lists show it as an interface.
 pub const ADDRESS_LABEL: &str = "lo:djdns";

@@ -9,15 +9,16 @@ use std::{
     time::Duration,
 };
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// A command that runs this program again, on Linux even if an update has replaced its file. Ctrl-C does not reach its process.
 pub fn command_for_this_program() -> Command {

@@ -2,15 +2,16 @@
 //!
 //! The socket is registered with the runtime only between `start` and `stop`.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-mod portable;
-
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub use self::linux::ReadWatch;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub use self::portable::ReadWatch;
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        pub use self::linux::ReadWatch;
+    }
+    _ => {
+        mod portable;
+        pub use self::portable::ReadWatch;
+    }
+}
 
 #[cfg(test)]
 mod tests {

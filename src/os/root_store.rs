@@ -2,12 +2,13 @@
 //!
 //! On other systems the store does not exist.
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}

@@ -3,12 +3,13 @@
 //! These settings reduce DNS latency while the rest of the process is busy, and wake-ups while it is idle. If the kernel
 //! refuses them, responses are only slower and wake-ups more frequent.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-mod portable;
-
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub use self::linux::{TimerSlack, claim_processor, lower_priority};
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub use self::portable::{TimerSlack, claim_processor, lower_priority};
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        pub use self::linux::{TimerSlack, claim_processor, lower_priority};
+    }
+    _ => {
+        mod portable;
+        pub use self::portable::{TimerSlack, claim_processor, lower_priority};
+    }
+}

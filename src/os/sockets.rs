@@ -1,26 +1,31 @@
 //! Socket options and socket errors that differ between systems.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-mod portable;
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        use self::linux as extras;
+    }
+    _ => {
+        mod portable;
+        use self::portable as extras;
+    }
+}
+
+cfg_select! {
+    unix => {
+        mod unix;
+        use self::unix as system;
+    }
+    windows => {
+        mod windows;
+        use self::windows as system;
+    }
+}
 
 use std::{io, net::SocketAddr};
 
 use socket2::{Domain, Protocol, Socket, Type};
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-use self::linux as extras;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-use self::portable as extras;
-#[cfg(unix)]
-use self::unix as system;
-#[cfg(windows)]
-use self::windows as system;
 pub use extras::{
     CAN_SHARE_PORT, acknowledge_now, allow_absent_address, enlarge_buffers, limit_unsent,
     send_file, share_port,

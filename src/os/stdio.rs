@@ -2,15 +2,16 @@
 
 use std::{fs::File, io};
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// Standard input as an unbuffered file.
 pub fn input_file() -> io::Result<File> {

@@ -1,16 +1,17 @@
 //! Finds the user or program at the other end of a TCP connection within this machine.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-mod portable;
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        pub use self::linux::{ListenerId, connected_user, has_socket, is_orphan, listener};
+    }
+    _ => {
+        mod portable;
+        pub use self::portable::{ListenerId, connected_user, has_socket, is_orphan, listener};
+    }
+}
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub use self::linux::{ListenerId, connected_user, has_socket, is_orphan, listener};
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-pub use self::portable::{ListenerId, connected_user, has_socket, is_orphan, listener};
 
 /// The addresses of a port on this machine alone, IPv4 first.
 pub fn loopback(port: u16) -> [SocketAddr; 2] {

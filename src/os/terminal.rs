@@ -2,15 +2,16 @@
 
 use std::io::IsTerminal;
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// The size of a terminal, in characters. A dimension is 0 if the terminal does not report it.
 #[derive(Clone, Copy, Debug)]

@@ -9,10 +9,18 @@ mod linux;
 mod macos;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 mod portable;
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
+
+cfg_select! {
+    unix => {
+        mod unix;
+        use self::unix as system;
+    }
+    windows => {
+        mod windows;
+        use self::windows as system;
+        pub use self::windows::router_at;
+    }
+}
 
 use std::{
     io,
@@ -33,12 +41,6 @@ pub use self::linux::send_with_ttl;
 pub use self::macos::router_at;
 #[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
 pub use self::portable::send_with_ttl;
-#[cfg(unix)]
-use self::unix as system;
-#[cfg(windows)]
-use self::windows as system;
-#[cfg(windows)]
-pub use self::windows::router_at;
 
 /// The ICMP type of a packet whose TTL ran out (RFC 792).
 #[cfg(unix)]

@@ -1,14 +1,16 @@
 //! Receives and sends many datagrams together: with one system call on Linux, and in a loop elsewhere.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-mod portable;
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        use self::linux as system;
+    }
+    _ => {
+        mod portable;
+        use self::portable as system;
+    }
+}
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-use self::linux as system;
-#[cfg(not(all(target_os = "linux", not(feature = "portable"))))]
-use self::portable as system;
 pub use system::{Batch, Datagram, ReturnPath};
 
 use crate::limits::UDP_ANSWER_BYTES_MAX;

@@ -1,24 +1,23 @@
 //! The users of this machine.
 
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-mod linux;
-#[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
-mod portable;
-#[cfg(windows)]
-mod windows;
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
+        mod linux;
+        pub use linux::all;
+        pub(crate) use linux::groups;
+    }
+    unix => {
+        mod portable;
+        pub use portable::all;
+    }
+    windows => {
+        mod windows;
+        pub(crate) use windows::name;
+        pub use {windows::all, windows::effective_id, windows::effective_id as real_id};
+    }
+}
 
 use std::{path::PathBuf, process::Command};
-
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub use linux::all;
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use linux::groups;
-#[cfg(all(unix, any(not(target_os = "linux"), feature = "portable")))]
-pub use portable::all;
-#[cfg(windows)]
-pub(crate) use windows::name;
-#[cfg(windows)]
-pub use {windows::all, windows::effective_id, windows::effective_id as real_id};
 
 /// The id of a user: a number on Unix, a security identifier on Windows. It is `Copy`, `Ord`, `Hash` and `Display`.
 #[cfg(unix)]

@@ -3,21 +3,22 @@
 //! A file system's identity is its id on Linux, or the UUID in `/dev/disk/by-uuid` for XFS, F2FS and FAT. It is the volume's UUID on
 //! macOS, and its serial number on Windows.
 
-#[cfg(target_os = "linux")]
-mod linux;
-#[cfg(target_os = "macos")]
-mod macos;
-#[cfg(windows)]
-mod windows;
+cfg_select! {
+    target_os = "linux" => {
+        mod linux;
+        use self::linux as system;
+    }
+    target_os = "macos" => {
+        mod macos;
+        use self::macos as system;
+    }
+    windows => {
+        mod windows;
+        use self::windows as system;
+    }
+}
 
 use std::path::{Path, PathBuf};
-
-#[cfg(target_os = "linux")]
-use self::linux as system;
-#[cfg(target_os = "macos")]
-use self::macos as system;
-#[cfg(windows)]
-use self::windows as system;
 
 /// Whether two directories are on one file system now.
 pub fn is_same(left: &Path, right: &Path) -> bool {

@@ -1,14 +1,15 @@
 //! Lets a thread wait for UDP sockets and for another thread at the same time.
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use self::unix::{Waiter, Waker, pair};
-#[cfg(windows)]
-pub use self::windows::{Waiter, Waker, pair};
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use self::unix::{Waiter, Waker, pair};
+    }
+    windows => {
+        mod windows;
+        pub use self::windows::{Waiter, Waker, pair};
+    }
+}
 
 #[cfg(test)]
 mod tests {

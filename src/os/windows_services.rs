@@ -2,15 +2,16 @@
 //!
 //! Other systems have no such services. There the functions that change something fail as unsupported.
 
-#[cfg(unix)]
-mod unix;
-#[cfg(windows)]
-mod windows;
-
-#[cfg(unix)]
-pub use unix::*;
-#[cfg(windows)]
-pub use windows::*;
+cfg_select! {
+    unix => {
+        mod unix;
+        pub use unix::*;
+    }
+    windows => {
+        mod windows;
+        pub use windows::*;
+    }
+}
 
 /// A service's access to a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
