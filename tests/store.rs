@@ -1,5 +1,6 @@
 //! The store returns what was stored, names damaged files, and rebuilds its index.
 
+use std::assert_matches;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -107,7 +108,7 @@ fn a_reader_sees_acknowledged_changes_only() {
     let prefix = &id_of("one").to_string()[..6];
     assert_eq!(reader.ids_with_prefix(prefix).expect("it looks"), [id_of("one")]);
     assert_eq!(reader.anchors().expect("they read"), b"anchors");
-    assert!(matches!(reader.append(&ct, &[named("x")]), Err(StoreError::ReadOnly)));
+    assert_matches!(reader.append(&ct, &[named("x")]), Err(StoreError::ReadOnly));
     // A change that the daemon is writing.
     let path = log_path(dir.path(), &ct);
     let mut bytes = fs::read(&path).expect("the log is there");
@@ -141,7 +142,7 @@ fn a_log_cut_at_any_byte_keeps_every_whole_change() {
         disk.set_bytes(&path, &whole[..length]);
         let (store, notices) = open(&disk);
         assert_eq!(damage(&notices).map(|fault| fault.offset), Some(0), "{length} bytes");
-        assert!(matches!(try_read(&store, &page("ct.")), Err(StoreError::Damaged(_))));
+        assert_matches!(try_read(&store, &page("ct.")), Err(StoreError::Damaged(_)));
     }
 }
 
@@ -161,14 +162,14 @@ fn every_flipped_bit_before_the_last_change_is_named() {
             continue;
         };
         if change == 2 {
-            assert!(matches!(notices[..], [Notice::TornTail { .. }]), "bit {bit}: {notices:?}");
+            assert_matches!(notices[..], [Notice::TornTail { .. }], "bit {bit}: {notices:?}");
             assert_eq!(read(&store, &ct), changes[..2].concat(), "bit {bit}");
             continue;
         }
         let fault = damage(&notices).unwrap_or_else(|| panic!("bit {bit}: {notices:?}"));
         assert_eq!((fault.offset, fault.sequence), (starts[change] as u64, change as u64));
         assert_eq!(disk.bytes(&path), bad, "bit {bit}: damage is left as it is");
-        assert!(matches!(store.append(&ct, &[named("x")]), Err(StoreError::Damaged(_))));
+        assert_matches!(store.append(&ct, &[named("x")]), Err(StoreError::Damaged(_)));
     }
 }
 
@@ -200,7 +201,7 @@ fn a_damaged_page_stops_no_other_page() {
     assert_eq!(store.pages().expect("pages are listed").len(), 2);
     store.append(&ff, &[named("one of ff.")]).expect("there is room");
     assert!(store.find(&id_of("one of ff.")).expect("it looks").is_some());
-    assert!(matches!(store.verify(&ct), Err(StoreError::Damaged(_))));
+    assert_matches!(store.verify(&ct), Err(StoreError::Damaged(_)));
     store.forget(&ct).expect("it is forgotten");
     store.found(&ct, NONCE, [named("again")]).expect("it is founded again");
     let (store, notices) = open(&disk);
@@ -400,10 +401,10 @@ fn votes_outlive_their_page() {
     let path = journal_of(&ct);
     let bytes = disk.bytes(&path);
     disk.set_bytes(&path, &bytes[..bytes.len() - 1]);
-    assert!(matches!(store.vote(&ct, &key), Err(StoreError::JournalDamaged(_))));
+    assert_matches!(store.vote(&ct, &key), Err(StoreError::JournalDamaged(_)));
     let vote = Vote { height: 3, seal: id_of("a seal") };
     let noted = store.note_vote(&ct, &key, vote);
-    assert!(matches!(noted, Err(StoreError::JournalDamaged(_))), "what it was is not written over");
+    assert_matches!(noted, Err(StoreError::JournalDamaged(_)), "what it was is not written over");
 }
 
 fn journal_of(page: &Id) -> PathBuf {
@@ -455,7 +456,7 @@ fn both_formats_of_the_vote_journal_are_read() {
     let content = [&keys[1].0[..], &row(9), &keys[0].0, &row(8)].concat();
     assert_eq!(disk.bytes(&journal_of(&ct)), checked(b"djdnsvo2", &content));
     disk.set_bytes(&journal_of(&ct), &checked(b"djdnsvo1", &row(7)[1..]));
-    assert!(matches!(store.vote(&ct, &keys[0]), Err(StoreError::JournalDamaged(_))));
+    assert_matches!(store.vote(&ct, &keys[0]), Err(StoreError::JournalDamaged(_)));
 }
 
 #[test]
@@ -470,7 +471,7 @@ fn damaged_anchors_are_refused_at_every_bit() {
         let mut bad = whole.clone();
         bad[bit / 8] ^= 1 << (bit % 8);
         disk.set_bytes(&path, &bad);
-        assert!(matches!(store.anchors(), Err(StoreError::AnchorsDamaged(_))), "bit {bit}");
+        assert_matches!(store.anchors(), Err(StoreError::AnchorsDamaged(_)), "bit {bit}");
     }
 }
 
@@ -533,7 +534,7 @@ fn a_large_change_is_read_once_for_many_lookups() {
     log[at.expect("it is stored")] ^= 1;
     disk.set_bytes(&path, &log);
     check(&all[1..]);
-    assert!(matches!(store.find_in(&ct, &all[0].id), Err(StoreError::Damaged(_))));
+    assert_matches!(store.find_in(&ct, &all[0].id), Err(StoreError::Damaged(_)));
 }
 
 /// P5 refuses: a change larger than one frame of the log may be; nothing of it is stored.

@@ -108,6 +108,8 @@ pub fn read_message<T: DeserializeOwned>(from: &mut impl Read) -> io::Result<Opt
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     /// P5 refuses: a length prefix above the limit, before the message is read.
@@ -129,7 +131,7 @@ mod tests {
         write_message(&mut bytes, &Request::Greeting).unwrap();
         let mut from = &bytes[..];
         let read = read_message::<Request>(&mut from).unwrap();
-        assert!(matches!(read, Some(Request::Greeting)));
+        assert_matches!(read, Some(Request::Greeting));
         assert!(read_message::<Request>(&mut from).unwrap().is_none());
         assert!(read_message::<Request>(&mut &bytes[..bytes.len() - 1]).is_err());
     }

@@ -217,6 +217,8 @@ fn decode_bytes(text: &str) -> Result<Vec<u8>, CodeRefusal> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_base::key::SecretKey;
 
     use super::*;
@@ -234,7 +236,7 @@ mod tests {
             }
         }
         let cut = long[..long.len() - 8].replace('/', "\n/");
-        assert!(matches!(Code::find_in_text(&format!("{short} or {long}")), Ok(Code::Long(_))));
+        assert_matches!(Code::find_in_text(&format!("{short} or {long}")), Ok(Code::Long(_)));
         let both = format!("{cut} or {short}");
         let broken = long.replace('/', "=\n/");
         let other_digit = short.to_string().replace("31415", "314\u{ff11}5");

@@ -1,5 +1,7 @@
 //! Tests of beacons as bytes and as codes: valid, damaged, forged, expired.
 
+use std::assert_matches;
+
 use djdns_governance::{
     Governance,
     presence::Presence,
@@ -143,7 +145,7 @@ fn addresses_and_bytes_of_a_beacon_are_limited() {
     assert_eq!(mixed(6, 0, u64::MAX), Err(BeaconRefusal::TooLong(234)));
     assert_eq!(BEACON_BYTES_MAX, 233);
     let longest = Beacon::admit(&[0; BEACON_BYTES_MAX + 1]);
-    assert!(matches!(longest, Err(BeaconRefusal::Codec(CodecRefusal::Oversize { .. }))));
+    assert_matches!(longest, Err(BeaconRefusal::Codec(CodecRefusal::Oversize { .. })));
 }
 
 /// A signed beacon of key 1 with these addresses, valid or not.
@@ -204,7 +206,7 @@ fn as_many_addresses_are_signed_as_fit() {
     let mapped = [address("0.0.0.0:1"), address("[::ffff:192.0.2.1]:7"), address("192.0.2.1:7")];
     assert_eq!(within(&mapped, 255), Ok(1));
     assert_eq!(within(&mapped[..1], 255), Err(BeaconRefusal::NoAddress));
-    assert!(matches!(within(&addresses(1), 100), Err(BeaconRefusal::TooLong(_))));
+    assert_matches!(within(&addresses(1), 100), Err(BeaconRefusal::TooLong(_)));
 }
 
 proptest! {

@@ -90,6 +90,7 @@ pub fn setting_rows(config: &Config) -> [SettingRow; 3] {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
 
     use super::*;
@@ -104,9 +105,9 @@ mod tests {
         };
         assert!(read("").unwrap().is_none() && read("dnssec = false").unwrap().is_none());
         assert!(read("dnssec = true").unwrap().is_some());
-        assert!(matches!(read("dnssec = \"yes\""), Err(ConfigError::Wrong { line: 1, .. })));
+        assert_matches!(read("dnssec = \"yes\""), Err(ConfigError::Wrong { line: 1, .. }));
         let named = "dnssec = true\ntrust-anchor-file = \"root.key\"";
-        assert!(matches!(read(named), Err(ConfigError::Wrong { line: 2, .. })));
+        assert_matches!(read(named), Err(ConfigError::Wrong { line: 2, .. }));
         let key = format!(". 3600 IN DNSKEY 257 3 15 {}=\n", "A".repeat(43));
         fs::write(dir.path().join("root.key"), key).unwrap();
         assert_ne!(read(named).unwrap(), read("dnssec = true").unwrap());

@@ -106,6 +106,7 @@ pub fn save(config: &Config, data_dir: &Path, env: Environment<'_>) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
 
     use super::*;
@@ -167,7 +168,7 @@ mod tests {
         fs::write(service.data.path().join(COPY_FILE_NAME), "hosts =").unwrap();
 
         let error = service.start("\ndns = [").unwrap_err();
-        assert!(matches!(error, ConfigError::Wrong { file, line: 2, .. } if file == service.file));
+        assert_matches!(error, ConfigError::Wrong { file, line: 2, .. } if file == service.file);
     }
 
     #[test]

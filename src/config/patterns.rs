@@ -238,6 +238,8 @@ fn describe_unclear_key(section: PatternSection, key: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn resolved(text: &str) -> NamePatterns {
@@ -316,7 +318,7 @@ mod tests {
         let read =
             resolved("[rules]\n'*.a' = ['10.0.0.1']\n'a' = ['10.0.0.2']\n'~a' = ['10.0.0.2']");
         assert_eq!(server(&read, "a"), "10.0.0.2");
-        assert!(matches!(&read.unused[..], [(8, said)] if said.contains("`*.a` has no effect")));
+        assert_matches!(&read.unused[..], [(8, said)] if said.contains("`*.a` has no effect"));
         let read = resolved("[rules]\n'10.0.0.0/12' = ['10.0.0.1']\n'10.2.0.0/15' = ['10.0.0.2']");
         assert_eq!(server(&read, "3.10.in-addr.arpa"), "10.0.0.2");
         assert_eq!(server(&read, "4.10.in-addr.arpa"), "10.0.0.1");

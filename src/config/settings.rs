@@ -223,6 +223,7 @@ fn filter_out_self(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
 
     use djdns_page::record::RecordType;
@@ -359,9 +360,7 @@ mod tests {
         fs::remove_file(root.path().join("etc/hosts")).unwrap();
         fs::create_dir(root.path().join("etc/hosts")).unwrap();
         let unread = Settings::read(&config(text), &[], root.path(), &[]);
-        assert!(
-            matches!(&unread.hosts_faults[..], [(0, why)] if why.contains("not a regular file"))
-        );
+        assert_matches!(&unread.hosts_faults[..], [(0, why)] if why.contains("not a regular file"));
         let text = format!("hosts = false\n{text}");
         let settings = Settings::read(&config(&text), &[], root.path(), &[]);
         assert_eq!((of(&settings, "nas.lan"), settings.hosts_names), (None, 0));

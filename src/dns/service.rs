@@ -704,6 +704,8 @@ impl Answer<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_page::name::Name;
 
     use super::*;
@@ -718,7 +720,7 @@ mod tests {
         let query = |text| {
             [&[0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0][..], name(text).wire(), &[0, 1, 0, 1]].concat()
         };
-        assert!(matches!(service.reply(&query("localhost"), client), Reply::Now(_)));
+        assert_matches!(service.reply(&query("localhost"), client), Reply::Now(_));
         let blocked = query("ads.example");
         assert_eq!(service.reply(&blocked, client), Reply::Later);
         assert_eq!(service.outside(&blocked, client).await[3] & 0x0f, 2, "SERVFAIL in the end");

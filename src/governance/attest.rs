@@ -131,6 +131,8 @@ impl Attestation {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn key() -> SecretKey {
@@ -181,7 +183,7 @@ mod tests {
         moved[at] ^= 1;
         check(&moved, Signature(WrongSignature));
         let longer = [said.bytes(), &[0]].concat();
-        assert!(matches!(Attestation::admit(&longer), Err(Codec(_))));
+        assert_matches!(Attestation::admit(&longer), Err(Codec(_)));
     }
 
     #[test]

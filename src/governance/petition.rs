@@ -280,6 +280,8 @@ impl Refusal {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_page::{
         genesis::{Parameters, RawGenesis},
         name::Name,
@@ -342,7 +344,7 @@ mod tests {
         let participant = PetitionRefusal::Participant(key(2).public());
         assert_eq!(judged(2, "friend", &[address]), Err(participant));
         let short: (RecordType, &[u8]) = (RecordType::A, &[192, 0, 2]);
-        assert!(matches!(judged(9, "friend", &[short]), Err(PetitionRefusal::Entry(_))));
+        assert_matches!(judged(9, "friend", &[short]), Err(PetitionRefusal::Entry(_)));
         let link = PageLink { page: Id::ZERO, beacons: vec![] }.to_rdata().unwrap();
         let deep = judged(9, "a.friend", &[(RecordType::PAGE, &link)]);
         assert_eq!(deep, Err(PetitionRefusal::Entry(EntryRefusal::PageNotOneLabel)));

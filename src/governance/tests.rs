@@ -1,5 +1,7 @@
 //! Tests of governance: examples with a few participants, and properties of random histories.
 
+use std::assert_matches;
+
 use djdns_base::{
     id::Kind,
     key::{RawKey, SecretKey},
@@ -294,7 +296,7 @@ fn a_new_participant_must_sign_its_acceptance() {
     let powerless = propose(3, RosterChange::SetPower(none)).unwrap();
     assert_eq!(page.admit(&good), Ok(vec![]));
     for refused in [broken, stranger, powerless] {
-        assert!(matches!(page.admit(&refused), Err(Refusal::Roster(_))));
+        assert_matches!(page.admit(&refused), Err(Refusal::Roster(_)));
     }
 }
 

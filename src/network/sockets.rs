@@ -118,6 +118,8 @@ pub(super) fn score_socket_for_address(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn address(text: &str) -> SocketAddr {
@@ -129,14 +131,14 @@ mod tests {
         let first = bind(&[address("127.0.0.1:0")]).unwrap();
         let taken = first[0].local_addr().unwrap();
         let error = bind(&[taken]).unwrap_err();
-        assert!(matches!(error, ListenError::Taken(address) if address == taken), "{error}");
+        assert_matches!(error, ListenError::Taken(address) if address == taken, "{error}");
         assert!(error.to_string().contains("another djdns"), "{error}");
         // On Linux an address may come later.
         let absent = bind(&[address("192.0.2.77:0")]);
         if cfg!(all(target_os = "linux", not(feature = "portable"))) {
             assert_eq!(absent.unwrap()[0].local_addr().unwrap().ip(), address("192.0.2.77:0").ip());
         } else {
-            assert!(matches!(absent, Err(ListenError::NoSuchAddress(_))), "{absent:?}");
+            assert_matches!(absent, Err(ListenError::NoSuchAddress(_)));
         }
     }
 

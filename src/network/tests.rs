@@ -5,6 +5,7 @@ mod relayed;
 mod reserved;
 mod search;
 
+use std::assert_matches;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use tokio::time::timeout;
@@ -83,7 +84,7 @@ async fn answers_are_limited_to_the_requested_length() {
     }
     assert!(!alice.network.tell(&bob.key, longer), "notices have a maximum length too");
     assert_eq!(alice.ask(&bob.key, b"estill here", 100).await, Ok(b"still here".to_vec()));
-    assert!(matches!(alice.event().await, Event::Joined(_)));
+    assert_matches!(alice.event().await, Event::Joined(_));
     assert!(alice.events.try_recv().is_err(), "no peer misbehaved");
 }
 

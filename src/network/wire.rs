@@ -247,6 +247,8 @@ impl<H: Head> Intake<H> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     /// Parses a stream that arrives in pieces of `at_once` bytes.
@@ -321,7 +323,7 @@ mod tests {
         }
         let mut announced = &RequestHead { answer_bytes_max: 0, bytes: u32::MAX }.write()[..];
         let fault = Intake::<RequestHead>::new(usize::MAX).take(&mut announced).unwrap_err();
-        assert!(matches!(fault, Fault::Oversize { .. }));
+        assert_matches!(fault, Fault::Oversize { .. });
     }
 
     #[test]

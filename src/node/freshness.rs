@@ -150,6 +150,8 @@ impl Node {
 #[cfg(test)]
 mod tests {
 
+    use std::assert_matches;
+
     use djdns_base::key::SecretKey;
     use djdns_governance::attest::Attestation;
     use djdns_sync::{Replica, Verdict};
@@ -203,6 +205,6 @@ mod tests {
         assert_eq!(node.field(&page).attestations().count(), 0, "what is over is let go of");
         let stranger =
             Attestation::sign(&SecretKey::from_seed(&[78; 32]), &page, &head, BEGIN + 24 * HOUR);
-        assert!(matches!(admit(&stranger)[..], [Verdict::NotNow(_)]));
+        assert_matches!(admit(&stranger)[..], [Verdict::NotNow(_)]);
     }
 }

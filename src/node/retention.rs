@@ -384,6 +384,8 @@ fn demote_excess_seal_only_pages(mut rows: Vec<&mut PageRetentionInfo>) {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     /// N2 refuses: pages that name this node, and would take all the space for queries.
@@ -409,6 +411,6 @@ mod tests {
             &rows,
             RetentionLimits { pages: 100, ..QUERIED_PAGE_LIMITS },
         );
-        assert!(matches!(gone[..], [page] if page != rows[100].page));
+        assert_matches!(gone[..], [page] if page != rows[100].page);
     }
 }

@@ -39,6 +39,7 @@ fn directory_of(path: &Path) -> &Path {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::{
         fs,
         io::{ErrorKind, Read, Write},
@@ -80,7 +81,7 @@ mod tests {
         let (mut client, mut daemon) = pair();
         client.set_timeout(Duration::from_millis(5)).unwrap();
         let silence = client.read(&mut [0]).unwrap_err();
-        assert!(matches!(silence.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut));
+        assert_matches!(silence.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut);
         client.clear_timeout().unwrap();
         daemon.write_all(b"x").unwrap();
         assert_eq!(client.read(&mut [0; 2]).unwrap(), 1);

@@ -247,6 +247,8 @@ impl CanonicalScanner<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     type Sample = (u8, Vec<(u32, String)>);
@@ -294,8 +296,8 @@ mod tests {
 
     #[test]
     fn another_shape_is_refused() {
-        assert!(matches!(decode::<Sample>(&[0x91, 1], 64), Err(CodecRefusal::Shape(_))));
-        assert!(matches!(decode::<Sample>(&[0x93, 1, 0x90, 1], 64), Err(CodecRefusal::Shape(_))));
+        assert_matches!(decode::<Sample>(&[0x91, 1], 64), Err(CodecRefusal::Shape(_)));
+        assert_matches!(decode::<Sample>(&[0x93, 1, 0x90, 1], 64), Err(CodecRefusal::Shape(_)));
     }
 
     /// P1 accepts: text of every width of its length.

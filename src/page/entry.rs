@@ -400,6 +400,8 @@ pub fn rdata_for_type(sets: &[RecordSet], rtype: RecordType) -> impl Iterator<It
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn page() -> Name {
@@ -508,7 +510,7 @@ mod tests {
             (RecordType(731), 60, data)
         });
         let records = large.each_ref().map(|(rtype, ttl, data)| (*rtype, *ttl, &data[..]));
-        assert!(matches!(refusal("@", &records), Some(EntryRefusal::TooLarge(_))));
+        assert_matches!(refusal("@", &records), Some(EntryRefusal::TooLarge(_)));
         assert_eq!(refusal("@", &records[..1]), None);
     }
 

@@ -442,6 +442,8 @@ impl Genesis {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_base::key::SecretKey;
 
     use super::*;
@@ -563,7 +565,7 @@ mod tests {
         assert_eq!(parameters.set("track1_bp", "65536"), no_value("track1_bp", "65536"));
         assert_eq!(parameters.set("min_voters", "-1"), no_value("min_voters", "-1"));
         let unknown = parameters.set("quorum", "1");
-        assert!(matches!(unknown, Err(ParameterRefusal::Unknown(name, _)) if name == "quorum"));
+        assert_matches!(unknown, Err(ParameterRefusal::Unknown(name, _)) if name == "quorum");
     }
 
     #[test]

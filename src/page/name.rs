@@ -458,6 +458,8 @@ impl<T> de::Visitor<'_> for LowerCaseNameVisitor<T> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn name(text: &str) -> Name {
@@ -505,7 +507,7 @@ mod tests {
         assert_eq!(Owner::parse("@", &page).unwrap(), Owner::apex());
         assert_eq!(Owner::parse("A.b", &page).unwrap().to_string(), "a.b");
         assert_eq!(Owner::parse("a.ff.ct.", &page).unwrap().to_string(), "a");
-        assert!(matches!(Owner::parse("a.ct.", &page), Err(NameRefusal::NotBelow(..))));
+        assert_matches!(Owner::parse("a.ct.", &page), Err(NameRefusal::NotBelow(..)));
         // `xff.ct.` ends in the letters of `ff.ct.`, and is not below it.
         assert!(name("xff.ct").relative_to(&page).is_err());
         assert_eq!(Owner::parse("a", &page).unwrap().at(&page).unwrap(), name("a.ff.ct"));
@@ -539,7 +541,7 @@ mod tests {
     fn a_final_dot_may_belong_to_a_label() {
         let owner = |text: &str| Owner::parse(text, &name("ct")).map(|owner| owner.to_string());
         assert_eq!(owner("a\\."), Ok("a\\.".to_owned()));
-        assert!(matches!(owner("a\\\\."), Err(NameRefusal::NotBelow(..))));
+        assert_matches!(owner("a\\\\."), Err(NameRefusal::NotBelow(..)));
         assert_eq!(owner("a\\\\\\."), Ok("a\\\\\\.".to_owned()));
         assert_eq!(owner("a\\\\.ct."), Ok("a\\\\".to_owned()));
     }

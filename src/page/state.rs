@@ -347,6 +347,8 @@ fn read_leaf_unchecked(value: &[u8]) -> Result<LeafContent, LeafRefusal> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_base::key::SecretKey;
 
     use super::*;
@@ -427,6 +429,6 @@ mod tests {
         check("sums", &strong, &|r| *r == StateRefusal::Total { named: 3, found: 9 });
         let genesis = page.shared_genesis();
         let other = Page::at_seal(genesis, page.head(), &Id::ZERO, page.state().clone());
-        assert!(matches!(other.err(), Some(StateRefusal::OtherRoot { .. })));
+        assert_matches!(other.err(), Some(StateRefusal::OtherRoot { .. }));
     }
 }

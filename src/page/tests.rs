@@ -1,5 +1,7 @@
 //! Founding, admitting and reopening pages.
 
+use std::assert_matches;
+
 use djdns_base::key::SecretKey;
 
 use super::*;
@@ -113,7 +115,7 @@ fn founding_from_bytes_gives_the_same_page() {
     let made_later = Entry { owner: owner.clone(), version, sets }.encode().into();
     assert_eq!(found(&[made_later]).err(), Some(PageRefusal::NotOrigin(owner)));
     let twice = [raw.entries[0].clone(), raw.entries[0].clone()];
-    assert!(matches!(found(&twice).err(), Some(PageRefusal::OwnerTwice(_))));
+    assert_matches!(found(&twice).err(), Some(PageRefusal::OwnerTwice(_)));
 }
 
 #[test]

@@ -240,6 +240,8 @@ fn read_contents(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::rdata;
 
@@ -435,7 +437,7 @@ mod tests {
 
     #[test]
     fn a_directive_starts_its_line_and_is_not_quoted() {
-        assert!(matches!(refused("a A 192.0.2.1\n $TTL 5"), (2, 2, ZoneFault::Type(_))));
+        assert_matches!(refused("a A 192.0.2.1\n $TTL 5"), (2, 2, ZoneFault::Type(_)));
         let contents = read_text("\"$a\" A 192.0.2.1");
         assert_eq!(contents.entries[0].0.to_string(), "\\$a");
     }
@@ -468,9 +470,9 @@ mod tests {
     #[test]
     fn owners_are_read_and_checked_on_every_line() {
         let empty = refused("a A 192.0.2.1\n$ORIGIN x\n\"\" A 192.0.2.2");
-        assert!(matches!(empty, (3, 1, ZoneFault::Owner(_))), "{empty:?}");
+        assert_matches!(empty, (3, 1, ZoneFault::Owner(_)));
         let other = refused("a.xx. A 192.0.2.1");
-        assert!(matches!(other, (1, 1, ZoneFault::Owner(_))), "{other:?}");
+        assert_matches!(other, (1, 1, ZoneFault::Owner(_)));
         assert_eq!(refused("a \"IN\""), (1, 7, ZoneFault::NoType));
     }
 

@@ -90,6 +90,7 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::fs;
 
     use djdns_base::id::Id;
@@ -120,7 +121,7 @@ mod tests {
         assert!(store.is_read_only());
         assert_eq!(store.find(&id).unwrap(), Some(record.clone()));
         assert_eq!(store.anchors().unwrap(), b"anchors");
-        assert!(matches!(store.append(&page, &[record]), Err(StoreError::ReadOnly)));
-        assert!(matches!(store.set_anchors(b"other"), Err(StoreError::ReadOnly)));
+        assert_matches!(store.append(&page, &[record]), Err(StoreError::ReadOnly));
+        assert_matches!(store.set_anchors(b"other"), Err(StoreError::ReadOnly));
     }
 }

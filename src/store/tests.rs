@@ -1,5 +1,7 @@
 //! Tests that a log is not mistaken for another log. `tests/store.rs` tests the public interface.
 
+use std::assert_matches;
+
 use super::{fake::FakeDisk, *};
 
 /// A store with one page, whose log has one record.
@@ -32,5 +34,5 @@ fn a_checkpoint_fits_no_other_log_of_equal_length() {
     let mark = own.read_after(&page, None, &mut |_| {}).unwrap();
     assert!(own.read_after(&page, Some(&mark), &mut |_| {}).is_ok());
     let read = other.read_after(&page, Some(&mark), &mut |_| {});
-    assert!(matches!(read, Err(StoreError::Damaged(fault)) if fault.what == FaultKind::Content));
+    assert_matches!(read, Err(StoreError::Damaged(fault)) if fault.what == FaultKind::Content);
 }

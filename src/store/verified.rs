@@ -58,6 +58,7 @@ impl VerifiedPrefix {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::{path::PathBuf, sync::Arc};
 
     use djdns_base::id::Id;
@@ -123,7 +124,7 @@ mod tests {
     fn damage_in_the_verified_part_is_found() {
         let disk = verified_log();
         overwrite(&disk, LOG_FILE, log_bytes(&disk) / 3);
-        assert!(matches!(open(&disk).1[..], [Notice::Damaged { page: PAGE, .. }]));
+        assert_matches!(open(&disk).1[..], [Notice::Damaged { page: PAGE, .. }]);
     }
 
     #[test]
@@ -137,7 +138,7 @@ mod tests {
         forged.write(&disk, &dir()).unwrap();
         let (store, notices) = open(&disk);
         // On this disk the index is rebuilt at every opening, and only the rebuild finds the damage.
-        assert!(matches!(notices[..], [Notice::NoIndex { .. }]), "{notices:?}");
+        assert_matches!(notices[..], [Notice::NoIndex { .. }]);
         assert!(store.read_after(&PAGE, None, &mut drop).is_ok(), "a replay relies on the CRC");
         assert!(store.verify(&PAGE).is_err(), "a verification hashes each frame");
     }

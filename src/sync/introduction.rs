@@ -259,6 +259,8 @@ impl DialSequence {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_base::{key::SecretKey, wire::request_kind::RequestKind};
 
     use super::*;
@@ -393,11 +395,9 @@ mod tests {
         }
         assert_eq!(made, INTRODUCTION_CALLS.map(|after| after.as_millis() as u64));
         assert_eq!(now, 1000 + INTRODUCTION_TIME.as_millis() as u64);
-        assert!(
-            matches!(
-                limits.start_dialling(&node, Tick(1001)).next_step(Tick(1001)),
-                DialStep::Wait(_)
-            ),
+        assert_matches!(
+            limits.start_dialling(&node, Tick(1001)).next_step(Tick(1001)),
+            DialStep::Wait(_),
             "it is called already"
         );
         assert_eq!(limits.start_dialling(&node, Tick(now)).next_step(Tick(now)), DialStep::Call);

@@ -1,5 +1,7 @@
 //! Programs list and change names through `djdns::client`.
 
+use std::assert_matches;
+
 use djdns::client::{
     Client, ErrorKind, Name, NamesOptions, NewPage, Options, ProposalState, ProposeOptions,
     SetOptions, Submitted, ZoneFile,
@@ -100,7 +102,7 @@ fn a_key_without_a_vote_sends_a_request() {
 
     let as_zoe = SetOptions::default().key("zoe");
     let submitted = client.set(&name("zoe.ourclub"), &["192.0.2.1"], &as_zoe).unwrap();
-    assert!(matches!(submitted, Submitted::Petition(_)), "{submitted:?}");
+    assert_matches!(submitted, Submitted::Petition(_));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! One card shows a proposal everywhere, and an objection reaches its author.
 
+use std::assert_matches;
+
 use super::club::{Club, items, text};
 
 const NAS: &str = "nas A 192.0.2.20\n";
@@ -30,15 +32,12 @@ fn the_author_reads_each_objection_once() {
     assert_eq!(text(&items(&inbox["notices"])[0]["kind"]), "objection");
 
     let notices = objection_notices(&mut club);
-    assert!(
-        matches!(&notices[..], [only] if only.ends_with("from ben: “that is the boiler”")),
-        "{notices:?}"
-    );
+    assert_matches!(&notices[..], [only] if only.ends_with("from ben: “that is the boiler”"));
     assert_eq!(objection_notices(&mut club), [""; 0]);
 
     reject(&mut club, &id, "cleo", "it is");
     let notices = objection_notices(&mut club);
-    assert!(matches!(&notices[..], [only] if only.ends_with("from cleo: “it is”")), "{notices:?}");
+    assert_matches!(&notices[..], [only] if only.ends_with("from cleo: “it is”"));
 
     club.run("set nas.ourclub 192.0.2.21 --as ann");
     assert!(!club.run("inbox --as ann").contains("objection"));
@@ -60,7 +59,7 @@ fn an_outvoted_objection_is_shown_once() {
         }
         let notices = objection_notices(&mut club);
         let words = "has passed despite an objection from ben: “that is the boiler” To undo it";
-        assert!(matches!(&notices[..], [only] if only.contains(words)), "{notices:?}");
+        assert_matches!(&notices[..], [only] if only.contains(words));
 
         club.seal();
         assert_eq!(objection_notices(&mut club), [""; 0]);
@@ -104,7 +103,7 @@ fn a_large_page_sends_a_summary() {
     reject(&mut club, &id, "ben", "no");
     reject(&mut club, &id, "cleo", "never");
     let notices = objection_notices(&mut club);
-    assert!(matches!(&notices[..], [only] if only.contains("has 2 objections")), "{notices:?}");
+    assert_matches!(&notices[..], [only] if only.contains("has 2 objections"));
 
     reject(&mut club, &id, "dan", "not that");
     assert_eq!(objection_notices(&mut club), [""; 0]);

@@ -1,5 +1,6 @@
 //! A running daemon as its operator sees it: upstream resolvers, counters, logs, metrics and health.
 
+use std::assert_matches;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{Read, Write},
@@ -330,7 +331,7 @@ fn metrics_have_problems_and_the_age_of_seals() {
     assert_eq!(of("djdns_problems{").len(), 21);
     assert_eq!(of("djdns_problems{severity=\"warning\",area=\"daemon\"}"), [1.0]);
     let ages = of("djdns_page_seal_age_seconds{page=\"ourclub.\"");
-    assert!(matches!(ages[..], [age] if age < 600.0), "{ages:?}");
+    assert_matches!(ages[..], [age] if age < 600.0);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The daemon under systemd: passed sockets and notifications.
 
+use std::assert_matches;
 use std::{
     fs,
     net::{Ipv4Addr, TcpListener, UdpSocket},
@@ -109,7 +110,7 @@ fn readiness_is_notified_with_a_closed_stdout() {
     child.kill().expect("it is not waited for yet");
     child.wait().expect("it has ended");
     assert!(said.starts_with("READY=1\nSTATUS=answering DNS on 127.0.0.1:"), "{said}");
-    assert!(matches!(running, Ok(None)), "{running:?}");
+    assert_matches!(running, Ok(None));
 }
 
 /// A service manager's notification socket.

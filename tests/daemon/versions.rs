@@ -1,5 +1,6 @@
 //! Commands and a daemon of another version, the restart, long pauses, and the number of requests that a vote takes.
 
+use std::assert_matches;
 use std::{
     fs::{self, File},
     io::{self, Read, Write},
@@ -189,8 +190,8 @@ fn an_older_daemon_gets_only_the_greeting() {
     assert!(text(&welcome.stderr).contains("djdns serve --restart"), "{}", text(&welcome.stderr));
 
     let mut client = daemon.library();
-    assert!(matches!(client.status(), Err(ClientError::OlderDaemon)));
-    assert!(matches!(client.proposals("ff.ct", false), Err(ClientError::OlderDaemon)));
+    assert_matches!(client.status(), Err(ClientError::OlderDaemon));
+    assert_matches!(client.proposals("ff.ct", false), Err(ClientError::OlderDaemon));
     assert_only_greetings(&requests);
 }
 

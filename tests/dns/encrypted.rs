@@ -1,6 +1,7 @@
 //! DoT, DoH and DoQ, with clients of rustls, h2 and quinn: the same answers as over UDP and TCP, and no
 //! client blocks another.
 
+use std::assert_matches;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     sync::Arc,
@@ -439,7 +440,7 @@ async fn another_protocol_is_refused_in_the_handshake() {
     let mut silent = Dot(node.meet(node.places.dot[0], &[]).await.unwrap());
     assert_eq!(silent.ask(&fixtures::query("www.ct.", 1, None)).await[7], 1);
     let mut silent = node.meet(node.places.doh[0], &[]).await.unwrap();
-    assert!(matches!(silent.read(&mut [0; 9]).await, Ok(0) | Err(_)));
+    assert_matches!(silent.read(&mut [0; 9]).await, Ok(0) | Err(_));
     node.serving.shutdown().await;
 }
 
@@ -485,7 +486,7 @@ async fn unfinished_handshakes_make_room_for_new_ones() {
         assert_eq!(node.doh().await.get(&query).await.2[7], 1);
     }
     let left = timeout(PATIENCE, silent[0].read(&mut [0; 9])).await.expect("the oldest left");
-    assert!(matches!(left, Ok(0) | Err(_)), "{left:?}");
+    assert_matches!(left, Ok(0) | Err(_));
     node.serving.shutdown().await;
 }
 
@@ -494,10 +495,10 @@ async fn silent_clients_are_disconnected() {
     let node = start();
     for address in [node.places.dot[0], node.places.doh[0]] {
         let mut silent = TcpStream::connect(address).await.unwrap();
-        assert!(matches!(silent.read(&mut [0; 9]).await, Ok(0) | Err(_)));
+        assert_matches!(silent.read(&mut [0; 9]).await, Ok(0) | Err(_));
     }
     let mut dot = node.dot().await;
-    assert!(matches!(dot.0.read(&mut [0; 9]).await, Ok(0) | Err(_)));
+    assert_matches!(dot.0.read(&mut [0; 9]).await, Ok(0) | Err(_));
     let mut raw = node.meet(node.places.doh[0], &[b"h2"]).await.unwrap();
     let mut rest = Vec::new();
     let _ = raw.read_to_end(&mut rest).await;

@@ -3,6 +3,7 @@
 mod explain;
 mod lab;
 
+use std::assert_matches;
 use std::sync::{
     Arc,
     atomic::{AtomicUsize, Ordering},
@@ -98,7 +99,7 @@ fn referrals_and_answers_are_cached() {
         );
         resolver.check("b.sub.lab.ct.", FOUND).await;
         let again = resolver.0.reply(&fixtures::query("a.sub.lab.ct.", 1, None), CLIENT);
-        assert!(matches!(again, Reply::Now(_)));
+        assert_matches!(again, Reply::Now(_));
         assert_eq!([upper.queries(), lower.queries()], [1, 2]);
 
         SKIPPED.set(61_000);

@@ -1,5 +1,6 @@
 //! Real sockets: every replay file over UDP and TCP, and through hickory's UDP server with the same handler.
 
+use std::assert_matches;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
@@ -190,7 +191,7 @@ async fn malformed_tcp_messages_do_not_stop_the_listener() {
 async fn an_address_given_twice_is_refused() {
     let node = start();
     let error = Listeners::bind(&[node.address]).unwrap_err();
-    assert!(matches!(error, ListenError::Twice { .. }), "{error}");
+    assert_matches!(error, ListenError::Twice { .. }, "{error}");
     let address = node.address;
     node.serving.shutdown().await;
     assert!(Listeners::bind(&[address]).is_ok());
@@ -232,7 +233,7 @@ fn an_address_that_is_not_there_may_come_later() {
     if cfg!(all(target_os = "linux", not(feature = "portable"))) {
         assert_eq!(bound.unwrap().addresses()[0].ip(), address.ip());
     } else {
-        assert!(matches!(bound, Err(ListenError::NoSuchAddress(_))), "{bound:?}");
+        assert_matches!(bound, Err(ListenError::NoSuchAddress(_)));
     }
     assert!(!is_present(address.ip()));
     for there in ["127.0.0.1", "0.0.0.0"] {

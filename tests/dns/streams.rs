@@ -2,6 +2,7 @@
 //!
 //! Tests that wait for a deadline use tokio's paused clock, which jumps when nothing else can happen.
 
+use std::assert_matches;
 use std::{collections::HashSet, net::SocketAddr, sync::Arc, time::Duration};
 
 use arc_swap::ArcSwap;
@@ -188,7 +189,7 @@ async fn silent_and_unfinished_clients_are_disconnected() {
             }
         }
     };
-    assert!(matches!(ended, Ok(0) | Err(_)), "a byte a second is too slow");
+    assert_matches!(ended, Ok(0) | Err(_), "a byte a second is too slow");
     assert!((4..7).contains(&written), "{written}");
     node.serving.shutdown().await;
 }

@@ -3,6 +3,7 @@
 //! A disk in memory crashes at every operation and at every byte of every write, and comes back in every way
 //! of [`Survival`], under the rules of POSIX and of Windows. A real process is killed while it writes.
 
+use std::assert_matches;
 use std::{
     collections::BTreeMap,
     io::{BufRead, BufReader},
@@ -271,7 +272,7 @@ fn an_image_leaves_room_for_changes() {
     let needed = used + 200 + IMAGE_SPARES as usize;
     disk.set_space(Some(needed - 200));
     let refused = store.set_image(&ct, &mark, image.into_iter());
-    assert!(matches!(refused, Err(StoreError::LittleSpace)), "{refused:?}");
+    assert_matches!(refused, Err(StoreError::LittleSpace));
     assert_eq!(disk.used(), used);
     disk.set_space(Some(needed));
     store.set_image(&ct, &mark, image.into_iter()).expect("there is room");
@@ -339,7 +340,7 @@ fn a_full_disk_refuses_a_change_whole() {
                 Ok(()) => world = world.after(&deed),
                 Err(StoreError::NoSuchPage(_)) => {}
                 Err(error) => {
-                    assert!(matches!(error, StoreError::DiskFull { .. }), "{space}: {error}");
+                    assert_matches!(error, StoreError::DiskFull { .. }, "{space}: {error}");
                     assert!(error.to_string().starts_with("the disk is full: nothing was changed"));
                 }
             }
@@ -425,15 +426,15 @@ fn a_write_that_cannot_be_undone_stops_the_page() {
     disk.set_space(Some(used + 50));
     disk.fail_truncation(true);
     let refused = store.append(&ct, &[named("one")]);
-    assert!(matches!(refused, Err(StoreError::DiskFull { .. })));
+    assert_matches!(refused, Err(StoreError::DiskFull { .. }));
     disk.set_space(None);
     let refused = store.append(&ct, &[named("two")]);
-    assert!(matches!(refused, Err(StoreError::Poisoned { .. })));
+    assert_matches!(refused, Err(StoreError::Poisoned { .. }));
     assert_eq!(read(&store, &ct), [named("genesis")]);
     disk.fail_truncation(false);
     drop(store);
     let (store, notices) = open(&disk);
-    assert!(matches!(notices[..], [Notice::TornTail { .. }]), "{notices:?}");
+    assert_matches!(notices[..], [Notice::TornTail { .. }]);
     store.append(&ct, &[named("two")]).expect("the page takes changes again");
     assert_eq!(read(&store, &ct), [named("genesis"), named("two")]);
 }

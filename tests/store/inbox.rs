@@ -3,6 +3,7 @@
 //! A disk in memory crashes at every operation and every byte, and comes back in every way of [`Survival`].
 //! It follows the rules of POSIX, and then the rules of Windows.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use djdns_base::id::Id;
@@ -127,7 +128,7 @@ fn a_full_disk_refuses_letters_and_keeps_the_others() {
     disk.set_space(Some(0));
     for deed in [Deed::Put("ct.", "one", "please, refused"), Deed::Put("ct.", "two", "me too")] {
         let refused = carry_out(&store, deed);
-        assert!(matches!(refused, Err(StoreError::DiskFull { .. })), "{refused:?}");
+        assert_matches!(refused, Err(StoreError::DiskFull { .. }));
         assert_eq!(world(&store), before);
     }
     disk.set_space(None);
@@ -166,7 +167,7 @@ fn an_inbox_is_deleted_with_its_page() {
     assert_eq!(store.find(&id_of("one")).expect("it is looked for"), None);
     carry_out(&store, Deed::Forget("ct.")).expect("it is forgotten");
     let gone = carry_out(&store, Deed::Put("ct.", "one", "please"));
-    assert!(matches!(gone, Err(StoreError::NoSuchPage(_))));
+    assert_matches!(gone, Err(StoreError::NoSuchPage(_)));
     carry_out(&store, Deed::Found("ct.")).expect("it is founded again");
     assert_eq!(world(&store)[&page("ct.")], BTreeMap::new());
 }

@@ -57,6 +57,8 @@ fn read_addresses<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Sock
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::{Value, json};
 
     use super::*;
@@ -85,8 +87,9 @@ mod tests {
         fields["anchors"] = json!([{"name": ".", "page_id": "5f0c"}]);
         fields["peers"] = Value::Null;
         let received = read_message(&mut &encode(&wrap(&fields))[..]).unwrap();
-        assert!(
-            matches!(received, Some(Reply::Done(Ok(Response::Greeting(read)))) if read == greeting)
+        assert_matches!(
+            received,
+            Some(Reply::Done(Ok(Response::Greeting(read)))) if read == greeting
         );
     }
 
@@ -99,7 +102,7 @@ mod tests {
 
         assert!(check(format!("{major}.{minor}.0")).is_ok());
         assert!(check(format!("{major}.{minor}.99")).is_ok());
-        assert!(matches!(check("0.9.0".to_owned()), Err(ClientError::OlderDaemon)));
+        assert_matches!(check("0.9.0".to_owned()), Err(ClientError::OlderDaemon));
 
         let newer = check(format!("{major}.{}.0", minor + 1)).unwrap_err();
         assert!(!matches!(newer, ClientError::OlderDaemon), "a restart would be a downgrade");

@@ -314,6 +314,8 @@ pub fn step_back() {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn call(name: &str) -> Request {
@@ -352,7 +354,7 @@ mod tests {
         // With one pause per rejected client it would take twice as long.
         last.set_timeout(ACCEPT_RETRY_DELAY * 20).unwrap();
         let heard = read_message::<Reply>(last).expect("the rejection arrives in time");
-        assert!(matches!(heard, Some(Reply::Done(answer)) if answer.is_err()));
+        assert_matches!(heard, Some(Reply::Done(answer)) if answer.is_err());
     }
 
     /// The client of a [`Slow`] session that has sent a request.
@@ -384,12 +386,12 @@ mod tests {
     fn long_work_sends_keep_alives() {
         let check = |request: Request, disk_wait| {
             let mut conversation = Conversation::begin(&request, disk_wait);
-            assert!(matches!(conversation.next_reply(), Reply::Alive));
+            assert_matches!(conversation.next_reply(), Reply::Alive);
 
             conversation.finish_work.send(()).unwrap();
             let mut replies = std::iter::repeat_with(|| conversation.next_reply());
             let end = replies.find(|reply| !matches!(reply, Reply::Alive));
-            assert!(matches!(end, Some(Reply::Done(answer)) if answer.is_ok()));
+            assert_matches!(end, Some(Reply::Done(answer)) if answer.is_ok());
 
             drop(conversation.client);
             conversation.server.join().unwrap().unwrap();
@@ -437,7 +439,7 @@ mod tests {
         client.set_timeout(idle * 100).unwrap();
         assert!(read_message::<Reply>(&mut client).is_err());
         write_message(&mut client, &Request::Greeting).unwrap();
-        assert!(matches!(server.join().unwrap(), Ok(Some(Request::Greeting))));
+        assert_matches!(server.join().unwrap(), Ok(Some(Request::Greeting)));
     }
 
     #[test]
@@ -463,7 +465,7 @@ mod tests {
     #[test]
     fn the_greeting_needs_no_disk() {
         let mut conversation = Conversation::begin(&Request::Greeting, || DISK_TIMEOUT);
-        assert!(matches!(conversation.next_reply(), Reply::Done(Ok(Response::Greeting(_)))));
+        assert_matches!(conversation.next_reply(), Reply::Done(Ok(Response::Greeting(_))));
     }
 
     #[test]

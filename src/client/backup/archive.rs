@@ -374,6 +374,8 @@ impl From<ArchiveReadError> for ClientError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use sha2::{Digest, Sha256};
 
     use super::*;
@@ -460,6 +462,6 @@ mod tests {
         let mut out = Vec::new();
         let mut writer = ArchiveWriter::new(&mut out, &about()).unwrap();
         let added = writer.add("people", 4, &mut &b"abc"[..], &mut |_| {});
-        assert!(matches!(added, Err(ArchiveWriteError::From(_))));
+        assert_matches!(added, Err(ArchiveWriteError::From(_)));
     }
 }

@@ -500,6 +500,8 @@ fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_governance::{
         presence::Presence,
         statement::{Body, Statement},
@@ -574,7 +576,7 @@ mod tests {
         assert_eq!(step(&[3], &[]), LockRemedy::Remove(vec![key(3).public()]));
         assert_eq!(step(&[3], &[3]), LockRemedy::ReplaceMachines);
         assert_eq!(step(&[2, 3], &[2]), LockRemedy::ReplaceMachines);
-        assert!(matches!(step(&[2, 3], &[]), LockRemedy::Renew(without) if without.len() == 2));
+        assert_matches!(step(&[2, 3], &[]), LockRemedy::Renew(without) if without.len() == 2);
     }
 
     #[test]
@@ -616,7 +618,7 @@ mod tests {
         // The successor has four members, and needs three.
         let warning = warning(&club, &[2, 3], 8, &[]).unwrap();
         assert_eq!(warning.lenders_needed, 1);
-        assert!(matches!(warning.step, LockRemedy::Renew(without) if without.len() == 4));
+        assert_matches!(warning.step, LockRemedy::Renew(without) if without.len() == 4);
     }
 
     #[test]
@@ -629,7 +631,7 @@ mod tests {
 
         let warning = warning(&club, &[1], 30, &[]).unwrap();
         assert_eq!((warning.stranded_seats, warning.risk), (2, LockRisk::StrandedSeats));
-        assert!(matches!(warning.step, LockRemedy::Remove(members) if members.len() == 3));
+        assert_matches!(warning.step, LockRemedy::Remove(members) if members.len() == 3);
     }
 
     #[test]

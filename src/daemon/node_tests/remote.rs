@@ -1,5 +1,6 @@
 //! Tests of what a node accepts from a peer, with both nodes in one process.
 
+use std::assert_matches;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     path::Path,
@@ -227,7 +228,7 @@ fn evidence_comes_in(answers: usize) {
     both(&b, &[newer, ballot(&id, &key(2), 3, Id::hash(&[b"one"]))]);
     let parts = two.chunks(two.len() / answers);
     let verdicts: Vec<Verdict> = parts.flat_map(|part| both(&b, part)).collect();
-    assert!(matches!(verdicts[..], [Verdict::NotNow(_), Verdict::New]), "{verdicts:?}");
+    assert_matches!(verdicts[..], [Verdict::NotNow(_), Verdict::New]);
     let again = b.again();
     for home in [&b, &again] {
         assert_eq!(home.page(&id).evidence().count(), 1);
@@ -282,16 +283,16 @@ fn seals_are_applied_and_logged_with_their_statements() {
     assert_eq!(a.page(&id).page().height(), 2);
     let second = a.sealed(&id);
     let not_now = b.node.follow(&id, &from, vec![second.clone()]);
-    assert!(matches!(not_now, Err(HistoryRefusal::NotNow(_))), "{not_now:?}");
+    assert_matches!(not_now, Err(HistoryRefusal::NotNow(_)));
     let bare = FetchedSeal { statements: Vec::new(), ..first.clone() };
     let lacks = b.node.follow(&id, &from, vec![bare]);
-    assert!(matches!(lacks, Err(HistoryRefusal::NotNow(_))), "{lacks:?}");
+    assert_matches!(lacks, Err(HistoryRefusal::NotNow(_)));
     let mut broken = first.clone();
     *broken.record.last_mut().unwrap() ^= 1;
     let fault = b.node.follow(&id, &from, vec![broken]);
-    assert!(matches!(fault, Err(HistoryRefusal::Fault(_))), "{fault:?}");
+    assert_matches!(fault, Err(HistoryRefusal::Fault(_)));
     assert_eq!(b.node.follow(&id, &from, vec![first.clone(), second]), Ok(2));
-    assert!(matches!(b.node.follow(&id, &from, vec![first]), Err(HistoryRefusal::NotNow(_))));
+    assert_matches!(b.node.follow(&id, &from, vec![first]), Err(HistoryRefusal::NotNow(_)));
     let again = b.again();
     for home in [&b, &again] {
         assert_eq!(home.page(&id).page().head(), a.page(&id).page().head());
@@ -312,7 +313,7 @@ fn a_seal_that_is_not_due_is_not_followed() {
     let sealed = a.sealed(&id);
     clock.fetch_sub(3600, Ordering::Relaxed);
     let refused = b.node.follow(&id, &a.node.key(), vec![sealed.clone()]);
-    assert!(matches!(refused, Err(HistoryRefusal::NotNow(_))), "{refused:?}");
+    assert_matches!(refused, Err(HistoryRefusal::NotNow(_)));
     clock.fetch_add(3600, Ordering::Relaxed);
     assert_eq!(b.node.follow(&id, &a.node.key(), vec![sealed]), Ok(1));
 }
@@ -350,7 +351,7 @@ fn evidence_of_a_fork_is_checked_and_kept() {
     assert_eq!(b.node.forks(&id, &from, vec![record(&ours)]), [Verdict::Known]);
     let mut forged = record(&theirs);
     forged.seal.time += 1;
-    assert!(matches!(b.node.forks(&id, &from, vec![forged])[..], [Verdict::Fault(_)]));
+    assert_matches!(b.node.forks(&id, &from, vec![forged])[..], [Verdict::Fault(_)]);
     let evidence = record(&theirs);
     let found = [evidence.clone(), evidence.clone()];
     assert_eq!(b.node.forks(&id, &from, found.to_vec()), [Verdict::New, Verdict::Known]);
@@ -368,7 +369,7 @@ fn evidence_of_a_fork_is_checked_and_kept() {
         clock.fetch_add(1, Ordering::Relaxed);
         let said = a.pass(&id, home.number + u8::from(Arc::ptr_eq(&home.node, &b.node)), &[1]);
         let verdicts = home.node.admit(&id, &from, bytes(&said));
-        assert!(matches!(verdicts[..], [Verdict::NotNow(_), Verdict::NotNow(_)]), "{verdicts:?}");
+        assert_matches!(verdicts[..], [Verdict::NotNow(_), Verdict::NotNow(_)]);
     }
 }
 

@@ -242,6 +242,8 @@ impl<'de> Deserialize<'de> for NodeContact {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn key(n: u8) -> SecretKey {
@@ -278,7 +280,7 @@ mod tests {
     /// A1 refuses: a card of another signer, of no node, of one node twice, or with a beacon of another node.
     #[test]
     fn false_cards_are_refused() {
-        assert!(matches!(Card::sign(&body(), &key(2)), Err(CardRefusal::Key(_))));
+        assert_matches!(Card::sign(&body(), &key(2)), Err(CardRefusal::Key(_)));
         let with_nodes = |change: &dyn Fn(&mut Vec<NodeContact>)| {
             let mut body = body();
             change(&mut body.nodes);

@@ -355,6 +355,8 @@ pub(crate) fn published_files(data_dir: &Path) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::testing::SampleSite;
 
@@ -402,7 +404,7 @@ mod tests {
             assert!(has(&store, site) && !has(&store, gone));
         }
         store.mark_version_needed(&third.record, &third.manifest());
-        assert!(matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_))));
+        assert_matches!(write(&store, &third, 24 * KIB), Err(SiteStoreError::Full(_)));
         store.retain_versions(&[(second.record, RetentionPriority::Cached)], false);
         assert_eq!(
             (PartStore::open(dir.path()).total_disk_bytes(), has(&store, &second)),

@@ -1,5 +1,7 @@
 //! Tests of the format of sites.
 
+use std::assert_matches;
+
 use djdns_page::change::ChangeKind;
 
 use super::{changes::diff_versions, testing::SampleSite, *};
@@ -98,7 +100,7 @@ fn a_false_site_index_is_refused() {
         (["a", "a/b"], PathRefusal::FileAndFolder),
     ] {
         let refusal = admit(&paths.map(|path| (path, 1)), &[2], 2).unwrap_err();
-        assert!(matches!(refusal, SiteRefusal::Path(_, found) if found == why), "{paths:?}");
+        assert_matches!(refusal, SiteRefusal::Path(_, found) if found == why, "{paths:?}");
     }
     let full = SITE_PART_BYTES_MAX as u32;
     assert_eq!(admit(&[("a", 1)], &[2], 1), Err(SiteRefusal::Totals));

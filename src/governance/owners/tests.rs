@@ -1,5 +1,7 @@
 //! Tests of owners on a page of five moderators, of whom two decide.
 
+use std::assert_matches;
+
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_page::{
     Page,
@@ -267,7 +269,7 @@ fn no_request_writes_another_names_owner() {
         (ZOE, "shop._owners CNAME a.example.", "shop"),
     ] {
         let request = club.ask(by, 5, lines);
-        assert!(matches!(club.decide(0, &request), AutoApprovalDecision::Person(_)), "{lines}");
+        assert_matches!(club.decide(0, &request), AutoApprovalDecision::Person(_), "{lines}");
         assert_eq!(club.obstacle(request), RequestSkipReason::WritesOwner(name(of)), "{lines}");
     }
 }
@@ -587,5 +589,5 @@ fn a_companion_of_unlink_can_pass_alone() {
     club.vote(0, &[unlink, removal], Choice::Approve);
 
     let companions = direct::find_owner_record_changes(&club.page, &[unlink]);
-    assert!(matches!(&companions[..], [only] if only.can_pass_alone));
+    assert_matches!(&companions[..], [only] if only.can_pass_alone);
 }

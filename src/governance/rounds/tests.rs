@@ -1,5 +1,6 @@
 //! Tests of the consensus on one height, among a few nodes in one process.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
@@ -214,8 +215,9 @@ fn a_dropped_own_vote_completes_an_old_quorum() {
         assert!(town.said.is_empty());
         town.deliver(me.into(), Message::Vote(node(voter), prevote(0, Some(seal(9)))));
     }
-    assert!(
-        matches!(town.said[..], [Message::Vote(_, vote)] if vote == prevote(round, Some(seal(9))))
+    assert_matches!(
+        town.said[..],
+        [Message::Vote(_, vote)] if vote == prevote(round, Some(seal(9)))
     );
 }
 

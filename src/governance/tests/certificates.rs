@@ -1,5 +1,7 @@
 //! Tests of certificates: commits that prove a seal, and every fault of them.
 
+use std::assert_matches;
+
 use djdns_base::key::RawKey;
 use djdns_page::entry::Rdata;
 
@@ -154,7 +156,7 @@ fn only_newer_presences_of_the_page_may_be_enclosed() {
     let mut bytes = newer.bytes().to_vec();
     *bytes.last_mut().unwrap() ^= 1;
     let forged = Certificate { round: 0, commits: commits(), presences: vec![Rdata(bytes.into())] };
-    assert!(matches!(refusal(&page, &proposal, forged), Some(Presence(_))));
+    assert_matches!(refusal(&page, &proposal, forged), Some(Presence(_)));
 }
 
 /// S1 accepts: presences that no commit needs, which are dropped.

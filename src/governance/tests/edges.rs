@@ -1,5 +1,7 @@
 //! Tests of edge cases of the governance rules.
 
+use std::assert_matches;
+
 use djdns_page::entry::RecordSet;
 
 use super::{sealing::*, *};
@@ -72,7 +74,7 @@ fn track_2_changes_are_judged_by_their_base() {
     };
     page.admit(&add).unwrap();
     let early = page.admit(&remove(&page, parent));
-    assert!(matches!(early, Err(Refusal::Roster(_))), "{early:?}");
+    assert_matches!(early, Err(Refusal::Roster(_)));
     let then = remove(&page, add.id());
     assert_eq!(page.admit(&then), Ok(vec![]));
 }

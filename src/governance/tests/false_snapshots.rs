@@ -1,5 +1,7 @@
 //! Tests of snapshots that are false although their hashes and certificates are valid (N5).
 
+use std::assert_matches;
+
 use djdns_page::{Changes, entry::Rdata};
 
 use super::{
@@ -50,14 +52,14 @@ fn check_window(change: fn(&mut Seal)) -> Result<(), WindowRefusal> {
 fn a_window_has_only_seals_of_its_page() {
     assert_eq!(check_window(|_| {}), Ok(()));
     let foreign = check_window(|seal| seal.page = Id::ZERO);
-    assert!(matches!(foreign, Err(WindowRefusal::OtherPage(_))), "{foreign:?}");
+    assert_matches!(foreign, Err(WindowRefusal::OtherPage(_)));
 }
 
 /// N5 refuses: a window with a wrong height, or with two seals of one time.
 #[test]
 fn heights_and_times_of_a_window_are_in_order() {
     for checked in [check_window(|seal| seal.height = 7), check_window(|seal| seal.time = 300)] {
-        assert!(matches!(checked, Err(WindowRefusal::NotPrevious(_))), "{checked:?}");
+        assert_matches!(checked, Err(WindowRefusal::NotPrevious(_)));
     }
 }
 

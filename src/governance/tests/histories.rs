@@ -3,6 +3,7 @@
 //! One node seals alone, on the page `alice`. `bob` misses many statements until after each seal;
 //! two others replay the seals from a log, with and without checks.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use djdns_base::key::RawKey;
@@ -370,10 +371,7 @@ fn open_picture(page: &Governance, other: &Governance) -> impl PartialEq + std::
     for p in page.proposals().filter(|p| !is_open(&p.statement.id())) {
         let state = page.state(p);
         let ended = other.outcome(&p.statement.id());
-        assert!(
-            matches!(state, State::Waiting | State::Displaced(_)),
-            "{state:?}, there {ended:?}"
-        );
+        assert_matches!(state, State::Waiting | State::Displaced(_), "{state:?}, there {ended:?}");
     }
     let batches: Vec<Id> = page.batches.keys().filter(|id| is_open(id)).copied().collect();
     let chains = page.registers.iter().map(|(r, s)| (r.clone(), s.chain.clone()));

@@ -1,5 +1,7 @@
 //! Tests of other hosts' proposals: votes for valid ones, and every reason against one.
 
+use std::assert_matches;
+
 use djdns_page::entry::{Rdata, RecordSet};
 
 use super::{sealing::*, *};
@@ -66,7 +68,7 @@ fn a_proposal_is_refused_for_what_is_wrong_with_it() {
     check(&|seal, _| seal.state_root = named, Some(R::StateRoot { named, found }));
     // Without its second change the list is a smaller seal, with another state.
     let less = judged(&page, &[], None, |_, contents| contents.operations.truncate(1));
-    assert!(matches!(less, Some(R::StateRoot { .. } | R::Statement(..))), "{less:?}");
+    assert_matches!(less, Some(R::StateRoot { .. } | R::Statement(..)));
     for (voter, out) in [(0, &first), (3, &second)] {
         let of = page.proposal(&out.id()).unwrap();
         let left = of.cast[&key(voter).public()].ballot.id();

@@ -1,6 +1,8 @@
 //! Tests of seals on a page whose seats one node holds: final changes, ended operations, and
 //! timing.
 
+use std::assert_matches;
+
 use super::*;
 use crate::{
     history::Outcome,
@@ -172,7 +174,7 @@ fn what_a_seal_closed_does_not_come_back() {
     assert_eq!(page.ratified(&owner("fresh")), (RecordSets::NONE, false));
     for statement in old_ballots.iter().filter(|s| s.as_presence().is_none()) {
         let refused = page.admit(statement);
-        assert!(matches!(refused, Err(Refusal::Closed(..))), "{refused:?}");
+        assert_matches!(refused, Err(Refusal::Closed(..)));
     }
     // The same for a copy that knows only the sealed state, or for a new signature.
     let mut fresh = Governance::new(page.page().clone());

@@ -2,6 +2,7 @@
 //!
 //! Each is reported and disconnected, and its resources are freed. An honest peer of the same node is not affected.
 
+use std::assert_matches;
 use std::sync::atomic::Ordering;
 
 use djdns_base::time::MonotonicClock;
@@ -245,7 +246,7 @@ async fn ten_thousand_requests_at_once_are_refused() {
             assert!(n < 9_999, "all of them were taken");
         }
     });
-    assert!(matches!(what.await, Misbehaviour::TooManyRequests(_)));
+    assert_matches!(what.await, Misbehaviour::TooManyRequests(_));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -412,7 +413,7 @@ async fn clients_without_a_node_key_are_refused() {
                 // The server verifies the client's certificate after the client has completed its handshake.
                 Ok(connection) => timeout(SURELY, connection.closed()).await.unwrap(),
             };
-            assert!(matches!(ended, quinn::ConnectionError::ConnectionClosed(_)), "{ended}");
+            assert_matches!(ended, quinn::ConnectionError::ConnectionClosed(_), "{ended}");
         };
     let pair = rcgen::KeyPair::generate().unwrap();
     let other = rcgen::CertificateParams::default().self_signed(&pair).unwrap().der().clone();

@@ -1,5 +1,6 @@
 //! Tests that the file operations of every system pass.
 
+use std::assert_matches;
 use std::{fs::TryLockError, time::UNIX_EPOCH};
 
 use super::*;
@@ -43,9 +44,9 @@ fn a_locked_file_can_still_be_read() {
     fs::write(&path, "the holder").unwrap();
     let [first, second] = [(); 2].map(|()| File::open(&path).unwrap());
     try_lock(&first).unwrap();
-    assert!(matches!(try_lock(&second), Err(TryLockError::WouldBlock)));
+    assert_matches!(try_lock(&second), Err(TryLockError::WouldBlock));
     // An older daemon that still runs has locked the file in this way.
-    assert!(matches!(second.try_lock(), Err(TryLockError::WouldBlock)));
+    assert_matches!(second.try_lock(), Err(TryLockError::WouldBlock));
     assert_eq!(fs::read(&path).unwrap(), b"the holder");
 }
 

@@ -1,5 +1,7 @@
 //! Tests of the content store on a real file system.
 
+use std::assert_matches;
+
 use super::*;
 
 /// A time before all files, so that none is old.
@@ -45,7 +47,7 @@ fn a_content_is_stored_once() {
     assert!(store.verify(&first.content, &mut |_| {}).unwrap());
     store.forget(&first.content).unwrap();
     assert_eq!((files(dir.path()), store.room().0), (0, 0));
-    assert!(matches!(store.forget(&first.content), Err(ContentError::Absent(_))));
+    assert_matches!(store.forget(&first.content), Err(ContentError::Absent(_)));
 }
 
 #[test]
@@ -66,9 +68,9 @@ fn an_interrupted_replacement_is_removed() {
 fn changed_bytes_and_a_full_store_are_found() {
     let dir = tempfile::tempdir().unwrap();
     let store = ContentStore::open(dir.path(), 250_000, NOW).unwrap();
-    assert!(matches!(add(&store, b"", 1), Err(ContentError::Size)));
+    assert_matches!(add(&store, b"", 1), Err(ContentError::Size));
     let [one, two] = [1, 2].map(|n| add(&store, &sample(n, 100_000), n.into()).unwrap().content);
-    assert!(matches!(add(&store, &sample(3, 100_000), 3), Err(ContentError::NoRoom { .. })));
+    assert_matches!(add(&store, &sample(3, 100_000), 3), Err(ContentError::NoRoom { .. }));
     store.pin(&one, Pin::None).unwrap();
     store.pin(&two, Pin::None).unwrap();
     // The first is used again, so the second goes.

@@ -1,5 +1,6 @@
 //! Tests of the table of files, and of what the ledger does while a process runs.
 
+use std::assert_matches;
 use std::{path::Path, sync::Arc};
 
 use djdns_base::limits::NOTE_BYTES_MAX;
@@ -128,9 +129,9 @@ fn a_file_has_a_limit_and_read_only_readers() {
     let store = open(&disk);
     let most = NOTE_BYTES_MAX - atomic_file::HEAD_BYTES;
     store.save(PEERS, &vec![7; most]).unwrap();
-    assert!(matches!(store.save(PEERS, &vec![7; most + 1]), Err(StoreError::NoteTooLarge(_))));
+    assert_matches!(store.save(PEERS, &vec![7; most + 1]), Err(StoreError::NoteTooLarge(_)));
 
     let reader = Store::open_read_only(Arc::new(disk), Path::new("/data")).unwrap();
     assert_eq!(reader.load(PEERS).len(), most);
-    assert!(matches!(reader.save(PEERS, b""), Err(StoreError::ReadOnly)));
+    assert_matches!(reader.save(PEERS, b""), Err(StoreError::ReadOnly));
 }

@@ -1,5 +1,6 @@
 //! Tests of the address book, with honest and invented nodes.
 
+use std::assert_matches;
 use std::sync::OnceLock;
 
 use djdns_base::{key::SecretKey, limits::NOTE_BYTES_MAX};
@@ -362,8 +363,8 @@ fn files_round_trip_and_malformed_ones_are_refused() {
     // Read by another node, which it may be about.
     assert!(Book::read(&bytes, key(1), 42).unwrap().get(&key(1)).is_none());
     let refuse = |bytes: &[u8]| Book::read(bytes, key(0), 42).unwrap_err();
-    assert!(matches!(refuse(b""), BookRefusal::Codec(_)));
-    assert!(matches!(refuse(&bytes[..bytes.len() - 1]), BookRefusal::Codec(_)));
+    assert_matches!(refuse(b""), BookRefusal::Codec(_));
+    assert_matches!(refuse(&bytes[..bytes.len() - 1]), BookRefusal::Codec(_));
     let mut other = bytes.clone();
     other[1] = 2;
     assert_eq!(refuse(&other), BookRefusal::Version(2));

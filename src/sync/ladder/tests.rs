@@ -1,5 +1,6 @@
 //! Tests of a ladder's transfer from honest, false and failing peers.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 
 use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
@@ -120,7 +121,7 @@ fn a_false_or_cut_part_is_refused() {
     }
     for bytes in false_parts {
         let taken = fetch.on_response(&codec::encode(&[Rdata(bytes.into())].to_vec()));
-        assert!(matches!(taken, Err(LadderFailure::Part(_))), "{taken:?}");
+        assert_matches!(taken, Err(LadderFailure::Part(_)));
     }
 
     assert_eq!(fetch.memory_bytes(), 0);
@@ -142,10 +143,10 @@ fn a_peer_cannot_respond_for_ever() {
     assert_eq!(take(Vec::new()), Err(LadderFailure::Gone));
 
     let only_digest = [&[5], &ladder[0].known_seal_seats().digest().as_bytes()[..]].concat();
-    assert!(matches!(take(vec![only_digest]), Err(LadderFailure::Part(_))));
+    assert_matches!(take(vec![only_digest]), Err(LadderFailure::Part(_)));
 
     let nested_branches = [1, 0, 1].repeat(100_000);
-    assert!(matches!(take(vec![nested_branches]), Err(LadderFailure::Part(_))));
+    assert_matches!(take(vec![nested_branches]), Err(LadderFailure::Part(_)));
 
     let heads = vec![ladder[0].to_head(); LADDER_RUNGS_MAX + 1];
     assert!(HeadsResponse::decode(&HeadsResponse::encode_heads(&heads, &[])).is_err());

@@ -1,5 +1,7 @@
 //! Tests of outboxes in virtual time: the schedule of requests, and the evaluation of answers.
 
+use std::assert_matches;
+
 use djdns_base::{key::SecretKey, time::Timestamp};
 use djdns_governance::petition::{PetitionBody, RefusalBody};
 use djdns_page::{
@@ -338,5 +340,5 @@ fn rows_round_trip() {
     assert_eq!(row.encode(), bytes);
     assert_eq!((row.fate(NOW).word(), row.kept), ("refused", NOW));
     assert_eq!(row.words().map(|(_, word)| word.at).sum::<u64>(), 2 * NOW + 11);
-    assert!(matches!(SentPetition::decode(&bytes[..9]), Err(SentRefusal::Codec(_))));
+    assert_matches!(SentPetition::decode(&bytes[..9]), Err(SentRefusal::Codec(_)));
 }

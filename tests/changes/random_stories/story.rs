@@ -1,5 +1,6 @@
 //! The state of one story: what was printed to whom, what each person has read, and the checks at its end.
 
+use std::assert_matches;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     time::Duration,
@@ -150,11 +151,7 @@ impl Story {
         }
 
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(
-            matches!(output.status.code(), Some(1 | 3..=5)),
-            "{line}: {}: {said}",
-            output.status
-        );
+        assert_matches!(output.status.code(), Some(1 | 3..=5), "{line}: {}: {said}", output.status);
         self.machines.remark(said.trim());
         Err(said)
     }

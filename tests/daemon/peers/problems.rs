@@ -1,5 +1,6 @@
 //! The problems of features are in the one list that `status`, `/health`, the console and the client show.
 
+use std::assert_matches;
 use std::{
     fs,
     net::{TcpListener, TcpStream},
@@ -89,8 +90,9 @@ fn a_site_with_missing_parts_is_a_problem() {
     }
     node.run(&[]);
     let problem = node.reports("hosts the site www.club, but lacks some of its files");
-    assert!(
-        matches!(problem.kind, ProblemKind::SiteIncomplete { site, .. } if site == name("www.club"))
+    assert_matches!(
+        problem.kind,
+        ProblemKind::SiteIncomplete { site, .. } if site == name("www.club")
     );
     node.types(&[&publish[..], &["--as", "demo:alice"]].concat());
     assert!(node.types(&["status"]).contains(WELL));

@@ -1,5 +1,7 @@
 //! A page that names a node from another machine is sealed there, and hosted only once that node's user chooses it.
 
+use std::assert_matches;
+
 use super::{Node, ZONE};
 
 /// N2 accepts: seals for a page that only a query brought.
@@ -23,8 +25,9 @@ fn an_always_on_node_seals_a_page_before_it_hosts_it() {
     ann.says(&["page", "show", "ours.far", "--json"], "\"soft_entries\":0");
     let status = server.types(&["status"]);
     let lines: Vec<&str> = status.lines().filter(|line| line.contains("ours.far")).collect();
-    assert!(
-        matches!(lines[..], [line] if line.contains("page follow ours.far. --announce")),
+    assert_matches!(
+        lines[..],
+        [line] if line.contains("page follow ours.far. --announce"),
         "{status}"
     );
     ann.types(&["key", "new", "zoe"]);

@@ -171,11 +171,13 @@ impl From<ServiceUrl> for String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
     fn a_label_may_only_look_like_punycode() {
-        assert!(matches!(UrlHost::parse("xn--a.lan"), Some(UrlHost::Name(_))));
+        assert_matches!(UrlHost::parse("xn--a.lan"), Some(UrlHost::Name(_)));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! Every call goes through a client's session, with a data directory of its own. The clock is the real
 //! one; the unit tests of the inbox cover what happens after 14 days.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use djdns_api::{
@@ -270,7 +271,7 @@ fn found_again(home: &mut Home, by: &[u8]) -> Id {
     let (page, raw) = Page::found(raw, []).unwrap();
     home.admit(raw, vec![]).unwrap();
     let request = calls::TrustPage { name: name(PAGE), page: page.id() };
-    assert!(matches!(home.call(request), Ok(None)));
+    assert_matches!(home.call(request), Ok(None));
     page.id()
 }
 

@@ -1,5 +1,7 @@
 //! Tests of sealed operations that travel with the signature of their batch alone.
 
+use std::assert_matches;
+
 use crate::{
     handlers::Api, handlers::pages::resolve_fork_and_report, handlers::upload::import_and_report,
 };
@@ -186,15 +188,12 @@ fn an_operation_needs_a_signature_or_a_batch() {
         without_signature(&open[0]),
     ];
     let verdicts = a.again().node.admit(&id, &b.node.key(), said);
-    assert!(matches!(verdicts[..], [Verdict::New, Verdict::Fault(_)]), "{verdicts:?}");
+    assert_matches!(verdicts[..], [Verdict::New, Verdict::Fault(_)]);
     seal(a, &id, 7);
     let mut sealed = a.sealed(&id);
     sealed.statements.iter_mut().for_each(strip);
     let refused = b.node.follow(&id, &a.node.key(), vec![sealed]);
-    assert!(
-        matches!(&refused, Err(HistoryRefusal::Fault(why)) if why.contains("no signature")),
-        "{refused:?}"
-    );
+    assert_matches!(&refused, Err(HistoryRefusal::Fault(why)) if why.contains("no signature"));
     network.members[1].asks = by_ids;
     network.members[0].answers = |request, answer| {
         let Request::Statements(named) = request else { return };

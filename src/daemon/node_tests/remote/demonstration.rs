@@ -1,5 +1,7 @@
 //! Tests that a demonstration page, whose keys are public, is never exchanged with peers (P6).
 
+use std::assert_matches;
+
 use djdns_api::page::WishChange;
 
 use super::{
@@ -36,7 +38,7 @@ fn a_demonstration_page_is_not_fetched() {
 
     let new = home(12, &clock());
     let adopted = Node::adopt(&new.node, &snapshot);
-    assert!(matches!(adopted, Err(AdoptRefusal::Demonstration)), "{adopted:?}");
+    assert_matches!(adopted, Err(AdoptRefusal::Demonstration));
     assert!(new.node.page(&id).is_none());
 }
 
@@ -54,7 +56,7 @@ fn a_demonstration_page_takes_no_seal_of_a_peer() {
 
     let sealed = FetchedSeal { record: record.encode(), statements: bytes(&[presence]) };
     let followed = home.node.follow(&id, &peer.public(), vec![sealed]);
-    assert!(matches!(followed, Err(HistoryRefusal::NotNow(_))), "{followed:?}");
+    assert_matches!(followed, Err(HistoryRefusal::NotNow(_)));
     assert_eq!(home.page(&id).page().height(), 0);
 }
 

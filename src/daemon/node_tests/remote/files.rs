@@ -1,5 +1,6 @@
 //! Tests of five nodes that exchange incremental bundles. Each node is started for one action, as by a command.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 
 use djdns_api::increment::{IncrementReport, NotSigningReason};
@@ -245,7 +246,7 @@ fn no_file_makes_a_restored_node_sign() {
     for _ in 0..3 {
         club.wait(9 * DAY);
         let report = club.import(proposer, &file).unwrap();
-        assert!(matches!(report.silence, Some(NotSigningReason::Restored)));
+        assert_matches!(report.silence, Some(NotSigningReason::Restored));
 
         let written = IncrementalBundle::decode(&club.export(proposer, 1).0).unwrap();
         assert!(written.messages.votes.is_empty() && written.messages.proposals.is_empty());

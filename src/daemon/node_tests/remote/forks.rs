@@ -1,5 +1,7 @@
 //! Tests of forks by two copies of a node key, and of the operator's decision.
 
+use std::assert_matches;
+
 use crate::{
     handlers::Api, handlers::attestations, handlers::pages::resolve_fork_and_report,
     handlers::proposal_list, handlers::upload::import_and_report,
@@ -283,10 +285,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
         import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
     assert!(failure.message.contains("but you chose"), "{failure}");
     let refused = Replica::adopt(&*home.node, snapshot(other, &id)).unwrap_err();
-    assert!(
-        matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose")),
-        "{refused:?}"
-    );
+    assert_matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose"));
     assert_eq!(home.page(&id).page().height(), 2);
     // A bundle and a snapshot of the chosen history are accepted.
     let again = home.again();
@@ -443,10 +442,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
     assert_eq!((chosen.gone, chosen.page.height), (5, 0));
     for home in [&home, &home.again()] {
         let refused = Replica::adopt(&*home.node, snapshot(left, &id)).unwrap_err();
-        assert!(
-            matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose")),
-            "{refused:?}"
-        );
+        assert_matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose"));
         let failure =
             import_and_report(Api::offline(&home.node), page_log(left), &mut |_, _, _| {})
                 .unwrap_err();

@@ -1,5 +1,7 @@
 //! Tests of pages that need more memory than a node may use.
 
+use std::assert_matches;
+
 use crate::handlers::Api;
 use djdns_api::problem::ProblemArea;
 use djdns_base::limits::TOO_LARGE_MESSAGE;
@@ -105,10 +107,7 @@ fn a_page_stops_growing_at_the_memory_limit() {
 
     wide.host(&id);
     let followed = narrow.node.follow(&id, &from, vec![wide.sealed(&id)]);
-    assert!(
-        matches!(&followed, Err(HistoryRefusal::Here(why)) if why.contains(TOO_LARGE_MESSAGE)),
-        "{followed:?}"
-    );
+    assert_matches!(&followed, Err(HistoryRefusal::Here(why)) if why.contains(TOO_LARGE_MESSAGE));
 
     let again = Home::with_memory(narrow.disk.reboot(KEPT), 12, &wide.clock, max);
     assert_eq!(again.page(&id).contents(), narrow.page(&id).contents());

@@ -1,5 +1,7 @@
 //! Tests of false evidence, seals after a fork, and logs that are false although their checksums are valid.
 
+use std::assert_matches;
+
 use crate::{handlers::Api, handlers::pages::resolve_fork_and_report};
 use djdns_page::{bundle, bundle::SnapshotLanding};
 
@@ -42,7 +44,7 @@ impl Fork {
     fn check_not_followed(&self) {
         let Fork { id, sealer, reader, .. } = self;
         let followed = reader.node.follow(id, &sealer.node.key(), vec![sealer.sealed(id)]);
-        assert!(matches!(followed, Err(HistoryRefusal::NotNow(_))), "{followed:?}");
+        assert_matches!(followed, Err(HistoryRefusal::NotNow(_)));
         assert_eq!(reader.page(id).page().height() + 1, sealer.page(id).page().height());
     }
 }
@@ -75,7 +77,7 @@ fn evidence_needs_the_contents_of_its_seal() {
     let fork = Fork::new();
     let mut changed = fork.rival.clone();
     changed.contents.ballots.pop().unwrap();
-    assert!(matches!(fork.send_evidence(&changed), Verdict::Fault(_)));
+    assert_matches!(fork.send_evidence(&changed), Verdict::Fault(_));
     assert_eq!(fork.reader.node.forked_at(&fork.id), None);
     assert_eq!(fork.send_evidence(&fork.rival), Verdict::New);
 }

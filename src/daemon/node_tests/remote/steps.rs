@@ -1,5 +1,7 @@
 //! Tests of every way to receive a seal: followed, imported, or by a snapshot.
 
+use std::assert_matches;
+
 use crate::{
     handlers::Api, handlers::attestations, handlers::proposal_list,
     handlers::upload::import_and_report,
@@ -221,7 +223,7 @@ fn a_skipped_height_has_no_fork() {
     let mut forged = record;
     forged.seal.time += 1;
     forged.certificate.commits.clear();
-    assert!(matches!(node.forks(&id, &from, vec![forged])[..], [Verdict::NotNow(_)]));
+    assert_matches!(node.forks(&id, &from, vec![forged])[..], [Verdict::NotNow(_)]);
     assert_eq!(node.forked_at(&id), None);
     // A peer at a height that was jumped over has no other history.
     let mut network = TestNetwork::new(

@@ -1,5 +1,7 @@
 //! Tests of seals among five laptops, of which only two are on at a time. Both are shut down after each meeting.
 
+use std::assert_matches;
+
 use djdns_governance::{
     attest::Attestation,
     history::Outcome,
@@ -227,10 +229,7 @@ fn a_lost_proposer_costs_a_week() {
     tours(&mut friends, 1);
     let awaited = friends.homes[left[0]].again().node.seal_progress(&friends.id).unwrap().awaited;
     let node = Some(friends.homes[lost].node.key().raw());
-    assert!(
-        matches!(awaited, AwaitedEvent::Proposal { node: awaited, .. } if awaited == node),
-        "{awaited:?}"
-    );
+    assert_matches!(awaited, AwaitedEvent::Proposal { node: awaited, .. } if awaited == node);
     friends.wait(3600);
     tours(&mut friends, 4);
     assert!(

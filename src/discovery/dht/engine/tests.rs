@@ -1,5 +1,7 @@
 //! Engines that exchange datagrams in memory.
 
+use std::assert_matches;
+
 use djdns_base::{key::SecretKey, limits::DHT_PORT, util::octets};
 
 use super::*;
@@ -184,7 +186,7 @@ fn a_response_from_another_address_is_ignored() {
     engine.on_datagram(&reply, address(2), Tick(1));
     assert!(engine.advance(Tick(1)).is_empty());
     engine.on_datagram(&reply, address(1), Tick(2));
-    assert!(matches!(engine.advance(Tick(2))[..], [DhtOutput::Response(..), DhtOutput::Done(..)]));
+    assert_matches!(engine.advance(Tick(2))[..], [DhtOutput::Response(..), DhtOutput::Done(..)]);
 }
 
 /// D3 refuses: private addresses that a public node names, and the public DHT without permission.

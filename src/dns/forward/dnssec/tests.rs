@@ -1,5 +1,7 @@
 //! Verifies small zones that are signed here. `tests/suites/dnssec` compares whole hierarchies with Unbound.
 
+use std::assert_matches;
+
 use data_encoding::BASE32_DNSSEC;
 use djdns_base::time::Timestamp;
 use ed25519_dalek::{Signer, SigningKey};
@@ -488,10 +490,10 @@ fn deepest_anchor_or_exemption_counts() {
         settings.find_closest_trust_setting(&path("www.corp.org")),
         (1, &DomainTrust::Exempt)
     );
-    assert!(matches!(
+    assert_matches!(
         settings.find_closest_trust_setting(&path("www.in.corp.org")),
         (1, DomainTrust::Anchor(_))
-    ));
+    );
 }
 
 #[test]

@@ -151,6 +151,8 @@ fn from_h2_error(error: &h2::Error) -> Trouble {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -171,9 +173,9 @@ mod tests {
         };
         assert!(response(200, "application/dns-message").is_ok());
         assert!(response(200, "Application/DNS-message; charset=x").is_ok());
-        assert!(matches!(response(200, "text/html"), Err(Trouble::ContentType(_))));
-        assert!(matches!(response(302, DNS_MESSAGE_CONTENT_TYPE), Err(Trouble::Status(302))));
-        assert!(matches!(response(502, "text/html"), Err(Trouble::ServerStatus(502))));
+        assert_matches!(response(200, "text/html"), Err(Trouble::ContentType(_)));
+        assert_matches!(response(302, DNS_MESSAGE_CONTENT_TYPE), Err(Trouble::Status(302)));
+        assert_matches!(response(502, "text/html"), Err(Trouble::ServerStatus(502)));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Agents of several nodes, with nodes between them that are off, or that cheat (A1 to A6).
 
+use std::assert_matches;
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_base::{
@@ -376,7 +377,7 @@ fn only_the_node_of_an_agent_fetches_its_messages() {
     assert_eq!(honest.messages.len(), 1);
     let verdicts = world.answer(&key(1), &key(1), &Request::Deliver(honest.messages));
     let verdicts: Vec<Verdict> = codec::decode(&verdicts, 1 << 20).unwrap();
-    assert!(matches!(verdicts[..], [Verdict::Refused(_)]), "{verdicts:?}");
+    assert_matches!(verdicts[..], [Verdict::Refused(_)]);
 }
 
 /// A2 refuses: a message whose receiver, time or content was changed on the way.
@@ -410,7 +411,7 @@ fn a_changed_message_does_not_open() {
         changed.push(message);
     }
     for message in changed {
-        assert!(matches!(deliver(&message), Verdict::Refused(_)), "{message:?}");
+        assert_matches!(deliver(&message), Verdict::Refused(_), "{message:?}");
     }
     assert_eq!([deliver(&sent), deliver(&sent)], [Verdict::Taken, Verdict::Taken]);
     assert_eq!(world.texts(2, &ben), ["hello"], "the same message again is the same message");

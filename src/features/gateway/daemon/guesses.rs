@@ -70,6 +70,8 @@ impl PasswordRateLimiter {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use djdns_base::{key::SecretKey, time::Timestamp};
 
     use super::*;
@@ -85,11 +87,11 @@ mod tests {
             };
             guesses.try_sign_in([192, 0, 2, address].into(), &search, Tick(now))
         };
-        assert!(matches!(attempt(1, Some(1), 0), SignInResult::Accepted(_)));
+        assert_matches!(attempt(1, Some(1), 0), SignInResult::Accepted(_));
         assert_eq!((0..100).filter(|_| attempt(1, None, 0) == SignInResult::Wrong).count(), 20);
         assert_eq!(attempt(1, Some(2), 1000), SignInResult::Wait(Duration::from_secs(4)));
-        assert!(matches!(attempt(1, Some(1), 1000), SignInResult::Accepted(_)));
-        assert!(matches!(attempt(2, Some(2), 1000), SignInResult::Accepted(_)));
-        assert!(matches!(attempt(1, Some(2), 5000), SignInResult::Accepted(_)));
+        assert_matches!(attempt(1, Some(1), 1000), SignInResult::Accepted(_));
+        assert_matches!(attempt(2, Some(2), 1000), SignInResult::Accepted(_));
+        assert_matches!(attempt(1, Some(2), 5000), SignInResult::Accepted(_));
     }
 }

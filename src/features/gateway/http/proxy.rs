@@ -418,6 +418,8 @@ impl ProxyError {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use futures_util::stream;
     use http_body_util::StreamBody;
     use tokio::time::Instant;
@@ -447,6 +449,6 @@ mod tests {
             stream::repeat_with(|| Ok::<_, BodyError>(Frame::data(Bytes::from_static(&[0; 4096]))));
         let request = Request::post("/").body(StreamBody::new(upload).boxed_unsync()).unwrap();
         let error = exchange_on_new_stream(Box::new(gateway), request).await.err().unwrap();
-        assert!(matches!(error, ProxyError::Timeout), "{error:?}");
+        assert_matches!(error, ProxyError::Timeout);
     }
 }

@@ -1,5 +1,7 @@
 //! Tests of certificate chains: a peer at any height can check them, and forged ones fail.
 
+use std::assert_matches;
+
 use super::*;
 use crate::chain::certificate_chain::{CertificateChain, climb};
 
@@ -62,10 +64,10 @@ fn a_broken_ladder_is_not_climbed() {
     }
     let other = Story::with_people(5);
     let other = &other.pages[0];
-    assert!(matches!(climb(other, &proofs), Err(ChainRefusal::OtherPage(_))));
+    assert_matches!(climb(other, &proofs), Err(ChainRefusal::OtherPage(_)));
     let mut signed_by_few = proofs.clone();
     signed_by_few.last_mut().unwrap().certificate.commits.truncate(1);
-    assert!(matches!(climb(genesis, &signed_by_few), Err(ChainRefusal::Certificate(_))));
+    assert_matches!(climb(genesis, &signed_by_few), Err(ChainRefusal::Certificate(_)));
 }
 
 /// T1: a copy that took over a snapshot has a chain that others can check too.

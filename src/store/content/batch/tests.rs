@@ -1,5 +1,6 @@
 //! Tests of batches, with a crash at every step.
 
+use std::assert_matches;
 use std::fs;
 
 use djdns_content::tree::Digester;
@@ -99,7 +100,7 @@ fn a_full_disk_leaves_no_trees_behind() {
     let (disk, moves, _) = written(FakeDisk::new());
     disk.set_space(Some(disk.used() + moves[0].tree.len() + 1));
     let settled = move_into_place(&disk, Path::new("/content"), &moves);
-    assert!(matches!(settled, Err(ContentError::DiskFull)), "{settled:?}");
+    assert_matches!(settled, Err(ContentError::DiskFull));
     assert_eq!(disk.list(Path::new("/content")).unwrap(), ["new-1", "new-2"]);
     assert!(!disk.operations().iter().any(|done| matches!(done, Operation::Rename(..))));
 }
@@ -119,7 +120,7 @@ fn files_are_listed_only_after_their_commit() {
     let two = stage(&store, &mut batch, 3, &[2; 100]).unwrap();
     assert!(store.get(&one).is_none());
     let third = stage(&store, &mut batch, 4, &[3; 100]);
-    assert!(matches!(third, Err(ContentError::NoRoom { wanted: 100, held: 200, .. })), "{third:?}");
+    assert_matches!(third, Err(ContentError::NoRoom { wanted: 100, held: 200, .. }));
     assert_eq!(leftovers(&store), 0);
     let store = ContentStore::open(dir.path(), 250, 0).unwrap();
     assert!([one, two].iter().all(|content| store.verify(content, &mut |_| {}).unwrap()));

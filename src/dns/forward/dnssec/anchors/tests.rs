@@ -1,5 +1,7 @@
 //! Reads one trust anchor in every format, and files that are refused.
 
+use std::assert_matches;
+
 use data_encoding::HEXUPPER;
 
 use super::*;
@@ -57,7 +59,7 @@ fn pending_and_revoked_keys_are_not_trusted() {
     for state in ["2 [  VALID  ]", "3 [ MISSING ]"] {
         assert_eq!(parse_anchors(&format!("{untrusted}{}", line(257, KEY, state))), Ok(example()));
     }
-    assert!(matches!(parse_anchors(&untrusted), Err(AnchorError::NoUsableKey(_))));
+    assert_matches!(parse_anchors(&untrusted), Err(AnchorError::NoUsableKey(_)));
 }
 
 #[test]

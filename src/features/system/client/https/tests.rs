@@ -1,5 +1,6 @@
 //! Tests on temporary directories with the files of real machines.
 
+use std::assert_matches;
 use std::fs;
 
 use djdns_client::Options;
@@ -64,12 +65,9 @@ fn labels_are_added_and_removed_one_by_one() {
     let before = picture(path);
     fixture.on("OurClub").unwrap();
     let one = picture(path);
-    assert!(matches!(fixture.on("ourclub"), Ok(SystemChange::HttpsEnabled { already: true, .. })));
+    assert_matches!(fixture.on("ourclub"), Ok(SystemChange::HttpsEnabled { already: true, .. }));
     let secret: Vec<&String> = one.values().filter(|file| file.contains("PRIVATE KEY")).collect();
-    assert!(
-        matches!(secret[..], [key] if key.starts_with("100600 ")),
-        "one key, the intermediate's"
-    );
+    assert_matches!(secret[..], [key] if key.starts_with("100600 "), "one key, the intermediate's");
     fixture.on("choir").unwrap();
     assert_eq!(fixture.json(CHROMIUM)["CACertificates"].as_array().unwrap().len(), 2);
     let ours = |label| format!("/etc/firefox/policies/djdns-{label}.crt");

@@ -1,5 +1,6 @@
 //! The actions on a directory with the files of macOS.
 
+use std::assert_matches;
 use std::{collections::BTreeMap, fs};
 
 use djdns_client::Options;
@@ -180,7 +181,7 @@ fn an_interrupted_enable_is_finished_or_undone() {
 fn an_update_replaces_the_copy_or_rolls_back() {
     let mac = Mac::installed();
     let copy = "/Library/djdns-service/djdns";
-    assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: true, .. })));
+    assert_matches!(mac.enable(), Ok(SystemChange::Enabled { already: true, .. }));
     fs::write(mac.dir.path().join("djdns"), "version 2").unwrap();
     let before = mac.tree();
     let (previous, record, steps) = prepare_enable_steps(
@@ -198,7 +199,7 @@ fn an_update_replaces_the_copy_or_rolls_back() {
         RollbackOutcome::RunsAsBefore
     );
     assert_eq!(mac.tree(), before);
-    assert!(matches!(mac.enable(), Ok(SystemChange::Enabled { already: false, .. })));
+    assert_matches!(mac.enable(), Ok(SystemChange::Enabled { already: false, .. }));
     assert_eq!(mac.text(copy), "version 2");
 }
 
