@@ -4,7 +4,7 @@ copy, and derives the daily costs of docs/internals/benchmarks.md.
 
     benches/light.py                     a page of 1,000,000 names
     NAMES=10000000 benches/light.py      ten million
-    SERVER=../djdns-0.9 benches/light.py another program, such as a released one, is the peer
+    SERVER=../djdns-0.10 benches/light.py another program, such as a released one, is the peer
 
 DJDNS is the measured program. The peer has a root page with 1000 links, one of them to the page `bench`. The measured
 node trusts the root, and a query brings `bench`. Below 2,000,000 names `page follow --light` chooses the light copy;
@@ -91,8 +91,7 @@ class Node(nodes.Node):
 
     def serve(self, *options):
         ports = ["--dns", f"127.0.0.1:{self.port}", "--listen", f"127.0.0.1:{self.port + 1}", "--http", "off"]
-        # The peer of version 0.9 has the second target.
-        log = "info,djdns_peers::engine_request=trace,djdns::peers::engine_request=trace"
+        log = "info,djdns_peers::engine_request=trace"
         self.start(*ports, "--upstream", "127.0.0.1:9", *options, env={"DJDNS_LOG": log})
         self.wait_for(lambda: self.query("localhost") == "127.0.0.1", "the daemon")
 

@@ -45,7 +45,7 @@ pub enum Kind {
     Card = 15,
     /// A message of an agent to another one, sealed on its way (A2). It belongs to no page.
     Message = 16,
-    /// A petition that is one of more than 16 in a request (G13). A node of 0.9 would take it for a whole request.
+    /// A petition that is one of more than 16 in a request (G13).
     LargePart = 17,
 }
 

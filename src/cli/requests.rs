@@ -19,7 +19,6 @@ use djdns_client::{
     Id, Petition, PetitionList, PetitionState, ProposalState, Result, SignOptions,
     moderation::RequestFilter, propose::entry, review::ReviewsById, signing, signing::KeyNames,
 };
-use djdns_governance::petition::request::PARTS_MAX;
 use djdns_os::clock;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -338,9 +337,6 @@ fn describe_outcome(petition: &Petition, known: &KeyNames) -> Option<String> {
         (PetitionState::OnItsWay, ..) => {
             Some("no node of the page has responded yet. The daemon keeps trying".to_owned())
         }
-        (PetitionState::NotTaken, ..) if petition.parts.len() > PARTS_MAX => Some(format!(
-            "only a member's machine with version 0.10 or later takes more than {PARTS_MAX} names. The daemon keeps trying"
-        )),
         (PetitionState::Expired, ..) => {
             Some("no participant decided in time. Send the request again".to_owned())
         }

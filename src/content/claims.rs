@@ -27,7 +27,7 @@ pub enum FileClaim {
     Pinned = 3,
     /// The node will not take a copy, because its user removed the file.
     Declined = 4,
-    /// The node has the file, and does not say for how long. It runs another version.
+    /// The node has the file, and does not say for how long. It runs a later version.
     Unspecified = 5,
 }
 

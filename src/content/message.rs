@@ -1,7 +1,7 @@
 //! Requests for content between peers, and their answers (C3).
 //!
-//! Their tags are in the table of `base::wire::request_kind`. A node that does not know them says so, and is not asked
-//! again on this connection. Pieces travel without an encoding of their own: they are long, and proved by the tree.
+//! Their tags are in the table of `base::wire::request_kind`. Pieces travel without an encoding of their own: they are
+//! long, and proved by the tree.
 
 use djdns_base::{id::Id, limits::REQUEST_BYTES_MAX};
 use djdns_page::{codec, codec::tagged, entry::Rdata};
@@ -62,7 +62,7 @@ tagged! {
         15 => Piece(PieceOf),
 /// Which contents of a page the node has whole: an [`Inventory`].
         16 => Inventory(InventoryOf),
-/// Some blocks of a piece: a [`PieceAnswer`]. A node of 0.9 does not know it.
+/// Some blocks of a piece: a [`PieceAnswer`].
         48 => Blocks(BlocksOf),
     }
 }

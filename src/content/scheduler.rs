@@ -102,8 +102,6 @@ pub enum Outcome {
     Later(Duration),
     /// The peer is sending the piece to another host.
     Elsewhere,
-    /// The peer sends only whole pieces.
-    Unsupported,
     /// No response, or none that can be read.
     Failed,
     /// The bytes could not be stored.
@@ -191,7 +189,6 @@ struct Want {
 #[derive(Debug, Default)]
 struct Peer {
     line: Line,
-    sends_only_pieces: bool,
     rests_until: Tick,
     benched_until: Tick,
     /// Until then its line stays free for what a person will ask for next.
@@ -396,7 +393,6 @@ impl Scheduler {
             Outcome::Elsewhere => {
                 content.deferred.insert((key, range.piece), now + RETRY_DELAY);
             }
-            Outcome::Unsupported => peer.sends_only_pieces = true,
             Outcome::Failed => {
                 (peer.rests_until, peer.benched_until) = (now + RETRY_DELAY, now + BENCH_TIME);
             }

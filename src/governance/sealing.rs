@@ -324,7 +324,7 @@ impl Governance {
         match self.find_disputed_registers(contents, &|_| None).first() {
             Some(Register::Entry(owner)) => Err(SealRefusal::Register(format!("`{owner}`"))),
             Some(Register::Roster) => Err(SealRefusal::Register("the participants".to_owned())),
-            // S4 forbids such a statement in a new seal, and nodes of 0.9 prevote by the same rule.
+            // S4 forbids such a statement in a new seal, and other nodes prevote by the same rule.
             None => {
                 needless.map_or(Ok(()), |id| Err(SealRefusal::Statement(id, Refusal::Outranked)))
             }

@@ -91,7 +91,9 @@ pub enum ConnectError {
         .time.as_secs()
     )]
     TimedOut { address: SocketAddr, time: Duration },
-    #[error("{0} speaks QUIC, but not djdns/1")]
+    #[error(
+        "{0} speaks QUIC, but not djdns/2: it is another program, or a djdns that needs an update"
+    )]
     OtherProtocol(SocketAddr),
     #[error("{0} speaks only other versions of QUIC")]
     OtherVersion(SocketAddr),

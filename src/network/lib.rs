@@ -352,11 +352,6 @@ impl Network {
         })
     }
 
-    /// Whether a node is connected, and reads masked messages (N21).
-    pub fn reads_masks(&self, key: &PublicKey) -> bool {
-        self.0.table.get(key).is_some_and(|live| tls::has_masks(&live.connection))
-    }
-
     /// Closes the connection with a node, and sends it the reason.
     pub fn close(&self, key: &PublicKey, why: &str) {
         if let Some(live) = self.0.table.get(key) {

@@ -98,8 +98,7 @@ pub(crate) const NETWORK_REQUESTS_OVERDRAWN_MAX: u64 = 512;
 /// Requests sent to a peer in a second, and in a burst: fewer than it answers.
 pub const NETWORK_ASK_RATE: u32 = 192;
 pub const NETWORK_ASK_BURST: u32 = 384;
-/// Unknown requests of a peer after which it is disconnected (choice: a newer version may know more
-/// requests, and notices).
+/// Unknown requests of a peer after which it is disconnected (choice: a newer version may try a few).
 pub(crate) const NETWORK_NOT_UNDERSTOOD_MAX: u32 = 16;
 /// Requests processed at a time: of one peer and of all (choice: they read the disk).
 pub const NETWORK_WORKED_ON_PER_PEER_MAX: usize = 4;

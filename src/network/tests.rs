@@ -113,7 +113,7 @@ async fn failed_connections_report_their_cause() {
     check(full.address(), None, "accepts no more connections for now").await;
     check(shy.address(), None, "does not accept connections").await;
     check(silent.local_addr().unwrap(), None, "no response from").await;
-    check(web.local_addr().unwrap(), None, "speaks QUIC, but not djdns/1").await;
+    check(web.local_addr().unwrap(), None, "speaks QUIC, but not djdns/2").await;
     check(hostile::other_version().await, None, "speaks only other versions of QUIC").await;
     check("[::1]:1".parse().unwrap(), None, "has no listen address of that IP version").await;
     let error = alice.network.connect(&[], None).await.unwrap_err();

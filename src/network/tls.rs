@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use djdns_base::key::{KeyRefusal, PublicKey, RawKey, SecretKey};
 use djdns_os::crypto_provider::crypto_provider;
-use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
+use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError,
     PeerIncompatible, SignatureScheme,
@@ -30,8 +30,6 @@ use rustls::{
 
 /// The protocol's name in the handshake (RFC 7301, N1).
 pub(crate) const ALPN: &[u8] = b"djdns/2";
-/// The same protocol without masks, as nodes of 0.9 speak it (N21).
-pub(crate) const ALPN_WITHOUT_MASKS: &[u8] = b"djdns/1";
 
 /// A host name for APIs that require one. It is not sent.
 pub const SERVER_NAME: &str = "djdns";
@@ -74,14 +72,11 @@ pub enum CryptoError {
 
 impl PeerTlsConfigs {
     pub(super) fn new(key: &SecretKey) -> Result<PeerTlsConfigs, CryptoError> {
-        PeerTlsConfigs::with_protocols(key, &[ALPN, ALPN_WITHOUT_MASKS])
+        PeerTlsConfigs::with_protocol(key, ALPN)
     }
 
-    /// The first of the protocols that the other side has too is used.
-    pub fn with_protocols(
-        key: &SecretKey,
-        protocols: &[&[u8]],
-    ) -> Result<PeerTlsConfigs, CryptoError> {
+    /// The configurations for the protocol with this name in the handshake.
+    pub fn with_protocol(key: &SecretKey, protocol: &[u8]) -> Result<PeerTlsConfigs, CryptoError> {
         let provider = Arc::new(crypto_provider());
         let verifier = Arc::new(NodeKeyVerifier(provider.clone()));
         let certificate = build_self_signed_certificate(key)?;
@@ -91,7 +86,7 @@ impl PeerTlsConfigs {
             .dangerous()
             .with_custom_certificate_verifier(verifier.clone())
             .with_client_auth_cert(vec![certificate.clone()], pkcs8())?;
-        client.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
+        client.alpn_protocols = vec![protocol.to_vec()];
         client.enable_sni = false;
         client.resumption = Resumption::disabled();
         let mut server = rustls::ServerConfig::builder_with_provider(provider)
@@ -146,12 +141,6 @@ pub fn authenticated_peer_key(
     let certificates =
         identity_of_peer.and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());
     identity(&certificates.unwrap_or_default())
-}
-
-/// Whether both sides of a connection have agreed on the protocol with masks (N21).
-pub(super) fn has_masks(connection: &quinn::Connection) -> bool {
-    let data = connection.handshake_data().and_then(|any| any.downcast::<HandshakeData>().ok());
-    data.is_some_and(|data| data.protocol.as_deref() == Some(ALPN))
 }
 
 /// Accepts every peer that proves to own the key in its certificate.

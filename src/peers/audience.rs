@@ -6,13 +6,9 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_os::{random, runtime::spawn_blocking};
 use djdns_sync::{Direction, message::Request};
 
-use super::{PeersContext, ability::RequestFamily, hooks};
+use super::{PeersContext, hooks};
 
 impl PeersContext {
-    pub(super) fn reads_masks(&self, peer: &PublicKey) -> bool {
-        self.network().is_some_and(|network| network.reads_masks(peer))
-    }
-
     /// Whether a peer knows one of these pages, or can read its link.
     pub fn may_know_any(&self, peer: &PublicKey, pages: &[Id]) -> bool {
         let handed = self.handed.load();
@@ -29,15 +25,13 @@ impl PeersContext {
         if self.may_know_any(peer, &[page]) {
             return true;
         }
-        let Some(network) = self.network().filter(|network| network.reads_masks(peer)) else {
-            return false;
-        };
 
         let direction = Direction { sender: self.node.key(), receiver: *peer };
         let masked = direction.mask_pages(&[page], u64::from_be_bytes(random::bytes()));
         let request = Request::MaskedStandings(masked);
-        let response = network.ask(peer, request.encode(), request.answer_bytes_max(), time_limit);
-        let standings = response.await.ok().and_then(|bytes| request.read_standings(&bytes).ok());
+        let response =
+            self.ask_peer(peer, request.encode(), request.answer_bytes_max(), time_limit);
+        let standings = response.await.and_then(|bytes| request.read_standings(&bytes).ok());
         standings.is_some_and(|standings| standings.iter().any(|standing| standing.page == page))
     }
 
@@ -56,7 +50,7 @@ impl PeersContext {
 
     /// The connected peers that may be asked for a file that these pages list.
     pub fn content_peers(&self, listing: &[Id]) -> Vec<PublicKey> {
-        let mut peers = self.peers_supporting(RequestFamily::Content);
+        let mut peers = self.connected_keys();
         peers.retain(|peer| self.may_request_content(peer, listing));
         peers
     }

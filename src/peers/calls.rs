@@ -11,7 +11,7 @@ use djdns_sync::{
 };
 use tokio::time::sleep;
 
-use super::{PeersContext, ability::RequestFamily, web};
+use super::{PeersContext, web};
 
 /// The shortest pause between observations, after an event (choice).
 const OBSERVATION_PAUSE_MIN: Duration = Duration::from_millis(250);
@@ -86,18 +86,8 @@ pub(super) async fn resolve_peer_name(shared: Arc<PeersContext>, name: Name, por
 pub(super) async fn send_report(shared: Arc<PeersContext>, peer: PublicKey, report: Vec<u8>) {
     let accepted = codec::encode(&true);
     for _ in 0..SourceReport::ATTEMPTS {
-        let response = shared
-            .request_if_supported(
-                &peer,
-                RequestFamily::Reports,
-                report.clone(),
-                accepted.len(),
-                ASK_PATIENCE,
-            )
-            .await;
-        if response.as_ref() == Some(&accepted)
-            || !shared.peers_supporting(RequestFamily::Reports).contains(&peer)
-        {
+        let response = shared.ask_peer(&peer, report.clone(), accepted.len(), ASK_PATIENCE).await;
+        if response.as_ref() == Some(&accepted) || !shared.is_connected_with(&peer) {
             return;
         }
         sleep(UNTOLD_AGAIN).await;

@@ -73,7 +73,6 @@ impl ConnectionHandler for PeerConnectionHandler {
         self.0.queue.push_input(Input::Left { peer: *key });
 
         self.0.dht.wake();
-        self.0.abilities.forget_peer(key);
         // A copy here may be spare only because this peer has the file too.
         self.0.transfers.copies.notify_one();
         self.0.web.on_peer_disconnected(key);

@@ -27,7 +27,7 @@ impl PeersService {
     /// # Errors
     /// A [`Failure`] that says why the peer cannot be reached.
     pub fn connect(&self, to: &Contact) -> Result<ConnectReport, Failure> {
-        let before = self.connected_keys();
+        let before = self.shared.connected_keys();
         self.connect_any(self.shared.resolve_dial_targets(to)?, &before)
     }
 
@@ -41,12 +41,10 @@ impl PeersService {
         }
         let seen = lock(&self.shared.sightings).addresses_for_key(key);
         let addresses = seen.unwrap_or_else(|| self.known_addresses(key));
-        self.connect_any(vec![DialTarget { addresses, key: Some(*key) }], &self.connected_keys())
-    }
-
-    pub(super) fn connected_keys(&self) -> Vec<PublicKey> {
-        let peers = self.shared.connected_peers();
-        peers.iter().map(|peer| peer.key).collect()
+        self.connect_any(
+            vec![DialTarget { addresses, key: Some(*key) }],
+            &self.shared.connected_keys(),
+        )
     }
 
     /// Connects to the first of these nodes that can be reached. `before`: the peers that were connected.

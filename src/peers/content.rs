@@ -48,7 +48,7 @@ use self::{
     arrivals::{PieceSink, SinkOutcome},
     scheduling::{PieceDownload, SCHEDULER_INTERVAL},
 };
-use super::{PeersContext, PeersService, ability::RequestFamily, lock};
+use super::{PeersContext, PeersService, lock};
 use crate::limits::*;
 
 /// Pieces whose blocks are hashed and kept for peers (choice: 8 MiB, for as many slow peers).
@@ -422,6 +422,6 @@ impl PeersContext {
     ) -> Option<Vec<u8>> {
         let bytes = request.encode();
         let most = request.answer_bytes_max();
-        self.request_if_supported(peer, RequestFamily::Content, bytes, most, CONTENT_PATIENCE).await
+        self.ask_peer(peer, bytes, most, CONTENT_PATIENCE).await
     }
 }

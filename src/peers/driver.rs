@@ -200,12 +200,6 @@ impl SyncDriver {
     }
 
     fn handle_input(&mut self, input: Input) {
-        if let Input::Joined { peer, .. } = &input
-            && !self.shared.reads_masks(peer)
-        {
-            self.engine.expect_peer_without_masks(*peer);
-        }
-
         let outputs = self.engine.handle(current_moment(), input, &*self.shared.node);
         if self.shared.handed.load().audience().take_growth() {
             self.shared.transfers.sources.send_replace(());

@@ -17,7 +17,7 @@ use djdns_sync::{
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
-use super::{PeersContext, PeersService, ability::RequestFamily, lock};
+use super::{PeersContext, PeersService, lock};
 use crate::limits::PEERS_LOOK_PATIENCE;
 
 /// The pause between two rounds of requests that commands cause (choice: one command asks several times).
@@ -223,14 +223,7 @@ impl PeersContext {
     }
 
     async fn request_endorsements(&self, peer: PublicKey, request: EndorsementsRequest) {
-        let family = RequestFamily::Endorsements;
-        let asked = self.request_if_supported(
-            &peer,
-            family,
-            request.encode(),
-            RESPONSE_BYTES_MAX,
-            ASK_PATIENCE,
-        );
+        let asked = self.ask_peer(&peer, request.encode(), RESPONSE_BYTES_MAX, ASK_PATIENCE);
         let Some(response) = asked.await else { return };
 
         let node = self.node.clone();

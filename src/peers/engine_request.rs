@@ -2,11 +2,7 @@
 
 use std::{sync::Mutex, time::Duration};
 
-use djdns_base::{
-    key::PublicKey,
-    util::mutex::lock,
-    wire::{ResponseProgress, request_kind::RequestKind},
-};
+use djdns_base::{key::PublicKey, util::mutex::lock, wire::ResponseProgress};
 use djdns_network::{AskError, Network, ProgressCallback};
 use djdns_os::clock;
 use djdns_sync::{
@@ -14,7 +10,7 @@ use djdns_sync::{
 };
 use tokio::{sync::oneshot, time::sleep};
 
-use super::{PeersContext, ability::RequestFamily, queue::EngineJob};
+use super::{PeersContext, queue::EngineJob};
 use crate::limits::REQUEST_PROGRESS_INTERVAL;
 
 /// An [`Output::SendRequest`](djdns_sync::Output::SendRequest), with the request that is tried first.
@@ -80,22 +76,10 @@ impl EngineRequest {
     ) -> Option<EngineJob> {
         let request = self.small_page.take()?;
         let peer = self.peer;
-        let family = match RequestKind::from_request(&request)? {
-            RequestKind::Proofs => RequestFamily::Proofs,
-            _ => RequestFamily::SmallPages,
-        };
         let bytes_max = SMALL_PAGE_RESPONSE_BYTES_MAX;
         let response = shared
-            .request_if_supported_with_progress(
-                &peer,
-                family,
-                request,
-                bytes_max,
-                ASK_PATIENCE,
-                on_progress,
-            )
-            .await
-            .ok()?;
+            .ask_peer_with_progress(&peer, request, bytes_max, ASK_PATIENCE, on_progress)
+            .await?;
 
         (!response.is_empty()).then_some(EngineJob::SmallPage(self.ask, response))
     }

@@ -25,7 +25,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{PeersContext, ability::RequestFamily, lock, reachability::as_public_ipv4};
+use super::{PeersContext, lock, reachability::as_public_ipv4};
 use crate::limits::*;
 
 /// How long an introduction waits for the sync engine (choice: it holds a worker that requests for pages need).
@@ -161,10 +161,8 @@ impl PeersContext {
 
     /// The peers that may make introductions. A relayed peer does not see the address of this node.
     fn directly_connected_peers(&self) -> Vec<PublicKey> {
-        let peers = self.connected_peers();
-        let mut able = self.peers_supporting(RequestFamily::Meeting);
-        able.retain(|key| peers.iter().any(|look| look.key == *key && !look.is_relayed()));
-        able
+        let peers = self.connected_peers().into_iter();
+        peers.filter(|look| !look.is_relayed()).map(|look| look.key).collect()
     }
 
     /// Asks the neighbours for a node, and calls it. `may_relay`: a relay is tried after the first failure.
@@ -217,11 +215,8 @@ impl PeersContext {
         neighbour: &PublicKey,
         request: Vec<u8>,
     ) -> Option<(PeerLook, IntroducedNode)> {
-        let family = RequestFamily::Meeting;
         let time_limit = INTRODUCTION_PATIENCE;
-        let answer = self
-            .request_if_supported(neighbour, family, request, ANSWER_BYTES_MAX, time_limit)
-            .await?;
+        let answer = self.ask_peer(neighbour, request, ANSWER_BYTES_MAX, time_limit).await?;
         let found = IntroducedNode::decode_response(&answer)?;
         Some((self.find_direct_peer_matching(|look| look.key == *neighbour)?, found))
     }
@@ -314,12 +309,11 @@ impl PeersContext {
         if !lock(&self.introductions.made).try_acquire(asking, 0, clock::monotonic_now()) {
             return None;
         }
-        let able = self.peers_supporting(RequestFamily::Meeting);
         let exact = self.find_direct_peer_matching(|look| {
             who.matches(&look.key, look.address) && look.key != *asking
         });
         let wanted = exact.or_else(|| self.only_peer_at_public_ip(who));
-        let wanted = wanted.filter(|look| look.key != *asking && able.contains(&look.key))?;
+        let wanted = wanted.filter(|look| look.key != *asking)?;
         let asking = self.find_direct_peer_matching(|look| look.key == *asking)?;
         let is_liar = |look: &PeerLook| lock(&self.liars).contains(&look.key);
         if is_liar(&wanted) || is_liar(&asking) {
@@ -330,9 +324,8 @@ impl PeersContext {
         let to = wanted.key;
         let call = IntroductionRequest::Call(asking).encode();
         self.runtime.spawn(async move {
-            let family = RequestFamily::Meeting;
             let time_limit = INTRODUCTION_PATIENCE;
-            shared.request_if_supported(&to, family, call, ANSWER_BYTES_MAX, time_limit).await
+            shared.ask_peer(&to, call, ANSWER_BYTES_MAX, time_limit).await
         });
         Some(wanted)
     }

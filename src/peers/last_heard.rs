@@ -10,7 +10,7 @@ use djdns_sync::{
 };
 use tokio::time::sleep;
 
-use super::{PeersContext, ability::RequestFamily};
+use super::PeersContext;
 use crate::limits::*;
 
 /// Asks the connected peers at long intervals. New peers are asked when they connect.
@@ -18,7 +18,7 @@ pub(super) async fn poll_last_seen_periodically(shared: Weak<PeersContext>) {
     loop {
         sleep(LAST_SEEN_REQUEST_INTERVAL).await;
         let Some(shared) = shared.upgrade() else { return };
-        for peer in shared.peers_supporting(RequestFamily::LastHeard) {
+        for peer in shared.connected_keys() {
             shared.request_last_seen(peer).await;
             shared.request_light_copy_endorsements(peer).await;
         }
@@ -37,15 +37,8 @@ impl PeersContext {
         let shared = self.clone();
         let requests = spawn_blocking(move || shared.build_last_seen_requests(peer)).await;
         for request in requests.unwrap_or_default() {
-            let family = RequestFamily::LastHeard;
             let bytes = request.encode();
-            let asked = self.request_if_supported(
-                &peer,
-                family,
-                bytes,
-                RESPONSE_BYTES_MAX,
-                INTRODUCTION_PATIENCE,
-            );
+            let asked = self.ask_peer(&peer, bytes, RESPONSE_BYTES_MAX, INTRODUCTION_PATIENCE);
             let Some(response) = asked.await else { return };
             let node = self.node.clone();
             // Fails only while the daemon stops.

@@ -42,7 +42,6 @@ use tokio::sync::Notify;
 
 use crate::limits::*;
 
-pub mod ability;
 mod address_evidence;
 mod audience;
 mod call_pauses;
@@ -88,6 +87,7 @@ mod reachability;
 mod refused_sends;
 mod relay;
 mod report;
+mod requests;
 mod retention;
 mod routes;
 mod search_log;
@@ -158,7 +158,6 @@ pub struct PeersContext {
     liars: Mutex<BTreeSet<PublicKey>>,
     pub transfers: OpaqueBox<content::ContentTransfers>,
     pub extensions: Extensions,
-    abilities: ability::PeerCapabilities,
     pub introductions: OpaqueBox<introductions::IntroductionState>,
     memberships: memberships::MembershipQueryLimiter,
     dht: OpaqueBox<dht::DhtService>,
@@ -245,7 +244,6 @@ impl PeersService {
             liars: Mutex::default(),
             transfers: OpaqueBox::default(),
             extensions: Extensions::default(),
-            abilities: ability::PeerCapabilities::default(),
             introductions: OpaqueBox::default(),
             memberships: memberships::MembershipQueryLimiter::default(),
             dht: OpaqueBox::new(dht::DhtService::new(options.dht.take())),

@@ -129,8 +129,6 @@ pub(crate) const INTRODUCTION_ADDRESSES: usize = 2;
 
 /// The longest wait of a user for the answers (choice: most peers answer in a tenth of it).
 pub(crate) const MEMBERSHIP_PATIENCE: Duration = Duration::from_secs(1);
-/// The longest wait for the answer of one peer (choice: a late one still shows that the peer understands the question).
-pub(crate) const MEMBERSHIP_ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 /// Pages of peers that a user is offered at once, those that most peers have first (choice: some lines).
 pub(crate) const MEMBERSHIPS_OFFERED_MAX: usize = 32;
 

@@ -15,7 +15,7 @@ use djdns_sync::{
 };
 use tokio::time::sleep;
 
-use super::{PeersContext, ability::RequestFamily};
+use super::PeersContext;
 use crate::limits::{CLAIM_CHECK_BYTES_MAX, CLAIM_CHECK_PAUSE};
 
 impl PeersContext {
@@ -83,15 +83,7 @@ impl PeersContext {
 
     /// The ladder of a page. It is empty if it is too large for a check, and the peer then counts as a host without a seat.
     async fn request_ladder(&self, peer: &PublicKey, page: Id) -> Option<Vec<ChainProof>> {
-        let ask = |request| {
-            self.request_if_supported(
-                peer,
-                RequestFamily::Ladders,
-                request,
-                CLAIM_CHECK_BYTES_MAX,
-                ASK_PATIENCE,
-            )
-        };
+        let ask = |request| self.ask_peer(peer, request, CLAIM_CHECK_BYTES_MAX, ASK_PATIENCE);
 
         let heads = HeadsRequest { page, above: 0, through: Vec::new(), has_seats: false };
         let response = ask(LadderRequest::Heads(heads).encode()).await?;

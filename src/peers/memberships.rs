@@ -20,7 +20,7 @@ use djdns_sync::{
 };
 use tokio::{task::JoinSet, time::timeout};
 
-use super::{PeersContext, PeersService, ability::RequestFamily, lock};
+use super::{PeersContext, PeersService, lock};
 use crate::limits::*;
 
 /// Counts the questions of peers.
@@ -77,24 +77,21 @@ impl PeersContext {
     ) -> Vec<ReportedMembership> {
         let mut asking = JoinSet::new();
         for chunk in keys.chunks(MEMBERSHIP_KEYS_MAX) {
-            let (keys, mandates): (Vec<PublicKey>, Vec<Signature>) = chunk.iter().copied().unzip();
-            let unsigned = MembershipQuery::new(&keys, random::bytes());
-            let signed = unsigned.clone().with_mandates(&mandates);
-            for peer in self.peers_supporting(RequestFamily::Membership) {
+            let question = MembershipQuery::new(chunk, random::bytes());
+            let keys: Vec<PublicKey> = chunk.iter().map(|(key, _)| *key).collect();
+            for peer in self.connected_keys() {
                 let Some(shared) = self.me.upgrade() else { return Vec::new() };
-                let question = if self.reads_masks(&peer) { &signed } else { &unsigned }.clone();
-                let keys = keys.clone();
-                // A task of its own: a late answer still shows whether the peer understands the question.
-                let asked = self.runtime.spawn(async move {
-                    shared.query_peer_for_memberships(&peer, &question, &keys).await
-                });
-                asking.spawn(asked);
+                let (question, keys) = (question.clone(), keys.clone());
+                asking.spawn_on(
+                    async move { shared.query_peer_for_memberships(&peer, &question, &keys).await },
+                    &self.runtime,
+                );
             }
         }
         let mut found = Vec::new();
         let collecting = async {
             while let Some(answer) = asking.join_next().await {
-                found.extend(answer.ok().and_then(Result::ok).unwrap_or_default());
+                found.extend(answer.unwrap_or_default());
             }
         };
         // The answers that have arrived by then count.
@@ -108,11 +105,8 @@ impl PeersContext {
         question: &MembershipQuery,
         keys: &[PublicKey],
     ) -> Vec<ReportedMembership> {
-        let family = RequestFamily::Membership;
-        let time_limit = MEMBERSHIP_ANSWER_PATIENCE;
         let bytes = question.encode();
-        let answer =
-            self.request_if_supported(peer, family, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, time_limit);
+        let answer = self.ask_peer(peer, bytes, MEMBERSHIP_ANSWER_BYTES_MAX, ASK_PATIENCE);
         let found = answer.await.and_then(|answer| question.decode_response(&answer));
         let named = |membership: Membership| {
             Some((*keys.get(usize::from(membership.key))?, membership.page, membership.name))

@@ -19,7 +19,7 @@ use djdns_sync::{
 };
 use tokio::{task::AbortHandle, time::sleep};
 
-use super::{PeersContext, ability::RequestFamily, lock};
+use super::{PeersContext, lock};
 use crate::limits::{PARENT_REPORT_RETRY, PARENT_REPORT_RETRY_MAX};
 
 /// The reports to the connected peers.
@@ -54,7 +54,7 @@ impl PeersContext {
 
         self.parent_reports.has_parent.store(!reports.is_empty(), Ordering::Relaxed);
         self.update_linking_pages(&reports);
-        let peers = self.peers_supporting(RequestFamily::Parents);
+        let peers = self.connected_keys();
         for report in reports {
             self.request_parent_link_bucket(report);
             self.report_parent(report, &peers);
@@ -121,14 +121,8 @@ impl PeersContext {
     /// Repeats a report until the peer takes it.
     async fn send_parent_report(self: Arc<Self>, peer: PublicKey, report: ParentReport) {
         let mut pause = PARENT_REPORT_RETRY;
-        while self.peers_supporting(RequestFamily::Parents).contains(&peer) {
-            let response = self.request_if_supported(
-                &peer,
-                RequestFamily::Parents,
-                report.encode(),
-                RESPONSE_BYTES_MAX,
-                ASK_PATIENCE,
-            );
+        while self.is_connected_with(&peer) {
+            let response = self.ask_peer(&peer, report.encode(), RESPONSE_BYTES_MAX, ASK_PATIENCE);
             if response.await == Some(codec::encode(&true)) {
                 return;
             }

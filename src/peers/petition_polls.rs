@@ -22,7 +22,7 @@ use djdns_sync::{
 };
 use tokio::time::timeout;
 
-use super::{PeersContext, ability::RequestFamily, lock, petition_delivery::HostTasks};
+use super::{PeersContext, lock, petition_delivery::HostTasks};
 use crate::limits::PETITION_ANSWER_PATIENCE;
 
 /// The interval of the questions (choice: a person is waiting, and a question has about 70 bytes).
@@ -178,13 +178,7 @@ impl PeersContext {
             let request = StagesRequest { page, petitions: some };
             let bytes = request.encode();
             let time_limit = PETITION_ANSWER_PATIENCE;
-            let asked = self.request_if_supported(
-                &host,
-                RequestFamily::Stages,
-                bytes,
-                RESPONSE_BYTES_MAX,
-                time_limit,
-            );
+            let asked = self.ask_peer(&host, bytes, RESPONSE_BYTES_MAX, time_limit);
             let response = request.decode_response(&asked.await?)?;
             all.mark = response.mark;
             all.stages.extend(response.stages);

@@ -102,10 +102,6 @@ impl PeersContext {
         PeerRelation { pages, has_seat, ticket }
     }
 
-    fn is_connected_with(&self, key: &PublicKey) -> bool {
-        self.connected_peers().iter().any(|peer| peer.key == *key)
-    }
-
     fn spawn_port_search(self: Arc<Self>, with: PublicKey) {
         let Some(network) = self.network().cloned() else { return };
         self.runtime.clone().spawn(async move {

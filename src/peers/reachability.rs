@@ -29,7 +29,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{PeersContext, ability::RequestFamily, lock};
+use super::{PeersContext, lock};
 use crate::limits::*;
 
 tagged! {
@@ -335,17 +335,14 @@ impl PeersContext {
         {
             return;
         }
-        let able = self.peers_supporting(RequestFamily::Probes);
         let peers = self.public_peers().into_iter();
         let peers = peers.filter(|peer| peer.address.is_ipv4() == address.is_ipv4());
         let ask = |peer: Peer| async move {
             let request = codec::encode(&Request::Probe(address.port()));
-            let answer = self
-                .request_if_supported(&peer.key, RequestFamily::Probes, request, 8, ASK_PATIENCE)
-                .await?;
+            let answer = self.ask_peer(&peer.key, request, 8, ASK_PATIENCE).await?;
             codec::decode::<Vec<u8>>(&answer, 8).ok()?.first().map(|flag| *flag == 1)
         };
-        let asked = peers.filter(|peer| able.contains(&peer.key)).take(INTRODUCERS_WANTED).map(ask);
+        let asked = peers.take(INTRODUCERS_WANTED).map(ask);
         let Some(result) = join_all(asked).await.into_iter().flatten().max() else { return };
         {
             let mut state = lock(&self.outside.state);

@@ -118,7 +118,7 @@ impl PeersService {
     /// Connects to the node at a web address now. Must not be called on a thread of a runtime.
     pub fn connect_to_web_address(&self, address: WebAddress) -> Result<ConnectReport, Failure> {
         let shared = &self.shared;
-        let before = self.connected_keys();
+        let before = self.shared.connected_keys();
         let dialled = shared.runtime.block_on(dial_web_address(
             shared,
             address.clone(),

@@ -95,18 +95,15 @@ impl Audience {
         knows(page) || table.parents.get(page).is_some_and(knows)
     }
 
-    /// Records that a peer has shown a page's id. Returns whether that is new.
-    pub(crate) fn record_shown_page(&self, peer: &PublicKey, page: Id) -> bool {
+    /// Records that a peer has shown a page's id.
+    pub(crate) fn record_shown_page(&self, peer: &PublicKey, page: Id) {
         let mut table = lock(&self.table);
         let is_used_here = table.pages.contains(&page) || table.links.contains(&page);
 
-        // A node of 0.9 shows its pages only unasked, so they are remembered until one of them is wanted.
-        let Some(PeerKnowledge { pages: shown, .. }) = table.peers.get_mut(peer) else {
-            return false;
-        };
+        // A peer may name a subpage before its link has arrived here, so some other ids are remembered too.
+        let Some(PeerKnowledge { pages: shown, .. }) = table.peers.get_mut(peer) else { return };
         let is_new = (is_used_here || shown.len() < PAGE_CLAIMS_MAX) && shown.insert(page);
         table.has_grown |= is_new && is_used_here;
-        is_new
     }
 
     /// Whether pages may be named to more peers than at the last call.
@@ -255,7 +252,7 @@ mod tests {
         assert!(!audience.may_know(&key(2), &page("ct")));
 
         audience.remove_peer(&key(1));
-        assert!(!audience.record_shown_page(&key(1), page("ct")));
+        audience.record_shown_page(&key(1), page("ct"));
         audience.add_peer(key(1));
         assert!(!audience.may_know(&key(1), &page("ct")));
     }
@@ -279,10 +276,12 @@ mod tests {
         let audience = two_peers();
         audience.add_page(&key(0), page("club"));
         for number in 0..PAGE_CLAIMS_MAX {
-            assert!(audience.record_shown_page(&key(1), page(&number.to_string())));
+            audience.record_shown_page(&key(1), page(&number.to_string()));
         }
 
-        assert!(!audience.record_shown_page(&key(1), page("foreign")));
-        assert!(audience.record_shown_page(&key(1), page("club")));
+        for (name, is_remembered) in [("foreign", false), ("club", true)] {
+            audience.record_shown_page(&key(1), page(name));
+            assert_eq!(audience.may_know(&key(1), &page(name)), is_remembered);
+        }
     }
 }

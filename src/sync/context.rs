@@ -115,7 +115,6 @@ impl PageContext {
     /// Asks a few peers for their standing, first the peers that are known to hold the page.
     pub(crate) fn request_standings(&mut self, manager: &mut PeerManager) {
         let mut known: Vec<PublicKey> = manager.peers.keys().copied().collect();
-        known.retain(|key| manager.may_request_standing(key, &self.id));
         known.sort_by_cached_key(|key| !self.peers.contains_key(key));
         for peer in known.into_iter().take(STANDINGS_ASKED_MAX) {
             self.send_request(&peer, Request::Standings(vec![self.id]), manager);

@@ -147,11 +147,6 @@ impl SyncEngine {
         }
     }
 
-    /// Notes that the node whose [`Input::Joined`] comes next speaks the protocol of 0.9 (N21).
-    pub fn expect_peer_without_masks(&mut self, peer: PublicKey) {
-        self.manager.peers_without_masks.insert(peer);
-    }
-
     /// Whether a method other than [`SyncEngine::handle`] has left outputs, which the next input returns.
     pub fn has_outputs(&self) -> bool {
         self.manager.has_outputs()
@@ -191,7 +186,6 @@ impl SyncEngine {
             Input::Left { peer } => {
                 self.mark_needed_for_sealing(&peer, replica);
                 self.on_peer_disconnected(&peer);
-                self.manager.peers_without_masks.remove(&peer);
             }
             Input::Notice { peer, notice } => self.receive_notice(&peer, &notice, replica),
             Input::Untold { peer } => self.manager.send_standings_soon(&peer),
@@ -234,7 +228,7 @@ impl SyncEngine {
         }
 
         self.send_greeting(&key, address, true);
-        self.send_standings(&key, &|_| true);
+        self.send_standings(&key);
 
         let wanted = self.pages.iter().filter(|(_, page)| page.context.local.is_none());
         let wanted: Vec<Id> = wanted.map(|(id, _)| *id).take(FOLLOW_ROWS_MAX).collect();
@@ -412,7 +406,7 @@ impl SyncEngine {
             if let Some(peer) = self.manager.peers.get_mut(&key) {
                 peer.standings_again = at;
             }
-            self.send_standings(&key, &|_| true);
+            self.send_standings(&key);
         }
 
         self.resend_greetings();

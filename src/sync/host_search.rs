@@ -25,10 +25,6 @@ impl SyncEngine {
             self.manager.audience.set_parent(*id, parent);
             self.host_searches.pages.remove(id);
             self.schedule_peer_review();
-
-            for peer in self.manager.peers_without_masks.clone() {
-                self.send_standings(&peer, &|page| page.context.id == *id);
-            }
         }
     }
 

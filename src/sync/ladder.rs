@@ -14,14 +14,11 @@ use djdns_governance::chain::ChainProof;
 use djdns_page::trie::Excerpt;
 
 use self::fetch::LadderFailure;
+pub(super) use self::serve::{build_ladder_via_heights, expanded_bytes};
 pub use self::{
     fetch::{HeadsOutcome, LadderFetch, local_seat_excerpts},
     message::{HeadsRequest, LadderRequest, decode_underlying_request},
     serve::PARTS_BYTES,
-};
-pub(super) use self::{
-    message::HEIGHTS_MAX,
-    serve::{build_ladder_via_heights, expanded_bytes, full_ladder_response},
 };
 pub(crate) use self::{message::decode_proofs, serve::respond};
 use super::{

@@ -23,7 +23,7 @@ pub struct MembershipQuery {
     salt: [u8; MEMBERSHIP_SALT_BYTES],
     /// A mark of each key.
     marks: Vec<Id>,
-    /// The mandate of each key. Empty in the question of a node of 0.9, and for such a node.
+    /// The mandate of each key.
     mandates: Vec<Signature>,
 }
 
@@ -50,8 +50,7 @@ pub(crate) struct RawSignedQuery {
 
 tagged! {
     pub(crate) enum RawRequest {
-        20 => Membership(RawMembershipQuery),
-        47 => SignedMembership(RawSignedQuery),
+        47 => Membership(RawSignedQuery),
     }
 }
 
@@ -64,36 +63,28 @@ pub fn new_rate_limiter() -> PeerRateLimiter {
 }
 
 impl MembershipQuery {
-    /// Asks a node of 0.9 for these keys. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
-    pub fn new(keys: &[PublicKey], salt: [u8; MEMBERSHIP_SALT_BYTES]) -> MembershipQuery {
+    /// Asks for these keys, each with its mandate. Those beyond [`MEMBERSHIP_KEYS_MAX`] are left out.
+    pub fn new(
+        keys: &[(PublicKey, Signature)],
+        salt: [u8; MEMBERSHIP_SALT_BYTES],
+    ) -> MembershipQuery {
         let keys = keys.iter().take(MEMBERSHIP_KEYS_MAX);
-        let marks = keys.map(|key| salted_key_hash(&salt, key)).collect();
-        MembershipQuery { salt, marks, mandates: Vec::new() }
-    }
-
-    /// Adds the mandate of each key, for any other node.
-    pub fn with_mandates(mut self, mandates: &[Signature]) -> MembershipQuery {
-        self.mandates = mandates.iter().take(self.marks.len()).copied().collect();
-        self
+        let (marks, mandates) =
+            keys.map(|(key, mandate)| (salted_key_hash(&salt, key), *mandate)).unzip();
+        MembershipQuery { salt, marks, mandates }
     }
 
     /// Encodes the message.
     pub fn encode(&self) -> Vec<u8> {
         let query = RawMembershipQuery { salt: Rdata(self.salt.into()), marks: self.marks.clone() };
-        if self.mandates.is_empty() {
-            return codec::encode(&RawRequest::Membership(query));
-        }
         let mandates = self.mandates.clone();
-        codec::encode(&RawRequest::SignedMembership(RawSignedQuery { query, mandates }))
+        codec::encode(&RawRequest::Membership(RawSignedQuery { query, mandates }))
     }
 
     /// Reads a question. `None` if it is malformed, or names no key or too many.
     pub fn decode(bytes: &[u8]) -> Option<MembershipQuery> {
-        let RawSignedQuery { query, mandates } =
-            match codec::decode(bytes, REQUEST_BYTES_MAX).ok()? {
-                RawRequest::Membership(query) => RawSignedQuery { query, mandates: Vec::new() },
-                RawRequest::SignedMembership(signed) => signed,
-            };
+        let RawRequest::Membership(RawSignedQuery { query, mandates }) =
+            codec::decode(bytes, REQUEST_BYTES_MAX).ok()?;
         let salt = (*query.salt.0).try_into().ok()?;
         let is_valid = (1..=MEMBERSHIP_KEYS_MAX).contains(&query.marks.len())
             && mandates.len() <= query.marks.len();
@@ -186,9 +177,8 @@ mod tests {
     }
 
     fn signed_question(people: &[u32]) -> MembershipQuery {
-        let keys: Vec<PublicKey> = people.iter().map(|n| key(*n)).collect();
-        let mandates = people.iter().map(|n| secret(*n).sign_membership_mandate(&key(NODE)));
-        MembershipQuery::new(&keys, SALT).with_mandates(&mandates.collect::<Vec<_>>())
+        let keys = people.iter().map(|n| (key(*n), secret(*n).sign_membership_mandate(&key(NODE))));
+        MembershipQuery::new(&Vec::from_iter(keys), SALT)
     }
 
     /// A page of these participants.
@@ -226,13 +216,13 @@ mod tests {
     #[test]
     fn a_public_key_alone_finds_no_page() {
         let pages = [page("club", [1, 2])];
-        let unsigned = MembershipQuery::new(&[key(1)], SALT);
+        let unsigned = MembershipQuery { mandates: Vec::new(), ..signed_question(&[1]) };
         assert_eq!(MembershipQuery::decode(&unsigned.encode()), Some(unsigned.clone()));
         assert_eq!(names(&unsigned, &pages), []);
 
         for (person, node) in [(2, NODE), (1, NODE + 1)] {
             let mandate = secret(person).sign_membership_mandate(&key(node));
-            assert_eq!(names(&unsigned.clone().with_mandates(&[mandate]), &pages), []);
+            assert_eq!(names(&MembershipQuery::new(&[(key(1), mandate)], SALT), &pages), []);
         }
     }
 
@@ -242,15 +232,16 @@ mod tests {
         let question = |salt: usize, marks: usize| {
             let salt = Rdata(vec![7; salt].into());
             let marks = vec![Id::ZERO; marks];
-            let raw = RawRequest::Membership(RawMembershipQuery { salt, marks });
+            let query = RawMembershipQuery { salt, marks };
+            let raw = RawRequest::Membership(RawSignedQuery { query, mandates: Vec::new() });
             MembershipQuery::decode(&codec::encode(&raw))
         };
         assert!(question(MEMBERSHIP_SALT_BYTES, MEMBERSHIP_KEYS_MAX).is_some());
         for (salt, marks) in [(16, 0), (16, MEMBERSHIP_KEYS_MAX + 1), (15, 1), (0, 1)] {
             assert_eq!(question(salt, marks), None, "{salt} octets, {marks} marks");
         }
-        assert_eq!(MembershipQuery::decode(b"\x92\x14nonsense"), None);
-        let asked = MembershipQuery::new(&[key(1)], SALT);
+        assert_eq!(MembershipQuery::decode(b"\x92\x2fnonsense"), None);
+        let asked = signed_question(&[1]);
         let one = |key| Membership { key, page: Id::ZERO, name: Name::parse("a").unwrap() };
         assert_eq!(asked.decode_response(&encode_response(&[one(0)])), Some(vec![one(0)]));
         assert_eq!(asked.decode_response(&encode_response(&[one(1)])), None, "another key");
@@ -261,8 +252,7 @@ mod tests {
 
     #[test]
     fn answers_have_bounds() {
-        let keys: Vec<PublicKey> = (0..20).map(key).collect();
-        assert_eq!(MembershipQuery::new(&keys, SALT).marks.len(), MEMBERSHIP_KEYS_MAX);
+        assert_eq!(signed_question(&Vec::from_iter(0..20)).marks.len(), MEMBERSHIP_KEYS_MAX);
         let long = [&*"a".repeat(63); 3].join(".");
         let pages: Vec<Page> = (0..40).map(|n| page(&format!("{n}.{long}"), [1])).collect();
         let question = signed_question(&[1]);

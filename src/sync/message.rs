@@ -208,7 +208,8 @@ tagged! {
         1 => Standings(Vec<Id>),
 /// The genesis of a page: none or one.
         2 => Genesis(Id),
-/// [`djdns_governance::chain::ChainProof`]s, each starting at the end of the last one.
+/// [`djdns_governance::chain::ChainProof`]s, each starting at the end of the last one. It is never sent as it is, but
+        /// as a [`LadderRequest`](super::ladder::LadderRequest).
         3 => Chain(CertificatesRequest),
 /// Parts of the sealed state: for each row the part, or nothing if the node does not have it. As many rows as
         /// fit.

@@ -145,8 +145,6 @@ pub(crate) struct PeerManager {
     pub book: Book,
     pub named: NamedNodes,
     pub audience: Audience,
-    /// The connected nodes of 0.9, which take a mask for a lie (N21).
-    pub peers_without_masks: BTreeSet<PublicKey>,
     /// The number of masked messages so far.
     nonces: u64,
     chance: SplitMix64,
@@ -246,7 +244,6 @@ impl PeerManager {
             book,
             named: audience.named_nodes().clone(),
             audience,
-            peers_without_masks: BTreeSet::new(),
             nonces: 0,
             chance: SplitMix64::seed_from_u64(seed),
             asks: BTreeMap::new(),

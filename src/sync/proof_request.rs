@@ -5,8 +5,6 @@ use djdns_page::{codec, codec::tagged};
 
 tagged! {
     pub(crate) enum ProofRequest {
-        /// The ladder from the genesis, through the seals at these heights.
-        37 => Ladder((Id, Vec<u64>)),
         /// A small page (N16), whose ladder passes through the seal at this height.
         38 => SmallPage((Id, u64)),
         /// All seats under the seal at this height.

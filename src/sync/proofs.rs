@@ -12,7 +12,6 @@ use djdns_page::{codec, entry::Rdata};
 use super::{
     Replica,
     delta_codec::{self, Common},
-    ladder::{HEIGHTS_MAX, full_ladder_response},
     proof_request::ProofRequest,
     small_page,
 };
@@ -36,8 +35,6 @@ pub fn respond(
     founding: &dyn Fn(&Id, u64) -> GenesisEntriesChunk,
 ) -> Option<Vec<u8>> {
     Some(match codec::decode(request, REQUEST_BYTES_MAX).ok()? {
-        ProofRequest::Ladder((_, heights)) if heights.len() > HEIGHTS_MAX => return None,
-        ProofRequest::Ladder((page, heights)) => full_ladder_response(&page, 0, &heights, replica),
         ProofRequest::SmallPage((page, height)) => {
             small_page::encode_response(peer, page, &[height], replica)
         }

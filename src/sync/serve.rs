@@ -30,7 +30,7 @@ use super::{
     LocalPage, Replica,
     audience::Audience,
     delta_codec::{self, Common},
-    ladder::{self, full_ladder_response},
+    ladder,
     link_hosts::LinkedPageHosts,
     masking::Direction,
     message::{
@@ -117,13 +117,7 @@ pub fn answer(
     let request = Request::decode(request).ok()?;
     let held = request.page().and_then(|page| replica.held(&page));
     Some(match &request {
-        Request::Standings(pages) => {
-            // A newcomer with 0.9 can then be told when the page arrives here.
-            for page in pages {
-                handed.audience.record_shown_page(peer, *page);
-            }
-            standings_response(pages, replica, handed)
-        }
+        Request::Standings(pages) => standings_response(pages, replica, handed),
         Request::MaskedStandings(masked) => {
             let direction = Direction { sender: *peer, receiver: replica.me() };
             standings_response(&handed.audience.unmask_pages(direction, masked), replica, handed)
@@ -135,7 +129,7 @@ pub fn answer(
                 GENESIS_BYTES_MAX,
             )
         }
-        Request::Chain(above) => full_ladder_response(&above.page, above.height, &[], replica),
+        Request::Chain(_) => return None,
         Request::Subtrees(parts) => subtrees_response(held, parts),
         Request::Window(at) => {
             single_item_response(held.and_then(|_| window_response(at, replica)), 0)

@@ -15,7 +15,7 @@ pub enum RequestError {
     /// A zone file has a change that an open proposal makes too, and that proposal is defeated.
     Rejected { page: String, name: Owner, proposal: Id, objectors: Vec<Objector> },
     /// No host takes this request for a zone file. `reason` is in the words of one of them.
-    NotTaken { request: Id, names: usize, reason: String },
+    NotTaken { request: Id, reason: String },
     /// A participant has refused this request for the same zone file.
     Refused { request: Id, objector: Objector },
 }

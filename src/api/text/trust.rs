@@ -30,12 +30,12 @@ impl TrustProblem {
         match &self.fault {
             TrustFault::Unproved { known, is_from_link: true } => advice!(
                 "{name} is not served: no peer proves the known seal {} of its link", abbreviate_known_seal(*known);
-                "The peers are behind, run an older version or have another history, or the link is wrong. The search continues\n\
+                "The peers are behind or have another history, or the link is wrong. The search continues\n\
                  If a member's machine is online, ask her for an invitation, and run `djdns join LINE --only-follow`"
             ),
             TrustFault::Unproved { known, is_from_link: false } => advice!(
                 "no peer proves the known seal {} of {name}", abbreviate_known_seal(*known);
-                "The peers are behind, run an older version or have another history, or the seal is wrong. The search continues\n\
+                "The peers are behind or have another history, or the seal is wrong. The search continues\n\
                  If a member's machine is online, ask her for a new invitation. `djdns page forget {id} --untrust` ends the search"
             ),
             TrustFault::NotInBundle(known) => advice!(

@@ -1,6 +1,7 @@
 //! The table of all requests between peers, by their tags.
 //!
-//! A request is the array `[tag, body]`. A tag never changes. A new request takes a row here and in `protocol.md`.
+//! A request is the array `[tag, body]`. A tag never changes, and the retired tags 3, 20 and 37 are not used again.
+//! A new request takes a row here and in `protocol.md`.
 
 /// The part of the protocol that a request belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,11 +51,11 @@ impl RequestKind {
         let [PAIR_HEADER, tag, ..] = request else { return None };
 
         Some(match tag {
-            1..=13 | 46 => RequestKind::Sync,
+            1 | 2 | 4..=13 | 46 => RequestKind::Sync,
             14..=16 | 43 | 48 => RequestKind::Content,
             17 | 18 => RequestKind::Introduction,
             19 => RequestKind::DhtNodes,
-            20 | 47 => RequestKind::Membership,
+            47 => RequestKind::Membership,
             21..=24 => RequestKind::Agents,
             25 => RequestKind::Probe,
             26 => RequestKind::Relay,
@@ -64,7 +65,7 @@ impl RequestKind {
             34 => RequestKind::Endorsements,
             35 => RequestKind::SmallPage,
             36 => RequestKind::WebAddresses,
-            37..=41 => RequestKind::Proofs,
+            38..=41 => RequestKind::Proofs,
             42 => RequestKind::Report,
             44 | 45 => RequestKind::Ladder,
             _ => return None,

@@ -234,7 +234,6 @@ fn check_delivery(request: Petition) -> Result<Petition> {
         request.responses.iter().find(|response| response.state == PetitionState::NotTaken);
     Err(RequestError::NotTaken {
         request: request.id,
-        names: request.parts.len(),
         reason: reason.map_or_default(|response| response.reason.clone()),
     }
     .into())

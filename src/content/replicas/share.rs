@@ -135,10 +135,10 @@ impl ReplicaHolder {
     }
 }
 
-/// The copies of a file on these nodes, as users are told. A file on an older node counts, because most such files are kept.
+/// The copies of a file on these nodes, as users are told.
 pub fn count_known_copies(root: &Id, nodes: &[ReplicaHolder]) -> usize {
     let claims = nodes.iter().map(|node| node.claim_for(root));
-    claims.filter(|claim| claim.is_promise() || *claim == FileClaim::Unspecified).count()
+    claims.filter(|claim| claim.is_promise()).count()
 }
 
 /// The copies of a file that members have promised to keep. Only these allow a deletion without a question.

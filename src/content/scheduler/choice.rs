@@ -195,13 +195,9 @@ impl Candidate<'_> {
             missing.map(|piece| (piece, open_blocks(piece))).find(|(_, open)| *open != 0)?;
 
         let first = open.trailing_zeros();
-        let range = match self.peer.sends_only_pieces {
-            true => BlockRange::whole(content.size, piece),
-            false => {
-                BlockRange { piece, first, count: (open >> first).trailing_ones().min(blocks_max) }
-            }
-        };
-        let can_wait = self.is_shared() && !self.peer.sends_only_pieces;
+        let count = (open >> first).trailing_ones().min(blocks_max);
+        let range = BlockRange { piece, first, count };
+        let can_wait = self.is_shared();
         let run_max = if range.is_whole(content.size) && !can_wait {
             (blocks_max / BLOCKS_PER_PIECE).min(CONTENT_RUN_MAX)
         } else {

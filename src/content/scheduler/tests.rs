@@ -15,8 +15,6 @@ const GROUP: Id = Id::ZERO;
 enum Behaviour {
     #[default]
     Honest,
-    /// A node of 0.9.
-    Old,
     Empty,
     Silent,
     Lying,
@@ -91,12 +89,6 @@ impl World {
                     Behaviour::Silent if now < *due + 60_000 => break,
                     Behaviour::Silent => Outcome::Failed,
                     Behaviour::Empty => Outcome::Absent,
-                    Behaviour::Old if !self.scheduler.peers[&fetch.peer].sends_only_pieces => {
-                        Outcome::Unsupported
-                    }
-                    Behaviour::Old if !fetch.range.is_whole(self.sizes[&fetch.content]) => {
-                        Outcome::Unsupported
-                    }
                     _ if budget == 0 => break,
                     behaviour => {
                         let bytes = budget.min(*left);
@@ -180,7 +172,6 @@ fn the_lines_of_all_holders_are_filled() {
         assert!(time < 1.03 + start, "{kbit} kbit/s, {round_trip} ms: {time}");
     }
     assert!(relative_time(&vec![holder(1000, 50, Behaviour::Honest); 3], 3000) < 1.05);
-    assert!(relative_time(&[holder(1000, 50, Behaviour::Old)], 1000) < 1.05);
 }
 
 /// C3 refuses: false blocks, which another peer sends again.
@@ -188,9 +179,7 @@ fn the_lines_of_all_holders_are_filled() {
 fn a_bad_holder_costs_little() {
     let bad = [Behaviour::Empty, Behaviour::Silent, Behaviour::Lying, Behaviour::Leaving(3000)]
         .map(|behaviour| holder(5000, 20, behaviour));
-    for other in
-        bad.into_iter().chain([holder(16, 300, Behaviour::Honest), holder(100, 50, Behaviour::Old)])
-    {
+    for other in bad.into_iter().chain([holder(16, 300, Behaviour::Honest)]) {
         let time = relative_time(&[holder(5000, 50, Behaviour::Honest), other.clone()], 5000);
         assert!(time < 1.12, "{other:?}: {time}");
     }
@@ -284,8 +273,8 @@ fn random_downloads_end() {
         use Behaviour::*;
         let mut holders = Vec::new();
         for n in 0..1 + below(4) {
-            let behaviours = [Honest, Old, Empty, Silent, Leaving(below(9000) as u64), Lying];
-            let behaviour = behaviours[below(if n == 0 { 2 } else { 6 })];
+            let behaviours = [Honest, Empty, Silent, Leaving(below(9000) as u64), Lying];
+            let behaviour = behaviours[below(if n == 0 { 1 } else { 5 })];
             holders.push(holder([1000, 5000, 50_000][below(3)], [5, 50, 700][below(3)], behaviour));
         }
         let mut world = World::new(&holders);
@@ -307,7 +296,7 @@ fn random_downloads_end() {
         world.run_until_whole();
 
         let wanted: u64 = world.sizes.values().sum();
-        if holders.iter().all(|holder| !matches!(holder.behaviour, Lying | Old)) {
+        if holders.iter().all(|holder| !matches!(holder.behaviour, Lying)) {
             assert!(
                 world.sent_bytes() <= wanted * 5 / 4 + 64 * KIB as u64,
                 "seed {seed}: {} for {wanted}",

@@ -7,9 +7,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_os::runtime::spawn_blocking;
 use djdns_page::{codec, entry::Rdata};
-use djdns_peers::{
-    PeersContext, PeersService, ability::RequestFamily, petition_delivery::HostTasks,
-};
+use djdns_peers::{PeersContext, PeersService, petition_delivery::HostTasks};
 use djdns_sync::Input;
 use tokio::{task::JoinSet, time::timeout};
 
@@ -35,7 +33,7 @@ pub(crate) fn fetch_cards(
     /// How long a search waits (choice: a handshake and a request).
     const SEARCH_TIMEOUT: Duration = Duration::from_secs(2);
 
-    let connected = peers.shared.peers_supporting(RequestFamily::Agents);
+    let connected = peers.shared.connected_keys();
     let mut requests = JoinSet::new();
     for Recipient { agent, mut hints, .. } in agents.take(CARDS_MAX) {
         hints.retain(|place| place.key != peers.shared.node.key());
@@ -109,15 +107,8 @@ async fn fetch_card(peers: Arc<PeersContext>, place: NodeContact, agent: RawKey)
 
     let request = Request::CardOf(agent);
     let bytes_max = request.answer_bytes_max();
-    let response = peers
-        .request_if_supported(
-            &place.key,
-            RequestFamily::Agents,
-            request.encode(),
-            bytes_max,
-            MAIL_ANSWER_PATIENCE,
-        )
-        .await?;
+    let response =
+        peers.ask_peer(&place.key, request.encode(), bytes_max, MAIL_ANSWER_PATIENCE).await?;
     let cards: Vec<Rdata> = codec::decode(&response, bytes_max).ok()?;
     Card::admit(&cards.first()?.0).ok().filter(|card| card.agent().raw() == agent)
 }
@@ -149,13 +140,7 @@ async fn send_mail_requests(peers: Arc<PeersContext>, host: PublicKey, errands: 
     for errand in errands {
         let bytes = errand.request.encode();
         let most = errand.request.answer_bytes_max();
-        let answer = peers.request_if_supported(
-            &host,
-            RequestFamily::Agents,
-            bytes,
-            most,
-            MAIL_ANSWER_PATIENCE,
-        );
+        let answer = peers.ask_peer(&host, bytes, most, MAIL_ANSWER_PATIENCE);
         let Some(answer) = answer.await else { return };
         let shared = peers.clone();
         let take = move || on_mail_response(&shared, &errand, &answer);

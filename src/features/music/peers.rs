@@ -29,10 +29,7 @@ use djdns_content::{
 use djdns_network::PeerLook;
 use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_page::{codec, entry::Rdata, rdata::Track};
-use djdns_peers::{
-    PeersContext, PeersService, ability::RequestFamily, content::download::DownloadHandle,
-    limits::*,
-};
+use djdns_peers::{PeersContext, PeersService, content::download::DownloadHandle, limits::*};
 use djdns_store::content::Pin;
 use futures_util::{StreamExt, stream};
 use tokio::{
@@ -75,7 +72,6 @@ pub(crate) async fn available(
     let node = service.shared.node.clone();
     let pages = spawn_blocking(move || all_pages_with_music(&node)).await.unwrap_or_default();
     let peers = service.shared.connected_peers();
-    let able = service.shared.peers_supporting(RequestFamily::Content);
     let wanted: BTreeSet<Id> = tracks.iter().map(|track| track.root).collect();
     let mut asking = JoinSet::new();
     for PeerLook { key, address, .. } in peers {
@@ -83,13 +79,11 @@ pub(crate) async fn available(
         let known = pages.iter().filter(|music| shared.may_know_any(&key, &[music.page]));
         let roots = known.flat_map(|music| &music.files).map(|file| file.root);
         let roots: Vec<Id> = roots.filter(|root| wanted.contains(root)).collect();
-        let is_able = able.contains(&key);
         // The runtime of the peers drives their connections.
         asking.spawn_on(
             async move {
                 let asked = timeout(CONTENT_ASKED_EVERY, count_peer_files(&shared, key, &roots));
-                let had = if is_able { asked.await.ok().flatten() } else { None };
-                (key, address, had.unwrap_or(0))
+                (key, address, asked.await.ok().flatten().unwrap_or(0))
             },
             &service.shared.runtime,
         );
@@ -277,9 +271,7 @@ async fn request_copy_claims(
     for part in roots.chunks(CONTENT_INVENTORY_MAX) {
         let request = claims::encode_request(inventory_request(page, part));
         let most = claims::RESPONSE_BYTES_MAX;
-        let bytes = peers
-            .request_if_supported(&peer, RequestFamily::Claims, request, most, CONTENT_PATIENCE)
-            .await?;
+        let bytes = peers.ask_peer(&peer, request, most, CONTENT_PATIENCE).await?;
         let response: ClaimsResponse = codec::decode(&bytes, most).ok()?;
         if response.claims.0.len() != part.len() {
             return None;

@@ -112,7 +112,7 @@ impl ServiceConnections {
     }
 
     pub(crate) fn new(key: &SecretKey) -> Result<ServiceConnections, tls::CryptoError> {
-        let crypto = tls::PeerTlsConfigs::with_protocols(key, &[ALPN])?;
+        let crypto = tls::PeerTlsConfigs::with_protocol(key, ALPN)?;
         let client = |is_relayed, window: u32, stream_window: u32| {
             let mut transport = transport_config(is_relayed, SERVICE_WINDOW_BYTES);
             transport

@@ -4,8 +4,6 @@
 //! request    as for a connection, with the flag 8
 //! response   status:u8   then, after status 0: state:u8
 //! ```
-//!
-//! A node of version 0.9 refuses the flag, and so the state of its services stays unknown.
 
 use crate::{STATUS_OPEN, StreamRefusal};
 

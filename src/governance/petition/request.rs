@@ -259,7 +259,7 @@ mod tests {
         assert_eq!(grouped(&[&twice[0], &twice[1]]), [(2, false)]);
     }
 
-    /// G13 accepts: a zone file with 255 names. G13 refuses: its parts in the envelope that nodes of 0.9 read.
+    /// G13 accepts: a zone file with 255 names. G13 refuses: its parts in the envelope of a small request.
     #[test]
     fn a_large_request_has_a_kind_of_its_own() {
         let names: Vec<RequestedEntry> =

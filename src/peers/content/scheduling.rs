@@ -18,7 +18,6 @@ use djdns_content::{
     },
     tree::Tree,
 };
-use djdns_network::AskError;
 use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_page::codec;
 use tokio::{
@@ -28,7 +27,7 @@ use tokio::{
 };
 
 use super::arrivals::{Arrivals, PieceSink};
-use crate::{PeersContext, ability::RequestFamily};
+use crate::PeersContext;
 
 /// The interval at which the scheduler looks at the time (choice: a fraction of its shortest pause).
 pub const SCHEDULER_INTERVAL: Duration = Duration::from_millis(200);
@@ -223,19 +222,16 @@ impl PeersContext {
             sleep(delay).await;
         }
 
-        let (family, request) = match range.is_whole(size) && !can_wait {
-            true => (
-                RequestFamily::Content,
-                Request::Piece(PieceOf { root, piece: range.piece, count: pieces }),
-            ),
-            false => (RequestFamily::Blocks, Request::Blocks(BlocksOf { root, range, can_wait })),
+        let request = if range.is_whole(size) && !can_wait {
+            Request::Piece(PieceOf { root, piece: range.piece, count: pieces })
+        } else {
+            Request::Blocks(BlocksOf { root, range, can_wait })
         };
         let on_progress =
             |_| lock(&self.transfers.work).scheduler.record_bytes(id, clock::monotonic_now());
         let response = self
-            .request_if_supported_with_progress(
+            .ask_peer_with_progress(
                 &peer,
-                family,
                 request.encode(),
                 request.answer_bytes_max(),
                 CONTENT_PATIENCE,
@@ -243,16 +239,13 @@ impl PeersContext {
             )
             .await;
 
-        match response.map(PieceAnswer::decode) {
-            Err(AskError::NotUnderstood) if family == RequestFamily::Blocks => Outcome::Unsupported,
-            Err(_) | Ok(None) => Outcome::Failed,
-            Ok(Some(PieceAnswer::Absent)) => Outcome::Absent,
-            Ok(Some(PieceAnswer::Elsewhere)) if can_wait => Outcome::Elsewhere,
-            Ok(Some(PieceAnswer::Elsewhere)) => Outcome::Failed,
-            Ok(Some(PieceAnswer::Later(wait))) => {
-                Outcome::Later(Duration::from_millis(wait.into()))
-            }
-            Ok(Some(PieceAnswer::Bytes(bytes))) => {
+        match response.and_then(PieceAnswer::decode) {
+            None => Outcome::Failed,
+            Some(PieceAnswer::Absent) => Outcome::Absent,
+            Some(PieceAnswer::Elsewhere) if can_wait => Outcome::Elsewhere,
+            Some(PieceAnswer::Elsewhere) => Outcome::Failed,
+            Some(PieceAnswer::Later(wait)) => Outcome::Later(Duration::from_millis(wait.into())),
+            Some(PieceAnswer::Bytes(bytes)) => {
                 self.transfers.counts.downloaded.fetch_add(bytes.len() as u64, Ordering::Relaxed);
                 spawn_blocking(move || arrivals.store_response(&fetch, bytes.into()))
                     .await

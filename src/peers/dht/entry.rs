@@ -25,7 +25,7 @@ use tokio::{
 };
 
 use super::DhtSettings;
-use crate::{PeersContext, PeersService, ability::RequestFamily, limits::*, lock};
+use crate::{PeersContext, PeersService, limits::*, lock};
 
 /// The notice that the user gets once, when the node enters the public DHT.
 const PUBLIC_DHT_NOTICE: &str = "this machine now uses BitTorrent's public DHT to find friends on other networks\n\
@@ -201,14 +201,12 @@ impl PeersContext {
     }
 
     async fn request_dht_nodes_from_peers(&self) -> Vec<SocketAddrV4> {
-        let peers = self.peers_supporting(RequestFamily::Meeting);
+        let peers = self.connected_keys();
         let looks = self.connected_peers();
         let ask = async |peer| {
             let request = message::Request::Nodes(DHT_HANDED_MAX as u8).encode();
             let time_limit = INTRODUCTION_PATIENCE;
-            let answer = self
-                .request_if_supported(peer, RequestFamily::Meeting, request, 256, time_limit)
-                .await?;
+            let answer = self.ask_peer(peer, request, 256, time_limit).await?;
             let look = looks.iter().find(|look| look.key == *peer)?;
             Some(message::read_nodes(&answer, look.address))
         };

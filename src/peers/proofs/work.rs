@@ -17,7 +17,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Tick,
-    wire::{ResponseProgress, request_kind::RequestKind, transfer_timeout::time_at_minimum_rate},
+    wire::{ResponseProgress, transfer_timeout::time_at_minimum_rate},
 };
 use djdns_dns::MissingPage;
 use djdns_governance::{
@@ -37,10 +37,7 @@ use djdns_sync::{
     proofs::{PeerRequestFn, known_seal},
 };
 
-use crate::{
-    PeersContext, PeersService, ability::RequestFamily, limits::PEERS_LOOK_PATIENCE,
-    wanted::FetchReason,
-};
+use crate::{PeersContext, PeersService, limits::PEERS_LOOK_PATIENCE, wanted::FetchReason};
 
 /// The peers that one attempt asks (choice). Nodes with seats come first, and the other peers in random order.
 const PEERS_MAX: usize = 8;
@@ -343,29 +340,7 @@ impl PagePeers<'_> {
             let on_progress = |progress: ResponseProgress| {
                 counted.store(progress.received_bytes, Ordering::Relaxed);
             };
-            let family = match RequestKind::from_request(&request)? {
-                RequestKind::Proofs => RequestFamily::Proofs,
-                RequestKind::Ladder => RequestFamily::Ladders,
-                RequestKind::SmallPage => RequestFamily::SmallPages,
-                _ => {
-                    let network = shared.network()?;
-                    return network
-                        .request_with_progress(&peer, request, bytes_max, time_limit, &on_progress)
-                        .await
-                        .ok();
-                }
-            };
-            shared
-                .request_if_supported_with_progress(
-                    &peer,
-                    family,
-                    request,
-                    bytes_max,
-                    time_limit,
-                    &on_progress,
-                )
-                .await
-                .ok()
+            shared.ask_peer_with_progress(&peer, request, bytes_max, time_limit, &on_progress).await
         };
 
         let (sender, receiver) = mpsc::sync_channel(1);

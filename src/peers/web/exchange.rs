@@ -15,7 +15,7 @@ use djdns_page::{codec, codec::tagged};
 use djdns_sync::{WebAddressSource, limits::*};
 use tokio::{net::lookup_host, time::sleep};
 
-use crate::{PeersContext, ability::RequestFamily, limits::*};
+use crate::{PeersContext, limits::*};
 
 const RESPONSE_BYTES_MAX: usize = 2048;
 /// The pauses between the requests to one peer (choice). A new peer may soon join a page, or learn an address.
@@ -66,15 +66,7 @@ async fn request_web_addresses(
     let is_member = shared.network()?.is_own_node(&peer);
     let count = if is_member { WEB_ADDRESSES_SENT_MAX } else { 0 };
     let request = codec::encode(&RawRequest::WebAddresses(count as u32));
-    let response = shared
-        .request_if_supported(
-            &peer,
-            RequestFamily::WebAddresses,
-            request,
-            RESPONSE_BYTES_MAX,
-            ASK_PATIENCE,
-        )
-        .await?;
+    let response = shared.ask_peer(&peer, request, RESPONSE_BYTES_MAX, ASK_PATIENCE).await?;
     let (mut own, others): WebAddressesResponse =
         codec::decode(&response, RESPONSE_BYTES_MAX).ok()?;
 

@@ -1,9 +1,6 @@
 //! Takes the notices of peers, and tells peers which pages this node follows (N4).
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    mem::replace,
-};
+use std::{collections::BTreeMap, mem::replace};
 
 use djdns_base::key::PublicKey;
 
@@ -14,14 +11,13 @@ use crate::{
     limits::{FOLLOW_ROWS_MAX, PAGES_TOLD_MAX},
     masking::Direction,
     message::{Follow, News, Notice, Standing},
-    page::PageSync,
 };
 
 impl SyncEngine {
-    /// Sends a peer the standings of this node on the pages that `is_meant` chooses.
-    pub(crate) fn send_standings(&mut self, key: &PublicKey, is_meant: &dyn Fn(&PageSync) -> bool) {
+    /// Sends a peer the standings of this node on its pages.
+    pub(super) fn send_standings(&mut self, key: &PublicKey) {
         for live in [true, false] {
-            let pages = self.pages.values().filter(|page| is_meant(page)).map(|page| &page.context);
+            let pages = self.pages.values().map(|page| &page.context);
             let pages = pages.filter(|page| (page.policy.pace == Pace::Live) == live);
             let pages = pages.filter(|page| !self.handed.withheld_pages().contains(&page.id));
             let rows: Vec<Standing> =
@@ -65,9 +61,8 @@ impl SyncEngine {
         self.host_searches.has_news = true;
         // A peer that begins to follow a page may have ignored this node's earlier standing, so it gets it again.
         let mut answers: BTreeMap<bool, Vec<Standing>> = BTreeMap::new();
-        let mut newly_shown = BTreeSet::new();
         for standing in &follow.standings {
-            let is_newly_shown = self.manager.audience.record_shown_page(peer, standing.page);
+            self.manager.audience.record_shown_page(peer, standing.page);
             self.handed.link_hosts().on_claim(
                 peer,
                 standing.page,
@@ -78,7 +73,6 @@ impl SyncEngine {
             let Some(page) = self.pages.get_mut(&standing.page) else { continue };
             page.on_standing(peer, *standing, follow.live, &mut self.manager);
             self.dirty.insert(standing.page);
-            newly_shown.extend(is_newly_shown.then_some(standing.page));
 
             let page = &mut page.context;
             let state = page.peers.get_mut(peer);
@@ -93,13 +87,6 @@ impl SyncEngine {
 
         for (live, standings) in answers {
             self.manager.send_notice(peer, &Notice::Follow(Follow { live, standings }));
-        }
-
-        // A host remembers who has its subpages (D11). A host with 0.9 can be told only now.
-        if !newly_shown.is_empty() && !self.manager.reads_masks(peer) {
-            self.send_standings(peer, &|page| {
-                page.parent.is_some_and(|parent| newly_shown.contains(&parent))
-            });
         }
     }
 

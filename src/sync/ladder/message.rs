@@ -27,7 +27,7 @@ use crate::message::{CertificatesRequest, Request};
 /// The parts in one request (choice: with the longest paths, it still fits the limit of a request).
 pub(super) const PARTS_MAX: usize = 400;
 /// The seals through which one ladder is requested: the old and the new known seal of a link.
-pub(crate) const HEIGHTS_MAX: usize = 2;
+pub(super) const HEIGHTS_MAX: usize = 2;
 
 /// The first byte of a response with heads: MessagePack's integer 1. A response with whole proofs is an array.
 const HEADS_TAG: u8 = 1;
@@ -101,7 +101,7 @@ impl HeadsResponse {
     }
 }
 
-/// Decodes a request of the engine. A request for heads stands for [`Request::Chain`], and a small ladder has the same response to both.
+/// Decodes a request of the engine. A request for heads stands for [`Request::Chain`], which describes the response for a small ladder.
 ///
 /// `None` for a request for parts, and for a malformed request.
 pub fn decode_underlying_request(bytes: &[u8]) -> Option<Request> {

@@ -1,9 +1,6 @@
 //! Answers the requests for a ladder, in parts or whole (N20, T1, T9).
 
-use djdns_base::{
-    id::Id,
-    limits::{CHAIN_PROOF_BYTES_MAX, KIB, MIB, REQUEST_BYTES_MAX},
-};
+use djdns_base::limits::{KIB, MIB, REQUEST_BYTES_MAX};
 use djdns_governance::{
     chain::compact::{CompactProof, ExcerptsByDigest, GenericProof, ProofHead},
     limits::PLAIN_LADDER_BYTES_MAX,
@@ -42,28 +39,6 @@ pub(crate) fn build_ladder_via_heights(
         replica.note_wanted_seal(&held.governance.page().id(), *height);
     }
     held.ladder.build_ladder_for_peer(above, through)
-}
-
-/// The response to the requests 3 and 37, which nodes of 0.9 send. Half of a ladder would prove no state that this node has, so it is empty
-/// if the ladder does not fit.
-pub(crate) fn full_ladder_response(
-    page: &Id,
-    above: u64,
-    through: &[u64],
-    replica: &dyn Replica,
-) -> Vec<u8> {
-    let Some(held) = replica.held(page) else { return encode_full_ladder(&[]) };
-
-    let mut ladder = build_ladder_via_heights(&held, above, through, replica);
-    // The detour through the newest milestone is only a help for the peer.
-    if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX && through.is_empty() {
-        ladder = held.ladder.compact_proofs_above(above);
-    }
-    if expanded_bytes(&ladder) > CHAIN_PROOF_BYTES_MAX {
-        tracing::debug!(page = %page.short(), "the proofs are too large for one response");
-        ladder.clear();
-    }
-    encode_full_ladder(&ladder)
 }
 
 pub(crate) fn expanded_bytes(ladder: &[CompactProof]) -> usize {

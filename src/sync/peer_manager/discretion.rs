@@ -11,15 +11,6 @@ use crate::{
 };
 
 impl PeerManager {
-    /// Whether a peer can be asked for its standing on a page.
-    pub(crate) fn may_request_standing(&self, peer: &PublicKey, page: &Id) -> bool {
-        self.reads_masks(peer) || self.audience.may_know(peer, page)
-    }
-
-    pub(crate) fn reads_masks(&self, peer: &PublicKey) -> bool {
-        !self.peers_without_masks.contains(peer)
-    }
-
     /// The notices that a peer gets in place of this one.
     pub(super) fn screen_notice(&mut self, peer: &PublicKey, notice: &Notice) -> Vec<Notice> {
         let may_know = |page: &Id| self.audience.may_know(peer, page);
@@ -41,7 +32,7 @@ impl PeerManager {
         if !known.is_empty() {
             notices.push(Notice::Follow(Follow { live, standings: known }));
         }
-        if !unknown.is_empty() && self.reads_masks(peer) {
+        if !unknown.is_empty() {
             let nonce = self.next_nonce();
             let standings = self.direction_to(peer).mask_standings(&unknown, nonce);
             notices.push(Notice::MaskedFollow(MaskedFollow { live, standings }));
@@ -57,27 +48,16 @@ impl PeerManager {
         bytes: Vec<u8>,
     ) -> Option<(Request, Vec<u8>)> {
         let may_know = |page: &Id| self.audience.may_know(peer, page);
-        let Request::Standings(mut pages) = request else {
+        let Request::Standings(pages) = request else {
             return request.page().is_some_and(|page| may_know(&page)).then_some((request, bytes));
         };
         if pages.iter().all(may_know) {
             return Some((Request::Standings(pages), bytes));
         }
 
-        if self.reads_masks(peer) {
-            let nonce = self.next_nonce();
-            let masked = self.direction_to(peer).mask_pages(&pages, nonce);
-            return Some((Request::Standings(pages), Request::MaskedStandings(masked).encode()));
-        }
-
-        // A node of 0.9 names all its pages unasked, so it does not have the others.
-        pages.retain(may_know);
-        if pages.is_empty() {
-            return None;
-        }
-        let request = Request::Standings(pages);
-        let bytes = request.encode();
-        Some((request, bytes))
+        let nonce = self.next_nonce();
+        let masked = self.direction_to(peer).mask_pages(&pages, nonce);
+        Some((Request::Standings(pages), Request::MaskedStandings(masked).encode()))
     }
 
     fn direction_to(&self, peer: &PublicKey) -> Direction {

@@ -33,90 +33,40 @@ fn follow(peer: PublicKey, page: Id) -> Input {
     Input::Notice { peer, notice: Notice::Follow(Follow { live: true, standings }).encode() }
 }
 
-/// N21 refuses: a stranger of either version gets the id of neither a held nor a wanted page, whatever she sends back.
+/// N21 refuses: a stranger gets the id of neither a held nor a wanted page, whatever she sends back.
 #[test]
 fn a_stranger_gets_no_page_id() {
-    for has_masks in [true, false] {
-        let stranger = node_key(1).public();
-        let missing = Id::hash(&[b"missing"]);
-        let mut lone = Lone::new();
-        let held = lone.page();
-        if !has_masks {
-            lone.house.sync.expect_peer_without_masks(stranger);
-        }
-
-        let mut outputs = lone.input(want(missing));
-        outputs.extend(lone.join(1, address(1), false));
-        outputs.extend(lone.input(follow(stranger, Id::hash(&[b"her own page"]))));
-        lone.house.shelf.say(&proposal(&page(3), 0, 0, "brick", 1));
-        outputs.extend(lone.input(Input::Changed { page: held }));
-        lone.ticks += 2 * TELL_AGAIN.as_millis() as u64;
-        outputs.extend(lone.input(Input::Wake));
-
-        let mut received = messages_to(&stranger, outputs);
-        let mut masks = 0;
-        for message in received.clone() {
-            if let Ok(Notice::MaskedFollow(masked)) = Notice::decode(&message) {
-                masks += 1;
-                let outputs = lone.input(Input::Notice { peer: stranger, notice: message });
-                received.extend(messages_to(&stranger, outputs));
-                assert_eq!(masked.standings.rows.len(), 1);
-            } else if let Ok(Request::MaskedStandings(_)) = Request::decode(&message) {
-                masks += 1;
-                let House { shelf, handed, .. } = &lone.house;
-                let response = answer(&stranger, address(1), &message, shelf, handed).unwrap();
-                assert_eq!(response, codec::encode(&Vec::<Standing>::new()));
-            }
-        }
-
-        assert!(!names_page(&received, &held) && !names_page(&received, &missing));
-        assert_eq!(masks > 0, has_masks, "a node of 0.9 takes a mask for a lie");
-    }
-}
-
-/// N21 accepts: a node of 0.9, which names its pages unasked. It is asked for one of them later.
-#[test]
-fn a_node_without_masks_shows_its_pages() {
-    let peer = node_key(1).public();
+    let stranger = node_key(1).public();
     let missing = Id::hash(&[b"missing"]);
     let mut lone = Lone::new();
     let held = lone.page();
-    lone.house.sync.expect_peer_without_masks(peer);
-    lone.join(1, address(1), true);
 
-    assert!(names_page(&messages_to(&peer, lone.input(follow(peer, held))), &held));
-    lone.input(follow(peer, missing));
-    let requests = messages_to(&peer, lone.input(want(missing)));
-    assert!(requests.contains(&Request::Standings(vec![missing]).encode()));
-}
+    let mut outputs = lone.input(want(missing));
+    outputs.extend(lone.join(1, address(1), false));
+    outputs.extend(lone.input(follow(stranger, Id::hash(&[b"her own page"]))));
+    lone.house.shelf.say(&proposal(&page(3), 0, 0, "brick", 1));
+    outputs.extend(lone.input(Input::Changed { page: held }));
+    lone.ticks += 2 * TELL_AGAIN.as_millis() as u64;
+    outputs.extend(lone.input(Input::Wake));
 
-#[test]
-fn a_newcomer_without_masks_hears_of_an_arrival() {
-    let peer = node_key(1).public();
-    let id = page(4).page().id();
-    let mut lone = Lone::new();
-    lone.house.sync.expect_peer_without_masks(peer);
-    lone.join(1, address(1), false);
+    let mut received = messages_to(&stranger, outputs);
+    let mut masks = 0;
+    for message in received.clone() {
+        if let Ok(Notice::MaskedFollow(masked)) = Notice::decode(&message) {
+            masks += 1;
+            let outputs = lone.input(Input::Notice { peer: stranger, notice: message });
+            received.extend(messages_to(&stranger, outputs));
+            assert_eq!(masked.standings.rows.len(), 1);
+        } else if let Ok(Request::MaskedStandings(_)) = Request::decode(&message) {
+            masks += 1;
+            let House { shelf, handed, .. } = &lone.house;
+            let response = answer(&stranger, address(1), &message, shelf, handed).unwrap();
+            assert_eq!(response, codec::encode(&Vec::<Standing>::new()));
+        }
+    }
 
-    let request = Request::Standings(vec![id]).encode();
-    answer(&peer, address(1), &request, &lone.house.shelf, &lone.house.handed).unwrap();
-    lone.house.shelf.put(&page(4));
-    let messages = messages_to(&peer, lone.input(Input::Changed { page: id }));
-    assert!(messages.iter().any(|bytes| matches!(Notice::decode(bytes), Ok(Notice::Follow(_)))));
-}
-
-#[test]
-fn a_parents_host_without_masks_hears_of_subpages() {
-    let peer = node_key(1).public();
-    let parent = Id::hash(&[b"parent"]);
-    let mut lone = Lone::new();
-    let held = lone.page();
-    lone.input(want(parent));
-    lone.house.sync.set_parent_page(&held, Some(parent));
-    lone.house.sync.expect_peer_without_masks(peer);
-
-    assert!(!names_page(&messages_to(&peer, lone.join(1, address(1), true)), &held));
-    assert!(names_page(&messages_to(&peer, lone.input(follow(peer, parent))), &held));
+    assert!(!names_page(&received, &held) && !names_page(&received, &missing));
+    assert!(masks > 0);
 }
 
 /// N21 accepts: a newcomer who has only the id, and wants the page before or after she connects.

@@ -1,6 +1,6 @@
 """A stranger meets a member, a newcomer and a light copy in each way, and records all that she receives. No page id is in it (N21).
 
-With DJDNS_TARGET=PROGRAM, the three run that program. With 0.9, the tests fail.
+With DJDNS_TARGET=PROGRAM, the three run that program.
 """
 
 import contextlib

@@ -46,7 +46,7 @@ class ClubWithMailbox:
         self.club.wait_for(lambda: self.dan.peers_of_page() == count, f"{count} peers of dan")
 
     def lose_large_packets(self):
-        # Probes are lost too, as with a peer of version 0.9. They would show the cause, and end the connection.
+        # Probes are lost too. They would show the cause, and end the connection.
         rule = 'iifname != "lo" meta length > 900 drop; meta l4proto udp @th,64,48 0x00646a646e73 drop'
         self.dan.execute("nft", f"table inet narrow {{ chain arriving {{ type filter hook input priority filter; {rule}; }}; }}")
 

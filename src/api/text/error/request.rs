@@ -49,16 +49,13 @@ impl fmt::Display for RequestError {
                     proposal.short()
                 )
             }
-            RequestError::NotTaken { request, names, reason } => {
+            RequestError::NotTaken { request, reason } => {
                 writeln!(
                     f,
                     "no member has the request {}, because no machine takes it",
                     request.short()
                 )?;
                 writeln!(f, "Their response: {}", sanitize(reason).replace('\n', " "))?;
-                if *names > PARTS_MAX {
-                    write!(f, "Only version 0.10 or later takes more than {PARTS_MAX} names. ")?;
-                }
                 f.write_str("The daemon keeps trying")
             }
             RequestError::Refused { request, objector } => write!(

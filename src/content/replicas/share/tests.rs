@@ -221,7 +221,7 @@ fn caches_are_sources_but_no_copies() {
     );
 }
 
-/// C2 refuses: to drop a copy for the word of strangers, of older nodes, or of a peer that has left.
+/// C2 refuses: to drop a copy for the word of strangers, of nodes without a promise, or of a peer that has left.
 #[test]
 fn a_copy_gives_way_only_to_a_members_promise() {
     let files = files(&[1, 1]);
@@ -268,7 +268,10 @@ fn only_a_members_promise_counts_as_another_copy() {
     let me = claiming(keeper(0, 3), &files, FileClaim::Copy);
     let stranger =
         ReplicaHolder { is_member: false, ..claiming(keeper(1, 3), &files, FileClaim::Pinned) };
-    let older_node = claiming(keeper(2, 3), &files, FileClaim::Unspecified);
+    let unspecified = claiming(keeper(2, 3), &files, FileClaim::Unspecified);
 
-    assert_eq!(select_excess_copies(&me, 0, &files, &[stranger, older_node]).last, [files[0].root]);
+    assert_eq!(
+        select_excess_copies(&me, 0, &files, &[stranger, unspecified]).last,
+        [files[0].root]
+    );
 }
