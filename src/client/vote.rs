@@ -319,17 +319,7 @@ impl Client {
                 continue;
             }
             targets.retain(|other| other != target);
-
-            // A correction that only drops names has no replacing operation.
-            if vote.choice == Choice::Withdraw {
-                self.show_note_of_kind(
-                    NoteKind::Result,
-                    standing::describe_replaced_batch_vote(*target, *later),
-                );
-                targets.push(*later);
-            } else {
-                self.warn(standing::warn_already_withdrawn(*target, *later, vote.page));
-            }
+            self.warn(standing::warn_already_withdrawn(*target, *later, vote.page));
         }
     }
 

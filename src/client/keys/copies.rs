@@ -106,7 +106,7 @@ pub(crate) fn store_recovery_state(
         state.early_requests.retain(|(_, key, _)| is_own(key));
     }
     if state != before {
-        // With named fields, an earlier version skips the lists that it does not know.
+        // The fields are named, because a file may lack some of the lists.
         let bytes = rmp_serde::to_vec_named(&state).unwrap_or_default();
         client.write_user_file(UserFile::Recovery, &bytes)?;
     }

@@ -139,7 +139,7 @@ impl Display for SenderRefusal {
         f.write_str(match self {
             SenderRefusal::NotParticipant => {
                 "the agent takes tasks only from participants of its page. \
-                 If you are one, run `djdns host PAGE` on this machine, with djdns 0.3 or newer"
+                 If you are one, run `djdns host PAGE` on this machine"
             }
             SenderRefusal::NotChosen => {
                 "the agent takes tasks only from senders that its owner has chosen"

@@ -218,7 +218,7 @@ fn a_change_about_to_be_replaced_is_reported() {
     home.vote(PAGE, &key(4), winner, Approve);
     assert_eq!([1, 2].map(|who| replaced(&mut home, who)), [[of_one], [of_two]]);
     home.vote(PAGE, &key(2), winner, Approve);
-    assert_eq!(replaced(&mut home, 2), [], "its author approves the other one");
+    assert_eq!(replaced(&mut home, 2), [of_two], "also if its author approves the other one");
     assert_eq!(replaced(&mut home, 1), [of_one]);
     home.propose(PAGE, &key(1), "brick", &["600 A 192.0.2.1"]);
     assert_eq!(replaced(&mut home, 1), [], "it is proposed again");
@@ -240,7 +240,7 @@ fn a_replaced_change_is_shown_until_its_author_acts() {
     let mut home = Home::new();
     home.carry(&scripted.bundle()).unwrap();
     let reported = [1, 2, 5].map(|who| replaced(&mut home, who));
-    assert_eq!(reported, [vec![own[0]], vec![], vec![own[2]]], "2 approved it");
+    assert_eq!(reported, own.map(|id| vec![id]));
     scripted.pass("brick", 1);
     scripted.seal_at(now - 3600);
     home.carry(&scripted.bundle()).unwrap();

@@ -16,7 +16,6 @@ use djdns_governance::{
         Petition, Refusal,
         citation::RequestCitation,
         inbox::{Fate, Inbox, Row, Verdict},
-        request::is_zone_file_message,
     },
 };
 use djdns_sync::petition_stages::PetitionStage;
@@ -74,11 +73,8 @@ pub fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
     let found = with_inbox(node, page, |inbox| {
         let refusal = inbox.overruled_refusal(&citation.request);
         let refusal = refusal.or_else(|| inbox.row(&citation.request)?.refusal());
-
-        // A job of version 0.6 replaces its request by an ordinary withdrawal.
         Ok(refusal.is_some_and(|refusal| {
-            refusal.author() == citation.requester
-                && (refusal.words() == REPLACED_REASON || is_zone_file_message(&citation.words))
+            refusal.author() == citation.requester && refusal.words() == REPLACED_REASON
         }))
     });
     found.unwrap_or(false)

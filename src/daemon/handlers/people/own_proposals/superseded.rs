@@ -1,24 +1,17 @@
 //! Selects the setbacks in which another operation has won, for the field `superseded` of `--json`.
 
-use std::collections::BTreeSet;
-
 use djdns_api::{inbox::SupersededProposal, people::ProposalSetback};
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_governance::{Governance, ballot::Choice, history::Outcome, statement::Statement};
+use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_governance::{Governance, history::Outcome, statement::Statement};
 use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 
 use super::{ProposalHistory, SetbackRow};
 use crate::{
-    handlers::{
-        last_votes::read_last_choices, operations::describe_subject,
-        people::reported::ReportedHeights,
-    },
+    handlers::{operations::describe_subject, people::reported::ReportedHeights},
     limits::SUPERSEDED_TOLD_MAX,
 };
 
 /// The operations of an author that were superseded in the last days, or are about to be. Each operation of a batch has its own row.
-///
-/// Omits a change of a name if its author approves the winner.
 pub(in crate::handlers) fn list_superseded(
     node: &Node,
     page: &Governance,
@@ -40,26 +33,10 @@ pub(in crate::handlers) fn list_superseded(
             && matches!(row.setback, ProposalSetback::Outranked | ProposalSetback::Superseded)
     });
     let losses = rows.filter_map(|row| history.describe_loss(row, author, now));
-    let mut losses = Vec::from_iter(losses.take(SUPERSEDED_TOLD_MAX));
-
-    // Any two changes of participants are rivals (G4), so a vote for one is no choice against the other.
-    let approved = history.filter_approved(author, losses.iter().map(|lost| lost.by));
-    losses.retain(|lost| lost.subject.owner().is_none() || !approved.contains(&lost.by));
-    losses
+    losses.take(SUPERSEDED_TOLD_MAX).collect()
 }
 
 impl ProposalHistory<'_> {
-    /// The operations among these that a voter approves.
-    fn filter_approved(&self, voter: &PublicKey, operations: impl Iterator<Item = Id>) -> Vec<Id> {
-        let page = self.page;
-        let (open, ended): (BTreeSet<Id>, _) =
-            operations.partition(|id| page.proposal(id).is_some());
-        let open =
-            open.into_iter().filter_map(|id| Some((id, page.proposal(&id)?.last_vote(voter)?)));
-        let votes = open.chain(read_last_choices(self.node, &page.page().id(), voter, &ended));
-        votes.filter(|(_, vote)| vote.choice == Choice::Approve).map(|(id, _)| id).collect()
-    }
-
     /// `None` if the key is only a co-author, or the seal is not among the seals of the last days.
     fn describe_loss(
         &self,
