@@ -9,7 +9,6 @@ use djdns_base::{
     key::{PublicKey, SecretKey},
     time::Timestamp,
 };
-use djdns_governance::owners::AuthorRelation;
 use djdns_page::{
     genesis::Parameters,
     name::{Name, Owner},
@@ -26,16 +25,6 @@ use crate::{
 };
 
 impl Petition {
-    /// A waiting request of the key with the seed `author`.
-    #[doc(hidden)]
-    pub fn example_for(id: u8, author: u8, name: &str, standing: AuthorRelation) -> Petition {
-        let example = Petition::example(id, PetitionState::Waiting);
-        let owner = Owner::parse(name, &example.page).unwrap();
-        let parts = vec![RequestPart::new(example.id, owner.clone())];
-        let author = key(author);
-        Petition { author, owner, parts, standing: Some(standing), ..example }
-    }
-
     /// A stranger's petition to ff.ct.
     #[doc(hidden)]
     pub fn example(id: u8, state: PetitionState) -> Petition {

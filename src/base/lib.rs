@@ -8,6 +8,9 @@ pub mod features;
 pub mod id;
 pub mod key;
 pub mod limits;
+#[cfg(test)]
+#[path = "../../tests/support/pasted_forms.rs"]
+mod pasted_forms;
 pub mod time;
 pub mod util;
 pub mod wire;

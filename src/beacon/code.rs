@@ -231,7 +231,9 @@ mod tests {
         let long = beacon.to_string();
         for code in [Code::Short(short), Code::Long(beacon)] {
             let sentence = format!("run djdns connect {code}, and/or call me");
-            for text in pasted::example_forms(&code.to_string()).into_iter().chain([sentence]) {
+            for text in
+                crate::pasted_forms::list_forms(&code.to_string()).into_iter().chain([sentence])
+            {
                 assert_eq!(Code::find_in_text(&text).as_ref(), Ok(&code), "{text}");
             }
         }

@@ -155,7 +155,7 @@ mod tests {
         ] {
             assert_eq!(text.parse().as_ref(), Ok(&invitation), "{text}");
         }
-        for text in pasted::example_forms(&line) {
+        for text in crate::pasted_forms::list_forms(&line) {
             assert_eq!(text.parse().as_ref(), Ok(&invitation), "{text}");
         }
     }

@@ -29,6 +29,9 @@ pub mod hints;
 mod invitation;
 pub mod limits;
 mod pages;
+#[cfg(test)]
+#[path = "../../tests/support/pasted_forms.rs"]
+mod pasted_forms;
 mod peer_source;
 pub mod root_offer;
 pub mod scope;

@@ -86,7 +86,7 @@ mod tests {
             let line = format!("{invitation} {offer} WEB:club.example");
             assert_eq!(line.parse().as_ref(), Ok(&invitation));
             assert_eq!(RootOffer::find_in_text(&line), Some(offer));
-            for text in pasted::example_forms(&offer.to_string()) {
+            for text in crate::pasted_forms::list_forms(&offer.to_string()) {
                 assert_eq!(RootOffer::find_in_text(&text), Some(offer), "{text}");
             }
         }

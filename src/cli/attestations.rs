@@ -121,7 +121,7 @@ mod tests {
         freshness::{FreshnessReason, PageFreshness},
         problem::StaleReason,
     };
-    use djdns_base::{key::SecretKey, time::Timestamp};
+    use djdns_base::{key::SecretKey, time::Timestamp, util::people::DisplayNames};
     use djdns_page::name::Name;
 
     use super::*;
@@ -171,7 +171,7 @@ mod tests {
                 seals: vec![(3, id(0xaa)), (3, id(0xdd))],
             }],
         };
-        let known = KeyNames::just(me, "me");
+        let known = KeyNames(DisplayNames::new([(me, "me".to_owned())]));
         let why = &report.freshness;
         assert_eq!(
             render(&report, &known, TerminalStyle::plain()),

@@ -60,6 +60,9 @@ mod open;
 pub mod out;
 pub mod output;
 mod page;
+#[cfg(test)]
+#[path = "../../tests/support/pasted_forms.rs"]
+mod pasted_forms;
 mod peers;
 mod people;
 mod portal;

@@ -598,7 +598,7 @@ pub(crate) mod tests {
     #[test]
     fn an_operation_is_a_row_with_its_records_below() {
         let demo = djdns_demo::key("alice").unwrap().public();
-        let known = KeyNames::just(demo, "demo:alice");
+        let known = KeyNames(DisplayNames::new([(demo, "demo:alice".to_owned())]));
         let expect = "\
 ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
 01010101      1  open     1   0  1 vote   0 min    demo:alice  set a A
@@ -641,7 +641,7 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
     #[test]
     fn a_batch_is_a_row_with_its_first_changes_below() {
         let demo = djdns_demo::key("alice").unwrap().public();
-        let known = KeyNames::just(demo, "demo:alice");
+        let known = KeyNames(DisplayNames::new([(demo, "demo:alice".to_owned())]));
         let expect = "\
 BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
 24242424  1–2   0  1 vote   30 days  demo:alice  1999 open, 1 ratified
@@ -709,7 +709,7 @@ BATCH     YES  NO  MISSING  EXPIRES  BY          OPERATIONS
             FinalityDelay::Sealing(Box::new(Problem::new(ProblemKind::SealPending(progress))));
         let held = Proposal { seal_due: Some(Timestamp(1)), delay: Some(delay), ..operation() };
         assert_eq!(
-            explain_proposal_state(&held, KeyNames::just(bob, "bob").people()),
+            explain_proposal_state(&held, &DisplayNames::new([(bob, "bob".to_owned())])),
             "1 more vote is needed; the next seal of . has not begun: it is the turn of bob"
         );
     }

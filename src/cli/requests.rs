@@ -412,7 +412,7 @@ fn state_cell(petition: &Petition) -> (&'static str, TextColor) {
 
 #[cfg(test)]
 mod tests {
-    use djdns_base::key::SecretKey;
+    use djdns_base::{key::SecretKey, util::people::DisplayNames};
     use djdns_client::PetitionState::*;
 
     use super::*;
@@ -420,7 +420,7 @@ mod tests {
     #[test]
     fn a_petition_is_a_row_with_its_result_below() {
         let demo = SecretKey::from_seed(&[1; 32]).public();
-        let known = KeyNames::just(demo, "demo:alice");
+        let known = KeyNames(DisplayNames::new([(demo, "demo:alice".to_owned())]));
         let petitions = [Waiting, TakenUp, Refused, Expired].map(|s| Petition::example(1, s));
         let expect = "\
 REQUEST   STATE           EXPIRES  BY             ASKS TO
@@ -449,7 +449,7 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
     #[test]
     fn answers_of_hosting_nodes_have_their_time() {
         let host = SecretKey::from_seed(&[8; 32]).public();
-        let known = KeyNames::just(host, "home");
+        let known = KeyNames(DisplayNames::new([(host, "home".to_owned())]));
         let word =
             HostResponse { host, state: Waiting, at: Timestamp(1_800_000_000), reason: "".into() };
         let request = Petition::example(1, OnItsWay);

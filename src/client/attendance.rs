@@ -255,7 +255,7 @@ impl<'k> AttendanceBuilder<'k> {
 #[cfg(test)]
 mod tests {
     use djdns_api::report::connections::PeerRoute;
-    use djdns_base::{key::SecretKey, time::Timestamp};
+    use djdns_base::{key::SecretKey, time::Timestamp, util::people::DisplayNames};
 
     use super::*;
 
@@ -267,7 +267,7 @@ mod tests {
         let observer = AttendanceBuilder {
             node: Some(here),
             own_keys: Vec::new(),
-            known: &KeyNames::just(key, "ann"),
+            known: &KeyNames(DisplayNames::new([(key, "ann".to_owned())])),
             connections: ConnectionsReport { routes, ..ConnectionsReport::default() },
         };
         let contact = |node, is_node_present, last_met: Option<u64>| {

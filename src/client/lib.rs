@@ -51,6 +51,9 @@ pub mod options;
 pub mod pages;
 pub mod parse;
 pub mod participant;
+#[cfg(test)]
+#[path = "../../tests/support/pasted_forms.rs"]
+mod pasted_forms;
 mod peers;
 pub mod pending_join;
 mod people;

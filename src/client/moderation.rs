@@ -144,21 +144,30 @@ impl DecisionReport {
 mod tests {
     use djdns_api::{
         links::{CheckedLink, KnownSealChange, LinkCheck},
-        petition::mark::LinkRequestStatus,
+        petition::{PetitionState, RequestPart, mark::LinkRequestStatus},
     };
     use djdns_base::key::SecretKey;
     use djdns_governance::owners::AuthorRelation;
-    use djdns_page::name::Name;
+    use djdns_page::name::{Name, Owner};
 
     use super::*;
+
+    /// A waiting request of the key with the seed `author`.
+    fn waiting_request(id: u8, author: u8, name: &str, standing: AuthorRelation) -> Petition {
+        let example = Petition::example(id, PetitionState::Waiting);
+        let owner = Owner::parse(name, &example.page).unwrap();
+        let parts = vec![RequestPart::new(example.id, owner.clone())];
+        let author = SecretKey::from_seed(&[author; 32]).public();
+        Petition { author, owner, parts, standing: Some(standing), ..example }
+    }
 
     fn requests() -> [Petition; 4] {
         let owner = SecretKey::from_seed(&[2; 32]).public();
         [
-            Petition::example_for(0xa1, 1, "blog", AuthorRelation::Free),
-            Petition::example_for(0xa2, 2, "www.shop", AuthorRelation::FromOwner),
-            Petition::example_for(0xb3, 3, "shop", AuthorRelation::NotFromOwner(owner)),
-            Petition::example_for(0xb4, 3, "@", AuthorRelation::CannotBeOwned),
+            waiting_request(0xa1, 1, "blog", AuthorRelation::Free),
+            waiting_request(0xa2, 2, "www.shop", AuthorRelation::FromOwner),
+            waiting_request(0xb3, 3, "shop", AuthorRelation::NotFromOwner(owner)),
+            waiting_request(0xb4, 3, "@", AuthorRelation::CannotBeOwned),
         ]
     }
 
@@ -197,7 +206,7 @@ mod tests {
             let check = LinkCheck::Passed;
             let link =
                 CheckedLink { name: Name::root(), page: Id::ZERO, check, replaces: None, seal };
-            let example = Petition::example_for(0xa1, 1, "club", standing);
+            let example = waiting_request(0xa1, 1, "club", standing);
             Petition { checked_links: vec![link], link_standing, ..example }
         };
         let is_approved = |standing, seal, link_standing| {

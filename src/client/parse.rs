@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn pasted_ids_are_cleaned_and_names_are_not() {
         let id = "0123456789abcdef".repeat(4);
-        for text in pasted::example_forms(&id) {
+        for text in crate::pasted_forms::list_forms(&id) {
             assert_eq!(
                 (parse_id_prefix(&text), parse_page_selector(&text)),
                 (Ok(id.clone()), Ok(id.clone())),

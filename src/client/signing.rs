@@ -212,7 +212,7 @@ pub fn list_demo_keys() -> impl Iterator<Item = (PublicKey, String)> {
 }
 
 /// Names for public keys in tables and messages.
-pub struct KeyNames(DisplayNames);
+pub struct KeyNames(pub DisplayNames);
 
 impl KeyNames {
     /// The names of the user's keys, of people, and of the demonstration's keys. Participants whom this user has not
@@ -281,11 +281,6 @@ impl KeyNames {
     /// The context of a reader who knows these names.
     pub fn reader(&self) -> ReaderContext<'_> {
         ReaderContext::new(&self.0)
-    }
-
-    /// A single name.
-    pub fn just(key: PublicKey, name: &str) -> KeyNames {
-        KeyNames(DisplayNames::new([(key, name.to_owned())]))
     }
 
     /// A short text for a key: its name, or its first letters.

@@ -550,7 +550,7 @@ mod tests {
     use std::time::Duration;
 
     use djdns_api::problem::Severity;
-    use djdns_dns::forward::pool::Pool;
+    use djdns_dns::forward::pool::{Pool, Server};
 
     use super::*;
 
@@ -576,7 +576,12 @@ mod tests {
     fn check(asked: &UpstreamSettings, done: impl FnOnce(&mut Pool), works: bool, expect: &[&str]) {
         let mut pool = Pool::new((1..=3).map(upstream));
         done(&mut pool);
-        let problems = asked.problems(pool.servers(), CLOCK);
+        check_servers(asked, pool.servers(), works, expect);
+    }
+
+    #[track_caller]
+    fn check_servers(asked: &UpstreamSettings, servers: &[Server], works: bool, expect: &[&str]) {
+        let problems = asked.problems(servers, CLOCK);
         let found = problems.iter().all(|problem| problem.severity < Severity::Error);
         let troubles = to_strings(&problems);
         assert_eq!((found, troubles.is_empty()), (works, expect.is_empty()), "{troubles:?}");
@@ -588,48 +593,56 @@ mod tests {
         }
     }
 
-    /// Records this many failures, by a response code or a timeout.
-    fn fail(pool: &mut Pool, n: usize, times: u64, rcode: Option<Rcode>) {
+    /// Records this many timeouts.
+    fn fail(pool: &mut Pool, n: usize, times: u64) {
         for time in 0..times {
-            let why = rcode.map_or("it did not respond in time".to_owned(), |code| {
-                format!("it responds with {code}")
-            });
-            pool.failed(n, why, 40_000 + time);
-            rcode.into_iter().for_each(|rcode| pool.set_refusal(n, rcode));
+            pool.failed(n, "it did not respond in time".to_owned(), 40_000 + time);
         }
+    }
+
+    /// The three upstreams, after the first two have sent this many error responses.
+    fn refusing_servers(times: u64, rcode: Rcode) -> Vec<Server> {
+        let mut pool = Pool::new((1..=3).map(upstream));
+        fail(&mut pool, 0, times);
+        fail(&mut pool, 1, times);
+
+        let mut servers = pool.servers().to_vec();
+        for server in &mut servers[..2] {
+            server.refusal = Some(rcode);
+            server.last_error = Some(format!("it responds with {rcode}"));
+        }
+        servers
     }
 
     #[test]
     fn forwarding_problems_name_cause_and_remedy() {
         let outage = u64::from(FORWARD_FAILURES_OUTAGE);
         check(&asked(), |_| (), true, &[]);
-        check(&asked(), |pool| fail(pool, 0, outage - 1, None), true, &[]);
+        check(&asked(), |pool| fail(pool, 0, outage - 1), true, &[]);
         let one = [
             "192.0.2.1 has not responded since 08:00 UTC, 1 minute ago (it did not",
             "remove it from /etc/resolv.conf",
         ];
-        check(&asked(), |pool| fail(pool, 0, outage, None), true, &one);
-        let both = |times, rcode| {
-            move |pool: &mut Pool| [0, 1].iter().for_each(|n| fail(pool, *n, times, rcode))
-        };
+        check(&asked(), |pool| fail(pool, 0, outage), true, &one);
+        let both = |times| move |pool: &mut Pool| [0, 1].iter().for_each(|n| fail(pool, *n, times));
         let all =
             ["names outside the pages do not resolve: none of 192.0.2.1, 192.0.2.2 has responded \
               since 08:00 UTC, 1 minute ago (it did not respond in time)\nIs the network up?"];
-        check(&asked(), both(outage, None), false, &all);
-        let refused = Some(Rcode::REFUSED);
-        check(
+        check(&asked(), both(outage), false, &all);
+        check_servers(
             &asked(),
-            both(outage, refused),
+            &refusing_servers(outage, Rcode::REFUSED),
             false,
             &["it responds with REFUSED", "Name other resolvers"],
         );
         // A broken zone, or one name whose servers are down, is no outage.
-        check(&asked(), both(outage, Some(Rcode::SERVFAIL)), true, &[]);
-        check(&asked(), both(1, None), true, &[]);
-        check(&asked(), both(2, None), true, &["a query was not answered: none of 192.0.2.1"]);
-        check(&asked(), both(outage - 1, refused), true, &["a query was not answered"]);
+        check_servers(&asked(), &refusing_servers(outage, Rcode::SERVFAIL), true, &[]);
+        check(&asked(), both(1), true, &[]);
+        check(&asked(), both(2), true, &["a query was not answered: none of 192.0.2.1"]);
+        let refusing = refusing_servers(outage - 1, Rcode::REFUSED);
+        check_servers(&asked(), &refusing, true, &["a query was not answered"]);
         let back = |pool: &mut Pool| {
-            both(outage, None)(pool);
+            both(outage)(pool);
             pool.record_answer(1, Duration::from_millis(1), Duration::from_millis(1));
         };
         check(&asked(), back, true, &["192.0.2.1 has not responded"]);
@@ -642,9 +655,9 @@ mod tests {
     fn a_failing_rule_names_its_domain() {
         let domain = Name::parse("dead.example").unwrap();
         let ruled = UpstreamSettings { rules: vec![(domain, vec![upstream(3)])], ..asked() };
-        check(&ruled, |pool| fail(pool, 2, 1, None), true, &[]);
+        check(&ruled, |pool| fail(pool, 2, 1), true, &[]);
         let words = "names below dead.example. do not resolve: 192.0.2.3 has not responded since";
-        check(&ruled, |pool| fail(pool, 2, 2, None), true, &[words]);
+        check(&ruled, |pool| fail(pool, 2, 2), true, &[words]);
     }
 
     #[test]
@@ -654,7 +667,7 @@ mod tests {
         check(&asked(), |pool| assert!(loops(pool)), true, &[words]);
         let other_fails = |pool: &mut Pool| {
             assert!(loops(pool));
-            fail(pool, 1, FORWARD_FAILURES_OUTAGE.into(), None);
+            fail(pool, 1, FORWARD_FAILURES_OUTAGE.into());
         };
         check(&asked(), other_fails, false, &[words, "192.0.2.2 has not responded since"]);
         let alone = UpstreamSettings { defaults: vec![upstream(1)], ..asked() };

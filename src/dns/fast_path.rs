@@ -509,11 +509,3 @@ impl<const CAPACITY: usize> AnswerWriter<'_, CAPACITY> {
         self.push(&rdata)
     }
 }
-
-/// Answers a common UDP query as a listener does, by the fast path. `None` for any other query. For tests and fuzzing.
-pub fn respond_at_once(view: &View, query: &[u8]) -> Option<Vec<u8>> {
-    let mut name = QueryName::ROOT;
-    let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
-    let written = answer(view, query, false, &mut name, &mut buffer)?;
-    Some(buffer[..written.len].to_vec())
-}

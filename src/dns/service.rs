@@ -204,21 +204,11 @@ impl Service {
         {
             return Reply::Now(answer);
         }
-        self.dispatch_message(message, client, TransportKind::Call)
-            .into_reply()
-            .unwrap_or(Reply::Silence)
-    }
-
-    /// Does the same as [`Service::reply`], for transports that can carry a zone transfer.
-    ///
-    /// # Errors
-    /// The transfer, if the query asks for one. [`Service::next_of`] makes its messages.
-    pub fn reply_or_transfer(
-        &self,
-        message: &[u8],
-        client: Client,
-    ) -> Result<Reply, Box<Transfer>> {
-        self.dispatch_message(message, client, TransportKind::Stream).into_reply()
+        match self.dispatch_message(message, client, TransportKind::Call) {
+            MessageDispatch::Now(answer, _) => Reply::Now(answer),
+            MessageDispatch::WouldBlock(_) => Reply::Later,
+            MessageDispatch::Silence(_) | MessageDispatch::Transfer(_) => Reply::Silence,
+        }
     }
 
     /// The response to a query for which [`Service::reply`] returned [`Reply::Later`].
@@ -321,7 +311,7 @@ impl Service {
     }
 
     /// Answers a common query about a page by [`fast_path`], for all transports but UDP, whose workers do the same.
-    pub(super) fn answer_by_fast_path(&self, message: &[u8], client: Client) -> Option<Vec<u8>> {
+    pub fn answer_by_fast_path(&self, message: &[u8], client: Client) -> Option<Vec<u8>> {
         let arrival = self.arrival_time();
         // The query log needs details that the fast path does not collect.
         if self.0.observer.as_ref().is_some_and(QueryObserver::is_logging) {
@@ -333,12 +323,6 @@ impl Service {
             observer.record_fast_path_answer(client.transport, rcode, source, arrival);
         }
         Some(answer)
-    }
-
-    /// Answers a common UDP query about a page as [`Service::reply`] does, by [`fast_path`]. The answer is not counted.
-    pub fn reply_at_once(&self, message: &[u8], client: IpAddr) -> Option<Vec<u8>> {
-        let client = Client { address: client, transport: Transport::Udp };
-        self.try_fast_path(message, client).map(|(answer, _)| answer)
     }
 
     fn try_fast_path(&self, message: &[u8], client: Client) -> Option<(Vec<u8>, WrittenAnswer)> {
@@ -680,17 +664,6 @@ impl Service {
             (None, None) => {}
         }
         bytes
-    }
-}
-
-impl MessageDispatch {
-    fn into_reply(self) -> Result<Reply, Box<Transfer>> {
-        match self {
-            MessageDispatch::Silence(_) => Ok(Reply::Silence),
-            MessageDispatch::Now(answer, _) => Ok(Reply::Now(answer)),
-            MessageDispatch::WouldBlock(_) => Ok(Reply::Later),
-            MessageDispatch::Transfer(transfer) => Err(transfer),
-        }
     }
 }
 

@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn the_word_survives_mail_and_chat() {
-        for text in pasted::example_forms(&example(12).word()) {
+        for text in crate::pasted_forms::list_forms(&example(12).word()) {
             let line = format!("DJDNS:OURCLUB/AAAA {text} see you");
             assert_eq!(KnownSeal::find(&line), Ok(Some(example(12))), "{line}");
         }

@@ -59,6 +59,9 @@ pub mod operation;
 mod operation_tree;
 pub mod owners;
 pub(crate) mod padding;
+#[cfg(test)]
+#[path = "../../tests/support/pasted_forms.rs"]
+mod pasted_forms;
 pub mod petition;
 pub mod presence;
 mod queries;

@@ -236,8 +236,9 @@ impl Governance {
         ordered.filter(move |slot| !self.is_taken(author, kind, *slot, base))
     }
 
-    /// The lowest free slots of `author` for operations, at most `count`. Only tests need it.
-    pub fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
+    /// The lowest free slots of `author` for operations, at most `count`.
+    #[cfg(test)]
+    pub(crate) fn free_slots(&self, author: &PublicKey, count: usize) -> Vec<u32> {
         self.free_slots_from(author, Kind::Operation, &self.page.seal(), 0).take(count).collect()
     }
 

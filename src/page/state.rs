@@ -75,10 +75,8 @@ enum LeafContent {
 impl Page {
     /// Checks one leaf of the state of the page with this genesis, as [`Page::admit`] checks
     /// initial contents.
-    ///
-    /// # Errors
-    /// Any [`LeafRefusal`].
-    pub fn check_leaf(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<(), LeafRefusal> {
+    #[cfg(test)]
+    pub(crate) fn check_leaf(genesis: &Genesis, key: &Id, value: &[u8]) -> Result<(), LeafRefusal> {
         read_checked_leaf(genesis, key, value, &owner_key(leaf_owner(value))).map(drop)
     }
 

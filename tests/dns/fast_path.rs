@@ -6,15 +6,24 @@ use arc_swap::ArcSwap;
 use djdns_dns::{
     access::Access,
     cookie::{Cookie, Cookies},
-    fast_path::respond_at_once,
+    fast_path,
     options::Client,
+    query_name::QueryName,
     respond::respond,
     service::{Reply, Service},
     view::{Trouble, View},
     wire::Transport,
 };
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 
 use super::{fixtures, listeners, replay};
+
+/// The answer of the fast path to a UDP query, if it gives one.
+pub fn respond_at_once(view: &View, query: &[u8]) -> Option<Vec<u8>> {
+    let (mut name, mut buffer) = (QueryName::ROOT, [0; UDP_ANSWER_BYTES_MAX as usize]);
+    let written = fast_path::answer(view, query, false, &mut name, &mut buffer)?;
+    Some(buffer[..written.len].to_vec())
+}
 
 /// The answer over UDP: the same on both paths, if the fast one answers, and with a cookie as without.
 pub fn udp(view: &View, query: &[u8]) -> Option<Vec<u8>> {
@@ -68,9 +77,10 @@ pub fn baker(view: &View) -> Service {
 /// The answer over UDP, the same on both paths, and whether the fast one gives it.
 fn ask(service: &Service, query: &[u8], client: &str) -> (Vec<u8>, bool) {
     let address: IpAddr = client.parse().unwrap();
-    let reply = service.reply(query, Client { address, transport: Transport::Udp });
+    let client = Client { address, transport: Transport::Udp };
+    let reply = service.reply(query, client);
     let Reply::Now(answer) = reply else { panic!("{reply:?} to {query:02x?}") };
-    let short = service.reply_at_once(query, address);
+    let short = service.answer_by_fast_path(query, client);
     if let Some(short) = &short {
         assert_same(short, &answer, query);
     }

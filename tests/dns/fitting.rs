@@ -5,7 +5,6 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use djdns_dns::{
     answer::{Answer, Part},
-    fast_path::respond_at_once,
     options::Client,
     query::Query,
     respond::respond,
@@ -111,7 +110,7 @@ proptest! {
             let Reply::Now(general) = service.reply(&query(size), client) else {
                 panic!("a page's name needs no waiting");
             };
-            let fast = respond_at_once(&view, &query(size));
+            let fast = super::fast_path::respond_at_once(&view, &query(size));
             if matches!(kind, "addresses" | "texts") {
                 prop_assert_eq!(fast.is_some(), fitting == ends.len(), "{} octets", size);
             }

@@ -12,7 +12,7 @@ use djdns_config::{Config, hosts::Hosts, resolv_conf::ResolvConf};
 use djdns_discovery::Packet;
 use djdns_dns::{
     cookie::Cookies,
-    fast_path::respond_at_once,
+    fast_path,
     forward::{
         exchange::Question,
         reply,
@@ -22,7 +22,7 @@ use djdns_dns::{
     options::Client,
     query_name::QueryName,
     respond::respond,
-    service::Service,
+    service::{MessageDispatch, Service, TransportKind},
     transfer::{Algorithm, Key, Rules, SealedZone, Transfers, tsig},
     upstream::Upstream,
     view::{PageMeta, PageView, View},
@@ -209,10 +209,13 @@ pub fn snapshot_read(bytes: &[u8]) {
         assert_eq!(window.encode(), bytes, "a second spelling of a window was accepted");
     }
     if let Ok(leaves) = bundle::read_leaves(bytes) {
-        let genesis = golden_page().0.genesis();
-        for (key, value) in &leaves {
-            let _ = Page::check_leaf(genesis, key, &value.0);
+        let page = &golden_page().0;
+        let mut state = state.clone();
+        for (key, value) in leaves {
+            state.insert(key, value.0);
         }
+        let root = state.root();
+        let _ = Page::at_seal(page.shared_genesis(), page.head(), &root, state);
     }
     let _ = bundle::read_landing(bytes);
     let genesis = golden_page().0.genesis().encode();
@@ -323,6 +326,13 @@ fn read_back(rtype: RecordType, data: &[u8]) {
     }
 }
 
+/// The answer of the fast path to a UDP query, if it gives one.
+fn respond_at_once(view: &View, query: &[u8]) -> Option<Vec<u8>> {
+    let (mut name, mut buffer) = (QueryName::ROOT, [0; UDP_ANSWER_BYTES_MAX as usize]);
+    let written = fast_path::answer(view, query, false, &mut name, &mut buffer)?;
+    Some(buffer[..written.len].to_vec())
+}
+
 /// The same message, though hickory compresses more names.
 fn assert_same(short: &[u8], long: &[u8]) {
     let read =
@@ -338,8 +348,9 @@ pub fn dns_respond(bytes: &[u8]) {
         assert_same(&short, &respond(view(), bytes, Transport::Udp).expect("a response"));
     }
     let address = std::net::Ipv4Addr::LOCALHOST.into();
-    if let Some(short) = baker().reply_at_once(bytes, address) {
-        let long = baker().reply(bytes, Client { address, transport: Transport::Udp });
+    let client = Client { address, transport: Transport::Udp };
+    if let Some(short) = baker().answer_by_fast_path(bytes, client) {
+        let long = baker().reply(bytes, client);
         let djdns_dns::service::Reply::Now(long) = long else { panic!("{long:?}") };
         assert_same(&short, &long);
     }
@@ -384,10 +395,12 @@ pub fn signed_request(bytes: &[u8]) {
         [(bytes, Transport::Stream), (&signed, Transport::Udp), (&signed, Transport::Stream)]
     {
         let client = Client { address: std::net::Ipv4Addr::LOCALHOST.into(), transport };
-        let messages = match service.reply_or_transfer(bytes, client) {
-            Ok(djdns_dns::service::Reply::Now(message)) => vec![message],
-            Ok(_) => Vec::new(),
-            Err(mut transfer) => std::iter::from_fn(|| service.next_of(&mut transfer)).collect(),
+        let messages = match service.dispatch_message(bytes, client, TransportKind::Stream) {
+            MessageDispatch::Now(message, _) => vec![message],
+            MessageDispatch::Transfer(mut transfer) => {
+                std::iter::from_fn(|| service.next_of(&mut transfer)).collect()
+            }
+            MessageDispatch::Silence(_) | MessageDispatch::WouldBlock(_) => Vec::new(),
         };
         for message in messages {
             let fits = message.len() <= usize::from(UDP_ANSWER_BYTES_MAX);

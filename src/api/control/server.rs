@@ -479,15 +479,4 @@ mod tests {
         };
         assert!(failure.message.contains(env!("CARGO_PKG_VERSION")), "{failure}");
     }
-
-    #[test]
-    #[cfg(unix)]
-    fn a_client_without_permission_is_rejected() {
-        let refusal =
-            |stream| admit_client(stream, &Arc::default()).err().map(|error| error.to_string());
-        let (_client, own) = crate::control::fake_daemon::pair();
-        assert_eq!(refusal(own), None);
-        let unknown = control_socket::unknown_user_stream().unwrap();
-        assert_eq!(refusal(unknown).as_deref(), Some(control_socket::OTHER_USER));
-    }
 }

@@ -103,36 +103,15 @@ fn literal_candidates(
     })
 }
 
-/// A code as it arrives by mail or chat, for the tests of each parser.
-pub fn example_forms(code: &str) -> Vec<String> {
-    let mut forms = vec![
-        code.to_owned(),
-        format!(" {code}\r\n"),
-        format!("{code}."),
-        format!("{code}。"),
-        format!("\"{code}\","),
-        format!("“{code}”"),
-        format!("«\u{a0}{code}\u{a0}»"),
-        format!("(`{code}`)"),
-        format!("<{code}>"),
-        format!("**{code}**"),
-        format!("\u{feff}\u{202a}{code}\u{202c}\u{200b}"),
-    ];
-    for (begin, end) in (8..code.len()).map(|at| code.split_at(at)) {
-        forms.push(format!("> > {begin}\r\n> > {end}."));
-        forms.push(format!("{begin}\u{ad}{end}"));
-    }
-    forms
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pasted_forms;
 
     #[test]
     fn a_code_is_the_same_in_every_form() {
         let id = "0123456789abcdef".repeat(4);
-        example_forms(&id).iter().for_each(|form| assert_eq!(code(form), id, "{form}"));
+        pasted_forms::list_forms(&id).iter().for_each(|form| assert_eq!(code(form), id, "{form}"));
         // Cyrillic, and punctuation within the code.
         for wrong in ["\u{430}bcdef12", "abc.def12", "abcd…1234"] {
             assert_eq!(code(wrong), wrong);
@@ -143,7 +122,9 @@ mod tests {
     fn keys_are_cleaned_and_names_are_not() {
         let did = "did:key:z6MkgbTFEi9DJPEk6kMuhF8HyQkKZbTjv4DKLJPoC2i2N2bD";
         for whole in [did, &did[8..]] {
-            example_forms(whole).iter().for_each(|form| assert_eq!(key(form), whole, "{form}"));
+            pasted_forms::list_forms(whole)
+                .iter()
+                .for_each(|form| assert_eq!(key(form), whole, "{form}"));
         }
         assert_eq!(key(&did.replace("did", "Did")), did);
         for name in ["ann", "_ann.", "demo:alice", "z6Mk.ff.ct.", "a b", ""] {

@@ -71,7 +71,7 @@ mod tests {
     fn only_whole_codes_are_read() {
         let signature = Signature(std::array::from_fn(|n| n as u8));
         let code = operation::write_acceptance(&signature);
-        for text in pasted::example_forms(&code) {
+        for text in crate::pasted_forms::list_forms(&code) {
             assert_eq!(parse_acceptance_code(&text).map(|read| read.0), Ok(signature.0), "{text}");
         }
         for wrong in ["", "accept:", &code[7..], &code[..code.len() - 2], &format!("{code}AA")] {

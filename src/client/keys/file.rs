@@ -381,7 +381,7 @@ mod tests {
         for key in [KeyFile { secret: StoredSecret::Encrypted(encrypted), ..plain.clone() }, plain]
         {
             let text = key.to_text();
-            for form in pasted::example_forms(&text) {
+            for form in crate::pasted_forms::list_forms(&text) {
                 let found = KeyFile::parse_lenient(&format!("My key:\n\n{form}\nAnn")).unwrap();
                 assert_eq!(found.to_text(), text, "{form}");
             }

@@ -117,14 +117,20 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
 
 #[cfg(test)]
 mod tests {
-    use djdns_api::petition::mark::TriageMark;
+    use djdns_api::petition::{PetitionState, RequestPart, mark::TriageMark};
+    use djdns_base::key::SecretKey;
     use djdns_governance::owners::AuthorRelation;
+    use djdns_page::name::Owner;
 
     use super::*;
 
     fn arranged(requests: &[(u8, &str)]) -> Vec<(u8, Option<TriageMark>)> {
         let request = |((author, name), id): (&(u8, &str), u8)| {
-            Petition::example_for(id, *author, name, AuthorRelation::Free)
+            let example = Petition::example(id, PetitionState::Waiting);
+            let owner = Owner::parse(name, &example.page).unwrap();
+            let parts = vec![RequestPart::new(example.id, owner.clone())];
+            let author = SecretKey::from_seed(&[*author; 32]).public();
+            Petition { author, owner, parts, standing: Some(AuthorRelation::Free), ..example }
         };
         let requests = group_related_requests(requests.iter().zip(0..).map(request).collect());
         assert!(requests.iter().all(|request| request.related.len() <= RELATED_REQUESTS_MAX));

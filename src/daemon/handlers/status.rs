@@ -280,9 +280,13 @@ fn count_open_operations(page: &Governance) -> usize {
     page.proposals().filter(|proposal| !page.is_abandoned(proposal)).count()
 }
 
+#[cfg(test)]
 impl Api<'_> {
-    /// The sentences of the node's problems in these areas, for tests.
-    pub fn describe_problems(self, areas: &[djdns_api::problem::ProblemArea]) -> Vec<String> {
+    /// The sentences of the node's problems in these areas.
+    pub(crate) fn describe_problems(
+        self,
+        areas: &[djdns_api::problem::ProblemArea],
+    ) -> Vec<String> {
         let problems = self.node_status().problems;
         djdns_api::text::problem::problems_in_areas(&problems, areas)
             .map(ToString::to_string)

@@ -129,7 +129,7 @@ impl Home {
         let rdata = vec![Rdata(Ipv4Addr::new(192, 0, 2, last).octets().into())];
         let sets = vec![RecordSet { rtype: RecordType::A, ttl: 60, rdata }];
         let change = Change::SetEntry(SetEntry { owner, parent, sets });
-        let slot = page.free_slots(&key(1).public(), 1)[0];
+        let slot = crate::node_tests::first_free_slot(&page, &key(1).public());
         let base = page.page().seal();
         let operation = Operation { author: key(1).public().raw(), slot, base, change };
         let operation = Statement::sign(id, Body::Operation(operation), &key(1)).unwrap();

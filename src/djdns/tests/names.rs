@@ -13,8 +13,9 @@ use djdns_api::{
     names::{ClaimState, Scope},
     page::WishChange,
     problem::ProblemArea,
+    text::problem::problems_in_areas,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_daemon::handlers::{
     Api,
     names::{claim_name, find_problems, release_name, report_claim, set_address_following},
@@ -329,19 +330,17 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
         ]
     };
     assert_eq!(gets("first"), [false; 5]);
+    let problems = || {
+        let all = Api::offline(&node).node_status().problems;
+        to_strings(problems_in_areas(&all, &[ProblemArea::Storage, ProblemArea::General]))
+    };
     let line = "a.far. names this node, which only seals it. To host it: `djdns page follow a.far. --announce`";
-    assert_eq!(
-        Api::offline(&node).describe_problems(&[ProblemArea::Storage, ProblemArea::General]),
-        [line]
-    );
+    assert_eq!(problems(), [line]);
     assert!(node.page(&page).unwrap().page().height() > 0);
     let announce = WishChange { announce: Some(true), ..WishChange::default() };
     follow_policy::follow(&node, "a.far", &announce).unwrap();
     assert_eq!(gets("second"), [true; 5]);
-    assert_eq!(
-        Api::offline(&node).describe_problems(&[ProblemArea::Storage, ProblemArea::General]),
-        [""; 0]
-    );
+    assert_eq!(problems(), [""; 0]);
 }
 
 /// U1 accepts: a kept subpage that names this node is hosted, also before the daemon has selected the subpages.

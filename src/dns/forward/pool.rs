@@ -201,11 +201,6 @@ impl Pool {
         server.failures == FORWARD_FAILURES_TOLD
     }
 
-    /// Makes the last failure an error response, for the tests of reports.
-    pub fn set_refusal(&mut self, n: usize, rcode: Rcode) {
-        self.servers[n].refusal = Some(rcode);
-    }
-
     /// Records a loop. Returns the upstream if this is new.
     pub fn loops(&mut self, n: usize) -> Option<&Upstream> {
         let server = self.servers.get_mut(n).filter(|server| !server.looped)?;
@@ -335,7 +330,7 @@ mod tests {
         let mut pool = pool(1);
         pool.failed(0, "it is silent".to_owned(), 1000);
         pool.failed(0, "it answered REFUSED".to_owned(), 3000);
-        pool.set_refusal(0, Rcode::REFUSED);
+        pool.servers[0].refusal = Some(Rcode::REFUSED);
         let server = pool.servers()[0].clone();
         assert_eq!((server.failures, server.failing_since), (2, 1000));
         assert_eq!(server.refusal, Some(Rcode::REFUSED));
@@ -362,7 +357,7 @@ mod tests {
         // An error response is not silence.
         pool.failed(0, silent(), 0);
         pool.failed(0, silent(), 0);
-        pool.set_refusal(0, Rcode::REFUSED);
+        pool.servers[0].refusal = Some(Rcode::REFUSED);
         assert!(!answer(&mut pool, 0, took));
     }
 

@@ -261,12 +261,6 @@ fn none_if_absent<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     }
 }
 
-/// A socket without a file, whose other end is neither this user nor root. It is unconnected, because only root could connect as
-/// another user. Only tests need it.
-pub fn unknown_user_stream() -> io::Result<Stream> {
-    Ok(Stream(OwnedFd::from(Socket::new(Domain::UNIX, Type::STREAM, None)?).into()))
-}
-
 #[cfg(test)]
 mod tests {
     use std::{os::unix::fs::FileTypeExt, path::PathBuf};
@@ -292,6 +286,13 @@ mod tests {
         let mode = socket_mode(Platform::CURRENT, dir.metadata().unwrap().mode());
         assert!(file.file_type().is_socket() && file.mode() & 0o777 == mode);
         assert!(is_reached(&dir) && accept(&listener).unwrap().is_permitted());
+    }
+
+    /// The socket is unconnected, because only root could connect as another user.
+    #[test]
+    fn an_unknown_user_is_not_permitted() {
+        let socket = Socket::new(Domain::UNIX, Type::STREAM, None).unwrap();
+        assert!(!Stream(OwnedFd::from(socket).into()).is_permitted());
     }
 
     #[test]

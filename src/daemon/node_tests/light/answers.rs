@@ -1,9 +1,10 @@
 //! Compares the answers of a light copy with the answers of the whole page, for random pages.
 
 use djdns_dns::{
-    Answer, Rcode, Transport, answer::Part, fast_path::respond_at_once, packed_name::PackedName,
+    Answer, Rcode, Transport, answer::Part, fast_path, packed_name::PackedName,
     query_name::QueryName, respond,
 };
+use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 
 use super::{lab::*, *};
 
@@ -146,8 +147,13 @@ fn compare_random_pages(is_chosen: bool) {
             let path = QueryName::from(&asked);
             let [light, whole] =
                 [&light_view, &whole_view].map(|view| Answer::look_up(view, &path, rtype));
-            if let Some(fast) = respond_at_once(&light_view, &query(&asked, rtype)) {
-                assert_eq!(Some(fast), respond(&light_view, &query(&asked, rtype), Transport::Udp));
+            let message = query(&asked, rtype);
+            let (mut scratch, mut buffer) = (QueryName::ROOT, [0; UDP_ANSWER_BYTES_MAX as usize]);
+            if let Some(written) =
+                fast_path::answer(&light_view, &message, false, &mut scratch, &mut buffer)
+            {
+                let full = respond(&light_view, &message, Transport::Udp);
+                assert_eq!(Some(&buffer[..written.len]), full.as_deref());
                 *seen.entry("fast").or_default() += 1;
             }
             let is_withheld =

@@ -220,7 +220,7 @@ impl Lab {
         let parent = page.version(&Register::Entry(owner.clone()));
         let sets = last.map_or_else(Vec::new, |_| sets.into_vec());
         let change = Change::SetEntry(SetEntry { owner, parent, sets });
-        let slot = page.free_slots(&author, 1)[0];
+        let slot = crate::node_tests::first_free_slot(&page, &author);
         let base = page.page().seal();
         let operation = Operation { author: author.raw(), slot, base, change };
         let operation =

@@ -113,7 +113,7 @@ fn remove(home: &Home, id: &Id, who: u8, voters: &[u8]) -> KnownSeal {
     let change = RosterChange::Remove(key(who).public().raw());
     let operation = Operation {
         author: key(1).public().raw(),
-        slot: page.free_slots(&key(1).public(), 1)[0],
+        slot: crate::node_tests::first_free_slot(&page, &key(1).public()),
         base: page.page().seal(),
         change: Change::SetRoster(SetRoster { parent, change }),
     };
