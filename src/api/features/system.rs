@@ -47,7 +47,7 @@ pub enum NameserverProblem {
     ///
     /// Remedy: Check the network and the VPN.
     NoOtherNames { servers: String, is_taken: bool },
-    /// Version 0.5 has kept the server of a VPN in place of the machine's own nameserver.
+    /// The set-up has stored the server of a VPN in place of the machine's own nameserver.
     ///
     /// Remedy: Run `djdns system disable`, and reconnect the network.
     LostOriginal { server: String },

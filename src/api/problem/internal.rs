@@ -49,7 +49,7 @@ pub enum InternalProblem {
     ///
     /// Remedy: Run the command in the message, such as `djdns people end`.
     Grants(GrantProblem),
-    /// Agents of version 0.2 run no tasks, because their owner has not chosen their permissions.
+    /// Some agents run no tasks, because their owner has not chosen their permissions.
     ///
     /// Remedy: Run `djdns agent restrict NAME`.
     AgentsPaused { names: Vec<String> },

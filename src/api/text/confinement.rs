@@ -5,7 +5,7 @@ use djdns_base::util::advice::{Advice, advice};
 pub(super) fn describe_paused_agents(names: &[String]) -> Advice {
     advice!(
         "these agents run no tasks until you choose what they may write: {}", names.join(", ");
-        "They were made with djdns 0.2, whose tasks could write all your files\n\
+        "Before the update, their tasks could write all your files\n\
          `djdns agent restrict NAME` confines an agent like a new one. Add --allow-read or --allow-write for further folders"
     )
 }

@@ -88,7 +88,7 @@ impl NameserverProblem {
                 "Check the network and the VPN"
             ),
             LostOriginal { server } => advice!(
-                "internet names do not resolve, probably because djdns 0.5 has kept the nameserver of a VPN";
+                "internet names do not resolve, probably because djdns has kept the nameserver of a VPN";
                 "Before the VPN, the nameserver was {server}\n\
                  Run {DISABLE}, and then reconnect the network or write that address into /etc/resolv.conf"
             ),
