@@ -18,7 +18,7 @@ use djdns_page::{Page, name::Name, trie::Trie};
 use djdns_sync::last_heard::LastSeenTable;
 
 use super::{
-    NodeNotice, anchors::Anchors, copied_home::DirectoryOrigin, directory::PageDirectory,
+    NodeNotice, anchors::Anchors, copied_home::origin::DirectoryOrigin, directory::PageDirectory,
     doubts::DataLossDoubts, light::state::LightCopyTable, partial_state::PartialState,
     recovery::PageRecoveryState, sealing::SealingState,
 };
