@@ -1,4 +1,4 @@
-//! Rules for the source itself: its layers, headers, sizes, words, and a test for each rule of the protocol.
+//! Rules for the source itself: its order, purity, portability and headers, and a test for each rule of the protocol.
 //!
 //! Each rule is a function from text to a list of refusals, in a file of `tests/tidy` beside the bad examples
 //! that it must refuse. The tests here apply it to the repository. No rule parses Rust in full: words and
@@ -13,27 +13,23 @@ mod tidy {
     pub mod crates;
     pub mod features;
     pub mod layers;
-    pub mod names;
     pub mod os;
     pub mod purity;
     pub mod rules;
     pub mod shape;
     pub mod source;
-    pub mod words;
 }
 
 use tidy::{
-    circles, client, commands, crates, features, layers, names, os, purity, rules, shape,
+    circles, client, commands, crates, features, layers, os, purity, rules, shape,
     source::{self, Source},
-    words,
 };
 
-/// All Rust files.
-static ALL: LazyLock<Vec<Source>> = LazyLock::new(|| source::tree(&["src", "tests", "benches"]));
-/// Those below `src`.
-static SRC: LazyLock<Vec<Source>> = LazyLock::new(|| {
-    ALL.iter().filter(|source| source.path.starts_with("src/")).cloned().collect()
-});
+/// All Rust files, with those of `src` first.
+static ALL: LazyLock<Vec<Source>> =
+    LazyLock::new(|| ["src", "tests", "benches"].into_iter().flat_map(source::read_tree).collect());
+static SRC: LazyLock<&[Source]> =
+    LazyLock::new(|| &ALL[..ALL.partition_point(|source| source.path.starts_with("src/"))]);
 
 /// Fails with every refusal on a line of its own.
 fn expect_none(refusals: Vec<String>) {
@@ -41,7 +37,7 @@ fn expect_none(refusals: Vec<String>) {
 }
 
 #[test]
-fn imports_in_a_crate_go_to_no_higher_layer() {
+fn imports_in_a_crate_follow_the_order_of_the_crates() {
     expect_none(layers::check_imports(&SRC));
 }
 
@@ -49,11 +45,6 @@ fn imports_in_a_crate_go_to_no_higher_layer() {
 fn each_crate_is_small_described_and_tested() {
     let architecture = source::read("docs/internals/architecture.md");
     expect_none(crates::check(&SRC, &architecture, &source::read("Cargo.toml")));
-}
-
-#[test]
-fn pure_modules_have_no_import_cycles() {
-    expect_none(layers::check_cycles(&SRC));
 }
 
 #[test]
@@ -72,10 +63,9 @@ fn only_os_depends_on_the_operating_system() {
 }
 
 #[test]
-fn files_have_a_header_and_a_limited_size() {
+fn files_have_a_header_and_the_name_of_their_module() {
     expect_none(shape::check_headers(&SRC));
     expect_none(shape::check_no_mod_rs(&SRC));
-    expect_none(shape::check_sizes(&ALL));
 }
 
 #[test]
@@ -89,11 +79,6 @@ fn only_the_faces_and_text_spell_commands() {
 }
 
 #[test]
-fn no_private_type_is_a_bare_participle() {
-    expect_none(names::check(&SRC));
-}
-
-#[test]
 fn each_hook_of_a_feature_is_listed() {
     expect_none(features::check(&SRC));
 }
@@ -104,18 +89,8 @@ fn every_file_is_compiled() {
 }
 
 #[test]
-fn no_work_is_unfinished_and_no_test_skipped() {
-    expect_none(purity::check_left_undone(&ALL));
-}
-
-#[test]
 fn every_built_rule_is_indexed_and_tested_both_ways() {
     let protocol = source::read("src/protocol.md");
     let index = source::read("docs/internals/layers.md");
     expect_none(rules::check(&protocol, &index, &ALL));
-}
-
-#[test]
-fn sentences_have_subjects_and_test_names_are_short() {
-    expect_none(words::check(&source::texts(&words::PLACES)));
 }

@@ -3,7 +3,7 @@
 //! A new network, a VPN and a resume all show in these files. Their metadata is compared with that of the last check.
 //! Where the system reports changes, a check follows each notice. Elsewhere the files are polled.
 
-#![expect(clippy::disallowed_methods, reason = "layer 4: notices a sleep by the real clock")]
+#![expect(clippy::disallowed_methods, reason = "notices a sleep by the real clock")]
 
 use std::{
     fs, mem,

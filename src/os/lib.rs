@@ -6,8 +6,8 @@
 //! Each function is named for what its caller needs, and uses portable types. Where systems differ, a module has a submodule
 //! for each variant.
 //!
-//! `tests/tidy` keeps `std::os`, rustix, libc, nix and the kernel's file systems out of all other crates but `sandbox`. This module
-//! imports only layer 0, and only layer 4 and above may read its [`clock`].
+//! `tests/tidy` keeps `std::os`, rustix, libc, nix and the kernel's file systems out of all other crates but `sandbox`. Of the crates
+//! below `node`, only `config` may read the [`clock`].
 //!
 //! | submodule | uses | is compiled for |
 //! |---|---|---|

@@ -5,10 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{
-    layers::as_core,
-    source::{Module, Named, Source, imported, named, outside_tests, reexported},
-};
+use super::source::{Module, Named, Source, Usage, crate_of, outside_tests};
 
 type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
@@ -38,34 +35,33 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 
 /// The files that each file imports from.
 fn imports(sources: &[Source]) -> Imports {
-    let modules: BTreeSet<Module> = sources.iter().map(Source::module).collect();
-    let offered_by = |source: &Source| (source.module(), offered(source, sources, &modules));
+    let modules: BTreeSet<Module> = sources.iter().map(|source| source.module.clone()).collect();
+    let offered_by = |source: &Source| (source.module.clone(), offered(source, sources));
     let offered = Offered::from_iter(sources.iter().map(offered_by));
     let mut imports = Imports::new();
 
     for source in outside_tests(sources) {
-        let here = source.module();
-        let tokens = source.tokens_outside_tests();
-
-        let reexports = reexported(&tokens, &here, &modules);
-        let mut used = named(&tokens, &here, &modules);
-        used.retain(|named| !reexports.contains(named));
-
-        let targets = used.iter().filter_map(|it| defining(&it.segments, &modules, &offered));
-        let targets =
-            targets.filter(|target| !as_core(target).is_empty() && !target.starts_with(&here));
-        imports.entry(here.clone()).or_default().extend(targets);
+        let used = source.named.iter().filter(|named| named.usage != Usage::Reexport);
+        let targets = used.filter_map(|named| defining(&named.segments, &modules, &offered));
+        // The compiler refuses a circle between crates.
+        let targets = targets.filter(|target| crate_of(target) == crate_of(&source.module));
+        let targets = targets.filter(|target| !target.starts_with(&source.module));
+        imports.insert(source.module.clone(), targets.collect());
     }
     imports
 }
 
 /// The items of other files that can be named by this file's path.
-fn offered(source: &Source, sources: &[Source], modules: &BTreeSet<Module>) -> Vec<Named> {
-    let mut paths = imported(&source.tokens_outside_tests(), &source.module(), modules);
+fn offered(source: &Source, sources: &[Source]) -> Vec<Named> {
+    let mut paths = source.named.clone();
+    paths.retain(|named| named.usage != Usage::Inline);
 
     for glob in paths.clone() {
         let [_, module @ .., last] = &glob.segments[..] else { continue };
-        let targets = sources.iter().filter(|it| last == "*" && it.module() == module);
+        if last != "*" {
+            continue;
+        }
+        let targets = sources.iter().filter(|other| other.module == module);
         for name in targets.flat_map(defined) {
             let mut item = glob.clone();
             item.segments[module.len() + 1] = name;
@@ -82,8 +78,7 @@ fn offered(source: &Source, sources: &[Source], modules: &BTreeSet<Module>) -> V
 /// The names of the items that a file defines.
 fn defined(source: &Source) -> BTreeSet<String> {
     const KINDS: [&str; 6] = ["struct", "enum", "trait", "type", "const", "fn"];
-    let tokens = source.tokens_outside_tests();
-    let items = tokens.windows(2).filter(|pair| KINDS.contains(&pair[0].text));
+    let items = source.tokens.windows(2).filter(|pair| KINDS.contains(&pair[0].text));
     items.map(|pair| pair[1].text.to_owned()).collect()
 }
 
@@ -145,11 +140,11 @@ mod tests {
         let [a, b, c] = [
             ("src/x/a.rs", "use super::b::B;"),
             ("src/x/b.rs", "use super::c::C;"),
-            ("src/x/c.rs", "use crate::x::d::D;"),
+            ("src/x/c.rs", "use crate::d::D;"),
         ];
-        let root = ("src/x.rs", "mod a; mod b; mod c; mod d; pub use a::A; use d::D;");
+        let root = ("src/x/lib.rs", "mod a; mod b; mod c; mod d; pub use a::A; use d::D;");
         check_files(&[root, a, b, c, ("src/x/d.rs", "")], &[]);
-        let d = ("src/x/d.rs", "use crate::x::a::A;");
+        let d = ("src/x/d.rs", "use crate::a::A;");
         check_files(&[root, a, b, c, d], &["x::a, x::b, x::c, x::d"]);
         // Through the re-export of the file above.
         let d = ("src/x/d.rs", "use super::A;");
@@ -157,14 +152,14 @@ mod tests {
         // Through a private import of the file above.
         let c_by_root = ("src/x/c.rs", "use super::D;");
         check_files(&[root, a, b, c_by_root, d], &["x::a, x::b, x::c, x::d"]);
-        let d = ("src/x/d.rs", "#[cfg(test)] mod tests { use crate::x::a::A; }");
+        let d = ("src/x/d.rs", "#[cfg(test)] mod tests { use crate::a::A; }");
         check_files(&[root, a, b, c, d], &[]);
     }
 
     #[test]
     fn a_circle_of_two_files_is_refused() {
-        let (x, y) = (("src/x/a.rs", "use crate::y::Y;"), ("src/y.rs", "use crate::x::a::A;"));
-        check_files(&[x, y, ("src/x.rs", "")], &["x::a, y"]);
+        let files = [("src/x/a/b.rs", "use crate::y::Y;"), ("src/x/y.rs", "use crate::a::b::B;")];
+        check_files(&files, &["x::a::b, x::y"]);
         check_files(
             &[("src/x/a.rs", "use super::b;"), ("src/x/b.rs", "use super::a;")],
             &["x::a, x::b"],
@@ -173,9 +168,9 @@ mod tests {
 
     #[test]
     fn an_import_leads_through_a_glob() {
-        let root = ("src/x.rs", "mod a; pub use a::*; use crate::y::Y;");
-        let y = ("src/y.rs", "use crate::x::A;");
+        let root = ("src/x/lib.rs", "mod a; pub use a::*; use crate::y::Y;");
+        let y = ("src/x/y.rs", "use crate::A;");
         check_files(&[root, y, ("src/x/a.rs", "pub struct A;")], &[]);
-        check_files(&[root, y, ("src/x/a.rs", "use crate::y::Y; pub struct A;")], &["x::a, y"]);
+        check_files(&[root, y, ("src/x/a.rs", "use crate::y::Y; pub struct A;")], &["x::a, x::y"]);
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{
     layers,
-    source::{Source, is_at, named, outside_tests},
+    source::{Source, is_at, outside_tests},
 };
 
 /// Paths of the command line and of the terminal.
@@ -38,11 +38,9 @@ fn is_raw(here: &[&str], path: &[&str]) -> bool {
 
 /// Refuses calls in the faces. Refuses clap, the command line and printing outside `cli`.
 pub fn check(sources: &[Source]) -> Vec<String> {
-    let modules = layers::modules(sources);
     let mut refusals = Vec::new();
     for source in outside_tests(sources) {
-        let (here, tokens) = (source.module(), source.tokens_outside_tests());
-        let module = layers::as_core(&here);
+        let module = layers::as_core(&source.module);
         if !matches!(module[..], ["client" | "cli" | "console" | "mcp", ..]) {
             continue;
         }
@@ -50,7 +48,7 @@ pub fn check(sources: &[Source]) -> Vec<String> {
         let mut refuse = |line: usize, what: &str, why: &str| {
             refusals.push(format!("{}:{line}: `{what}` {why}", source.path));
         };
-        for named in named(&tokens, &here, &modules) {
+        for named in &source.named {
             let path =
                 [vec![named.segments[0].as_str()], layers::as_core(&named.segments[1..])].concat();
             let is_stream = matches!(path[..], ["io", stream] if STREAMS.contains(&stream));
@@ -61,8 +59,8 @@ pub fn check(sources: &[Source]) -> Vec<String> {
                 refuse(named.line, &path.join("::"), PRINTS);
             }
         }
-        for (at, token) in tokens.iter().enumerate() {
-            if !may_print && MACROS.contains(&token.text) && is_at(&tokens, at + 1, &["!"]) {
+        for (at, token) in source.tokens.iter().enumerate() {
+            if !may_print && MACROS.contains(&token.text) && is_at(&source.tokens, at + 1, &["!"]) {
                 refuse(token.line, token.text, PRINTS);
             }
         }
@@ -74,9 +72,13 @@ pub fn check(sources: &[Source]) -> Vec<String> {
 fn printing_and_calls_are_refused() {
     let count = |path: &str, text: &str| check(&[Source::new(path, text)]).len();
     for text in ["use clap::Args;", "println!();", "io::stderr();"] {
-        assert_eq!(["src/client.rs", "src/cli.rs"].map(|path| count(path, text)), [1, 0], "{text}");
+        assert_eq!(
+            ["src/client/a.rs", "src/cli/a.rs"].map(|path| count(path, text)),
+            [1, 0],
+            "{text}"
+        );
     }
-    assert_eq!(count("src/client.rs", "command.stdout(null); let print = 1;"), 0);
+    assert_eq!(count("src/client/a.rs", "command.stdout(null); let print = 1;"), 0);
     let counts =
         |text| ["client", "console", "mcp"].map(|top| count(&format!("src/{top}/a.rs"), text));
     assert_eq!(counts("use djdns_api::control::client::Client;"), [0, 1, 1]);

@@ -1,12 +1,12 @@
-//! Only the faces and `text` spell a `djdns …` command. The layers below them return data.
+//! Only the faces and `text` spell a `djdns …` command. All other code returns data.
 //!
-//! The crates below `text` are exempt, because only the crate of an error can implement its `Display`.
+//! The crates that do not depend on `api` are exempt, because only the crate of an error can implement its `Display`.
 
 use std::collections::BTreeSet;
 
 use super::{
-    layers::{as_core, layer_of},
-    source::{Source, outside_tests},
+    layers::{as_core, reaches},
+    source::{Source, crate_of, outside_tests},
 };
 
 /// The modules that may spell a command, in the core and in a feature's folder.
@@ -27,13 +27,9 @@ pub fn check(sources: &[Source], exceptions: &[(&str, &str)]) -> Vec<String> {
     let known = mentions.filter_map(|rest| rest.split([' ', '`']).next()).collect();
     let mut refusals = Vec::new();
     for source in outside_tests(sources) {
-        let (here, path) = (source.module(), &source.path);
-        let is_speller = as_core(&here).first().is_some_and(|top| SPELLERS.contains(top));
-        let is_below = here.first().is_some_and(|top| {
-            top != "features" && top != "api" && layer_of(top).is_some_and(|layer| layer <= 3)
-        });
-        let is_speller = is_speller || is_below;
-        let lines = if is_speller {
+        let (here, path) = (&source.module, &source.path);
+        let knows_api = crate_of(here).last().is_some_and(|name| reaches(name, "api"));
+        let lines = if !knows_api || SPELLERS.contains(&as_core(here)[0]) {
             Vec::new()
         } else {
             commands(&source.literals_outside_tests(), &known)
@@ -63,14 +59,18 @@ fn commands(literals: &str, subcommands: &BTreeSet<&str>) -> Vec<usize> {
 
 #[test]
 fn a_command_below_the_faces_is_refused() {
-    let known = Source::new("src/lib.rs", "//! `djdns page list` and `djdns serve`");
-    let count = |path, text: &str| check(&[Source::new(path, text), known.clone()], &[]).len();
+    let known = || Source::new("src/djdns/lib.rs", "//! `djdns page list` and `djdns serve`");
+    let count = |path, text: &str| check(&[Source::new(path, text), known()], &[]).len();
     for text in ["\"see `djdns {verb}`\"", "\"djdns page list\"", "\"run djdns \\\n  serve\""] {
-        let paths =
-            ["src/node.rs", "src/features/a/client.rs", "src/cli.rs", "src/features/a/text.rs"];
+        let paths = [
+            "src/node/a.rs",
+            "src/features/sites/client.rs",
+            "src/cli/a.rs",
+            "src/features/sites/text.rs",
+        ];
         assert_eq!(paths.map(|path| count(path, text)), [1, 1, 0, 0], "{text}");
-        assert_eq!(count("src/node.rs", &format!("#[cfg(test)]\nconst A: &str = {text};")), 0);
+        assert_eq!(count("src/node/a.rs", &format!("#[cfg(test)]\nconst A: &str = {text};")), 0);
     }
-    assert_eq!(count("src/node.rs", "\"djdns is running, as `djdns`\" // `djdns serve`"), 0);
+    assert_eq!(count("src/node/a.rs", "\"djdns is running, as `djdns`\" // `djdns serve`"), 0);
     assert_eq!(check(&[Source::new("src/a.rs", "")], &[("src/a.rs", "a reason")]).len(), 1);
 }

@@ -41,9 +41,10 @@ fn join_words(text: &str) -> String {
 
 #[test]
 fn a_large_undescribed_or_unlisted_crate_is_refused() {
-    let root = Source::new("src/a/lib.rs", "//! A job.\n//!\n//! No\n//! clock.\n//!\n//! More.\n");
+    let root =
+        || Source::new("src/a/lib.rs", "//! A job.\n//!\n//! No\n//! clock.\n//!\n//! More.\n");
     let count = |lines: usize, architecture, manifest| {
-        let sources = [root.clone(), Source::new("src/a/b.rs", &"\n".repeat(lines))];
+        let sources = [root(), Source::new("src/a/b.rs", &"\n".repeat(lines))];
         check(&sources, architecture, manifest).len()
     };
     let listed = "    \"src/a\",\n";

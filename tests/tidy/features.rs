@@ -12,14 +12,14 @@ pub fn check(sources: &[Source]) -> Vec<String> {
     let mut listed = BTreeSet::new();
     let mut implemented = Vec::new();
     for source in outside_tests(sources).filter(|source| source.path.starts_with("src/features/")) {
-        let tokens = source.tokens_outside_tests();
+        let tokens = &source.tokens;
         let mut is_in_list = false;
         for (at, token) in tokens.iter().enumerate() {
             is_in_list =
-                is_at(&tokens, at, &["const", "FEATURE"]) || (is_in_list && token.text != ";");
+                is_at(tokens, at, &["const", "FEATURE"]) || (is_in_list && token.text != ";");
             let words = tokens[at..].iter().map(|token| token.text);
 
-            if is_in_list && is_at(&tokens, at + 1, &["as", "&", "dyn"]) {
+            if is_in_list && is_at(tokens, at + 1, &["as", "&", "dyn"]) {
                 let hook = words.take_while(|word| *word != ")").last();
                 listed.extend(hook.map(|hook| (token.text, hook)));
             } else if token.text == "impl" {

@@ -2,10 +2,7 @@
 //!
 //! Tests inside `src` are exempt.
 
-use super::{
-    layers,
-    source::{Source, named, outside_tests},
-};
+use super::source::{Source, outside_tests};
 
 /// Crates and modules that only some systems have.
 const PATHS: [&[&str]; 7] = [
@@ -34,16 +31,15 @@ const KERNEL_FILES: [&str; 4] = ["/proc", "/sys", "/dev/tty", "/dev/stdin"];
 
 /// Refuses code outside `src/os` that depends on the operating system.
 pub fn check(sources: &[Source]) -> Vec<String> {
-    let modules = layers::modules(sources);
     let mut refusals = Vec::new();
     for source in outside_tests(sources) {
-        let (here, tokens) = (source.module(), source.tokens_outside_tests());
+        let (here, tokens) = (&source.module, &source.tokens);
         let is_os = here.first().is_some_and(|name| name == "os" || name == "sandbox");
         let mut refuse = |line: usize, what: &str, why: &str| {
             refusals.push(format!("{}:{line}: `{what}` {why}", source.path));
         };
         let not_portable = "depends on the operating system: call a function of src/os";
-        for named in named(&tokens, &here, &modules) {
+        for named in &source.named {
             let path: Vec<&str> = named.segments.iter().map(String::as_str).collect();
             if !is_os && PATHS.iter().any(|begin| path.starts_with(begin)) {
                 refuse(named.line, &path.join("::"), not_portable);

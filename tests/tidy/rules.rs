@@ -74,7 +74,7 @@ fn check_index(defined: &[String], index: &[Row], sources: &[Source]) -> Vec<Str
             other => refuse(format!("{}: `{other}` is none of built, partly, later", row.rule)),
         }
         for module in &row.modules {
-            match sources.iter().find(|source| source.module().join("::") == *module) {
+            match sources.iter().find(|source| module.split("::").eq(&source.module)) {
                 None => refuse(format!("{}: there is no module `{module}`", row.rule)),
                 Some(source) if !ids(&source.comments).contains(&row.rule) => {
                     refuse(format!("{}: `{module}` does not mention it", row.rule));

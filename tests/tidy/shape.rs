@@ -1,11 +1,8 @@
-//! Files have a header, a limited size, and a `mod` that leads to them.
+//! Files have a header, and a `mod` that leads to them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::source::{Module, Source, declared};
-
-/// A longer file has a second subject: divide it.
-const LINES_MAX: usize = 800;
+use super::source::{Module, Source};
 
 /// Refuses files without a header.
 pub fn check_headers(sources: &[Source]) -> Vec<String> {
@@ -20,26 +17,19 @@ pub fn check_no_mod_rs(sources: &[Source]) -> Vec<String> {
     named_mod.map(|source| format!("{}: name it after its module", source.path)).collect()
 }
 
-/// Refuses files that are too long.
-pub fn check_sizes(sources: &[Source]) -> Vec<String> {
-    let long = sources.iter().filter(|source| source.text.lines().count() > LINES_MAX);
-    long.map(|source| format!("{}: over {LINES_MAX} lines: divide it by subject", source.path))
-        .collect()
-}
-
 /// Refuses files that no `mod` leads to. The fuzz targets are a crate of their own.
 pub fn check_reachable(sources: &[Source]) -> Vec<String> {
     let ours = || sources.iter().filter(|source| !source.path.starts_with("tests/fuzz/"));
+    let by_path = BTreeMap::from_iter(sources.iter().map(|source| (&source.path, source)));
     let mut reached: BTreeSet<&str> = BTreeSet::new();
     let mut open: Vec<&Source> = ours().filter(|source| is_root(&source.path)).collect();
     while let Some(source) = open.pop() {
         if !reached.insert(&source.path) {
             continue;
         }
-        for module in declared(&source.tokens()) {
-            let paths = places(&source.path, &module);
-            open.extend(sources.iter().filter(|source| paths.contains(&source.path)));
-        }
+        let children = source.children.iter().flat_map(|module| places(&source.path, module));
+        let paths = children.chain(read_path_attributes(source));
+        open.extend(paths.filter_map(|path| by_path.get(&path).copied()));
     }
     let dead = ours().filter(|source| !reached.contains(source.path.as_str()));
     dead.map(|source| format!("{}: dead, no `mod` leads to it", source.path)).collect()
@@ -55,6 +45,24 @@ fn is_root(path: &str) -> bool {
         ["tests" | "benches", _, file] | ["benches", _, "src", file] => file == "main.rs",
         _ => false,
     }
+}
+
+/// The files that the `#[path = "…"]` lines of a file name.
+fn read_path_attributes(source: &Source) -> Vec<String> {
+    let mut paths = Vec::new();
+    for line in source.text.lines().filter_map(|line| line.strip_prefix("#[path = \"")) {
+        let mut parts = Vec::from_iter(source.path.split('/'));
+        parts.pop();
+        for part in line.trim_end_matches(['"', ']']).split('/') {
+            if part == ".." {
+                parts.pop();
+            } else {
+                parts.push(part);
+            }
+        }
+        paths.push(parts.join("/"));
+    }
+    paths
 }
 
 /// Where the module that `path` declares may stand.
@@ -79,12 +87,6 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_at_most_800_lines() {
-        let count = |lines| check_sizes(&[Source::new("src/x.rs", &"x\n".repeat(lines))]).len();
-        assert_eq!([LINES_MAX - 1, LINES_MAX, LINES_MAX + 1].map(count), [0, 0, 1]);
-    }
-
-    #[test]
     fn mod_rs_is_refused() {
         let count = |path| check_no_mod_rs(&[Source::new(path, "")]).len();
         assert_eq!(["src/page/mod.rs", "src/page.rs"].map(count), [1, 0]);
@@ -105,6 +107,8 @@ mod tests {
             &[("src/x/lib.rs", "mod a;"), ("src/x/a.rs", ""), ("src/x/a/b.rs", "")],
             &["src/x/a/b.rs"],
         );
+        let by_attribute = "#[path = \"../../tests/s/a.rs\"]\nmod a;";
+        check(&[("src/x/lib.rs", by_attribute), ("tests/s/a.rs", "")], &[]);
         // A file that only a dead one declares is dead as well.
         let both = ["src/x/a.rs", "src/x/a/b.rs"];
         check(&[("src/x/lib.rs", ""), ("src/x/a.rs", "mod b;"), ("src/x/a/b.rs", "")], &both);

@@ -4,29 +4,47 @@
 //! trees, paths and `mod`.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs,
+    ops::RangeInclusive,
     path::{Path, PathBuf},
     sync::LazyLock,
 };
 
+/// The folder of each crate in `src`, by its name without `djdns-`.
+pub static FOLDERS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
+    let mut folders = BTreeMap::from([("djdns".to_owned(), "src/djdns".to_owned())]);
+    for line in read("Cargo.toml").lines() {
+        if let Some((name, rest)) = line.strip_prefix("djdns-").and_then(|it| it.split_once(' '))
+            && let Some(folder) = rest.split('"').find(|text| text.starts_with("src/"))
+        {
+            folders.insert(name.to_owned(), folder.to_owned());
+        }
+    }
+    folders
+});
+
 /// One Rust file.
-#[derive(Clone)]
 pub struct Source {
     /// Relative to the repository, with `/`.
     pub path: String,
+    /// `src/page/entry.rs` is `page::entry`, and `src/page/lib.rs` is `page`.
+    pub module: Module,
     pub text: String,
-    /// The text with comments and literals blanked; lines stay where they are.
-    pub code: &'static str,
-    /// Only the comments.
+    /// The text with everything but comments blanked. Lines stay where they are.
     pub comments: String,
-    /// Only what stands in string literals.
+    /// The same for string literals.
     pub literals: String,
-    // Every rule needs the following, so it is computed once.
-    tokens: Vec<Token<'static>>,
-    tokens_outside_tests: Vec<Token<'static>>,
-    /// The modules that only its tests declare.
-    test_modules: Vec<Module>,
+    /// The modules that it declares with `mod name;`, below the inline ones that they stand in.
+    pub children: Vec<Module>,
+    /// The code, without what stands behind `#[cfg(test)]`.
+    pub tokens: Vec<Token<'static>>,
+    /// The paths in `tokens`: leaves of `use` trees, and `a::b` in the middle of code.
+    pub named: Vec<Named>,
+    /// The lines that stand behind `#[cfg(test)]`.
+    test_lines: Vec<RangeInclusive<usize>>,
+    /// The children that only its tests declare.
+    test_children: Vec<Module>,
 }
 
 /// A word, `::`, or one other character, and its line (from 1).
@@ -36,46 +54,40 @@ pub struct Token<'a> {
     pub line: usize,
 }
 
-/// A path that the code names; it begins with `crate` when it leads into this crate.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A path that the code names. One into the workspace is `crate` and the [`Module`], as in `crate::page::Name`.
+#[derive(Clone)]
 pub struct Named {
     pub segments: Vec<String>,
     pub line: usize,
+    pub usage: Usage,
 }
 
-/// A module as the segments of its path; the crate itself is empty.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Usage {
+    /// In the middle of code.
+    Inline,
+    /// In a private `use`. The modules below the file can name the item by the file's path.
+    Import,
+    /// In a `pub use` or `pub(crate) use`.
+    Reexport,
+}
+
+/// A module as the segments of its path below `src`.
 pub type Module = Vec<String>;
 
-/// A text file, which need not be Rust.
-#[derive(Clone)]
-pub struct Text {
-    /// Relative to the repository, with `/`.
-    pub path: String,
-    pub text: String,
-}
-
-/// All Rust files below these directories. Fails when there is none, so that no rule passes
-/// because it looked in the wrong place.
-pub fn tree(directories: &[&str]) -> Vec<Source> {
-    let rust = texts(directories).into_iter().filter(|text| text.path.ends_with(".rs"));
-    let sources: Vec<Source> = rust.map(|text| Source::new(&text.path, &text.text)).collect();
-    assert!(!sources.is_empty(), "no Rust file below {directories:?}");
-    sources
-}
-
-/// These files, and all below these directories, without those that are not UTF-8.
-pub fn texts(places: &[&str]) -> Vec<Text> {
+/// All Rust files below a directory. Fails when there is none, so that no rule passes because it looked in the wrong place.
+pub fn read_tree(directory: &str) -> Vec<Source> {
     let mut paths = Vec::new();
-    for place in places {
-        collect(&root().join(place), &mut paths);
-    }
+    collect_rust_files(&root().join(directory), &mut paths);
+    assert!(!paths.is_empty(), "no Rust file below {directory}");
     paths.sort();
-    let text = |path: PathBuf| {
-        let text = String::from_utf8(fs::read(&path).expect("a listed file is read")).ok()?;
+
+    let read_source = |path: &PathBuf| {
         let relative = path.strip_prefix(root()).expect("it was found below the root");
-        Some(Text { path: relative.to_string_lossy().replace('\\', "/"), text })
+        let relative = relative.to_string_lossy().replace('\\', "/");
+        Source::new(&relative, &read(&relative))
     };
-    paths.into_iter().filter_map(text).collect()
+    paths.iter().map(read_source).collect()
 }
 
 /// The text of one file of the repository.
@@ -87,105 +99,89 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Adds this file, or all files below this directory but what was built (`target`).
-fn collect(place: &Path, paths: &mut Vec<PathBuf>) {
-    if !place.is_dir() {
-        return paths.push(place.to_owned());
-    }
-    if place.ends_with("target") {
-        return;
-    }
-    for entry in fs::read_dir(place).unwrap_or_else(|error| panic!("{place:?}: {error}")) {
-        collect(&entry.expect("a directory that opened can be listed").path(), paths);
+fn collect_rust_files(place: &Path, paths: &mut Vec<PathBuf>) {
+    if place.extension().is_some_and(|extension| extension == "rs") {
+        paths.push(place.to_owned());
+    } else if place.is_dir() && !place.ends_with("target") {
+        for entry in fs::read_dir(place).unwrap_or_else(|error| panic!("{place:?}: {error}")) {
+            collect_rust_files(&entry.expect("an open directory can be listed").path(), paths);
+        }
     }
 }
 
 impl Source {
     pub fn new(path: &str, text: &str) -> Source {
         let [code, comments, literals] = separate(text);
-        let code: &str = code.leak();
-        let tokens = tokens(code);
-        let tokens_outside_tests = without_tests(&tokens);
+        let all_tokens = tokens(code.leak());
+        let (tokens, test_lines) = remove_tests(&all_tokens);
 
-        let outside = declared(&tokens_outside_tests);
-        let mut test_modules = declared(&tokens);
-        test_modules.retain(|name| !outside.contains(name));
+        let children = declared(&all_tokens);
+        let outside_tests = declared(&tokens);
+        let mut test_children = children.clone();
+        test_children.retain(|child| !outside_tests.contains(child));
 
+        let module = module_of(path);
         Source {
+            named: named(&tokens, &module, &children),
             path: path.to_owned(),
+            module,
             text: text.to_owned(),
-            code,
             comments,
             literals,
+            children,
             tokens,
-            tokens_outside_tests,
-            test_modules,
+            test_lines,
+            test_children,
         }
-    }
-
-    /// The module that the file is: `src/page/entry.rs` is `page::entry`, and `src/page/lib.rs` is `page`.
-    pub fn module(&self) -> Module {
-        let path = self.path.strip_prefix("src/").unwrap_or(&self.path);
-        let path = path.strip_prefix("djdns/").unwrap_or(path);
-        let path = path.strip_suffix(".rs").unwrap_or(path);
-        let path = path.strip_suffix("/lib").unwrap_or(path);
-        if path == "lib" { Vec::new() } else { path.split('/').map(str::to_owned).collect() }
-    }
-
-    pub fn tokens(&self) -> Vec<Token<'_>> {
-        self.tokens.clone()
-    }
-
-    /// The tokens without what stands behind `#[cfg(test)]`.
-    pub fn tokens_outside_tests(&self) -> Vec<Token<'static>> {
-        self.tokens_outside_tests.clone()
     }
 
     /// The string literals without those behind `#[cfg(test)]`. Lines stay where they are.
     pub fn literals_outside_tests(&self) -> String {
-        let (tokens, mut lines) = (self.tokens(), Vec::from_iter(self.literals.lines()));
-        for at in (0..tokens.len()).filter(|at| is_at(&tokens, *at, &CFG_TEST)) {
-            let last = tokens[item_end(&tokens, at + CFG_TEST.len()) - 1].line;
-            lines[tokens[at].line - 1..last].fill("");
+        let mut lines = Vec::from_iter(self.literals.lines());
+        for range in &self.test_lines {
+            lines[range.start() - 1..*range.end()].fill("");
         }
         lines.join("\n")
     }
 }
 
+fn module_of(path: &str) -> Module {
+    let path = path.strip_prefix("src/").unwrap_or(path);
+    let path = path.strip_suffix(".rs").unwrap_or(path);
+    let path = path.strip_suffix("/lib").unwrap_or(path);
+    path.split('/').map(str::to_owned).collect()
+}
+
 const CFG_TEST: [&str; 7] = ["#", "[", "cfg", "(", "test", ")", "]"];
 
-fn without_tests<'a>(tokens: &[Token<'a>]) -> Vec<Token<'a>> {
+/// The tokens outside tests, and the lines of the others.
+fn remove_tests<'a>(tokens: &[Token<'a>]) -> (Vec<Token<'a>>, Vec<RangeInclusive<usize>>) {
     let mut kept = Vec::with_capacity(tokens.len());
+    let mut test_lines = Vec::new();
     let mut at = 0;
     while at < tokens.len() {
-        if is_at(tokens, at, &CFG_TEST) {
-            at = item_end(tokens, at + CFG_TEST.len());
+        if tokens[at].text == "#" && is_at(tokens, at, &CFG_TEST) {
+            let end = item_end(tokens, at + CFG_TEST.len());
+            test_lines.push(tokens[at].line..=tokens[end - 1].line);
+            at = end;
         } else {
             kept.push(tokens[at]);
             at += 1;
         }
     }
-    kept
+    (kept, test_lines)
 }
 
-/// The modules that only tests have: files that a `#[cfg(test)] mod name;` leads to,
-/// and those below them.
-pub fn test_modules(sources: &[Source]) -> BTreeSet<Module> {
-    let mut found = BTreeSet::new();
-    for source in sources {
-        let inside = source.test_modules.iter().cloned();
-        found.extend(inside.map(|name| [source.module(), name].concat()));
-    }
-    let below = |module: &Module| (1..module.len()).any(|n| found.contains(&module[..n]));
-    let all: Vec<Module> = sources.iter().map(Source::module).filter(below).collect();
-    found.extend(all);
-    found
-}
-
-/// The files that are not [`test_modules`].
+/// All files but those that a `#[cfg(test)] mod name;` leads to, and those below them.
 pub fn outside_tests(sources: &[Source]) -> impl Iterator<Item = &Source> {
-    let tests = test_modules(sources);
-    sources.iter().filter(move |source| !tests.contains(&source.module()))
+    let mut tests = BTreeSet::new();
+    for source in sources {
+        let children = source.test_children.iter();
+        tests.extend(children.map(|child| [&source.module[..], child].concat()));
+    }
+    sources.iter().filter(move |source| {
+        !(1..=source.module.len()).any(|len| tests.contains(&source.module[..len]))
+    })
 }
 
 /// Whether these words stand at `at`.
@@ -194,7 +190,7 @@ pub fn is_at(tokens: &[Token<'_>], at: usize, words: &[&str]) -> bool {
 }
 
 /// Where the item that starts at `at` ends: behind its `;` or its last closing brace.
-pub fn item_end(tokens: &[Token<'_>], at: usize) -> usize {
+fn item_end(tokens: &[Token<'_>], at: usize) -> usize {
     let mut depth = 0usize;
     let mut in_use = false;
     for (i, token) in tokens.iter().enumerate().skip(at) {
@@ -211,7 +207,7 @@ pub fn item_end(tokens: &[Token<'_>], at: usize) -> usize {
     tokens.len()
 }
 
-pub fn tokens(code: &str) -> Vec<Token<'_>> {
+fn tokens(code: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::new();
     for (number, line) in code.lines().enumerate() {
         let mut rest = line.trim_start();
@@ -233,84 +229,46 @@ pub fn is_word(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Everything that the code names by a path: leaves of `use` trees, and `a::b` in the middle of
-/// code. `modules` are the crate's, `here` is the one that the tokens stand in.
-pub fn named(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) -> Vec<Named> {
+/// The paths in the tokens of the module `here`.
+fn named(tokens: &[Token<'_>], here: &[String], children: &[Module]) -> Vec<Named> {
     let mut found = Vec::new();
     walk(tokens, |inside, at| {
         let token = tokens[at];
-        let word = token.text.starts_with(is_word);
         let before = at.checked_sub(1).map_or("", |i| tokens[i].text);
-        let visibility = before == "in" && at >= 2 && tokens[at - 2].text == "(";
+        let is_visibility = before == "in" && at >= 2 && tokens[at - 2].text == "(";
         let mut leaves = Vec::new();
-        let next = if token.text == "use" && !is_at(tokens, at + 1, &["<"]) {
-            use_tree(tokens, at + 1, &[], &mut leaves)
-        } else if word
+        let (usage, next) = if token.text == "use" && !is_at(tokens, at + 1, &["<"]) {
+            let is_public = ["pub", ")"].contains(&before);
+            let usage = if is_public { Usage::Reexport } else { Usage::Import };
+            (usage, use_tree(tokens, at + 1, &[], &mut leaves))
+        } else if is_at(tokens, at + 1, &["::"])
+            && token.text.starts_with(is_word)
             && !["::", "."].contains(&before)
-            && is_at(tokens, at + 1, &["::"])
-            && !visibility
+            && !is_visibility
         {
-            path(tokens, at, &mut leaves)
+            (Usage::Inline, path(tokens, at, &mut leaves))
         } else {
-            at + 1
-        };
-        let here: Module = here.iter().chain(inside).cloned().collect();
-        let resolved = leaves.into_iter().map(|leaf| resolve(&leaf, &here, modules));
-        found.extend(resolved.map(|segments| Named { segments, line: token.line }));
-        next
-    });
-    found
-}
-
-/// Those of [`named`] that a file offers under its own path, by `pub use` or `pub(crate) use`.
-pub fn reexported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) -> Vec<Named> {
-    use_paths(tokens, here, modules, |before| ["pub", ")"].contains(&before))
-}
-
-/// The paths of [`named`] that stand in any `use`. The modules below the file can name them by the file's path.
-pub fn imported(tokens: &[Token<'_>], here: &Module, modules: &BTreeSet<Module>) -> Vec<Named> {
-    use_paths(tokens, here, modules, |_| true)
-}
-
-/// The paths of each `use` that follows a word which `may_follow` accepts.
-fn use_paths(
-    tokens: &[Token<'_>],
-    here: &Module,
-    modules: &BTreeSet<Module>,
-    may_follow: fn(&str) -> bool,
-) -> Vec<Named> {
-    let mut found = Vec::new();
-    walk(tokens, |inside, at| {
-        let before = at.checked_sub(1).map_or("", |i| tokens[i].text);
-        if tokens[at].text != "use" || is_at(tokens, at + 1, &["<"]) || !may_follow(before) {
             return at + 1;
+        };
+
+        for leaf in leaves {
+            let is_child = children.iter().any(|child| {
+                child
+                    .split_last()
+                    .is_some_and(|(name, up)| up == inside && leaf.first() == Some(name))
+            });
+            let segments = resolve(leaf, &[here, inside].concat(), is_child);
+            found.push(Named { segments, line: token.line, usage });
         }
-        let mut leaves = Vec::new();
-        let next = use_tree(tokens, at + 1, &[], &mut leaves);
-        let here: Module = here.iter().chain(inside).cloned().collect();
-        let resolved = leaves.into_iter().map(|leaf| resolve(&leaf, &here, modules));
-        found.extend(resolved.map(|segments| Named { segments, line: tokens[at].line }));
         next
     });
     found
 }
 
-/// The modules that a file declares with `mod name;`, below the inline ones they stand in.
-pub fn declared(tokens: &[Token<'_>]) -> Vec<Module> {
-    declarations(tokens, &[])
-}
-
-/// Those of [`declared`] that only the declaring file can name: `mod` without `pub`.
-pub fn private(tokens: &[Token<'_>]) -> Vec<Module> {
-    declarations(tokens, &["pub", ")"])
-}
-
-fn declarations(tokens: &[Token<'_>], not_after: &[&str]) -> Vec<Module> {
+fn declared(tokens: &[Token<'_>]) -> Vec<Module> {
     let mut found = Vec::new();
     walk(tokens, |inside, at| {
-        let before = at.checked_sub(1).map_or("", |i| tokens[i].text);
-        if tokens[at].text == "mod" && is_at(tokens, at + 2, &[";"]) && !not_after.contains(&before)
-        {
+        if tokens[at].text == "mod" && is_at(tokens, at + 2, &[";"]) {
             found.push([inside, &[tokens[at + 1].text.to_owned()]].concat());
         }
         at + 1
@@ -390,55 +348,48 @@ fn use_tree(
     at
 }
 
-/// The part of a module's path that is its crate. The rules see each crate below `src` as the module of its folder.
+/// The part of a module's path that is its crate.
 pub fn crate_of(module: &[String]) -> &[String] {
-    static MANIFEST: LazyLock<String> = LazyLock::new(|| read("Cargo.toml"));
-    let is_crate =
-        |folder: &&[String]| MANIFEST.contains(&format!("path = \"src/{}\"", folder.join("/")));
-    (1..=2).filter_map(|len| module.get(..len)).find(is_crate).unwrap_or_default()
+    let len = if module.first().is_some_and(|top| top == "features") { 2 } else { 1 };
+    module.get(..len).unwrap_or(module)
 }
 
-/// Turns `self`, `super` and the names of child modules into paths from the crate's root.
-fn resolve(segments: &[String], here: &Module, modules: &BTreeSet<Module>) -> Vec<String> {
+/// Turns `crate`, `self`, `super`, and the names of members and of child modules, into paths from `src`.
+fn resolve(segments: Vec<String>, here: &[String], is_child: bool) -> Vec<String> {
+    let first = segments.first().map_or("", String::as_str);
+    let member = first.strip_prefix("djdns_").and_then(|name| FOLDERS.get(name));
+    let member = member.map(|folder| module_of(folder));
     let supers = segments.iter().take_while(|segment| *segment == "super").count();
-    let child: Module = here.iter().chain(segments.first()).cloned().collect();
-    let (base, rest) = match segments.first().map(String::as_str) {
-        Some("crate") => (crate_of(here), &segments[1..]),
-        Some("djdns") => (&here[..0], &segments[1..]),
-        Some(name) if let Some(member) = name.strip_prefix("djdns_") => {
-            let feature = ["features".to_owned(), member.to_owned()];
-            let folder = if crate_of(&feature).is_empty() { &feature[1..] } else { &feature[..] };
-            return [&["crate".to_owned()], folder, &segments[1..]].concat();
-        }
-        Some("self") => (&here[..], &segments[1..]),
-        Some("super") => (&here[..here.len().saturating_sub(supers)], &segments[supers..]),
-        _ if modules.contains(&child) => (&here[..], segments),
-        _ => return segments.to_vec(),
+    let (base, rest) = match (first, &member) {
+        (_, Some(member)) => (&member[..], &segments[1..]),
+        ("crate", _) => (crate_of(here), &segments[1..]),
+        ("self", _) => (here, &segments[1..]),
+        ("super", _) => (&here[..here.len().saturating_sub(supers)], &segments[supers..]),
+        _ if is_child => (here, &segments[..]),
+        _ => return segments,
     };
-    std::iter::once("crate".to_owned()).chain(base.iter().chain(rest).cloned()).collect()
+    [&["crate".to_owned()], base, rest].concat()
 }
 
 /// Code, comments and string literals of a text, each with everything else blanked.
 fn separate(text: &str) -> [String; 3] {
     let chars: Vec<char> = text.chars().collect();
-    let mut kinds = vec![Kind::Code; chars.len()];
+    let mut parts = [String::new(), String::new(), String::new()];
     let mut at = 0;
     while at < chars.len() {
         let (len, kind) = lexeme(&chars[at..]);
-        kinds[at..at + len].fill(kind);
+        for &letter in &chars[at..at + len] {
+            let blank = if letter == '\n' { '\n' } else { ' ' };
+            parts[0].push(if matches!(kind, Kind::Code) { letter } else { blank });
+            parts[1].push(if matches!(kind, Kind::Comment) { letter } else { blank });
+            parts[2].push(if matches!(kind, Kind::Literal) { letter } else { blank });
+        }
         at += len;
     }
-    [Kind::Code, Kind::Comment, Kind::Literal].map(|wanted| {
-        let keep = |(c, kind): (&char, &Kind)| match *c {
-            '\n' => '\n',
-            c if *kind == wanted => c,
-            _ => ' ',
-        };
-        chars.iter().zip(&kinds).map(keep).collect()
-    })
+    parts
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 enum Kind {
     Code,
     Comment,
@@ -509,7 +460,7 @@ mod tests {
     #[test]
     fn comments_and_literals_are_no_code() {
         let check = |text: &str, code: &[&str]| {
-            assert_eq!(words(Source::new("x.rs", text).code), code, "{text}");
+            assert_eq!(words(&separate(text)[0]), code, "{text}");
         };
         check("a // b \"c\n d", &["a", "d"]);
         check("a /* b /* c */ d */ e", &["a", "e"]);
@@ -528,14 +479,14 @@ mod tests {
         let source = Source::new("x.rs", "a \"two\nlines\" // three\nb");
         assert_eq!(source.literals, "  \"two\nlines\"         \n ");
         assert_eq!(source.comments.trim(), "// three");
-        assert_eq!(source.tokens()[1], Token { text: "b", line: 3 });
+        assert_eq!(source.tokens[1], Token { text: "b", line: 3 });
     }
 
     #[test]
     fn tests_are_left_out_and_nothing_behind_them() {
         let check = |text: &str, expect: &[&str]| {
             let source = Source::new("x.rs", text);
-            let kept = Vec::from_iter(source.tokens_outside_tests().iter().map(|token| token.text));
+            let kept = Vec::from_iter(source.tokens.iter().map(|token| token.text));
             assert_eq!(kept, expect, "{text}");
         };
         check("a #[cfg(test)] mod tests { fn b() { c } } d", &["a", "d"]);
@@ -545,48 +496,58 @@ mod tests {
     }
 
     #[test]
-    fn a_module_that_only_tests_declare_is_a_test_module() {
-        let source = Source::new("src/a.rs", "mod b; #[cfg(test)] mod c; #[cfg(test)] mod d {}");
-        let expect = vec!["a".to_owned(), "c".to_owned()];
-        assert_eq!(test_modules(&[source]), BTreeSet::from([expect]));
+    fn a_module_that_only_tests_declare_is_left_out() {
+        let sources = [
+            Source::new("src/a/lib.rs", "mod b; #[cfg(test)] mod c;"),
+            Source::new("src/a/b.rs", ""),
+            Source::new("src/a/c.rs", "mod d;"),
+            Source::new("src/a/c/d.rs", ""),
+        ];
+        let kept = Vec::from_iter(outside_tests(&sources).map(|source| source.path.as_str()));
+        assert_eq!(kept, ["src/a/lib.rs", "src/a/b.rs"]);
     }
 
     #[test]
     fn every_way_to_name_a_module_is_seen() {
-        let modules: BTreeSet<Module> =
-            ["a", "a::b", "c"].map(|m| m.split("::").map(str::to_owned).collect()).into();
         let check = |code: &str, expect: &[&str]| {
-            let here = vec!["a".to_owned()];
-            let paths = named(&tokens(code), &here, &modules);
-            let paths: Vec<String> = paths.iter().map(|named| named.segments.join("::")).collect();
+            let source = Source::new("src/k/a.rs", &format!("mod b; {code}"));
+            let paths = Vec::from_iter(source.named.iter().map(|named| named.segments.join("::")));
             assert_eq!(paths, expect, "{code}");
         };
-        check("use crate::c::X;", &["crate::c::X"]);
+        check("use crate::c::X;", &["crate::k::c::X"]);
         check(
             "pub use crate::{c::{self, X as Y}, d::*};",
-            &["crate::c::self", "crate::c::X", "crate::d::*"],
+            &["crate::k::c::self", "crate::k::c::X", "crate::k::d::*"],
         );
-        check("use super::c; use self::b::Z;", &["crate::c", "crate::a::b::Z"]);
+        check("use super::c; use self::b::Z;", &["crate::k::c", "crate::k::a::b::Z"]);
         check(
             "pub use b::Z; fn f() { b::g(c::h()) }",
-            &["crate::a::b::Z", "crate::a::b::g", "c::h"],
+            &["crate::k::a::b::Z", "crate::k::a::b::g", "c::h"],
         );
         check(
             "mod m { use super::b; mod n { super::super::x::y() } } super::c::z",
-            &["crate::a::b", "crate::a::x::y", "crate::c::z"],
+            &["crate::k::a::b", "crate::k::a::x::y", "crate::k::c::z"],
         );
-        check("fn f(x: &crate::c::X) -> Vec<std::fs::File>", &["crate::c::X", "std::fs::File"]);
+        check("fn f(x: &crate::c::X) -> Vec<std::fs::File>", &["crate::k::c::X", "std::fs::File"]);
         check("pub(crate) fn f() pub(in crate::a) fn g() -> impl X + use<'a>", &[]);
-        check("for x in crate::c::ALL", &["crate::c::ALL"]);
-        check("use djdns::c;", &["crate::c"]);
+        check("for x in crate::c::ALL", &["crate::k::c::ALL"]);
+        check(
+            "use {djdns_page::X, djdns_sites::Y};",
+            &["crate::page::X", "crate::features::sites::Y"],
+        );
         check("x.iter().sum::<u8>()", &[]);
+    }
+
+    #[test]
+    fn imports_differ_from_reexports() {
+        let source = Source::new("x.rs", "use a::B; pub(crate) use a::C; fn f() { a::g() }");
+        let usages = Vec::from_iter(source.named.iter().map(|named| named.usage));
+        assert_eq!(usages, [Usage::Import, Usage::Reexport, Usage::Inline]);
     }
 
     #[test]
     fn declared_modules_are_found_below_inline_ones() {
         let declared = declared(&tokens("pub mod a; mod b { pub mod c; mod d {} } mod e;"));
         assert_eq!(declared, [vec!["a"], vec!["b", "c"], vec!["e"]]);
-        let private = private(&tokens("pub mod a; mod b; pub(crate) mod c; #[cfg(x)] mod d;"));
-        assert_eq!(private, [vec!["b"], vec!["d"]]);
     }
 }
