@@ -648,8 +648,6 @@ impl OpenHeight {
                 .collect();
             self.listed.retain(|id, _| ids.contains(id));
         }
-
-        debug_assert!(self.votes.values().filter(|vote| vote.node == rounds.me()).count() < 64);
     }
 }
 

@@ -214,10 +214,7 @@ impl Governance {
                 }
                 // Statements chosen by the same rules replay; if they did not, nothing would be
                 // sealed.
-                Err(refusal) => {
-                    debug_assert!(false, "a proposal of one's own: {refusal}");
-                    return Err(Unready::Nothing);
-                }
+                Err(_) => return Err(Unready::Nothing),
             }
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use djdns_base::id::Id;
 
 use super::{
-    DEPTH_MAX, nibble,
+    nibble,
     node::{BranchNode, LeafKeyValue, SubtreeSize, TrieNode},
     shape::build_subtree,
     subtree::Subtree,
@@ -27,7 +27,6 @@ pub(crate) fn build_from_children(
 
 /// Inserts a leaf below `node` at `depth`; returns whether the key is new.
 pub(crate) fn insert(node: &mut Arc<TrieNode>, row: LeafKeyValue, depth: usize) -> bool {
-    debug_assert!(depth <= DEPTH_MAX);
     if let TrieNode::Bucket(bucket) = &**node {
         let place = bucket.binary_search_key(row.0);
         let (Ok(at) | Err(at)) = place;

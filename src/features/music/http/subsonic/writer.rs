@@ -1,6 +1,7 @@
 //! Writes a response as XML or JSON, without building a tree first: a sync requests many thousands of songs.
 //!
-//! In XML a field is an attribute, so the fields of an object must be written before its objects and lists.
+//! In XML a field is an attribute, so the fields of an object must be written before its objects and lists. The suite `players`
+//! validates the XML of every call.
 
 use std::io::Write;
 
@@ -193,7 +194,6 @@ impl SubsonicWriter {
 
     fn begin_field(&mut self, name: &str) {
         let (before, after) = if self.is_xml() {
-            debug_assert!(self.is_fresh, "the field {name} follows an element");
             (" ", "=\"")
         } else {
             (if std::mem::take(&mut self.is_fresh) { "\"" } else { ",\"" }, "\":")
