@@ -16,6 +16,8 @@ RELEASE = "9588a380"
 DOCUMENTED = ["src/lib.rs", "src/client.rs", "src/library.rs", "src/library"]
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
+# A released program has to compile, but need not pass today's lints, which .ci/run turns into errors.
+NO_LINTS = "#![allow(warnings)] "
 PACKAGE, BUILT = TARGET / "promises/package", TARGET / "promises/programs"
 
 
@@ -34,7 +36,7 @@ def doc_tests(source):
         if not language:
             code = re.sub(r"(?m)^#(?: |$)", "", block)
             result = " -> Result<(), impl std::fmt::Debug>" if code.endswith("(())\n") else ""
-            yield f"#![allow(unused)]\nfn main(){result} {{\n{code}}}\n"
+            yield f"fn main(){result} {{\n{code}}}\n"
 
 
 def write_package():
@@ -45,13 +47,13 @@ def write_package():
         if file.name not in ("examples", "target", ".git"):
             (PACKAGE / file.name).symlink_to(file)
     for file, text in released_files("examples"):
-        (PACKAGE / file).write_text(text)
+        (PACKAGE / file).write_text(NO_LINTS + text)
 
     names = []
     for file, text in released_files(*DOCUMENTED):
         for number, program in enumerate(doc_tests(text), 1):
             names.append("_".join([*file.with_suffix("").parts, str(number)]))
-            (PACKAGE / f"examples/{names[-1]}.rs").write_text(program)
+            (PACKAGE / f"examples/{names[-1]}.rs").write_text(NO_LINTS + program)
     return names
 
 
