@@ -32,7 +32,7 @@ def found(home, club, *names):
         home.run("key", "new", name, check=False)
         participants += ["--participant", name]
     page = home.run("page", "create", club, *participants, "--param", "seal_interval=1", "-q")
-    home.run("page", "join", club, page)
+    home.run("page", "join", club, page, "--replace")
     for name in names:
         home.run("host", club, "--as", name)
     return home.run("page", "invite", club)

@@ -14,12 +14,12 @@ HERE = pathlib.Path(__file__).resolve().parent
 MANUAL = (HERE.parents[2] / "docs/internals/files.md").read_text()
 CLASSES = dict(re.findall(r"^\| `(\S+)` \| (\w+) \|", MANUAL, re.M))
 SERVE = ("--dot", "127.0.0.1:8853")
-# Only a large page, a fault, a long wait, a hierarchy or a special network makes these files.
+# Only a large page, a fault, a long wait, a removal, a hierarchy or a special network makes these files.
 RARE = {"joins", "successors", "requests", "asked", "behind", "old-machine", "restored", "port", "dns-cert.previous.pem", "light/*", "pages/*/image",
         "pages/*/checkpoint", "pages/*/verified", "pages/*/late", "pages/*/carried", "pages/*/heard", "pages/*/reported",
         "addresses", "ports", "passes", "serials", "public-names", "link-hosts", "parents", "last-good.toml", "predecessors", "pages/*/listened",
         "port-53-taken", "reverse-names", "web-addresses", "pages/*/rivals", "pages/*/false-seal", "pages/*/visits", "unlisted-copies",
-        "pages/*/asked-seal", "pages/*/in-tree", "pages/*/replacement", "unconfirmed"}
+        "pages/*/asked-seal", "pages/*/in-tree", "pages/*/replacement", "unconfirmed", "held-votes"}
 DAMAGE = {
     "changed": lambda file, content: file.write_bytes(content[:-30] + bytes([content[-30:][0] ^ 0x80]) + content[-30:][1:]),
     "emptied": lambda file, _: file.write_bytes(b""),
