@@ -4,9 +4,11 @@
     ann.line.quality = lines.Quality(mbit=20)
     ann.line.interrupt(40)
     ann.line.uploaded_bytes
+    with ann.line.upload_limited_to(100_000): ...
 """
 
 import collections
+import contextlib
 import dataclasses
 import fcntl
 import math
@@ -51,6 +53,7 @@ class Line:
 
     def __init__(self, machine, quality=PERFECT):
         self.settings, self.carried = multiprocessing.RawArray("d", 4), multiprocessing.RawArray("q", 2)
+        self.uploaded_bytes_max = multiprocessing.RawValue("d", math.inf)
         self.quality = quality
         inside, outside = machine.namespaces[-1], machine.name
         ends = [open_tun("line"), open_tun(outside)]
@@ -72,6 +75,15 @@ class Line:
     def uploaded_bytes(self):
         return self.carried[0]
 
+    @contextlib.contextmanager
+    def upload_limited_to(self, size):
+        """Carries so many more bytes from the home, and loses the rest while the `with` lasts."""
+        self.uploaded_bytes_max.value = self.uploaded_bytes + size
+        try:
+            yield
+        finally:
+            self.uploaded_bytes_max.value = math.inf
+
     def interrupt(self, seconds):
         """Loses all packets for a while, and returns afterwards."""
         before = self.quality
@@ -89,6 +101,8 @@ class Line:
             for side, packets in enumerate(travelling):
                 for packet in read_packets(ends[side]) if ends[side] in readable else ():
                     if len(packet) > mtu or busy_until[side] > now + QUEUE_SECONDS:
+                        continue
+                    if side == 0 and self.uploaded_bytes + len(packet) > self.uploaded_bytes_max.value:
                         continue
                     busy_until[side] = max(busy_until[side], now) + 8 * len(packet) / (mbit * 1e6)
                     self.carried[side] += len(packet)

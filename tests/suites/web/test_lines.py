@@ -13,6 +13,8 @@ from lines import Quality
 from site_helpers import publish, sha256, wait_for_copy
 
 SLOW = Quality(mbit=1, round_trip=0.05)
+# A response has to begin with so much. The line stops there, because a count would also include what flows until the test has a processor.
+FIRST_BYTES = 100_000
 PHOTOS = {f"photo{number}.jpg": os.urandom(200_000) for number in range(6)}
 
 
@@ -48,18 +50,18 @@ class OneHome(lab.Test):
 
     def test_a_start_page_does_not_wait_for_its_part(self):
         self.publish("start.ourclub", {"index.html": b"<h1>Our club</h1>", "a.jpg": os.urandom(450_000)})
-        before = self.ann.line.uploaded_bytes
-        self.assertEqual(download(self.zoe, url("start.ourclub")).text, "<h1>Our club</h1>")
-        self.assertLess(self.ann.line.uploaded_bytes - before, 100_000)
+        with self.ann.line.upload_limited_to(FIRST_BYTES):
+            self.assertEqual(download(self.zoe, url("start.ourclub")).text, "<h1>Our club</h1>")
         # The rest of the part follows, so that it is stored.
         lab.wait_for(lambda: "complete" in self.zoe.run("site", "list").split(), "the whole part")
 
     def test_a_song_starts_after_a_few_blocks(self):
         address, content = self.add_song("Overture", 1_200_000)
-        before = self.ann.line.uploaded_bytes
-        with self.zoe.spawn("curl", "-sfN", address, stdout=subprocess.PIPE) as player:
+        with self.ann.line.upload_limited_to(FIRST_BYTES):
+            player = self.zoe.spawn("curl", "-sfN", "-m", "150", address, stdout=subprocess.PIPE)
             first = os.read(player.stdout.fileno(), 1)
-            self.assertLess(self.ann.line.uploaded_bytes - before, 100_000)
+        with player:
+            self.assertTrue(first, "the song does not start")
             self.assertEqual(sha256(first + player.stdout.read()), content)
 
     def test_a_change_overtakes_a_download(self):
