@@ -10,12 +10,13 @@ import subprocess
 import time
 
 import lab
-import nodes
 from site_helpers import publish
 
 WWW = "http://www.mylab.localhost:8055/"
 SYNCS = "fsync,fdatasync,sync_file_range"
 SLOW_SYNC_SECONDS = 2
+# Longer than the interval of the tasks that run each minute.
+IDLE_SECONDS = 70
 
 
 def start_traced(home, *options):
@@ -52,16 +53,17 @@ class Syncs(lab.Test):
         calls = start_traced(ann, "-t", "-y", "-e", f"trace={SYNCS},prctl", "-e", "inject=prctl:retval=0")
 
         def syncs():
-            return [line for line in calls.read_text().splitlines() if "sync" in line]
+            return [line for line in calls.read_text().splitlines() if re.search(r"sync\w*\(", line)]
 
-        def syncs_within(seconds):
-            before = len(syncs())
-            time.sleep(seconds)
-            return syncs()[before:]
-
-        self.assertTrue(nodes.poll(lambda: not syncs_within(10), lab.PATIENCE, pause=0.2), f"the start does not end: {syncs()}")
-        self.assertEqual(syncs_within(70), [])
-        self.assertIn("sync", calls.read_text())
+        # The writes of the start have long pauses: the known peers are saved after 10 s, and the DHT's nodes once they respond.
+        started = synced_at = time.monotonic()
+        seen = []
+        while time.monotonic() < synced_at + IDLE_SECONDS:
+            time.sleep(1)
+            if (lines := syncs()) != seen:
+                seen, synced_at = lines, time.monotonic()
+                self.assertLess(synced_at - started, lab.PATIENCE, "\n".join(["the syncs do not end:", *seen]))
+        self.assertTrue(seen, "the trace lacks the syncs of the start")
 
     def test_a_slow_sync_delays_no_request_for_a_site(self):
         ann = lab.Home("ann")
