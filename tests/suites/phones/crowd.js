@@ -3,6 +3,7 @@
 //     node crowd.js serve FOLDER PORT
 //     node crowd.js request < JOB          one line of JSON, as `Crowd.start` writes it. Runs until its input ends
 const crypto = require("node:crypto")
+const {once} = require("node:events")
 const fs = require("node:fs")
 const http = require("node:http")
 const http2 = require("node:http2")
@@ -30,21 +31,32 @@ function serve(folder, port) {
     server.listen({port, host: "0.0.0.0", backlog: 4096}, () => console.log("ready"))
 }
 
-// Each phone has one HTTP/2 connection, and sends all its requests at once. A request has a path, and the SHA-256 of the body
-// unless the body is not to be read. Each line of input is answered with the number of requests that had each outcome so far.
-function request(job, input) {
+// Opens a phone's HTTP/2 connection, and returns it once the server has acknowledged its settings.
+async function connect(job, phone) {
+    const socket = {host: job.server, port: job.port, localAddress: phone.address, servername: job.host, ca: job.root}
+    const createConnection = () => tls.connect({...socket, ALPNProtocols: ["h2"]})
+    const session = http2.connect(`https://${job.host}:${job.port}`, {createConnection, maxSessionMemory: 1000})
+    session.on("error", error => console.error(error.message))
+    // Chromium's window.
+    session.on("connect", () => session.setLocalWindowSize(15 << 20))
+    await once(session, "localSettings")
+    return session
+}
+
+// Each phone has one connection, and sends all its requests at once. A request has a path, and the SHA-256 of the body unless
+// the body is not to be read. Each line of input is answered with the number of requests that had each outcome so far.
+async function request(job, input) {
     const outcomes = {}
     const began = performance.now()
     let seconds = 0
-    for (const phone of job.phones) {
-        const socket = {host: job.server, port: job.port, localAddress: phone.address, servername: job.host, ca: job.root}
-        const createConnection = () => tls.connect({...socket, ALPNProtocols: ["h2"]})
-        const session = http2.connect(`https://${job.host}:${job.port}`, {createConnection, maxSessionMemory: 1000})
-        session.on("error", error => console.error(error.message))
-        // Chromium's window.
-        session.on("connect", () => session.setLocalWindowSize(15 << 20))
-        session.once("remoteSettings", () => job.requests.forEach(([path, expected]) => {
-            const stream = session.request({":path": path, ...phone.headers})
+    input.on("line", () => console.log(JSON.stringify({outcomes, seconds}))).on("close", () => process.exit())
+
+    // Caddy closes a connection whose settings it has not read within 2 s. With little processor time, the requests of the first
+    // phones would keep it busy for longer.
+    const sessions = await Promise.all(job.phones.map(phone => connect(job, phone)))
+    for (const [index, session] of sessions.entries()) {
+        for (const [path, expected] of job.requests) {
+            const stream = session.request({":path": path, ...job.phones[index].headers})
             let isCounted = false
             const count = outcome => {
                 if (isCounted) return
@@ -59,9 +71,8 @@ function request(job, input) {
                 const hash = crypto.createHash("sha256")
                 stream.on("data", bytes => hash.update(bytes)).on("end", () => count(hash.digest("hex") === expected ? "whole" : "cut"))
             })
-        }))
+        }
     }
-    input.on("line", () => console.log(JSON.stringify({outcomes, seconds}))).on("close", () => process.exit())
 }
 
 if (process.argv[2] === "serve") {
