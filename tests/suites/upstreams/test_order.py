@@ -1,6 +1,8 @@
 """A first server that knows better than the second: a company's resolver, or a filter. Its answers must count, even if they are late."""
 
+import signal
 import subprocess
+import threading
 import time
 
 import lab
@@ -122,8 +124,20 @@ class LimitedFilter(Story):
         self.assertEqual({through.records for through, _ in pairs}, {("0.0.0.0",)})
 
     def test_blocked_names_above_the_limit(self):
-        # The filter's allowance fills up again. Then a web page with many hosts loads.
+        self.wait_for_allowance()
+        self.load_page_with_many_hosts()
+
+    def test_blocked_names_while_djdns_has_no_processor(self):
+        """The stall covers the time from the filter's last chance to the spare's turn."""
+        self.wait_for_allowance()
+        for seconds, number in (0.5, signal.SIGSTOP), (1.3, signal.SIGCONT):
+            threading.Timer(seconds, self.home.daemon.send_signal, [number]).start()
+        self.load_page_with_many_hosts()
+
+    def wait_for_allowance(self):
         time.sleep(1.5)
+
+    def load_page_with_many_hosts(self):
         names = [new_name(domain=domain) for domain in ("example.org", "ads.example") * 15]
         pairs = self.pairs(names, 0.005, ("A", "AAAA", "HTTPS"))
         through, direct = zip(*pairs, strict=True)
