@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, time::Tick};
+use djdns_base::{id::Id, time::Tick, util::mutex::lock};
 use djdns_dns::MissingPage;
 use djdns_os::{clock, runtime::panic_message};
 use djdns_sync::{
@@ -93,7 +93,9 @@ impl SyncDriver {
                 return;
             }
 
+            let began = clock::monotonic_now();
             let done = catch_unwind(AssertUnwindSafe(|| self.process_job(job)));
+            self.engine.record_busy_time(clock::monotonic_now().since(began));
             if let Err(panic) = done {
                 tracing::error!("the sync engine failed and restarts: {}", panic_message(&*panic));
                 self.restart_engine();
@@ -149,6 +151,7 @@ impl SyncDriver {
             }
             Some(EngineJob::Progress { ask, progress, goes_on }) => {
                 self.engine.set_now(current_moment());
+                let progress = *lock(&progress);
                 // The request may have ended meanwhile.
                 let _ = goes_on.send(self.engine.on_response_progress(ask, progress));
             }

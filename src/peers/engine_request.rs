@@ -1,6 +1,9 @@
 //! Sends a request of the sync engine, and reports its progress and its result to the engine.
 
-use std::{sync::Mutex, time::Duration};
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use djdns_base::{key::PublicKey, util::mutex::lock, wire::ResponseProgress};
 use djdns_network::{AskError, Network, ProgressCallback};
@@ -10,7 +13,10 @@ use djdns_sync::{
 };
 use tokio::{sync::oneshot, time::sleep};
 
-use super::{PeersContext, queue::EngineJob};
+use super::{
+    PeersContext,
+    queue::{EngineJob, EngineQueue},
+};
 use crate::limits::REQUEST_PROGRESS_INTERVAL;
 
 /// An [`Output::SendRequest`](djdns_sync::Output::SendRequest), with the request that is tried first.
@@ -28,12 +34,12 @@ impl EngineRequest {
     /// Runs until the request has a result, or the engine cancels it.
     pub(crate) async fn run(self, shared: &PeersContext, network: &Network) {
         let ask = self.ask;
-        let progress = Mutex::new(ResponseProgress::default());
+        let progress = Arc::new(Mutex::new(ResponseProgress::default()));
         let on_progress = |newest| *lock(&progress) = newest;
 
         let job = tokio::select! {
             job = self.send(shared, network, &on_progress) => job,
-            () = report_progress(shared, ask, &progress) => {
+            () = report_progress(&shared.queue, ask, &progress) => {
                 EngineJob::Input(Input::Answered { ask, answer: Err(AskFailed::Unreachable) })
             }
         };
@@ -87,16 +93,16 @@ impl EngineRequest {
 
 /// Reports to the engine until it cancels the request. Each report waits for its verdict, so a busy engine gets no pile of them.
 async fn report_progress(
-    shared: &PeersContext,
+    queue: &EngineQueue,
     ask: RequestId,
-    progress: &Mutex<ResponseProgress>,
+    progress: &Arc<Mutex<ResponseProgress>>,
 ) {
     loop {
         sleep(REQUEST_PROGRESS_INTERVAL).await;
 
-        let progress = *lock(progress);
+        let progress = progress.clone();
         let (sender, goes_on) = oneshot::channel();
-        shared.queue.push_unlimited(EngineJob::Progress { ask, progress, goes_on: sender });
+        queue.push_unlimited(EngineJob::Progress { ask, progress, goes_on: sender });
         if goes_on.await != Ok(true) {
             return;
         }
@@ -109,5 +115,35 @@ fn to_engine_failure(error: AskError) -> AskFailed {
         AskError::Oversize(_) => AskFailed::Oversize,
         AskError::NotUnderstood => AskFailed::NotUnderstood,
         _ => AskFailed::Unreachable,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn next_job(queue: &EngineQueue) -> EngineJob {
+        loop {
+            if let Some(job) = queue.pop_with_timeout(Duration::ZERO) {
+                return job;
+            }
+            sleep(REQUEST_PROGRESS_INTERVAL).await;
+        }
+    }
+
+    /// N6 accepts: a response that arrives while its report waits for a busy engine.
+    #[tokio::test]
+    async fn a_waiting_report_has_the_newest_progress() {
+        let queue = EngineQueue::default();
+        let progress = Arc::new(Mutex::new(ResponseProgress::default()));
+        let job = tokio::select! {
+            () = report_progress(&queue, 1, &progress) => panic!("the request is cancelled"),
+            job = next_job(&queue) => job,
+        };
+
+        let newest = ResponseProgress { received_bytes: 300_000, announced_bytes: 400_000 };
+        *lock(&progress) = newest;
+        let EngineJob::Progress { progress, .. } = job else { panic!("the job is no report") };
+        assert_eq!(*lock(&progress), newest);
     }
 }

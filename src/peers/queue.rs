@@ -6,7 +6,7 @@
 
 use std::{
     collections::{BTreeSet, VecDeque},
-    sync::{Condvar, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -28,7 +28,8 @@ pub(crate) enum EngineJob {
     /// A part of the response to a request has arrived. The engine says whether the request continues.
     Progress {
         ask: RequestId,
-        progress: ResponseProgress,
+        /// It grows while the job waits. By an old figure, a busy engine would take the response for stalled.
+        progress: Arc<Mutex<ResponseProgress>>,
         goes_on: oneshot::Sender<bool>,
     },
     /// The report of a peer, with its length (N19).

@@ -149,7 +149,10 @@ pub(crate) struct PeerManager {
     nonces: u64,
     chance: SplitMix64,
     asks: BTreeMap<RequestId, OpenRequest>,
+    /// In the time of [`PeerManager::idle_clock`].
     deadlines: BTreeSet<(Tick, RequestId)>,
+    /// How long the engine's thread has worked in all.
+    pub busy_time: Duration,
     next_ask: RequestId,
     /// The credit of peers that broke a rule, for when they reconnect.
     records: BTreeMap<PublicKey, RememberedCredit>,
@@ -248,6 +251,7 @@ impl PeerManager {
             chance: SplitMix64::seed_from_u64(seed),
             asks: BTreeMap::new(),
             deadlines: BTreeSet::new(),
+            busy_time: Duration::ZERO,
             next_ask: 1,
             records: BTreeMap::new(),
             outputs: Vec::new(),
@@ -360,7 +364,7 @@ impl PeerManager {
         self.next_ask += 1;
         let time_limit = idle_timeout(answer_bytes_max);
         // The driver enforces the timeout. This is a second line of defence.
-        let deadline = self.now.tick() + (time_limit + ASK_GRACE);
+        let deadline = self.idle_clock() + (time_limit + ASK_GRACE);
         self.deadlines.insert((deadline, ask));
         let peer = *peer;
         let asked = OpenRequest {
@@ -393,13 +397,14 @@ impl PeerManager {
 
     /// Records how much of a response has arrived. The report also shows that the driver still watches the request.
     pub(crate) fn on_progress(&mut self, ask: RequestId, progress: ResponseProgress) {
+        let deadline = self.idle_clock() + REQUEST_PROGRESS_TIMEOUT;
         let Some(asked) = self.asks.get_mut(&ask) else { return };
         let now = self.now.tick();
         let new_bytes = progress.received_bytes.saturating_sub(asked.meter.received_bytes());
         asked.meter.record_progress(progress, now);
 
         self.deadlines.remove(&(asked.deadline, ask));
-        asked.deadline = now + REQUEST_PROGRESS_TIMEOUT;
+        asked.deadline = deadline;
         self.deadlines.insert((asked.deadline, ask));
 
         let peer = asked.peer;
@@ -494,15 +499,20 @@ impl PeerManager {
         owing.map(|(key, _)| key).chain(failed.map(|(key, _)| *key)).collect()
     }
 
+    /// A clock that stands still while the engine works. Meanwhile its requests have not left, and the driver's reports wait in the queue.
+    fn idle_clock(&self) -> Tick {
+        self.now.tick() - self.busy_time
+    }
+
     /// Requests whose timeout the driver has not reported.
     pub(crate) fn overdue_requests(&mut self) -> Vec<RequestId> {
-        let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.now.tick());
+        let due = self.deadlines.iter().take_while(|(at, _)| *at <= self.idle_clock());
         due.map(|(_, ask)| *ask).collect()
     }
 
     /// When the next request is overdue.
     pub(crate) fn next_deadline(&self) -> Option<Tick> {
-        self.deadlines.first().map(|(at, _)| *at)
+        self.deadlines.first().map(|(at, _)| *at + self.busy_time)
     }
 
     /// Adds a connected peer.

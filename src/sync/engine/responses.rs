@@ -1,5 +1,7 @@
 //! Decodes the responses of peers, and passes each response to the page that requested it.
 
+use std::time::Duration;
+
 use djdns_base::{id::Id, key::PublicKey, wire::ResponseProgress};
 use djdns_page::entry::Rdata;
 
@@ -13,6 +15,11 @@ impl SyncEngine {
     /// A request that is under way, before it was masked or encoded.
     pub fn open_request(&self, ask: RequestId) -> Option<&Request> {
         self.manager.open_request(ask).map(|asked| &asked.request)
+    }
+
+    /// Takes how long the driver has worked on one job. That time does not count against the open requests.
+    pub fn record_busy_time(&mut self, time: Duration) {
+        self.manager.busy_time += time;
     }
 
     /// Takes how much of a response has arrived. Returns false if the driver is to end the request, and to report it as failed.

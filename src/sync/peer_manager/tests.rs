@@ -83,3 +83,22 @@ fn silent_peers_are_replaced_and_may_return() {
         assert_eq!(manager.connection_refusal_reason(&key(1)), None);
     }
 }
+
+/// N6 accepts: a request that is made in a step of the engine that outlasts its deadline.
+/// N6 refuses: a request about which the driver reports nothing afterwards.
+#[test]
+fn a_slow_step_of_the_engine_ends_no_request() {
+    let mut manager = PeerManager::new(key(0), 1, Book::new(key(0), 1));
+    assert!(joined(&mut manager, 1));
+    let ask = manager.send_request(&key(1), Request::Genesis(Id::ZERO), 10).unwrap();
+
+    let step = Duration::from_secs(40);
+    manager.busy_time += step;
+    manager.now.ticks += to_millis(step);
+    assert!(manager.overdue_requests().is_empty());
+
+    let deadline = manager.now.tick() + (ASK_PATIENCE + ASK_GRACE);
+    assert_eq!(manager.next_deadline(), Some(deadline));
+    manager.now.ticks = deadline.0;
+    assert_eq!(manager.overdue_requests(), [ask]);
+}
