@@ -15,9 +15,9 @@ RUN case "$TARGETARCH" in \
         arm) target=armv7-unknown-linux-musleabihf ;; \
         *) echo "there is no image for the processor $TARGETARCH" >&2; exit 1 ;; \
     esac \
-    && packaging/cargo "$target" build --profile dist --bin djdns \
+    && packaging/cargo "$target" build --release --bin djdns \
     && packaging/licenses "$target" > notices.txt \
-    && packaging/image --layer notices.txt "target/$target/dist/djdns" > layer.tar \
+    && packaging/image --layer notices.txt "target/$target/release/djdns" > layer.tar \
     && mkdir /image && tar --extract --numeric-owner --file layer.tar --directory /image
 
 FROM scratch

@@ -35,11 +35,11 @@ pub fn check_reachable(sources: &[Source]) -> Vec<String> {
     dead.map(|source| format!("{}: dead, no `mod` leads to it", source.path)).collect()
 }
 
-/// Whether Cargo starts compiling at this file: `src/djdns/{lib,main}.rs`, `{lib,build}.rs` of a member, `tests/*.rs`, `benches/*.rs`
+/// Whether Cargo starts compiling at this file: `src/djdns/{lib,main,build}.rs`, `{lib,build}.rs` of a member, `tests/*.rs`, `benches/*.rs`
 /// and `main.rs` in a directory of those.
 fn is_root(path: &str) -> bool {
     match path.split('/').collect::<Vec<_>>()[..] {
-        ["src", "djdns", file] => ["lib.rs", "main.rs"].contains(&file),
+        ["src", "djdns", file] => ["lib.rs", "main.rs", "build.rs"].contains(&file),
         ["src", "features", _, file] | ["src", _, file] => ["lib.rs", "build.rs"].contains(&file),
         ["tests" | "benches", _] => true,
         ["tests" | "benches", _, file] | ["benches", _, "src", file] => file == "main.rs",
