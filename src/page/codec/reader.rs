@@ -1,10 +1,12 @@
 //! A reader of MessagePack for serde.
 //!
-//! The decoder of `rmp_serde` is compiled once more, with every kind of value, for each type that it reads: together an
-//! eighth of this program. Here the steps that no type changes are compiled once. The encodings are the same.
+//! The decoder of `rmp_serde` is compiled once more, with every kind of value, for each type that it reads. Here the steps that no
+//! type changes are compiled once. The encodings are the same. docs/internals/development.md has the measurement.
 //!
-//! A struct is an array in statements and files, and a map on the control socket. Each reader accepts one of these forms, so
-//! that no type is compiled for both.
+//! A struct is an array in statements and files, and a map on the control socket. A reader accepts one of these forms. Either way it
+//! gives serde the fields as a sequence, so that no type needs code to recognise their names.
+
+mod struct_fields;
 
 use std::{fmt, str};
 
@@ -16,6 +18,8 @@ use serde::{
         VariantAccess, Visitor,
     },
 };
+
+use self::struct_fields::StructFields;
 
 /// Lists and maps within each other (choice: more than any message has).
 const DEPTH_MAX: u8 = 128;
@@ -29,17 +33,26 @@ pub struct ReadError(String);
 /// # Errors
 /// If they are not the encoding of such a value. What follows the value is ignored.
 pub fn from_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
-    T::deserialize(&mut MessagePackReader::<false> { rest: bytes, depth: 0 })
+    T::deserialize(&mut MessagePackReader::new(bytes, StructForm::Array))
 }
 
 /// [`from_slice`] for a value whose structs are maps with the names of their fields.
 pub fn from_named_slice<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> Result<T, ReadError> {
-    T::deserialize(&mut MessagePackReader::<true> { rest: bytes, depth: 0 })
+    T::deserialize(&mut MessagePackReader::new(bytes, StructForm::Map))
 }
 
-struct MessagePackReader<'de, const NAMED: bool> {
+struct MessagePackReader<'de> {
     rest: &'de [u8],
     depth: u8,
+    struct_form: StructForm,
+    /// Whether the next value is a field that its map leaves out. Only an `Option` can be read from it.
+    is_absent: bool,
+}
+
+#[derive(Clone, Copy)]
+enum StructForm {
+    Array,
+    Map,
 }
 
 /// A value, or the head of one that has elements.
@@ -56,7 +69,11 @@ enum MessagePackToken<'de> {
     Map(u32),
 }
 
-impl<'de, const NAMED: bool> MessagePackReader<'de, NAMED> {
+impl<'de> MessagePackReader<'de> {
+    fn new(bytes: &'de [u8], struct_form: StructForm) -> Self {
+        MessagePackReader { rest: bytes, depth: 0, struct_form, is_absent: false }
+    }
+
     fn read_token(&mut self) -> Result<MessagePackToken<'de>, ReadError> {
         Ok(match Marker::from_u8(self.take_bytes(1)?[0]) {
             Marker::Null => MessagePackToken::Nil,
@@ -139,12 +156,18 @@ impl<'de, const NAMED: bool> MessagePackReader<'de, NAMED> {
 
     /// Opens a list or map of this many elements.
     #[inline]
-    fn open_container(&mut self, len: u32) -> Result<ContainerElements<'_, 'de, NAMED>, ReadError> {
+    fn open_container(&mut self, len: u32) -> Result<ContainerElements<'_, 'de>, ReadError> {
+        self.descend()?;
+        Ok(ContainerElements { reader: self, len, left: len })
+    }
+
+    #[inline]
+    fn descend(&mut self) -> Result<(), ReadError> {
         if self.depth == DEPTH_MAX {
             return Err(ReadError(format!("nested deeper than {DEPTH_MAX} levels")));
         }
         self.depth += 1;
-        Ok(ContainerElements { reader: self, len, left: len })
+        Ok(())
     }
 
     #[inline]
@@ -208,7 +231,7 @@ macro_rules! texts {
     )+};
 }
 
-impl<'de, const NAMED: bool> Deserializer<'de> for &mut MessagePackReader<'de, NAMED> {
+impl<'de> Deserializer<'de> for &mut MessagePackReader<'de> {
     type Error = ReadError;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
@@ -260,10 +283,10 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut MessagePackReader<'de, N
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        match self.take_nil() {
-            true => visitor.visit_none(),
-            false => visitor.visit_some(self),
+        if self.is_absent || self.take_nil() {
+            return visitor.visit_none();
         }
+        visitor.visit_some(self)
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
@@ -326,14 +349,13 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut MessagePackReader<'de, N
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _name: &'static str,
-        _fields: &'static [&'static str],
+        names: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, ReadError> {
-        match self.read_token()? {
-            MessagePackToken::Array(len) if !NAMED => self.visit_array(len, visitor),
-            MessagePackToken::Map(len) if NAMED => self.visit_map(len, visitor),
-            other => Err(other.invalid_type_error(&visitor)),
-        }
+        let mut fields = StructFields::open(self, names, &visitor)?;
+        let value = visitor.visit_seq(&mut fields)?;
+        fields.close()?;
+        Ok(value)
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -365,13 +387,13 @@ impl<'de, const NAMED: bool> Deserializer<'de> for &mut MessagePackReader<'de, N
 }
 
 /// The remaining elements of a list or map.
-struct ContainerElements<'a, 'de, const NAMED: bool> {
-    reader: &'a mut MessagePackReader<'de, NAMED>,
+struct ContainerElements<'a, 'de> {
+    reader: &'a mut MessagePackReader<'de>,
     len: u32,
     left: u32,
 }
 
-impl<const NAMED: bool> ContainerElements<'_, '_, NAMED> {
+impl ContainerElements<'_, '_> {
     #[inline]
     fn advance(&mut self) -> bool {
         let has_next = self.left > 0;
@@ -390,7 +412,7 @@ impl<const NAMED: bool> ContainerElements<'_, '_, NAMED> {
     }
 }
 
-impl<'de, const NAMED: bool> SeqAccess<'de> for ContainerElements<'_, 'de, NAMED> {
+impl<'de> SeqAccess<'de> for ContainerElements<'_, 'de> {
     type Error = ReadError;
 
     #[inline]
@@ -409,7 +431,7 @@ impl<'de, const NAMED: bool> SeqAccess<'de> for ContainerElements<'_, 'de, NAMED
     }
 }
 
-impl<'de, const NAMED: bool> MapAccess<'de> for ContainerElements<'_, 'de, NAMED> {
+impl<'de> MapAccess<'de> for ContainerElements<'_, 'de> {
     type Error = ReadError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
@@ -429,16 +451,13 @@ impl<'de, const NAMED: bool> MapAccess<'de> for ContainerElements<'_, 'de, NAMED
 }
 
 /// A variant of an enum: its name alone, or a map of its name to its content.
-struct EnumVariantAccess<'a, 'de, const NAMED: bool> {
-    reader: &'a mut MessagePackReader<'de, NAMED>,
+struct EnumVariantAccess<'a, 'de> {
+    reader: &'a mut MessagePackReader<'de>,
     has_content: bool,
 }
 
-impl<'a, 'de, const NAMED: bool> EnumVariantAccess<'a, 'de, NAMED> {
-    fn content_reader(
-        self,
-        expected: &str,
-    ) -> Result<&'a mut MessagePackReader<'de, NAMED>, ReadError> {
+impl<'a, 'de> EnumVariantAccess<'a, 'de> {
+    fn content_reader(self, expected: &str) -> Result<&'a mut MessagePackReader<'de>, ReadError> {
         match self.has_content {
             true => Ok(self.reader),
             false => Err(Error::invalid_type(Unexpected::UnitVariant, &expected)),
@@ -446,7 +465,7 @@ impl<'a, 'de, const NAMED: bool> EnumVariantAccess<'a, 'de, NAMED> {
     }
 }
 
-impl<'de, const NAMED: bool> EnumAccess<'de> for EnumVariantAccess<'_, 'de, NAMED> {
+impl<'de> EnumAccess<'de> for EnumVariantAccess<'_, 'de> {
     type Error = ReadError;
     type Variant = Self;
 
@@ -455,7 +474,7 @@ impl<'de, const NAMED: bool> EnumAccess<'de> for EnumVariantAccess<'_, 'de, NAME
     }
 }
 
-impl<'de, const NAMED: bool> VariantAccess<'de> for EnumVariantAccess<'_, 'de, NAMED> {
+impl<'de> VariantAccess<'de> for EnumVariantAccess<'_, 'de> {
     type Error = ReadError;
 
     fn unit_variant(self) -> Result<(), ReadError> {
@@ -583,6 +602,44 @@ mod tests {
         }
         let bytes = rmp_serde::to_vec_named(&newer).unwrap();
         assert!(from_named_slice::<Older>(&bytes).unwrap().old.is_empty());
+    }
+
+    #[derive(Debug, PartialEq, Deserialize)]
+    struct Sparse {
+        first: u8,
+        optional: Option<u8>,
+        #[serde(default)]
+        list: Vec<u8>,
+        last: u8,
+    }
+
+    /// Reads a map with these keys and numbers, and then a further value.
+    fn read_sparse(entries: &[(&str, u8)]) -> Result<(Sparse, u8), ReadError> {
+        let mut bytes = vec![0x92, 0x80 + entries.len() as u8];
+        for (key, number) in entries {
+            bytes.extend(rmp_serde::to_vec(key).unwrap());
+            bytes.push(*number);
+        }
+        bytes.push(99);
+        from_named_slice(&bytes)
+    }
+
+    #[test]
+    fn fields_may_be_absent_or_in_any_order() {
+        let sparse = |optional| (Sparse { first: 1, optional, list: Vec::new(), last: 2 }, 99);
+        assert_eq!(read_sparse(&[("first", 1), ("last", 2)]).unwrap(), sparse(None));
+
+        let shuffled = [("last", 2), ("new", 7), ("optional", 3), ("first", 1), ("newer", 7)];
+        assert_eq!(read_sparse(&shuffled).unwrap(), sparse(Some(3)));
+    }
+
+    #[test]
+    fn a_missing_repeated_or_wrong_field_is_refused() {
+        assert!(read_sparse(&[("first", 1)]).is_err());
+        assert!(read_sparse(&[("first", 1), ("first", 1), ("last", 2)]).is_err());
+        assert!(read_sparse(&[("last", 2), ("first", 1), ("last", 2)]).is_err());
+        // A field with a default does not fall back to it.
+        assert!(read_sparse(&[("first", 1), ("list", 7), ("last", 2)]).is_err());
     }
 
     #[test]
