@@ -73,7 +73,9 @@ class Life(lab.Test):
         subpage = next(name["page_id"] for name in self.ben.json("name", "list"))
         self.ann.propose("link", "ben", subpage)
         secret = self.ben.json("name", "secret", BENS)
-        lab.wait_for(lambda: not nsupdate(self.ben, secret, f"zone {BENS}", f"update add {BENS} 60 A 192.0.2.6"), "the grant")
+        # The subpage starts with the address that the wildcard has given the name.
+        update = f"zone {BENS}", f"update delete {BENS} A", f"update add {BENS} 60 A 192.0.2.6"
+        lab.wait_for(lambda: not nsupdate(self.ben, secret, *update), "the grant")
         self.expect("ben", "192.0.2.6")
         self.ben.stop()
         data = pathlib.Path(self.ann.json("status")["data_dir"])
