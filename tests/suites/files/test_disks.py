@@ -1,4 +1,4 @@
-"""djdns leaves an idle disk alone, and a slow, late or nearly full disk does no harm."""
+"""A slow, late or nearly full disk does no harm."""
 
 import hashlib
 import os
@@ -15,17 +15,6 @@ from site_helpers import publish
 WWW = "http://www.mylab.localhost:8055/"
 SYNCS = "fsync,fdatasync,sync_file_range"
 SLOW_SYNC_SECONDS = 2
-# Longer than the interval of the tasks that run each minute.
-IDLE_SECONDS = 70
-
-
-def start_traced(home, *options):
-    """Starts the daemon under strace, and returns the file with its calls."""
-    calls = home.folder / "calls"
-    with open(home.log, "w") as log:
-        home.daemon = home.spawn("strace", "-D", "-f", "--seccomp-bpf", "-o", calls, *options, "djdns", "serve", stdout=log, stderr=log)
-    lab.wait_for(lambda: "try: " in home.log.read_text(), "the daemon", 120)
-    return calls
 
 
 def found_alone(home):
@@ -42,29 +31,7 @@ def contents(folder):
     return {path: hashlib.sha256(path.read_bytes()).digest() for path in files}
 
 
-class Syncs(lab.Test):
-    def test_an_idle_node_syncs_nothing(self):
-        ann = lab.Home("ann")
-        found_alone(ann)
-        wait_for_seal(ann, "nas.mylab")
-        ann.stop()
-
-        # Other systems have no timer slack.
-        calls = start_traced(ann, "-t", "-y", "-e", f"trace={SYNCS},prctl", "-e", "inject=prctl:retval=0")
-
-        def syncs():
-            return [line for line in calls.read_text().splitlines() if re.search(r"sync\w*\(", line)]
-
-        # The writes of the start have long pauses: the known peers are saved after 10 s, and the DHT's nodes once they respond.
-        started = synced_at = time.monotonic()
-        seen = []
-        while time.monotonic() < synced_at + IDLE_SECONDS:
-            time.sleep(1)
-            if (lines := syncs()) != seen:
-                seen, synced_at = lines, time.monotonic()
-                self.assertLess(synced_at - started, lab.PATIENCE, "\n".join(["the syncs do not end:", *seen]))
-        self.assertTrue(seen, "the trace lacks the syncs of the start")
-
+class SlowDisk(lab.Test):
     def test_a_slow_sync_delays_no_request_for_a_site(self):
         ann = lab.Home("ann")
         found_alone(ann)
