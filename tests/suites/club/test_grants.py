@@ -443,7 +443,10 @@ class Restore(Event):
         self.assertIn("the service wiki.ourclub", says(new, "restore", "backup"))
         new.start()
         new.run("connect", self.ann.ipv4, check=False)
-        lab.wait_for(lambda: works(new, "host", CLUB, "--old-node-lost"), "the new machine to seal")
+        # The old machine stays on, so it signs the move.
+        new.run("host", CLUB)
+        node = new.json("peers")["node"]
+        lab.wait_for(lambda: node in [seat["voting_node"] for seat in self.ann.json("page", "participants", CLUB)], "the new machine to seal")
         self.world.approve_all(new)
         self.assert_refused_or_named("restore", new)
         # Either machine may receive the next message, so the agent has to be named in any case.
