@@ -65,7 +65,7 @@ if [ "$case" = pages ] || [ "$case" = agent ]; then
     for name in one two three; do
         sed "s/^\$ORIGIN bench\./\$ORIGIN $name./" "$scratch/page.zone" > "$scratch/$name.zone"
         page=$(run page create "$name" --participant bench --zone "$scratch/$name.zone" | sed -n 1p)
-        run page join "$name" "$page" > /dev/null
+        run page join "$name" "$page" --replace > /dev/null
         run host "$name" > /dev/null
     done
 fi
