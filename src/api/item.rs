@@ -2,7 +2,11 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, util::turns::select_round_robin};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{sort::CompactSort, turns::select_round_robin},
+};
 use djdns_page::name::Owner;
 
 use super::{
@@ -43,7 +47,7 @@ impl<'r> VotableItem<'r> {
             return items;
         }
 
-        items.sort_by_cached_key(|item| Reverse(item.approving_power()));
+        items.sort_compact_by_cached_key(|item| Reverse(item.approving_power()));
         let chosen = select_round_robin(items.iter().map(|item| item.author()), SHORT_LIST_ROWS);
         chosen.into_iter().map(|position| items[position]).collect()
     }

@@ -16,6 +16,7 @@ pub mod quota;
 pub mod rate_limiter;
 pub mod retries;
 pub mod serde_text;
+pub mod sort;
 pub mod text_file;
 pub mod turns;
 pub mod version;

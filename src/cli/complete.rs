@@ -7,7 +7,7 @@ use std::{any::TypeId, env, ffi::OsStr, path::PathBuf};
 use clap::{Arg, Command};
 use clap_complete::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 use djdns_api::text::display_domain_ascii;
-use djdns_base::{features::FeatureList, id::Id};
+use djdns_base::{features::FeatureList, id::Id, util::sort::CompactSort};
 use djdns_client::{Client, Name, NamesOptions, Options, pages::lookup};
 use djdns_config::paths;
 
@@ -97,7 +97,7 @@ fn page_names(client: &mut Client) -> Vec<String> {
 
     let mut names: Vec<String> =
         pages.iter().map(|page| display_domain_ascii(&page.name)).collect();
-    names.sort_unstable();
+    names.sort_compact();
     names.dedup();
     names
 }

@@ -6,7 +6,7 @@ use crate::json::contract::prints;
 use crate::propose::batch::ProposedBatchJson;
 use clap::{Args, Subcommand};
 use djdns_api::text::display_domain;
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_client::{
     ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
     petition::zone::require_current_copy,
@@ -251,7 +251,7 @@ impl From<&ListedName> for ListedNameJson {
 
 fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) -> Result<String> {
     let mut ids: Vec<_> = names.iter().flat_map(|name| name.proposals.clone()).collect();
-    ids.sort_unstable();
+    ids.sort_compact();
     ids.dedup();
     let reviews = context.fetch_reviews(page, ids)?;
     let known = context.load_key_names();

@@ -18,6 +18,7 @@ use djdns_base::{
     util::{
         people::DisplayWithNames,
         plural::{join_displayed, singular_or_plural},
+        sort::CompactSort,
     },
 };
 use djdns_client::{Result, signing::KeyNames};
@@ -128,7 +129,7 @@ fn render(
 /// The faulty peers that are shown, the newest first.
 fn newest_faulty_peers(liars: &[Liar]) -> Vec<&Liar> {
     let mut newest: Vec<&Liar> = liars.iter().collect();
-    newest.sort_by_key(|liar| Reverse(liar.when));
+    newest.sort_compact_by_key(|liar| Reverse(liar.when));
     newest.truncate(FAULTY_PEERS_SHOWN);
     newest
 }

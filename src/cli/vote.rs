@@ -11,6 +11,7 @@ use djdns_api::{
     text::{review::standing, shell_word::quote_page_name, truncate_with_length},
     vote::{NameScope, TallyOverview},
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{
     ClientError, ErrorKind, Petition, PetitionState, Result, SignOptions, Tally, input::InputLimit,
     proposal::NamedItem, signing::KeyNames, vote::VoteMode,
@@ -295,7 +296,7 @@ fn read_id_prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     if prefixes.is_empty() {
         return Err(ClientError::invalid("standard input has no operation ids"));
     }
-    prefixes.sort_unstable();
+    prefixes.sort_compact();
     prefixes.dedup();
     Ok(prefixes)
 }

@@ -7,7 +7,7 @@ use djdns_api::{
     report::{Member, PageReport, PageSummary, StorageReason, connections::ConnectionsReport},
     text::founding::founding_notice,
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::limits::LARGE_PAGE_MEMBERS;
 use djdns_page::name::Name;
 
@@ -107,7 +107,7 @@ impl Client {
         let mut chosen: Vec<PageSummary> = all.into_iter().filter(is_users_page).collect();
         let count = chosen.len();
         chosen.retain(|page| page.damaged.is_none());
-        chosen.sort_by_key(|page| !page.linked);
+        chosen.sort_compact_by_key(|page| !page.linked);
         chosen.truncate(PAGES_MAX);
         let mut pages = Vec::new();
         if !chosen.is_empty() {
@@ -217,7 +217,7 @@ impl<'k> AttendanceBuilder<'k> {
         let mut participants: Vec<Attendee> = info.roster.iter().map(attendee).collect();
         let page = &info.summary;
         if participants.len() == page.participants {
-            participants.sort_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
+            participants.sort_compact_by(|a, b| (!a.is_own, &a.name).cmp(&(!b.is_own, &b.name)));
         }
 
         Ok(PageAttendance {

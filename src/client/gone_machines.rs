@@ -14,7 +14,12 @@ use std::time::Duration;
 use djdns_api::{
     control::calls, seats::SeatProblem, text::machines as text, tree::PageStorageState,
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::people::DisplayNames};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{people::DisplayNames, sort::CompactSort},
+};
 use djdns_os::clock;
 use djdns_page::name::Name;
 
@@ -148,7 +153,7 @@ fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
 
     let mut pages = lookup::list_current_pages(client)?;
     pages.retain(|page| !page.demonstration && page.damaged.is_none());
-    pages.sort_by_key(|page| !is_users_page(page));
+    pages.sort_compact_by_key(|page| !is_users_page(page));
     pages.truncate(PAGES_MAX);
 
     let connections = client.connections(&DisplayNames::unnamed())?.unwrap_or_default();

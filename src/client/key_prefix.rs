@@ -8,7 +8,7 @@
 use djdns_api::{control::calls, error::action::ActionError};
 use djdns_base::{
     key::{PublicKey, STUB_CHARS},
-    util::plural::join_displayed,
+    util::{plural::join_displayed, sort::CompactSort},
 };
 
 use super::{
@@ -57,7 +57,7 @@ pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<P
     let known = node.into_iter().chain(own).chain(demo);
     let mut known: Vec<PublicKey> =
         known.filter(|key| key.short_form().starts_with(prefix)).collect();
-    known.sort_unstable();
+    known.sort_compact();
     known.dedup();
     match &known[..] {
         [] => Err(ActionError::UnknownKeyPrefix { prefix: prefix.to_owned() }.into()),

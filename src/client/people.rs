@@ -8,7 +8,7 @@ use djdns_api::{
     report::PageSummary,
     text::{display_domain_ascii, shell_word::quote_page_name},
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_governance::presence::is_name;
 use djdns_page::name::Name;
 
@@ -208,7 +208,7 @@ fn select_member(members: &[NamedMember], name: &str, club: &str) -> Result<Publ
                 .iter()
                 .map(|member| member.names.first().cloned().unwrap_or_else(|| member.key.stub()))
                 .collect();
-            names.sort();
+            names.sort_compact();
             let names = format_first_names(names.iter().map(String::as_str));
             Err(ClientError::not_found(format!(
                 "{club} has no member called {name}\nIts members are {names}"

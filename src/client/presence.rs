@@ -21,6 +21,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey},
     time,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     limits::PERSON_NAME_CHARS_MAX,
@@ -352,7 +353,7 @@ impl Client {
             .transpose()?;
         let mut away: Vec<(RawKey, u16)> =
             to.iter().map(|(delegate, share)| (delegate.raw(), *share)).collect();
-        away.sort_unstable();
+        away.sort_compact();
 
         let mut page_id = Id::ZERO;
         let updated = update_presence(self, page, key, &mut |draft, presence| {

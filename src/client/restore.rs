@@ -25,7 +25,11 @@ use djdns_api::{
     },
     user_files::UserFile,
 };
-use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{plural::format_count, sort::CompactSort},
+};
 use djdns_config::{Config, limits::CONFIG_BYTES_MAX};
 use djdns_datadir::{
     restore::{BeginError, DataFile, Restore},
@@ -567,6 +571,6 @@ fn find_hosting_changes(
             });
         }
     }
-    found.sort_by_cached_key(|row| (row.page.to_string(), row.command.clone()));
+    found.sort_compact_by_cached_key(|row| (row.page.to_string(), row.command.clone()));
     Ok(found)
 }

@@ -24,6 +24,7 @@ use djdns_base::{
     util::{
         pasted,
         people::{DisplayNames, ReplacedKey},
+        sort::CompactSort,
     },
 };
 use djdns_governance::{
@@ -156,7 +157,7 @@ fn self_chosen_name_error(client: &mut Client, name: &str) -> Option<ClientError
     let mut keys = fetch_self_chosen_names(client);
     keys.retain(|(_, known)| known == name);
     let mut keys: Vec<String> = keys.into_iter().map(|(key, _)| key.to_string()).collect();
-    keys.sort_unstable();
+    keys.sort_compact();
     keys.dedup();
     (!keys.is_empty())
         .then(|| ActionError::UnconfirmedName { person: name.to_owned(), keys }.into())
@@ -445,7 +446,7 @@ pub(crate) fn sign_batches(
     key: &SecretKey,
     mut operations: Vec<Id>,
 ) -> Result<Vec<Statement>> {
-    operations.sort_unstable();
+    operations.sort_compact();
     operations.dedup();
     let batch = |(n, operations): (usize, &[Id])| {
         let Some(slot) = draft.batch_slots.get(n).copied() else {
@@ -473,7 +474,7 @@ pub(crate) fn sign_ballots(
     choice: Choice,
     reason: &str,
 ) -> Result<Vec<Statement>> {
-    targets.sort_unstable();
+    targets.sort_compact();
     targets.dedup();
     let parts = targets.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), reason.to_owned()));
     sign_ballot_sequence(draft, key, choice, parts)
@@ -514,7 +515,7 @@ pub(super) fn sign_ballot_sequence(
     };
 
     let ballot = |(n, (mut targets, reason)): (usize, (Vec<Id>, String))| {
-        targets.sort_unstable();
+        targets.sort_compact();
         targets.dedup();
         let ballot = Ballot {
             voter: key.public().raw(),

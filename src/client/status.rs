@@ -20,7 +20,11 @@ use djdns_api::{
     status::NodeStatus,
     text::problem::{problems_in_areas, summarize_health},
 };
-use djdns_base::{id::Id, key::PublicKey, util::people::DisplayWithNames};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{people::DisplayWithNames, sort::CompactSort},
+};
 use djdns_config::paths;
 use djdns_diagnostics::settings::SettingProblem;
 use djdns_page::name::Name;
@@ -227,7 +231,7 @@ impl Client {
             node.problems.extend(self.notice_problems());
         }
         node.problems.extend(self.find_machine_problem(node.data_dir.as_ref()));
-        node.problems.sort_by_key(Problem::area);
+        node.problems.sort_compact_by_key(Problem::area);
         let known = KeyNames::load_with_key_suffixes(self);
         let connections = self.connections(known.people())?;
         let web = self.ask_features(<dyn ClientFeature>::web_address)?;

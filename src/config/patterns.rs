@@ -8,6 +8,7 @@ use std::{
     net::IpAddr,
 };
 
+use djdns_base::util::sort::CompactSort;
 use djdns_page::name::Name;
 use serde::Deserialize;
 use toml::Spanned;
@@ -71,7 +72,7 @@ fn index_by_name<V: Clone + PartialEq>(
     unused: &mut Vec<PositionedMessage>,
 ) -> Result<BTreeMap<Name, V>, PositionedMessage> {
     let mut written: Vec<(&Spanned<String>, &V)> = written.iter().collect();
-    written.sort_by_cached_key(|(key, _)| key.span().start);
+    written.sort_compact_by_cached_key(|(key, _)| key.span().start);
     let mut rows = Vec::new();
     for (key, value) in written {
         let at = key.span().start;
@@ -80,7 +81,7 @@ fn index_by_name<V: Clone + PartialEq>(
         rows.push((form, names, at, key, value));
     }
     // Of two prefixes with a common zone, the longer prefix has fewer zones.
-    rows.sort_by_key(|(form, names, ..)| (*form, names.len()));
+    rows.sort_compact_by_key(|(form, names, ..)| (*form, names.len()));
     let mut all: BTreeMap<Name, V> = BTreeMap::new();
     for (form, names, at, key, value) in rows {
         let mut lost = Vec::new();
@@ -119,7 +120,7 @@ pub(super) fn names_for_key(section: &str, key: &str) -> Vec<Name> {
     };
 
     let mut names = parse_key(section, key).map_or_default(|(_, names)| names);
-    names.sort();
+    names.sort_compact();
     names
 }
 

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use djdns_base::util::sort::CompactSort;
+
 use super::system_files::{concatenate_files, list_file_names};
 
 /// The interfaces that come first by default: `interface_order` and `dynamic_order` of resolvconf.conf(5).
@@ -21,7 +23,7 @@ pub(super) fn merge_records(root: &Path, directory: &Path) -> String {
 
     let mut records = list_file_names(root, directory);
     records.retain(|record| !private.contains(record));
-    records.sort_by_cached_key(|record| {
+    records.sort_compact_by_cached_key(|record| {
         let kind = DEFAULT_INTERFACE_ORDER
             .iter()
             .position(|start| record.starts_with(start))

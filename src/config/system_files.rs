@@ -7,7 +7,7 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use djdns_base::util::text_file;
+use djdns_base::util::{sort::CompactSort, text_file};
 use djdns_os::{platform::Platform, resolver_settings};
 
 use super::file;
@@ -47,7 +47,7 @@ pub(super) fn list_file_names(root: &Path, directory: &Path) -> Vec<String> {
             names.push(entry.file_name().to_string_lossy().into_owned());
         }
     }
-    names.sort();
+    names.sort_compact();
     names
 }
 

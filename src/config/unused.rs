@@ -9,6 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::sort::CompactSort;
 use djdns_diagnostics::{
     settings::{SettingProblem, explain_unusable_host_name},
     upstream::Reason,
@@ -177,7 +178,7 @@ fn check_settings_text(
         let empty = list.as_ref().filter(|list| list.get_ref().is_empty());
         found.extend(empty.map(|list| (list.span().start, message)));
     }
-    found.sort();
+    found.sort_compact();
     found
 }
 

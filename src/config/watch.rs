@@ -11,6 +11,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use djdns_base::util::sort::CompactSort;
 use djdns_os::{
     change_notices::ChangeNotices, clock, file_system::FileVersion, platform::Platform,
 };
@@ -85,7 +86,7 @@ impl Watch {
                 .flatten()
                 .filter_map(|entry| Some(entry.ok()?.path()))
                 .collect();
-            entries.sort();
+            entries.sort_compact();
             seen.extend(entries.into_iter().chain([at]).map(|path| {
                 let version =
                     fs::metadata(&path).ok().map(|file| FileVersion::from_metadata(&file));

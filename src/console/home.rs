@@ -4,6 +4,7 @@ use djdns_api::{
     problem::{Problem, ProblemKind, Severity},
     report::{Member, PageReport, PageSummary, machines::MachinesQuery},
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{Result, pages::lookup};
 use maud::{Html, html};
 
@@ -44,7 +45,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         .take(PAGES_SEARCHED)
         .map(|page| (*page, console.own_participant_keys(&page.page_id.to_string())));
     let mut shown: Vec<(&PageSummary, Vec<OwnKey>)> = seated.collect();
-    shown.sort_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
+    shown.sort_compact_by_key(|(page, seats)| (seats.is_empty(), !page.linked));
     shown.truncate(PAGES_SHOWN);
     let (of_features, name_to_try) = console
         .features()
@@ -158,7 +159,7 @@ fn render_participants(console: &mut Console<'_>, page: &PageReport, seats: &[Ow
         .with_seats(console, &page.summary.page_id.to_string());
     let is_user = |seat: &Member| seats.iter().any(|own| own.public == seat.key);
     let mut roster: Vec<&Member> = page.roster.iter().collect();
-    roster.sort_by_cached_key(|seat| {
+    roster.sort_compact_by_cached_key(|seat| {
         (!is_user(seat), seat.is_node_present != Some(true), console.people.person(&seat.key))
     });
     html! {

@@ -8,7 +8,7 @@ use djdns_api::{
     sentence::ChangeReview,
     text::{request::RequestProgress, review::standing, sentence::ReaderContext},
 };
-use djdns_base::util::advice::Advice;
+use djdns_base::util::{advice::Advice, sort::CompactSort};
 use djdns_client::{Id, Inbox, PageInbox, Petition, PetitionState, PublicKey, Result};
 use maud::{Html, html};
 
@@ -240,7 +240,7 @@ fn render_voted_proposals(console: &mut Console<'_>, shown: &HashSet<Id>) -> Htm
             ));
         }
         items.retain(|item| !shown.contains(&item.id()));
-        items.sort_by_key(|item| changes.iter().position(|change| change.id == item.id()));
+        items.sort_compact_by_key(|item| changes.iter().position(|change| change.id == item.id()));
         let (open, ended): (Vec<VotableItem<'_>>, Vec<VotableItem<'_>>) =
             items.into_iter().partition(|item| item.expires_in().is_some());
         let page_id = page_id.to_string();

@@ -14,7 +14,7 @@ use djdns_api::{
     sentence::{RichText, SentencePart},
     text::sentence::{ReaderContext, words},
 };
-use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use maud::{Html, html};
 
 use super::{
@@ -142,7 +142,7 @@ pub(crate) fn sort_participants<'r>(
     roster: &'r [Member],
 ) -> Vec<&'r Member> {
     let mut roster: Vec<&Member> = roster.iter().collect();
-    roster.sort_by_cached_key(|member| {
+    roster.sort_compact_by_cached_key(|member| {
         (
             !is_user(console, member),
             Reverse(member.power),

@@ -5,7 +5,10 @@ use djdns_api::{
     report::{Member, PageReport, machines::MachinesQuery},
     text::display_domain_ascii,
 };
-use djdns_base::{key::PublicKey, util::plural::format_percent};
+use djdns_base::{
+    key::PublicKey,
+    util::{plural::format_percent, sort::CompactSort},
+};
 use djdns_client::machine_states::MemberMachineStatus;
 use djdns_governance::limits::LARGE_PAGE_MEMBERS;
 use maud::{Html, html};
@@ -31,7 +34,8 @@ pub(crate) fn render_member_list(
     if summary.participants > LARGE_PAGE_MEMBERS {
         // The node has ordered them by the power that they carry.
         members = roster.iter().take(SHORT_LIST_ROWS).collect();
-        members.sort_by_cached_key(|member| seats.iter().all(|own| own.public != member.key));
+        members
+            .sort_compact_by_cached_key(|member| seats.iter().all(|own| own.public != member.key));
     }
     let keys: Vec<PublicKey> = members.iter().map(|member| member.key).collect();
     let states = console.client.machine_states(&summary.page_id.to_string(), &keys);

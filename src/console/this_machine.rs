@@ -6,7 +6,10 @@ use djdns_api::{
     problem::{InternalProblem, Problem, ProblemKind, Severity},
     status::NodeStatus,
 };
-use djdns_base::{id::Id, util::plural::join_displayed};
+use djdns_base::{
+    id::Id,
+    util::{plural::join_displayed, sort::CompactSort},
+};
 use djdns_os::platform::Platform;
 use maud::{Html, html};
 
@@ -69,7 +72,7 @@ fn select_urgent_problems<'r>(console: &Console<'_>, report: &'r NodeStatus) -> 
         }
     };
     let mut urgent: Vec<&Problem> = list_problems(console, report).filter(is_urgent).collect();
-    urgent.sort_by_key(|problem| Reverse(problem.severity));
+    urgent.sort_compact_by_key(|problem| Reverse(problem.severity));
     urgent.truncate(WARNINGS_SHOWN);
     urgent
 }

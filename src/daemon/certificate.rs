@@ -27,7 +27,7 @@ use data_encoding::BASE64;
 use djdns_api::problem::DaemonProblem;
 use djdns_base::{
     time::Timestamp,
-    util::{mutex::lock, text_file},
+    util::{mutex::lock, sort::CompactSort, text_file},
 };
 use djdns_config::{file, tls::CertificateFiles};
 use djdns_dns::{Places, Tls, encrypted::TlsError};
@@ -529,7 +529,7 @@ fn list_subject_names(places: &Places) -> Vec<String> {
             false => addresses.push(address),
         }
     }
-    addresses[loopback.len()..].sort_unstable();
+    addresses[loopback.len()..].sort_compact();
     let mut seen = Vec::new();
     addresses.retain(|address| !seen.contains(address) && (seen.push(*address), true).1);
     let addresses = addresses.into_iter().map(|address| address.to_string());

@@ -14,7 +14,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     time::MonotonicClock,
-    util::octets,
+    util::{octets, sort::CompactSort},
 };
 use djdns_beacon::Beacon;
 
@@ -264,7 +264,9 @@ fn dedup_and_shuffle_peers(order: Id, mut found: impl FnMut(SocketAddr)) -> impl
     move |body| {
         let mut new: Vec<SocketAddr> =
             body.peer_addresses().filter(|peer| seen.insert(*peer)).collect();
-        new.sort_by_cached_key(|peer| Id::hash(&[order.as_bytes(), &octets::from_socket(*peer)]));
+        new.sort_compact_by_cached_key(|peer| {
+            Id::hash(&[order.as_bytes(), &octets::from_socket(*peer)])
+        });
         new.into_iter().for_each(&mut found);
     }
 }

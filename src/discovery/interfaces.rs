@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use djdns_base::util::sort::CompactSort;
 use djdns_beacon::{
     Beacon,
     limits::BEACON_ADDRESSES_MAX,
@@ -56,7 +57,7 @@ pub fn publishable_addresses() -> Vec<IpAddr> {
             && local.age != AddressLifetime::Deprecated
     });
     locals.retain(|local| local.link != InterfaceKind::Vpn || is_global(local.ip));
-    locals.sort_by_key(|local| (local.link, local.age, local.ip));
+    locals.sort_compact_by_key(|local| (local.link, local.age, local.ip));
     locals.iter().map(|local| local.ip).collect()
 }
 
@@ -239,7 +240,7 @@ fn select_listen_addresses(
     };
     let best = found.iter().map(|(local, _)| tier(local)).min();
     found.retain(|(local, _)| Some(tier(local)) == best);
-    found.sort_by_cached_key(|(local, port)| {
+    found.sort_compact_by_cached_key(|(local, port)| {
         let rank = rank_address(&local.ip);
         (
             rank == OFF_LINK_RANK_MAX,
@@ -284,7 +285,7 @@ pub(crate) fn broadcast_addresses() -> Vec<Ipv4Addr> {
         _ => None,
     };
     let mut addresses: Vec<Ipv4Addr> = active_interfaces().iter().filter_map(broadcast).collect();
-    addresses.sort();
+    addresses.sort_compact();
     addresses.dedup();
     addresses
 }
@@ -296,7 +297,7 @@ pub(crate) fn multicast_indices() -> Vec<u32> {
         _ => None,
     };
     let mut indices: Vec<u32> = active_interfaces().iter().filter_map(index).collect();
-    indices.sort();
+    indices.sort_compact();
     indices.dedup();
     indices
 }

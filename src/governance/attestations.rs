@@ -11,6 +11,7 @@ use std::cmp::Reverse;
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::sort::CompactSort,
 };
 use djdns_page::{Head, genesis::reaches};
 use imbl::{OrdMap, OrdSet};
@@ -137,7 +138,7 @@ impl Attestations {
     /// the same.
     fn keep_evidence(&mut self, one: &Attestation, other: &Attestation) -> bool {
         let mut pair = [one.clone(), other.clone()];
-        pair.sort_by_key(Attestation::id);
+        pair.sort_compact_by_key(Attestation::id);
         let [one, other] = pair;
         let ids = |pair: &(Attestation, Attestation)| (pair.0.id(), pair.1.id());
         let pair = (one, other);

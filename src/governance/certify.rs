@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::key::{RawKey, Signature};
+use djdns_base::{
+    key::{RawKey, Signature},
+    util::sort::CompactSort,
+};
 use djdns_page::entry::Rdata;
 
 use super::{
@@ -47,10 +50,10 @@ impl Governance {
             presences.extend(speaker.unsealed.map(|presence| Rdata(presence.bytes().into())));
         }
 
-        presences.sort_unstable();
+        presences.sort_compact();
         let mut commits: Vec<Commit> = commits.into_values().collect();
         for commit in &mut commits {
-            commit.seats.sort_unstable();
+            commit.seats.sort_compact();
         }
 
         let sealed = |key: &PublicKey| self.sealed_presence(key).cloned();
@@ -63,7 +66,7 @@ impl Governance {
         let power = |(speaker, _): &SeatPrecommit<'_>| {
             roster.power(&speaker.participant).map_or(0, u64::from)
         };
-        signers.sort_by_cached_key(|signer| {
+        signers.sort_compact_by_cached_key(|signer| {
             (signer.0.unsealed.is_some(), Reverse(power(signer)), enclosed_presence_bytes(signer))
         });
 

@@ -6,6 +6,8 @@
 //! each key. So a pair that a peer sends is admitted as a pair, even when its author has signed
 //! newer statements since.
 
+use djdns_base::util::sort::CompactSort;
+
 use super::{statement::Body, *};
 
 /// Statements that are kept beside the evidence itself.
@@ -126,7 +128,7 @@ impl Governance {
         let mut all: Vec<Statement> =
             counted.filter(|other| is_contradiction(statement, other)).cloned().collect();
         all.push(statement.clone());
-        all.sort_by_key(Statement::id);
+        all.sort_compact_by_key(Statement::id);
         all.dedup();
         match &all[..] {
             [one, other, ..] => self.record_contradiction(one, other),

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
+    util::sort::CompactSort,
 };
 
 use super::{presence::Presence, speakers::OLD_NODE_LOST};
@@ -191,7 +192,7 @@ impl MachineList {
             removals.remove(&prefix);
             *forgotten = stamp.max(*forgotten);
         }
-        self.machines.sort_by_key(|machine| (machine.added, machine.node));
+        self.machines.sort_compact_by_key(|machine| (machine.added, machine.node));
         let entries = &mut presence.beacons;
         entries.retain(|entry| {
             !entry.starts_with(MACHINE_ENTRY_PREFIX) && !entry.starts_with(STAMPS_ENTRY_PREFIX)
@@ -266,7 +267,7 @@ impl MachineList {
             }
         }
         let mut machines: Vec<ListedMachine> = machines.into_values().collect();
-        machines.sort_by_key(|machine| machine.added);
+        machines.sort_compact_by_key(|machine| machine.added);
         let mut union = MachineList { machines: Vec::new(), stamps };
         for machine in machines {
             union.insert(machine);

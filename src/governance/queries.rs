@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::sort::CompactSort;
 use djdns_page::{
     EncodedEntry,
     genesis::{Parameters, Roster},
@@ -82,7 +83,7 @@ impl Governance {
         let changed = soft.iter().map(|owner| ((*owner).clone(), self.ratified(owner).0));
         let present = sealed.chain(changed).filter(|(_, sets)| !sets.is_empty());
         let mut contents: Vec<(Owner, RecordSets)> = present.collect();
-        contents.sort_unstable_by(|(first, _), (other, _)| first.cmp(other));
+        contents.sort_compact_by(|(first, _), (other, _)| first.cmp(other));
         contents
     }
 

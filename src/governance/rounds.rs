@@ -31,6 +31,7 @@ use djdns_base::{
     id::Id,
     key::RawKey,
     time::{Tick, Timestamp},
+    util::sort::CompactSort,
 };
 
 use self::{
@@ -427,7 +428,7 @@ impl Rounds {
             }
         }
 
-        wanted.sort_unstable();
+        wanted.sort_compact();
         wanted.dedup();
         wanted
     }
@@ -635,7 +636,7 @@ impl Rounds {
     fn round_to_skip_to(&self, electorate: &Electorate) -> Option<u32> {
         let mut newest: Vec<(u32, &RawKey)> =
             self.newest.iter().map(|(node, round)| (*round, node)).collect();
-        newest.sort_unstable_by(|a, b| b.cmp(a));
+        newest.sort_compact_by(|a, b| b.cmp(a));
 
         let mut power = 0;
         for (round, node) in newest {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_page::codec;
 use serde::{Deserialize, Serialize};
@@ -116,7 +117,7 @@ impl BundleVisitLog {
         }
 
         let mut seen = BTreeSet::new();
-        self.rows.sort_by_key(|a| std::cmp::Reverse((a.time, a.height)));
+        self.rows.sort_compact_by_key(|a| std::cmp::Reverse((a.time, a.height)));
         self.rows.retain(|row| seen.insert(row.node));
 
         // The order of the visits has to be right even if this machine's clock is slow.
@@ -218,7 +219,7 @@ impl BundleVisitLog {
             candidates.push((rank, Timestamp::EPOCH, RouteStop { member: *member, errand }));
         }
 
-        candidates.sort_by_cached_key(|(rank, time, stop)| {
+        candidates.sort_compact_by_cached_key(|(rank, time, stop)| {
             let power = if stop.errand == BundleTask::Vote {
                 page.own_plus_borrowed_power(&stop.member)
             } else {

@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::sort::CompactSort;
+
 use super::{seal::Contents, *};
 
 /// The size up to which a seal lists all ballots on one operation, even when fewer are enough (choice: half a seal).
@@ -80,7 +82,7 @@ impl Governance {
                 Some((absorbed.own + absorbed.lent, cast))
             })
             .collect();
-        ranked.sort_unstable_by_key(|(power, cast)| (Reverse(*power), cast.ballot.id()));
+        ranked.sort_compact_by_key(|(power, cast)| (Reverse(*power), cast.ballot.id()));
         let mut sum = 0;
         let mut chosen = Vec::new();
         for (power, cast) in ranked {

@@ -9,7 +9,7 @@ use std::{
     collections::{BTreeSet, HashMap},
 };
 
-use djdns_base::time::date;
+use djdns_base::{time::date, util::sort::CompactSort};
 use djdns_page::Changes;
 
 use super::{
@@ -577,7 +577,7 @@ impl Contents {
     /// Sorts the lists whose order has no meaning, and removes duplicates.
     pub(super) fn normalize(&mut self) {
         for ids in [&mut self.presences, &mut self.batches, &mut self.ballots] {
-            ids.sort_unstable();
+            ids.sort_compact();
             ids.dedup();
         }
     }

@@ -12,6 +12,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_page::genesis::Roster;
 
@@ -128,7 +129,7 @@ impl SeatTable {
         for (node, seats) in table.by_node.iter_mut().filter(|(_, seats)| seats.owner.is_none()) {
             seats.owner = page.seating.participants_listing(node).next();
         }
-        table.owners.sort();
+        table.owners.sort_compact();
         table
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Proposal, votes and certificate are the same as with many hosts.
 
-use djdns_base::key::SecretKey;
+use djdns_base::{key::SecretKey, util::sort::CompactSort};
 
 use super::{
     seal::{Certificate, SealRecord, Step, quorum},
@@ -37,7 +37,7 @@ impl Governance {
             .filter(|presence| names(presence).as_ref() == Some(node))
             .map(Statement::author)
             .collect();
-        seats.sort_unstable();
+        seats.sort_compact();
         seats
     }
 

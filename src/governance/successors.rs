@@ -11,7 +11,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 
 pub use super::seat_table::EndorsedPage;
 use super::{Governance, presence::Presence};
@@ -116,9 +116,9 @@ impl Governance {
 
         let mut successors: Vec<EndorsedPage> = by_page.into_values().collect();
         for endorsed in &mut successors {
-            endorsed.endorsers.sort_unstable();
+            endorsed.endorsers.sort_compact();
         }
-        successors.sort_unstable_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
+        successors.sort_compact_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
         successors
     }
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort};
 
 use super::{
     Governance, Proposal,
@@ -92,7 +92,7 @@ impl Governance {
             .iter()
             .map(|(end, units)| (self.key_at_position(*end), share(*units)))
             .collect();
-        ends.sort_by_key(|(_, share)| Reverse(*share));
+        ends.sort_compact_by_key(|(_, share)| Reverse(*share));
 
         let passed = trace.passed.iter().map(|other| self.key_at_position(*other)).collect();
         VotePath { ends, passed, is_stranded: trace.stranded > 0 }
@@ -157,14 +157,14 @@ impl Governance {
             ranked.select_nth_unstable(most);
             ranked.truncate(most);
         }
-        ranked.sort();
+        ranked.sort_compact();
         ranked.into_iter().map(|(.., key)| key).collect()
     }
 
     /// The participants without a ballot on a proposal whom lent power reaches, the strongest first.
     pub fn waiting_delegates(&self, proposal: &Proposal) -> Vec<PublicKey> {
         let mut delegates = proposal.flow.waiting_delegates(&self.lending);
-        delegates.sort_by_key(|(_, power)| Reverse(power.own + power.lent));
+        delegates.sort_compact_by_key(|(_, power)| Reverse(power.own + power.lent));
         delegates.into_iter().map(|(position, _)| self.key_at_position(position)).collect()
     }
 

@@ -26,7 +26,7 @@ use djdns_base::{
     features::FeatureList,
     key::{PublicKey, SecretKey},
     time::{MonotonicClock, Tick},
-    util::extensions::Extensions,
+    util::{extensions::Extensions, sort::CompactSort},
     wire::{ResponseProgress, connection_path::is_relayed},
 };
 use djdns_beacon::limits::INTRODUCTION_PORT_MIN;
@@ -384,7 +384,7 @@ impl Network {
             .iter()
             .map(|live| live.snapshot_stats(self.0.peer_address(live), ticks))
             .collect();
-        peers.sort_by_key(|peer| peer.key);
+        peers.sort_compact_by_key(|peer| peer.key);
         peers
     }
 

@@ -3,7 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use djdns_api::memory::{MemoryBudget, PageTooLargeError};
-use djdns_base::{id::Id, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_governance::{Governance, attestations::Attestations, forks::Forks};
 use djdns_page::{FoundingEntries, bundle, genesis::Genesis, name::Name};
 use djdns_store::{Cursor, Mark, Record, StoreError};
@@ -118,7 +121,7 @@ impl Node {
         ids.retain(|id| !self.loading.is_pending(id));
         if self.memory_max.is_some() {
             // If not all pages fit, the largest are left out.
-            ids.sort_by_cached_key(|id| self.store.bytes(id));
+            ids.sort_compact_by_cached_key(|id| self.store.bytes(id));
         }
         for (n, id) in ids.iter().enumerate() {
             progress("loading pages", n as u64, ids.len() as u64);

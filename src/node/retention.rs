@@ -14,7 +14,10 @@ use djdns_api::{
     failure::Failure,
     report::{StorageReason, history::Cause},
 };
-use djdns_base::{id::Id, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_content::budget::RetentionPriority;
 use djdns_governance::Governance;
 use djdns_page::{genesis::Genesis, name::Name};
@@ -372,7 +375,7 @@ impl Node {
 
 /// Ranks the pages that only name this node and exceed [`SEAL_ONLY_PAGE_LIMITS`] like queried pages.
 fn demote_excess_seal_only_pages(mut rows: Vec<&mut PageRetentionInfo>) {
-    rows.sort_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
+    rows.sort_compact_by_key(|row| (row.bytes, Reverse(row.queried_at), row.page));
     let mut bytes = 0u64;
     for (n, row) in rows.into_iter().enumerate() {
         bytes = bytes.saturating_add(row.bytes);

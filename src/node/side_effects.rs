@@ -19,7 +19,7 @@ use djdns_api::{
     limits::{REVIEW_PARTS_MAX, SIDE_EFFECT_NAMES_MAX},
     side_effect::{SideEffect, SideEffectKind},
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_dns::{PageView, View};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::{
@@ -178,7 +178,7 @@ impl AnswerComparer {
         let changed: HashMap<&Owner, &[RecordSet]> =
             changes.iter().map(|(owner, sets)| (owner, sets.as_slice())).collect();
         references.retain(|reference| comparison.breaks_reference(reference, &changed));
-        references.sort_by_key(|reference| (&reference.source, &reference.target));
+        references.sort_compact_by_key(|reference| (&reference.source, &reference.target));
         references.dedup_by_key(|reference| (reference.source.clone(), reference.target.clone()));
 
         for reference in references {
@@ -378,7 +378,7 @@ impl SideEffectList {
     fn into_side_effects(mut self) -> Vec<SideEffect> {
         // A name comes before the names below it.
         for (names, _) in self.0.values_mut() {
-            names.sort_by(|first, second| first.labels().rev().cmp(second.labels().rev()));
+            names.sort_compact_by(|first, second| first.labels().rev().cmp(second.labels().rev()));
         }
 
         let mut all =

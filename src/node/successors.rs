@@ -13,7 +13,11 @@ use std::{
 };
 
 use djdns_api::failure::Failure;
-use djdns_base::{id::Id, key::PublicKey, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_governance::{
     Governance,
     operation::Register,
@@ -80,7 +84,7 @@ impl Node {
                 ranked.push(((rank, Reverse(is_hosted)), old, successor));
             }
         }
-        ranked.sort_by_key(|(rank, ..)| *rank);
+        ranked.sort_compact_by_key(|(rank, ..)| *rank);
 
         ranked.into_iter().take(FETCHED_MAX).map(|(_, old, successor)| (old, successor)).collect()
     }

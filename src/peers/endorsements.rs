@@ -7,7 +7,7 @@ use std::{
 };
 
 use djdns_api::limits::JOIN_LOOKED_EVERY;
-use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort};
 use djdns_dns::{Fetch as _, MissingPage};
 use djdns_os::{clock, runtime::spawn_blocking};
 use djdns_sync::{
@@ -119,7 +119,7 @@ impl PeersService {
 
         let mut peers: Vec<PublicKey> =
             progress.flat_map(|progress| progress.peers).map(|peer| peer.key).collect();
-        peers.sort_by_key(|peer| !signers.contains(peer));
+        peers.sort_compact_by_key(|peer| !signers.contains(peer));
         peers.truncate(PEERS_PER_ROUND_MAX);
         peers
     }
@@ -217,7 +217,7 @@ impl PeersContext {
         });
 
         let mut peers = peers.unwrap_or_default();
-        peers.sort_by_key(|peer| !signers.contains(peer));
+        peers.sort_compact_by_key(|peer| !signers.contains(peer));
         peers.truncate(SEARCHED_PEERS_MAX);
         peers
     }

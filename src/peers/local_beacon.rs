@@ -10,7 +10,7 @@ use std::{
 };
 
 use djdns_api::problem::PeerProblem;
-use djdns_base::{limits::*, time::Timestamp};
+use djdns_base::{limits::*, time::Timestamp, util::sort::CompactSort};
 use djdns_beacon::{Beacon, limits::*};
 use djdns_config::peers::Lan;
 use djdns_discovery::{DefaultRoute, Discovery, NetworkChanges, Sighting, dht::is_public};
@@ -274,7 +274,7 @@ fn corroborated_addresses(seen: impl Iterator<Item = SocketAddr>) -> Vec<SocketA
     seen.for_each(|address| *counts.entry(address).or_default() += 1);
     let mut agreed: Vec<(usize, SocketAddr)> =
         counts.into_iter().filter(|(_, n)| *n >= 2).map(|(address, n)| (n, address)).collect();
-    agreed.sort_by_key(|(n, address)| (std::cmp::Reverse(*n), *address));
+    agreed.sort_compact_by_key(|(n, address)| (std::cmp::Reverse(*n), *address));
     agreed.into_iter().take(OBSERVED_ADDRESSES_MAX).map(|(_, address)| address).collect()
 }
 

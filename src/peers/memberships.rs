@@ -8,6 +8,7 @@ use djdns_api::report::peers::OfferedPage;
 use djdns_base::{
     id::Id,
     key::{PublicKey, Signature},
+    util::sort::CompactSort,
 };
 use djdns_governance::Governance;
 use djdns_os::{clock, random};
@@ -65,7 +66,7 @@ fn rank_by_peer_count(found: Vec<ReportedMembership>) -> Vec<(ReportedMembership
     let mut peers: BTreeMap<ReportedMembership, usize> = BTreeMap::new();
     found.into_iter().for_each(|membership| *peers.entry(membership).or_default() += 1);
     let mut found: Vec<(ReportedMembership, usize)> = peers.into_iter().collect();
-    found.sort_by_key(|(_, peers)| Reverse(*peers));
+    found.sort_compact_by_key(|(_, peers)| Reverse(*peers));
     found
 }
 
@@ -114,7 +115,7 @@ impl PeersContext {
         let mut found: Vec<ReportedMembership> =
             found.into_iter().flatten().filter_map(named).collect();
         // A peer counts once for each.
-        found.sort_unstable();
+        found.sort_compact();
         found.dedup();
         found
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::report::connections::PeerRoute;
-use djdns_base::{key::PublicKey, wire::connection_path::ConnectionPath};
+use djdns_base::{key::PublicKey, util::sort::CompactSort, wire::connection_path::ConnectionPath};
 use djdns_network::Network;
 
 use super::PeersService;
@@ -34,7 +34,7 @@ impl PeersService {
             relay: network.and_then(|network| network.relay_of(key)),
         };
         let mut routes: Vec<PeerRoute> = keys.iter().map(route).collect();
-        routes.sort_by_key(|route| route.participants.is_empty());
+        routes.sort_compact_by_key(|route| route.participants.is_empty());
         routes
     }
 

@@ -15,7 +15,7 @@ mod tests;
 use std::collections::HashMap;
 
 use djdns_api::limits::CANDIDATE_PAGE_RETENTION;
-use djdns_base::{id::Id, time::Tick};
+use djdns_base::{id::Id, time::Tick, util::sort::CompactSort};
 use djdns_dns::limits::*;
 use djdns_node::limits::*;
 use djdns_page::name::Name;
@@ -318,7 +318,7 @@ impl WantedPages {
             self.pages.values().flat_map(|entry| &entry.rows).filter_map(end).collect();
         let Some(excess) = ends.len().checked_sub(count_max + 1) else { return };
 
-        ends.sort();
+        ends.sort_compact();
         for entry in self.pages.values_mut() {
             entry.rows.retain(|row| end(row).is_none_or(|until| until > ends[excess]));
         }

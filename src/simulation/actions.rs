@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, net::Ipv4Addr, sync::Arc};
 
-use djdns_base::{id::Id, key::SecretKey};
+use djdns_base::{id::Id, key::SecretKey, util::sort::CompactSort};
 use djdns_beacon::Beacon;
 use djdns_governance::{
     Governance,
@@ -345,7 +345,7 @@ impl ScenarioWorld<'_> {
             }
 
             let mut operations: Vec<Id> = said.iter().map(Statement::id).collect();
-            operations.sort_unstable();
+            operations.sort_compact();
             let batch = Batch { author: key.public().raw(), slot, base, operations };
             let batch = sign(page, Body::Batch(batch), key)?;
             let rows = vec![(batch.id(), Choice::Approve)];

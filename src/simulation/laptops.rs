@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeSet, thread};
 
-use djdns_base::{id::Id, key::RawKey};
+use djdns_base::{id::Id, key::RawKey, util::sort::CompactSort};
 use djdns_governance::{
     rounds::{Electorate, waiting::OnlineNodes},
     seal::quorum,
@@ -88,7 +88,7 @@ pub fn run_seeds(setting: LaptopSimConfig, first: u64, seeds: u64) -> LaptopSimR
         };
         threads.into_iter().flat_map(join).collect()
     });
-    runs.sort_unstable_by_key(|(sealed_at, _, seed)| (sealed_at.unwrap_or(u64::MAX), *seed));
+    runs.sort_compact_by_key(|(sealed_at, _, seed)| (sealed_at.unwrap_or(u64::MAX), *seed));
     let days = |run: Option<&(Option<u64>, bool, u64)>| Some(run?.0? as f64 / DAY as f64);
     LaptopSimReport {
         setting,

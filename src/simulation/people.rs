@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 use djdns_base::{
     id::{Id, Kind},
     key::SecretKey,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance,
@@ -116,7 +117,7 @@ pub(crate) fn build_operation(
 
 /// Creates a ballot.
 pub(crate) fn build_ballot(key: &SecretKey, sequence: u64, mut rows: Vec<(Id, Choice)>) -> Body {
-    rows.sort_by_key(|(id, _)| *id);
+    rows.sort_compact_by_key(|(id, _)| *id);
     Body::Ballot(Ballot { voter: key.public().raw(), sequence, rows, reason: String::new() })
 }
 

@@ -5,6 +5,7 @@
 
 use std::{thread, time::Duration};
 
+use djdns_base::util::sort::CompactSort;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -178,7 +179,7 @@ fn measure_idle_hour(network: &mut ScaleNetwork) -> Vec<u64> {
 
 fn median(nodes: &[usize], value: impl Fn(usize) -> u64) -> u64 {
     let mut values: Vec<u64> = nodes.iter().map(|n| value(*n)).collect();
-    values.sort_unstable();
+    values.sort_compact();
     figures::percentile(&values, 50)
 }
 

@@ -8,7 +8,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_page::trie::Trie;
 
 use super::{
@@ -36,7 +36,7 @@ pub(crate) fn announce_new_standing(
     let turn = manager.random_index(followers.len());
     followers.rotate_left(turn);
     let is_inbound = |peer: &PublicKey| manager.peers.get(peer).is_none_or(|peer| !peer.outbound);
-    followers.sort_by_cached_key(is_inbound);
+    followers.sort_compact_by_cached_key(is_inbound);
 
     let waits_until = manager.jittered_deadline(NEWS_PAUSE);
     let has_sealed = seal != standing.seal && local.governance.is_named(&manager.me);

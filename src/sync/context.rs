@@ -9,6 +9,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::{Moment, Tick},
+    util::sort::CompactSort,
 };
 use djdns_governance::known_seal::KnownSeal;
 use djdns_page::limits::*;
@@ -115,7 +116,7 @@ impl PageContext {
     /// Asks a few peers for their standing, first the peers that are known to hold the page.
     pub(crate) fn request_standings(&mut self, manager: &mut PeerManager) {
         let mut known: Vec<PublicKey> = manager.peers.keys().copied().collect();
-        known.sort_by_cached_key(|key| !self.peers.contains_key(key));
+        known.sort_compact_by_cached_key(|key| !self.peers.contains_key(key));
         for peer in known.into_iter().take(STANDINGS_ASKED_MAX) {
             self.send_request(&peer, Request::Standings(vec![self.id]), manager);
         }

@@ -9,7 +9,9 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey, limits::REQUEST_BYTES_MAX, time::Timestamp};
+use djdns_base::{
+    id::Id, key::PublicKey, limits::REQUEST_BYTES_MAX, time::Timestamp, util::sort::CompactSort,
+};
 use djdns_governance::{
     Governance,
     attest::Attestation,
@@ -88,7 +90,7 @@ pub fn build_response(
 ) -> Vec<u8> {
     let mut seats: Vec<(&PublicKey, u32)> = page.page().roster().iter().collect();
     let presence_of = |key: &PublicKey| page.presence(key)?.as_presence();
-    seats.sort_by_cached_key(|(key, power)| {
+    seats.sort_compact_by_cached_key(|(key, power)| {
         let borrowers =
             presence_of(key).and_then(|lender| borrowers_successor(lender, presence_of));
         (page.successor_endorsed_by(key).is_none(), borrowers.is_none(), Reverse(*power))
@@ -288,7 +290,7 @@ impl EndorsementReport {
         }
 
         let mut all: Vec<EndorsedPage> = by_page.into_values().collect();
-        all.sort_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
+        all.sort_compact_by_key(|endorsed| (Reverse(endorsed.power), endorsed.page));
         all
     }
 

@@ -7,7 +7,12 @@ mod searches;
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, util::backoff::Backoff};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Tick,
+    util::{backoff::Backoff, sort::CompactSort},
+};
 use djdns_beacon::{Beacon, PeerSource};
 
 use self::searches::HostSearchState;
@@ -280,7 +285,7 @@ impl SyncEngine {
                 hosts.push((*key, peer.since.tick()));
             }
         }
-        hosts.sort_by_key(|(_, since)| *since);
+        hosts.sort_compact_by_key(|(_, since)| *since);
 
         let parents: BTreeSet<Id> = self.pages.values().filter_map(|page| page.parent).collect();
         let is_needed = |key: &PublicKey| {

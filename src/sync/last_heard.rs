@@ -10,6 +10,7 @@ use djdns_base::{
     key::{PublicKey, RawKey},
     limits::*,
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{Governance, attest::Attestation};
 use djdns_page::{codec, codec::tagged, entry::Rdata};
@@ -121,7 +122,7 @@ impl LastSeenTable {
         let known = nodes.iter().map(|node| (node.raw(), self.last_seen(node).unwrap_or_default()));
         let mut nodes: Vec<_> =
             known.filter(|(_, time)| *time + 2 * LAST_SEEN_RENEW_AFTER <= now).collect();
-        nodes.sort_by_key(|(node, time)| (*time, *node));
+        nodes.sort_compact_by_key(|(node, time)| (*time, *node));
         nodes.dedup();
         nodes.truncate(LAST_SEEN_REQUEST_ITEMS_MAX);
         (!nodes.is_empty()).then_some(LastSeenRequest { page, nodes })

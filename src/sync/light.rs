@@ -18,6 +18,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::{Tick, Timestamp},
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     attest::Attestation,
@@ -364,7 +365,7 @@ impl LightSync {
             let mut is_finished = false;
             let mut keys: Vec<(Tick, Id)> =
                 wanted.iter().map(|(key, bucket)| (bucket.until, *key)).collect();
-            keys.sort();
+            keys.sort_compact();
             for (_, key) in keys.into_iter().take(LIGHT_FETCH_BUCKETS_MAX) {
                 let Some(one) = wanted.get_mut(&key) else { continue };
                 let prefix = *one.prefix.get_or_insert_with(|| KeyPrefix::among(&key, names));

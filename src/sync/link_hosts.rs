@@ -15,6 +15,7 @@ use djdns_base::{
     util::{
         backoff::Backoff,
         rate_limiter::{Rate, RateLimiter},
+        sort::CompactSort,
     },
 };
 use djdns_beacon::Beacon;
@@ -97,7 +98,7 @@ pub struct HostlessPage {
 impl SealSigners {
     /// Keeps `peer` if it is among `nodes`, and a few of the other nodes.
     pub fn new(height: u64, mut nodes: Vec<RawKey>, peer: &PublicKey) -> SealSigners {
-        nodes.sort_by_cached_key(|node| (*node != peer.raw(), *node));
+        nodes.sort_compact_by_cached_key(|node| (*node != peer.raw(), *node));
         nodes.dedup();
         nodes.truncate(PEERS_ANSWER_MAX);
         SealSigners { height, nodes }
@@ -340,7 +341,7 @@ impl LinkedPageHosts {
         let absent = absent.map(|host| (host.key, &host.beacon.0[..]));
 
         let mut nodes: Vec<(RawKey, &[u8])> = absent.chain(connected.clone()).collect();
-        nodes.sort_by_cached_key(|(key, _)| {
+        nodes.sort_compact_by_cached_key(|(key, _)| {
             let is_signer = known.is_signer(*key);
             Reverse((
                 is_signer,

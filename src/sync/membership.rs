@@ -9,7 +9,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, Signature},
     limits::*,
-    util::rate_limiter::Rate,
+    util::{rate_limiter::Rate, sort::CompactSort},
 };
 use djdns_page::{Page, codec, codec::tagged, entry::Rdata, name::Name};
 use serde::{Deserialize, Serialize};
@@ -107,7 +107,7 @@ impl MembershipQuery {
         mut budget: usize,
         mut pages: Vec<&Page>,
     ) -> Vec<Membership> {
-        pages.sort_by_cached_key(|page| (page.roster().len(), page.id()));
+        pages.sort_compact_by_cached_key(|page| (page.roster().len(), page.id()));
 
         // A mandate is verified once, however many pages have its key.
         let mut verdicts: BTreeMap<usize, bool> = BTreeMap::new();

@@ -15,7 +15,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::{backoff::Backoff, retries::HostRetrySchedule},
+    util::{backoff::Backoff, retries::HostRetrySchedule, sort::CompactSort},
 };
 use djdns_governance::{
     limits::*,
@@ -203,7 +203,7 @@ impl Outbox {
         let mut counts = [0; PETITION_HOSTS_MAX];
         let mut rows: Vec<&mut SentPetition> =
             self.rows.values_mut().filter(|row| row.needs_delivery(now)).collect();
-        rows.sort_by_key(|row| Reverse(row.kept));
+        rows.sort_compact_by_key(|row| Reverse(row.kept));
         for row in rows {
             for (host, count) in hosts.iter().zip(&mut counts) {
                 if *count == PETITION_REQUESTS_IN_ROW_MAX
@@ -499,7 +499,7 @@ impl SentPetition {
             signed: Rdata(withdrawal.signed.bytes().into()),
         });
         let mut words: Vec<RawHostResponse> = words.collect();
-        words.sort_by_key(|word| word.host);
+        words.sort_compact_by_key(|word| word.host);
 
         codec::encode(&RawSentPetition {
             kept: self.kept,

@@ -12,6 +12,7 @@ use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
     time::Tick,
+    util::sort::CompactSort,
 };
 use djdns_governance::{covered::is_covered, seal::SealRecord};
 use djdns_page::{entry::Rdata, trie::Trie};
@@ -530,7 +531,7 @@ impl PageSync {
         let page = self.context.id;
         let (records, mut statements): (Vec<_>, Vec<_>) =
             statements.into_iter().partition(|(_, bytes)| SealRecord::decode(bytes).is_ok());
-        statements.sort_by_key(|(_, bytes)| admission_order(bytes));
+        statements.sort_compact_by_key(|(_, bytes)| admission_order(bytes));
         let records = records
             .into_iter()
             .filter_map(|(id, bytes)| Some((id, SealRecord::decode(&bytes).ok()?)));

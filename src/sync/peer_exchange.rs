@@ -1,7 +1,10 @@
 //! Greetings, clock comparison and peer exchange (D5, D6).
 
 use djdns_base::{
-    id::Id, key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath,
+    id::Id,
+    key::PublicKey,
+    util::{backoff::Backoff, sort::CompactSort},
+    wire::connection_path::ConnectionPath,
 };
 use djdns_beacon::{Beacon, PeerSource};
 
@@ -82,7 +85,7 @@ impl SyncEngine {
         };
         let known = Some(clocks(true)).filter(|known| !known.is_empty());
         let mut clocks = known.unwrap_or_else(|| clocks(false));
-        clocks.sort();
+        clocks.sort_compact();
         if let Some(median) = clocks.get(clocks.len() / 2) {
             let time = median.saturating_add((self.manager.now.ticks / 1000) as i64);
             replica.note_peer_time(time.try_into().unwrap_or(0));
@@ -114,7 +117,7 @@ impl SyncEngine {
             peers.filter(|peer| !only_known || peer.outbound || peer.is_named == Some(true));
         let clocks = asked.filter_map(|peer| peer.clock);
         let mut off: Vec<i64> = clocks.map(|clock| clock.saturating_sub(own)).collect();
-        off.sort();
+        off.sort_compact();
         let limit = CLOCK_OFF_MAX.as_secs() as i64;
         let most = off.len() / 2 + 1;
         let ahead = off.iter().filter(|seconds| **seconds > limit).count();

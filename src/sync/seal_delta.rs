@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     Governance,
     covered::{BatchCoverage, without_signature},
@@ -37,7 +37,7 @@ pub(crate) fn build_request(open: &Governance) -> SealsRequest {
     batches.extend((page.roster().len() > SEATS_LISTED_MAX).then_some(Id::ZERO));
     batches.extend(sizes.iter().rev().map(|(_, id)| id));
     batches.truncate(SEALS_BATCHES_MAX);
-    batches.sort();
+    batches.sort_compact();
     SealsRequest {
         page: page.id(),
         height: page.height(),

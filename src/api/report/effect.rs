@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_governance::operation::Change;
 use djdns_page::{
     codec,
@@ -46,7 +46,7 @@ pub fn undo_entry_change(changed: &ChangedEntry, now: &[RecordSet]) -> RevertedE
         undone.sets.retain(|set| set.rtype != rtype);
         undone.sets.extend(set);
     }
-    undone.sets.sort_by_key(|set| set.rtype);
+    undone.sets.sort_compact_by_key(|set| set.rtype);
     undone
 }
 

@@ -8,7 +8,7 @@ use data_encoding::{Encoding, Specification};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::advice::advice,
+    util::{advice::advice, sort::CompactSort},
 };
 use zeroize::Zeroizing;
 
@@ -143,7 +143,7 @@ pub fn parse_recovery_code(text: &str) -> Result<SecretKey, RecoveryCodeError> {
     }
 
     let is_odd = |word: &&&str| word.len().abs_diff(CODE_CHARS) > 1 && word.len() != GROUP_CHARS;
-    runs.sort_by_cached_key(|run| run.iter().filter(is_odd).count());
+    runs.sort_compact_by_cached_key(|run| run.iter().filter(is_odd).count());
     runs.truncate(REPAIR_CANDIDATES_MAX);
     for repair in [repair_one_typo, repair_look_alikes, repair_two_typos_in_group] {
         if let Some(key) = runs.iter().find_map(|run| repair(&normalize_letters(run))) {

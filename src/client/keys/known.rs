@@ -10,7 +10,7 @@ use std::{
 };
 
 use djdns_api::{missing_key::MissingKey, user_files::UserFile};
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_os::file_system;
 
 use super::{
@@ -167,7 +167,7 @@ impl KnownKeys {
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();
         let mut files: Vec<_> =
             entries.filter_map(|entry| examine_key_file(&entry.path())).collect();
-        files.sort_by(|file, other| file.0.cmp(&other.0));
+        files.sort_compact_by(|file, other| file.0.cmp(&other.0));
 
         (KnownKeys::with_files(stored.clone(), files), stored)
     }

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, io, path::PathBuf};
 use djdns_api::{error::action::ActionError, user_files::UserFile};
 use djdns_base::{
     key::PublicKey,
-    util::{pasted, text_file},
+    util::{pasted, sort::CompactSort, text_file},
 };
 
 use super::{copies, ring::check_name};
@@ -163,7 +163,7 @@ impl AddressBook {
     }
 
     fn save(&mut self) -> Result<()> {
-        self.rows.sort();
+        self.rows.sort_compact();
         let written = replace_file(UserFile::People, &self.dir, self.to_text().as_bytes());
         written.map_err(|error| {
             ClientError::from_file_error(

@@ -7,7 +7,7 @@ use std::{
 };
 
 use djdns_api::text::truncate_with_length;
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_os::{
     file_names, file_system, pending_file::PendingFile, permissions, platform::Platform,
 };
@@ -99,7 +99,7 @@ impl Keyring {
             (path.extension()? == EXTENSION && check_name(&name).is_ok()).then_some(name)
         };
         let mut names: Vec<String> = files.iter().filter_map(name).collect();
-        names.sort_unstable();
+        names.sort_compact();
         Ok(names)
     }
 

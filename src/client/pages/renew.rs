@@ -17,6 +17,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::sort::CompactSort,
 };
 use djdns_governance::{seal::quorum, sealing::is_far_ahead};
 use djdns_os::clock;
@@ -221,7 +222,7 @@ impl Client {
 
         // The members who were seen last come first, so that thousands of lenders cannot hide an active member.
         let mut members: Vec<_> = options.without.iter().zip(heard).collect();
-        members.sort_by_key(|(_, seen)| Reverse(*seen));
+        members.sort_compact_by_key(|(_, seen)| Reverse(*seen));
         let left_out =
             TruncatedList::new(members.iter().map(|(key, _)| (**key, 0)), LEFT_OUT_NAMED_MAX);
         let heard: Vec<_> = members.iter().map(|(_, seen)| *seen).collect();

@@ -6,6 +6,7 @@ use djdns_api::text::founding::explain_too_many_founders;
 use djdns_base::util::{
     advice::{Advice, advice},
     plural::{format_count, format_percent},
+    sort::CompactSort,
 };
 use djdns_governance::{
     certify::fits_record, limits::SEAL_IDS_MAX, seal::quorum, tally::voters_needed,
@@ -36,7 +37,7 @@ pub struct Tolerance {
 
 impl Survival {
     pub(crate) fn from_powers(mut powers: Vec<u32>, parameters: &Parameters) -> Survival {
-        powers.sort_by(|a, b| b.cmp(a));
+        powers.sort_compact_by(|a, b| b.cmp(a));
         let absent = |bp| count_tolerated_losses(&powers, bp, parameters);
 
         // Whether so many participants with this power together can ratify a change of a name (G8).
@@ -97,7 +98,7 @@ pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option
     let needed = quorum(parameters.track2_bp, total);
     let mut locking: Vec<u32> =
         powers.iter().copied().filter(|power| total - u64::from(*power) < needed).collect();
-    locking.sort_by(|a, b| b.cmp(a));
+    locking.sort_compact_by(|a, b| b.cmp(a));
     let greatest = *locking.first()?;
     let equal = powers.iter().all(|power| *power == powers[0]);
     let whose = match locking.len() {
@@ -134,7 +135,7 @@ const PRESENCE_BYTES: usize = 581;
 /// Refuses a page whose first seal could not hold the presences of a quorum (P5).
 pub(crate) fn check_first_seal_size(powers: &[u32], parameters: &Parameters) -> Result<()> {
     let mut powers = powers.to_vec();
-    powers.sort_by(|a, b| b.cmp(a));
+    powers.sort_compact_by(|a, b| b.cmp(a));
 
     let mut lacking = quorum(parameters.track2_bp, total_power(&powers));
     let mut signers = 0;

@@ -11,7 +11,10 @@ use djdns_api::{
     error::{link::LinkError, owner::OwnerError},
     petition::RequestDraft,
 };
-use djdns_base::key::{PublicKey, SecretKey};
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::sort::CompactSort,
+};
 use djdns_governance::{
     owners::{OwnerRecord, owned_name_for_record, owner_record_name},
     petition::{edit::Edit, request::RequestedEntry},
@@ -76,7 +79,7 @@ pub(super) fn group_steps_by_name(
             }
         }
     }
-    names.sort_by_cached_key(|(owner, _)| owner.label_count());
+    names.sort_compact_by_cached_key(|(owner, _)| owner.label_count());
     Ok(names)
 }
 

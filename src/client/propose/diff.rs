@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::{change::DiffLine, error::action::ActionError, text::change::diff::format_records};
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_governance::owners::{OwnerRecord, owned_name_for_record};
 use djdns_page::{
     change::ChangeKind,
@@ -135,9 +135,9 @@ pub(crate) fn diff_page_with_zone(
         }
     }
 
-    difference.entries.sort_unstable_by(|a, b| a.owner.cmp(&b.owner));
-    difference.kept.sort_unstable();
-    difference.spared.sort_unstable();
+    difference.entries.sort_compact_by(|a, b| a.owner.cmp(&b.owner));
+    difference.kept.sort_compact();
+    difference.spared.sort_compact();
     difference.spared.dedup();
     Ok(difference)
 }
@@ -158,7 +158,7 @@ pub(super) fn keep_spelling(present: &[RecordSet], mut in_file: Vec<RecordSet>) 
                 data.clone_from(spelling);
             }
         }
-        set.rdata.sort();
+        set.rdata.sort_compact();
         set.rdata.dedup();
     }
     in_file
@@ -198,7 +198,7 @@ fn preserve_subpage_link(
         None => {}
     }
     after.extend(before.iter().filter(|set| set.rtype == RecordType::PAGE).cloned());
-    after.sort_unstable_by_key(|set| set.rtype);
+    after.sort_compact_by_key(|set| set.rtype);
     kept.push(owner.clone());
     RecordSets::admit(after, owner, page)
         .map(RecordSets::into_vec)

@@ -16,6 +16,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     ballot::Choice,
@@ -80,7 +81,7 @@ impl Client {
                 (*member == key.public(), seat.node.is_some(), seat.is_node_present != Some(false));
             ranked.push((rank, *member));
         }
-        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.sort_compact_by_key(|(rank, _)| *rank);
 
         if members.len() >= info.roster.len() {
             return Err(ClientError::refused(format!(

@@ -23,7 +23,7 @@ use djdns_api::{
 };
 use djdns_base::{
     key::{PublicKey, SecretKey},
-    util::plural::format_count,
+    util::{plural::format_count, sort::CompactSort},
 };
 use djdns_governance::petition::request::{PARTS_MAX, RequestedEntry};
 use djdns_page::{
@@ -361,7 +361,7 @@ impl EditPlan {
                 owners: part.to_vec(),
             })?);
         }
-        hidden.sort();
+        hidden.sort_compact();
         Ok(hidden)
     }
 

@@ -4,6 +4,7 @@ use djdns_api::{
     control::calls,
     excerpt::{ExcerptQuery, ExcerptSubject},
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_page::name::Owner;
 
 use super::{
@@ -64,7 +65,7 @@ impl Client {
     ) -> Result<ProposedBatch> {
         let mut names = served_or_open_names_below(self, plan, name)?;
         names.push(name.clone());
-        names.sort_unstable();
+        names.sort_compact();
 
         let delete = |sets: &mut entry::EntryRecordSets| match sets.is_empty() {
             true => Ok(()),
@@ -86,7 +87,7 @@ pub(super) fn served_or_open_names_below(
     names.extend(
         plan.names_with_open_changes(client)?.into_iter().filter(|open| is_below(open, name)),
     );
-    names.sort_unstable();
+    names.sort_compact();
     names.dedup();
     Ok(names)
 }

@@ -7,7 +7,7 @@ use djdns_api::{
     error::plan::{PlanError, PlanNote},
     text::display_domain,
 };
-use djdns_base::util::plural::to_strings;
+use djdns_base::util::{plural::to_strings, sort::CompactSort};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::{
     entry::RecordSet,
@@ -167,7 +167,7 @@ impl RenamePlan<'_> {
 
         let mut below = served_or_open_names_below(client, self.plan, top)?;
         below.extend(self.requested.keys().filter(|name| is_below(name, top)).cloned());
-        below.sort();
+        below.sort_compact();
         below.dedup();
 
         for (from, sets) in below.iter().zip(self.fetch_records(client, &below)?) {
@@ -265,7 +265,7 @@ impl RenamePlan<'_> {
         }
 
         sources.retain(|source| !is_in_move(source));
-        sources.sort();
+        sources.sort_compact();
         sources.dedup();
         Ok((sources, targets))
     }

@@ -9,7 +9,7 @@ use djdns_api::{
     text::error::action::UNINSTALLER_LOCK_HOLDER,
     user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_datadir::files;
 use djdns_os::{
     clock, file_system,
@@ -113,7 +113,7 @@ fn delete_own_files(
     }
     // This fails if other files remain.
     let _ = fs::remove_dir(dir);
-    foreign.sort();
+    foreign.sort_compact();
     Ok(foreign)
 }
 

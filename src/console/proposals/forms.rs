@@ -1,6 +1,6 @@
 //! The forms that vote on a proposal and decide a request, and the fields that every signed form has.
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_client::Petition;
 use djdns_governance::ballot::Choice;
 use maud::{Html, html};
@@ -59,7 +59,7 @@ pub(crate) fn render_vote_form(
     let choice =
         |seat: &OwnKey| own.iter().find(|(key, _)| *key == seat.public).map(|(_, choice)| *choice);
     let mut seats = place.seats.to_vec();
-    seats.sort_by_key(|seat| choice(seat).is_some());
+    seats.sort_compact_by_key(|seat| choice(seat).is_some());
     let is_done = seats.iter().all(|seat| choice(seat).is_some());
     let only = match &seats[..] {
         [] => return html! {},

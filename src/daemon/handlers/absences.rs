@@ -25,6 +25,7 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -227,7 +228,7 @@ impl Absences {
         if lenders.is_empty() {
             return 0;
         }
-        lenders.sort();
+        lenders.sort_compact();
 
         let needed = quorum(page.page().parameters().track2_bp, total);
         let mut signing = total - lenders.iter().sum::<u64>();
@@ -316,7 +317,7 @@ impl Absences {
 
         let is_lender =
             |key: &PublicKey| self.0.get(key).is_some_and(|absence| absence.is_seat_lent);
-        times.sort_by_key(|(key, time)| (is_lender(key), Reverse(*time)));
+        times.sort_compact_by_key(|(key, time)| (is_lender(key), Reverse(*time)));
         times
     }
 

@@ -12,7 +12,7 @@ use djdns_api::{
     grants::GrantPage,
     problem::{InternalProblem, InternalRemedy, Problem},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{Governance, machines::MachineList, presence::Presence};
 use djdns_node::{Node, Progress, light::state::CopyChoice, petitions::inbox, select::stored_name};
 
@@ -146,7 +146,7 @@ fn list_bindings(api: Api<'_>, pages: &PageReplacement) -> Vec<PageBoundItem> {
         }
     }
 
-    found.sort();
+    found.sort_compact();
     found.dedup();
     found
 }

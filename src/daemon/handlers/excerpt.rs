@@ -6,7 +6,7 @@ use djdns_api::{
     people::ChosenNames,
     text::change::diff::format_rdata,
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_beacon::Code;
 use djdns_governance::{
     Governance, RatifiedSets, owners::owned_name_for_record, statement::Statement,
@@ -74,7 +74,7 @@ fn list_names(node: &Node, page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow
         found.select_nth_unstable_by(of.names - 1, by_name);
     }
     found.truncate(of.names);
-    found.sort_by(by_name);
+    found.sort_compact_by(by_name);
     (found.into_iter().map(|(owner, entry)| build_name_row(page, owner, &entry)).collect(), more)
 }
 

@@ -24,7 +24,7 @@ use djdns_api::grants::{
     AccessGrant, GRANTS_MAX, GrantFilter, GrantHolder, GrantList, GrantPage, GrantedRight,
     SEARCHED_PAGE_SIZE_MAX,
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     Governance,
     machines::MachineList,
@@ -385,7 +385,7 @@ impl<'a> GrantSearch<'a> {
     }
 
     fn finish(mut self) -> GrantList {
-        self.found.listed.sort();
+        self.found.listed.sort_compact();
         self.found.listed.dedup();
         self.found
     }

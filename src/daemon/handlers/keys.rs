@@ -4,7 +4,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use djdns_base::{key::PublicKey, util::folding::fold_lookalikes};
+use djdns_base::{
+    key::PublicKey,
+    util::{folding::fold_lookalikes, sort::CompactSort},
+};
 use djdns_governance::Governance;
 use djdns_node::{Node, petitions::inbox};
 
@@ -83,7 +86,7 @@ fn merge_former_members(
     }
 
     // The keys of one page come sorted, which this sort makes use of.
-    names.sort();
+    names.sort_compact();
     names.dedup();
     names
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     ballot::{Ballot, Choice},
@@ -60,7 +61,7 @@ pub(super) fn read_last_votes<T: Clone>(
         }
     });
     let mut oldest_first = Vec::from_iter(choices);
-    oldest_first.sort_by_key(|(_, (sequence, _))| *sequence);
+    oldest_first.sort_compact_by_key(|(_, (sequence, _))| *sequence);
     let listed = oldest_first.iter().flat_map(|(on, (_, vote))| {
         batches.get(on).into_iter().flatten().chain([on]).map(|id| (*id, vote.clone()))
     });

@@ -12,7 +12,7 @@ use djdns_api::{
         mark::{LinkRequestStatus, TriageMark},
     },
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_dns::MissingPage;
 use djdns_governance::{
     Governance,
@@ -55,7 +55,7 @@ pub(super) fn add_link_standings(
     }
 
     // The members of a page ask without knowing of each other, and a moderator should decide only once.
-    new_seals.sort_by_cached_key(|(seal, request)| {
+    new_seals.sort_compact_by_cached_key(|(seal, request)| {
         let mark = request.triage_mark();
         let is_approvable = matches!(mark, Some(TriageMark::FromOwner | TriageMark::ProvedSeal));
         let has_left = request.link_standing == Some(LinkRequestStatus::OwnerLeft);

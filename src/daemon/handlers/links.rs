@@ -6,7 +6,7 @@ use djdns_api::{
     limits::{JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     links::ParentPage,
 };
-use djdns_base::{id::Id, limits::PEERS_PORT};
+use djdns_base::{id::Id, limits::PEERS_PORT, util::sort::CompactSort};
 use djdns_beacon::{
     Invitation, beacons_among,
     hints::ConnectionHints,
@@ -104,7 +104,7 @@ pub(super) fn list_entries_below(
 
     // The view may be a moment ahead of the page.
     entries.retain(|(_, sets)| !sets.is_empty());
-    entries.sort_by(|(first, _), (second, _)| first.cmp(second));
+    entries.sort_compact_by(|(first, _), (second, _)| first.cmp(second));
     entries
 }
 

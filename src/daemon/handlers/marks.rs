@@ -6,7 +6,7 @@ use djdns_api::{
     failure::Failure,
     petition::{Petition, PetitionState, mark::RelatedRequest},
 };
-use djdns_base::{id::Id, time::Timestamp};
+use djdns_base::{id::Id, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
     Governance,
     owners::{OwnerRegistry, owned_name_for_record},
@@ -106,12 +106,12 @@ fn group_related_requests(mut requests: Vec<Petition>) -> Vec<Petition> {
         let mut others: Vec<RelatedRequest> = others
             .map(|request| RelatedRequest { id: request.id, author: request.author })
             .collect();
-        others.sort_by_key(|other| other.author == requests[at].author);
+        others.sort_compact_by_key(|other| other.author == requests[at].author);
         others.truncate(RELATED_REQUESTS_MAX);
         requests[at].related = others;
     }
     let mut ordered: Vec<(usize, Petition)> = first.into_iter().zip(requests).collect();
-    ordered.sort_by_key(|(first, _)| *first);
+    ordered.sort_compact_by_key(|(first, _)| *first);
     ordered.into_iter().map(|(_, request)| request).collect()
 }
 

@@ -9,7 +9,7 @@ use djdns_api::{
     problem::{NameProblem, Problem, ProblemKind, Remedy},
     text::shell_word::quote_page_name,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_governance::{Governance, State};
 use djdns_node::{
     Node, addresses,
@@ -42,7 +42,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ListClaims| {
         let mut all: Vec<_> =
             cx.node.name_keys()?.iter().map(|key| report_claim(cx.node, key)).collect();
-        all.sort_by_cached_key(|claim| claim.name.to_string());
+        all.sort_compact_by_cached_key(|claim| claim.name.to_string());
         Ok(all)
     });
     handlers.add(|cx, calls::FindClaim { name }| {

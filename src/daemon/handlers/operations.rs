@@ -13,7 +13,7 @@ use djdns_api::{
     report::{Away, Power},
     text::change::diff::all_diff_lines,
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
     Cast, Governance, Proposal as Open, State, agenda,
     agenda::AgendaItem,
@@ -340,7 +340,7 @@ fn missing_voters(page: &Governance, proposal: &Open) -> Option<Vec<(PublicKey, 
     let has_spoken = |key: &PublicKey| list_votes(proposal).any(|(voter, _)| voter == key);
     let silent = roster.iter().filter(|(key, _)| !has_spoken(key));
     let mut silent: Vec<(PublicKey, u32)> = silent.map(|(key, power)| (*key, power)).collect();
-    silent.sort_by_key(|(key, power)| (std::cmp::Reverse(*power), *key));
+    silent.sort_compact_by_key(|(key, power)| (std::cmp::Reverse(*power), *key));
     Some(silent)
 }
 

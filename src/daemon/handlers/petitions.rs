@@ -22,6 +22,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, State,
@@ -275,7 +276,7 @@ pub(crate) fn list_own(node: &Node, now: Timestamp) -> Result<PetitionList, Fail
             });
         own.extend(requests.iter().map(|request| light::report_sent_request(&copy, request, now)));
     }
-    own.sort_by_key(|petition| (Reverse(petition.received), petition.id));
+    own.sort_compact_by_key(|petition| (Reverse(petition.received), petition.id));
     Ok(PetitionList { page: String::new(), petitions: own })
 }
 

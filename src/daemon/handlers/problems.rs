@@ -4,6 +4,7 @@
 //! is played, or by `djdns track verify`.
 
 use djdns_api::problem::{InternalProblem, Problem, ProblemKind, Remedy};
+use djdns_base::util::sort::CompactSort;
 use djdns_governance::{Governance, agenda, agenda::AgendaItem};
 use djdns_node::{Node, petitions::inbox, recovery::forks};
 use djdns_page::name::Name;
@@ -67,7 +68,7 @@ pub(super) fn collect_all(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems: Vec<Problem> =
         PROBLEM_FINDERS.iter().flat_map(|source| source(survey)).collect();
     stops::add_stalled_page_problems(survey, &mut problems);
-    problems.sort_by_key(Problem::area);
+    problems.sort_compact_by_key(Problem::area);
     problems
 }
 
@@ -122,7 +123,7 @@ fn find_storage_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 fn find_setting_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     let mut names = survey.node.local_names_shadowed_by_pages();
-    names.sort();
+    names.sort_compact();
     if !names.is_empty() {
         problems.push(Problem::new(ProblemKind::AddressesOverridden { names }));
     }

@@ -35,7 +35,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::people::ReplacedKey,
+    util::{people::ReplacedKey, sort::CompactSort},
 };
 use djdns_governance::{
     Governance, Proposal, State, agenda,
@@ -331,7 +331,7 @@ impl<'a> ChangeDescriber<'a> {
     fn checked_links(&self, operations: &[Id]) -> Vec<CheckedLink> {
         let mut checked =
             link_checks::check_links(self.api, Some(self.page), self.new_links(operations));
-        checked.sort_by_cached_key(|link| match link.check {
+        checked.sort_compact_by_cached_key(|link| match link.check {
             _ if link.seal.is_some_and(KnownSealChange::is_risky) => 0,
             LinkCheck::Failed(_) => 0,
             LinkCheck::Unchecked => 1,

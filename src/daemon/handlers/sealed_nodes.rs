@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     operation::{Change, RosterChange},
@@ -84,7 +85,7 @@ impl SealedNodeTracker {
         };
         let short = nodes.iter().filter(|(_, node)| is_short(node));
         signers.extend(short.filter_map(|(participant, _)| PublicKey::admit(*participant).ok()));
-        signers.sort();
+        signers.sort_compact();
         signers
     }
 }

@@ -15,6 +15,7 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance,
@@ -96,7 +97,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 /// The strongest node comes first.
 fn nodes_by_power(page: &Governance) -> Vec<(PublicKey, NodeSeats)> {
     let mut nodes: Vec<(PublicKey, NodeSeats)> = page.seats_by_node().into_iter().collect();
-    nodes.sort_by_key(|(_, seats)| Reverse(seats.power));
+    nodes.sort_compact_by_key(|(_, seats)| Reverse(seats.power));
     nodes
 }
 

@@ -11,7 +11,7 @@ use djdns_api::{
     },
     status::{NodeStatus, WAITING_PROPOSALS_MAX, WaitingProposal},
 };
-use djdns_base::{key::PublicKey, time::Timestamp};
+use djdns_base::{key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
     Governance, limits::LARGE_PAGE_MEMBERS, presence::Presence, statement::Statement,
 };
@@ -94,7 +94,7 @@ impl Api<'_> {
         let mut rows: Vec<PageSummary> =
             sound.chain(node.damaged().iter().map(DamagedPage::row)).collect();
         // A page whose name cannot be read is sorted like the root.
-        rows.sort_by_cached_key(|row| {
+        rows.sort_compact_by_cached_key(|row| {
             (row.known_name().map_or_default(labels_from_root), row.page_id)
         });
         rows
@@ -230,7 +230,7 @@ fn most_powerful_participants(page: &Governance, most: usize) -> Vec<(PublicKey,
 
     let mut all: Vec<(PublicKey, u32)> = roster.iter().map(|(key, power)| (*key, power)).collect();
     if all.len() > most {
-        all.sort_by_key(|(_, power)| Reverse(*power));
+        all.sort_compact_by_key(|(_, power)| Reverse(*power));
         all.truncate(most);
     }
     all
@@ -243,7 +243,7 @@ fn waiting_operations(survey: &NodeSurvey<'_>, page: &Governance) -> (Vec<Waitin
         let batch = item.is_batch().then(|| item.id());
         all.extend(item.votable_operations().map(|operation| (operation, batch)));
     }
-    all.sort_by_cached_key(|(operation, _)| operation.statement().id());
+    all.sort_compact_by_cached_key(|(operation, _)| operation.statement().id());
     all.dedup_by_key(|(operation, _)| operation.statement().id());
     if all.is_empty() {
         return (Vec::new(), 0);

@@ -19,7 +19,7 @@ use djdns_api::{
         TruncatedList,
     },
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
     Governance, limits::NODE_LOST_AFTER, machines::MachineList, seal::quorum, statement::Statement,
     successors::EndorsedPage,
@@ -380,7 +380,7 @@ impl SuccessorDescriber<'_> {
             .filter(|(key, _)| new.page().roster().power(key).is_none())
             .map(|(key, power)| (self.attendance.member_last_seen(self.old, key), (*key, power)))
             .collect();
-        left_out.sort_by_key(|(seen, _)| Reverse(*seen));
+        left_out.sort_compact_by_key(|(seen, _)| Reverse(*seen));
 
         let mut comparison = SuccessorComparison::new(self.old, new, self.list_limit());
         comparison.left_out =

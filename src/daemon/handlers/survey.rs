@@ -1,7 +1,7 @@
 //! Reads the pages of a node once for a report, and selects the pages that concern its user.
 
 use djdns_api::{peers::PeerSummary, problem::Problem, quorum::QuorumObstacle};
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_governance::{Governance, State};
 use djdns_node::{Node, retention::choice::PageChooser};
 use djdns_page::name::Name;
@@ -97,6 +97,8 @@ pub(super) fn labels_from_root(name: &Name) -> Vec<Vec<u8>> {
 /// All pages, sorted by name from the root down.
 pub(crate) fn in_order(node: &Node) -> Vec<Governance> {
     let mut pages = node.pages();
-    pages.sort_by_cached_key(|page| (labels_from_root(page.page().name()), page.page().id()));
+    pages.sort_compact_by_cached_key(|page| {
+        (labels_from_root(page.page().name()), page.page().id())
+    });
     pages
 }

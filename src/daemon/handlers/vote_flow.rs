@@ -17,6 +17,7 @@ use djdns_api::{
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -105,7 +106,7 @@ impl<'p> PageFlows<'p> {
             for item in proposals_awaiting_votes(page) {
                 overdue.extend(item.votable_operations().filter_map(waited));
             }
-            overdue.sort_by_key(|(_, time)| Reverse(*time));
+            overdue.sort_compact_by_key(|(_, time)| Reverse(*time));
         }
         PageFlows { page, absences: Absences::find(page, attendance, now), overdue }
     }
@@ -193,7 +194,7 @@ impl<'p> PageFlows<'p> {
         if loans.is_empty() {
             return None;
         }
-        loans.sort_by_key(|(sequence, _)| Reverse(*sequence));
+        loans.sort_compact_by_key(|(sequence, _)| Reverse(*sequence));
 
         let power = self.page.power_as_sole_voter(delegate)?;
         Some(DelegatedVotes {
@@ -224,7 +225,7 @@ impl<'p> PageFlows<'p> {
             let carried = lenders_of.get(&key.raw()).and_then(|_| page.power_as_sole_voter(key));
             voters.push((*key, own, own + carried.map_or(0, |power| power.lent)));
         }
-        voters.sort_by_key(|(_, _, all)| Reverse(*all));
+        voters.sort_compact_by_key(|(_, _, all)| Reverse(*all));
 
         let delegates = voters.iter().filter(|(_, own, all)| all > own);
         let delegates: Vec<PublicKey> = delegates.map(|(key, ..)| *key).collect();

@@ -14,7 +14,10 @@ use djdns_base::{
     id::Id,
     limits::DHT_PORT,
     time::Tick,
-    util::rate_limiter::{Rate, RateLimiter},
+    util::{
+        rate_limiter::{Rate, RateLimiter},
+        sort::CompactSort,
+    },
 };
 use lru::LruCache;
 
@@ -243,7 +246,7 @@ impl DhtEngine {
             self.on_query_failed(job, to);
         }
         let mut jobs: Vec<_> = std::mem::take(&mut self.jobs).into_iter().collect();
-        jobs.sort_by_key(|(_, (_, priority))| *priority == JobPriority::Routine);
+        jobs.sort_compact_by_key(|(_, (_, priority))| *priority == JobPriority::Routine);
         for (id, (mut job, priority)) in jobs {
             match self.advance_job(id, &mut job, priority, now) {
                 Some(closest) => self.outputs.push(DhtOutput::Done(id, closest)),

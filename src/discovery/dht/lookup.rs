@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use djdns_base::time::Tick;
+use djdns_base::{time::Tick, util::sort::CompactSort};
 
 use super::routing::{DhtContact, DhtKey, xor_distance};
 use crate::limits::{
@@ -144,7 +144,8 @@ impl IterativeLookup {
     }
 
     fn sort_by_distance(&mut self) {
-        self.candidates.sort_by_cached_key(|known| known.id.map(|id| xor_distance(&id, &self.key)));
+        self.candidates
+            .sort_compact_by_cached_key(|known| known.id.map(|id| xor_distance(&id, &self.key)));
     }
 }
 

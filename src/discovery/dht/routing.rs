@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use djdns_base::time::Tick;
+use djdns_base::{time::Tick, util::sort::CompactSort};
 
 use crate::limits::{DHT_BUCKET_SIZE, DHT_NODES_PER_IP};
 
@@ -105,7 +105,7 @@ impl RoutingTable {
     pub(crate) fn closest_nodes(&self, key: &DhtKey, with_failed: bool) -> Vec<DhtContact> {
         let mut rows: Vec<&RoutingEntry> =
             self.rows.iter().filter(|row| with_failed || !row.has_failed).collect();
-        rows.sort_by_cached_key(|row| (row.has_failed, xor_distance(&row.contact.id, key)));
+        rows.sort_compact_by_cached_key(|row| (row.has_failed, xor_distance(&row.contact.id, key)));
         rows.iter().take(DHT_BUCKET_SIZE).map(|row| row.contact).collect()
     }
 

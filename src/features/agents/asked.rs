@@ -9,6 +9,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 
 use super::{
@@ -197,7 +198,7 @@ impl Agents {
             }
             next.retain(has_capacity);
             // First those whose nodes answer. Each task begins at another one, so that all get some.
-            next.sort_by_key(|recipient| {
+            next.sort_compact_by_key(|recipient| {
                 let place = Id::hash(&[asked.id.as_bytes(), &recipient.agent.0]);
                 (self.is_agent_unresponsive(&recipient.agent), place)
             });
@@ -411,7 +412,7 @@ impl Agents {
     /// All tasks that own agents gave to other agents, oldest first.
     pub(crate) fn asked(&self) -> Vec<Arc<RequestedTask>> {
         let mut asked: Vec<Arc<RequestedTask>> = self.asked.values().cloned().collect();
-        asked.sort_by_key(|asked| (asked.created, asked.id));
+        asked.sort_compact_by_key(|asked| (asked.created, asked.id));
         asked
     }
 

@@ -7,6 +7,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_governance::Governance;
@@ -354,7 +355,7 @@ fn list_own_agents(node: &Node, user: RequestingUser) -> Result<Vec<Agent>, Fail
     with_agents(node, |agents| {
         let own = agents.own().filter(|agent| user.owns(agent));
         let mut all: Vec<Agent> = own.map(|agent| report(agents, agent)).collect();
-        all.sort_by(|left, other| left.name.cmp(&other.name));
+        all.sort_compact_by(|left, other| left.name.cmp(&other.name));
         all
     })
 }
@@ -379,7 +380,7 @@ fn find_offers(node: &Node, capability: Option<&str>) -> Result<Vec<AgentOffer>,
             }
         };
         let mut offers = Vec::from_iter(recipients.offering(capability).into_iter().map(offer));
-        offers.sort_by(|left, other| left.name.cmp(&other.name));
+        offers.sort_compact_by(|left, other| left.name.cmp(&other.name));
         offers
     })
 }
@@ -445,7 +446,7 @@ fn choose_sender(
         ([agent], _) | (_, Some(agent)) => return Ok(agent.public()),
         (several, None) => {
             let mut names: Vec<&str> = several.iter().map(|agent| &*agent.name).collect();
-            names.sort_unstable();
+            names.sort_compact();
             return Err(Failure::refused(format!(
                 "you have several agents: {}. Choose one with --from",
                 names.join(", ")
@@ -550,7 +551,7 @@ fn read_inbox(
         agent_state(node).mail.notify_one();
         let mut rows: Vec<Arc<ReceivedText>> =
             own.iter().flat_map(|agent| agents.inbox(agent, all)).collect();
-        rows.sort_by_key(|row| row.order());
+        rows.sort_compact_by_key(|row| row.order());
         // The oldest that were not read, or the newest of all.
         let mut sizes: Vec<usize> =
             rows.iter().map(|row| row.text.len() + MESSAGE_OVERHEAD_BYTES).collect();
@@ -697,7 +698,7 @@ fn list_tasks(node: &Node, user: RequestingUser) -> Result<Vec<Task>, Failure> {
         let asked =
             asked.map(|asked| Task { result: None, ..report_sent_task(node, agents, &asked) });
         let mut all: Vec<Task> = asked.chain(jobs).collect();
-        all.sort_by_key(|task| (task.created, task.id));
+        all.sort_compact_by_key(|task| (task.created, task.id));
         all
     })
 }

@@ -6,6 +6,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_page::entry::Rdata;
 
@@ -228,7 +229,7 @@ impl Agents {
     pub(crate) fn jobs(&self) -> Vec<(Id, Arc<Job>)> {
         let mut jobs: Vec<(Id, Arc<Job>)> =
             self.jobs.iter().map(|(id, job)| (*id, job.clone())).collect();
-        jobs.sort_by_key(|(id, job)| (job.received, *id));
+        jobs.sort_compact_by_key(|(id, job)| (job.received, *id));
         jobs
     }
 

@@ -17,7 +17,7 @@ use djdns_base::{
     key::{PublicKey, RawKey},
     limits::*,
     time::Timestamp,
-    util::{backoff::Backoff, quota::Source},
+    util::{backoff::Backoff, quota::Source, sort::CompactSort},
 };
 use djdns_page::{codec, entry::Rdata};
 use serde::{Serialize, de::DeserializeOwned};
@@ -174,7 +174,7 @@ impl Agents {
             |row: &&Arc<OutgoingMessage>| row.from == raw && matches!(row.body, Body::Text(_));
         let mut rows: Vec<Arc<OutgoingMessage>> =
             self.outgoing.values().filter(is_text).cloned().collect();
-        rows.sort_by_key(|row| (row.created, row.number));
+        rows.sort_compact_by_key(|row| (row.created, row.number));
         rows
     }
 
@@ -472,7 +472,7 @@ impl Agents {
         let former = self.relays.iter().filter(|(key, _)| !named.contains_key(*key));
         let mut former: Vec<(NodeContact, Timestamp)> =
             former.filter_map(|(_, relay)| relay.named.clone()).collect();
-        former.sort_unstable_by_key(|(_, at)| Reverse(*at));
+        former.sort_compact_by_key(|(_, at)| Reverse(*at));
         for (host, _) in former.split_off(former.len().min(MAIL_FORMER_HOSTS_MAX)) {
             self.relays.remove(&host.key);
         }

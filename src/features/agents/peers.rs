@@ -4,7 +4,10 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use djdns_base::key::{PublicKey, RawKey};
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    util::sort::CompactSort,
+};
 use djdns_os::runtime::spawn_blocking;
 use djdns_page::{codec, entry::Rdata};
 use djdns_peers::{PeersContext, PeersService, petition_delivery::HostTasks};
@@ -51,7 +54,7 @@ pub(crate) fn fetch_cards(
 
     let mut cards: Vec<Card> =
         peers.shared.runtime.block_on(requests.join_all()).into_iter().flatten().collect();
-    cards.sort_by_key(|card| card.body().issued);
+    cards.sort_compact_by_key(|card| card.body().issued);
     cards
 }
 

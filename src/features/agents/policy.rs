@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
-use djdns_base::key::{PublicKey, RawKey};
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    util::sort::CompactSort,
+};
 use djdns_governance::Governance;
 use serde::{Deserialize, Serialize};
 
@@ -102,7 +105,7 @@ pub(crate) fn find_node_owners(node: &PublicKey, pages: &[Governance]) -> Vec<Pu
             .extend(page.seating().participants_listing(node).filter(|key| page.is_seat_lent(key)));
     }
 
-    people.sort();
+    people.sort_compact();
     people.dedup();
     people
 }

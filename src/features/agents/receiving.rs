@@ -6,7 +6,10 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Timestamp,
-    util::quota::{SenderQuotas, Source},
+    util::{
+        quota::{SenderQuotas, Source},
+        sort::CompactSort,
+    },
 };
 use djdns_page::entry::Rdata;
 
@@ -95,7 +98,7 @@ impl Agents {
             // A text that comes again is shown again. Tasks are known by their own rows.
             let mut oldest: Vec<(Timestamp, Id)> =
                 self.seen.iter().map(|(id, until)| (*until, *id)).collect();
-            oldest.sort();
+            oldest.sort_compact();
             for (_, id) in oldest.into_iter().take(SEEN_MESSAGES_MAX / 16) {
                 self.seen.remove(&id);
                 self.changes.push(Change::Remove(Row::Seen, id));
@@ -172,7 +175,7 @@ impl Agents {
     fn drop_oldest_read_messages(&mut self, count: usize) {
         let read = self.inbox.iter().filter(|(_, row)| row.is_read);
         let mut read: Vec<(u64, Id)> = read.map(|(id, row)| (row.received, *id)).collect();
-        read.sort();
+        read.sort_compact();
         read.iter().take(count).for_each(|(_, id)| self.drop_received_message(id));
     }
 
@@ -202,7 +205,7 @@ impl Agents {
             .filter(|row| row.to == raw && (all || !row.is_read))
             .cloned()
             .collect();
-        rows.sort_by_cached_key(|row| row.order());
+        rows.sort_compact_by_cached_key(|row| row.order());
         rows
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_page::{
     entry::{RecordSet, rdata_for_type},
     name::Owner,
@@ -182,7 +182,7 @@ impl<'e> AlbumEntryReader<'e> {
 }
 
 fn join_album_parts(mut parts: Vec<(u32, ListedAlbum)>) -> Option<ListedAlbum> {
-    parts.sort_by_key(|(number, _)| *number);
+    parts.sort_compact_by_key(|(number, _)| *number);
     parts.into_iter().map(|(_, part)| part).reduce(|mut album, next| {
         album.items.extend(next.items);
         album.owners.extend(next.owners);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::util::folding::fold;
+use djdns_base::util::{folding::fold, sort::CompactSort};
 
 use super::{
     album::{AlbumTrack, ListedAlbum},
@@ -47,7 +47,10 @@ impl AlbumCorrection {
         positions.extend(0..old.items.len());
         positions.retain(|at| skipped.insert(*at));
         // A track stays on its disc and side.
-        positions.sort_by_key(|at| TrackPosition { number: 0, ..track_position(&old.items[*at]) });
+        positions.sort_compact_by_key(|at| TrackPosition {
+            number: 0,
+            ..track_position(&old.items[*at])
+        });
 
         let mut album = old.clone();
         album.items = positions.iter().map(|at| old.items[*at].clone()).collect();

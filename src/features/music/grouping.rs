@@ -13,7 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use djdns_base::util::folding::fold;
+use djdns_base::util::{folding::fold, sort::CompactSort};
 use djdns_page::rdata::Track;
 
 use super::{
@@ -83,7 +83,7 @@ pub(crate) fn group_into_albums(files: Vec<AlbumFile>) -> Vec<Vec<AlbumFile>> {
     let by_artist = by_title.into_iter().flat_map(split_by_album_artist);
     let mut albums: Vec<Vec<AlbumFile>> = by_artist.flat_map(split_by_release).collect();
     for files in &mut albums {
-        files.sort_by_cached_key(|file| track_sort_key(&file.track, &file.details));
+        files.sort_compact_by_cached_key(|file| track_sort_key(&file.track, &file.details));
     }
     albums
 }

@@ -9,7 +9,10 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-use djdns_base::{id::Id, util::folding::fold};
+use djdns_base::{
+    id::Id,
+    util::{folding::fold, sort::CompactSort},
+};
 use unicode_normalization::UnicodeNormalization;
 
 use super::library::{AlbumRelease, Shelf, Song};
@@ -119,9 +122,9 @@ impl LibraryIndex {
             index.items.entry(id).or_insert(LibraryItem::Artist(album.artists[0]));
         }
         index.artists_by_name = (0..index.artists.len()).collect();
-        index.artists_by_name.sort_by_key(|at| &index.artists[*at].folded);
-        index.albums_by_title.sort_by_cached_key(|at| fold(&releases[*at].title));
-        index.newest_albums.sort_by_key(|at| Reverse(releases[*at].added));
+        index.artists_by_name.sort_compact_by_key(|at| &index.artists[*at].folded);
+        index.albums_by_title.sort_compact_by_cached_key(|at| fold(&releases[*at].title));
+        index.newest_albums.sort_compact_by_key(|at| Reverse(releases[*at].added));
         index
     }
 

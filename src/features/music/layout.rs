@@ -5,7 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::{id::Id, util::folding::fold};
+use djdns_base::{
+    id::Id,
+    util::{folding::fold, sort::CompactSort},
+};
 use djdns_page::{
     entry::{Rdata, RecordSet},
     limits::ENTRY_BYTES_MAX,
@@ -131,12 +134,12 @@ pub(crate) fn replace_music_records(
         by_type.entry(rtype).or_default().push(Rdata(data.into()));
     }
     for (rtype, mut rdata) in by_type {
-        rdata.sort();
+        rdata.sort_compact();
         rdata.dedup();
         let ttl = before.iter().find(|set| set.rtype == rtype).map_or(TTL_DEFAULT, |set| set.ttl);
         sets.push(RecordSet { rtype, ttl, rdata });
     }
-    sets.sort_by_key(|set| set.rtype);
+    sets.sort_compact_by_key(|set| set.rtype);
     sets
 }
 

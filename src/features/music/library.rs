@@ -7,7 +7,7 @@ use std::{
     sync::OnceLock,
 };
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_page::{
     entry::RecordSets,
     name::{Name, Owner},
@@ -64,7 +64,7 @@ impl Shelf {
         }
         let others = shelf.group_loose_tracks(&releases);
         releases.extend(others);
-        releases.sort_by_cached_key(|album| {
+        releases.sort_compact_by_cached_key(|album| {
             let of = |text: &str| text.to_lowercase();
             (of(&album.artist), album.date.clone(), of(&album.title), album.id)
         });
@@ -132,7 +132,7 @@ impl Shelf {
         }
         let mut found = Vec::new();
         for ((page, artist, title), mut tracks) in albums {
-            tracks.sort_by(|a, b| a.track.title.cmp(&b.track.title));
+            tracks.sort_compact_by(|a, b| a.track.title.cmp(&b.track.title));
             let id = Id::hash(&[page.wire(), &[1], artist.as_bytes(), &[0], title.as_bytes()]);
             let owners: BTreeSet<&Owner> = tracks.iter().map(|listed| &listed.owner).collect();
             let item =

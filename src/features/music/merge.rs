@@ -9,7 +9,7 @@ mod tests;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 
 use self::pairing::TrackMatcher;
 use super::{
@@ -54,14 +54,14 @@ pub(crate) fn merge_into_albums(
     }
     let mut albums: Vec<MergedAlbum> = page.albums;
     albums.retain(|merged| !merged.groups.is_empty());
-    albums.sort_by_key(|merged| merged.groups[0]);
+    albums.sort_compact_by_key(|merged| merged.groups[0]);
     for merged in &mut albums {
         let first = merged.album.items.first().map(|item| item.track.content);
         let has_first = |group: &usize| {
             groups[*group].iter().any(|file| file.is_added && Some(file.track.content) == first)
         };
         merged.has_first_track = merged.groups.iter().any(has_first);
-        merged.groups.sort_by_key(|group| !has_first(group));
+        merged.groups.sort_compact_by_key(|group| !has_first(group));
     }
     albums
 }
@@ -244,6 +244,6 @@ fn sort_by_position(items: Vec<AlbumTrack>) -> Vec<AlbumTrack> {
         (last.clone(), item)
     };
     let mut sorted: Vec<_> = items.into_iter().map(with_key).collect();
-    sorted.sort_by(|(a, _), (b, _)| a.cmp(b));
+    sorted.sort_compact_by(|(a, _), (b, _)| a.cmp(b));
     sorted.into_iter().map(|(_, item)| item).collect()
 }

@@ -10,7 +10,10 @@ use std::{
 
 use data_encoding::BASE32_NOPAD;
 use djdns_api::{failure::Failure, grants::StoredAccess};
-use djdns_base::{id::Id, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_governance::operation::Register;
 use djdns_node::{
     Node,
@@ -172,7 +175,7 @@ fn files_by_page(node: &Node) -> BTreeMap<Id, Vec<Track>> {
             .collect();
         let mut seen = BTreeSet::new();
         files.retain(|file| seen.insert(file.content));
-        files.sort_by_key(|file| is_audio(&file.media_type));
+        files.sort_compact_by_key(|file| is_audio(&file.media_type));
         if !files.is_empty() {
             pages.insert(*page, files);
         }

@@ -16,7 +16,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Tick,
-    util::{backoff::Backoff, mutex::lock},
+    util::{backoff::Backoff, mutex::lock, sort::CompactSort},
 };
 use djdns_content::{
     claims,
@@ -89,7 +89,7 @@ pub(crate) async fn available(
         );
     }
     let mut all = asking.join_all().await;
-    all.sort();
+    all.sort_compact();
     all
 }
 
@@ -213,7 +213,7 @@ async fn fetch_copies(
 ) -> bool {
     let wanted: BTreeSet<Id> = files.iter().map(|file| file.content).collect();
     failed.retain(|content| wanted.contains(content));
-    files.sort_by_key(|file| failed.contains(&file.content));
+    files.sort_compact_by_key(|file| failed.contains(&file.content));
     files.truncate(COPIES_PER_CHECK);
 
     let mut has_fetched = false;

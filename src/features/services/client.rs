@@ -9,7 +9,7 @@ use djdns_api::{
     links::ParentPage,
     text::features::services::visit::describe_skipped_login,
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_client::{
     Client, ClientError, Proposal, ProposeOptions, Result, Risk,
     propose::{
@@ -288,7 +288,7 @@ fn propose_record_removal(
     plan.change_name(client, &owner, &|sets| {
         sets.retain(|set| set.rtype != RecordType::SERVICE);
         sets.extend(find_record_set(&draft.ratified, RecordType::SERVICE).cloned());
-        sets.sort_by_key(|set| set.rtype);
+        sets.sort_compact_by_key(|set| set.rtype);
         Ok(())
     })
 }

@@ -1,5 +1,6 @@
 //! The files that differ between two versions of a site (W1).
 
+use djdns_base::util::sort::CompactSort;
 use djdns_page::change::ChangeKind;
 
 use super::SiteIndex;
@@ -32,6 +33,6 @@ pub(crate) fn diff_versions<'a>(
             changes.push(FileChange { path, kind: ChangeKind::Removed, size: file.size });
         }
     }
-    changes.sort_by_key(|change| change.path);
+    changes.sort_compact_by_key(|change| change.path);
     changes
 }

@@ -18,7 +18,7 @@ use djdns_api::{
     text::change::diff,
     totals::ChangeCounts,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_daemon::{
     handle::DaemonHandle,
     handlers::{Api, entry_version::find_records_at_version, registry::Handlers},
@@ -90,7 +90,7 @@ fn report_sites(api: Api<'_>) -> SiteList {
     let rows =
         listed.iter().take(SITE_VERSIONS_MAX).filter_map(|version| site_row(api, version, &hosted));
     let mut sites: Vec<Site> = rows.collect();
-    sites.sort_by_cached_key(|site| (site.name.to_string(), site.proposal));
+    sites.sort_compact_by_cached_key(|site| (site.name.to_string(), site.proposal));
     SiteList {
         sites,
         more: listed.len().saturating_sub(SITE_VERSIONS_MAX),
@@ -321,7 +321,7 @@ fn list_file_changes(
     let [added, changed, removed] =
         [ChangeKind::Added, ChangeKind::Changed, ChangeKind::Removed].map(count);
     // Changed files come first, so that many new files cannot hide them.
-    changes.sort_by_key(|change| change.kind != ChangeKind::Changed);
+    changes.sort_compact_by_key(|change| change.kind != ChangeKind::Changed);
     let first = changes.iter().take(SITE_CHANGES_LISTED_MAX);
     let first = first.map(|change| (change.kind, change.path.to_owned(), change.size)).collect();
     FileChanges::Known {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::features::sites::{SITE_INDEX_BYTES_MAX, SITE_PATH_BYTES_MAX};
-use djdns_base::{id::Id, time::Timestamp};
+use djdns_base::{id::Id, time::Timestamp, util::sort::CompactSort};
 use djdns_content::budget::RetentionPriority;
 use djdns_page::{name::Owner, rdata::SiteRecord};
 use serde::{Deserialize, Serialize};
@@ -85,7 +85,7 @@ pub(crate) fn update_retained_versions(
         rest.get(&(version.page, &version.owner, version.record)).map(|v| v.is_own)
     };
     // If there are too many, the versions that other nodes rely on stay.
-    listed.sort_by_cached_key(|version| {
+    listed.sort_compact_by_cached_key(|version| {
         (
             is_own(version) != Some(true),
             !version.is_hosted,
@@ -146,7 +146,7 @@ pub(crate) fn select_versions_to_prefetch(
 ) -> Vec<SiteRecord> {
     let mut hosted: Vec<&ListedVersion> =
         listed.iter().filter(|version| version.is_hosted).collect();
-    hosted.sort_by_key(|version| (version.proposal.is_some(), version.record.bytes));
+    hosted.sort_compact_by_key(|version| (version.proposal.is_some(), version.record.bytes));
     let mut used = BTreeMap::new();
     let mut seen = BTreeSet::new();
     let mut chosen = Vec::new();
@@ -163,7 +163,7 @@ pub(crate) fn select_versions_to_prefetch(
         .filter(|version| version.is_of_subpage)
         .map(|version| version.record)
         .collect();
-    of_subpages.sort_by_key(version_bytes_max);
+    of_subpages.sort_compact_by_key(version_bytes_max);
     let mut free = subpage_bytes_max;
     for record in of_subpages {
         if version_bytes_max(&record) <= free && seen.insert(record) {

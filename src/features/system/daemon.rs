@@ -20,6 +20,7 @@ use djdns_api::{
     problem::{Problem, ProblemKind},
     upstream::ResolverRequirements,
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_daemon::DaemonSlot;
 use djdns_dns::{PageView, View, packed_name::PackedName};
 use djdns_node::{Node, anchors::Anchors};
@@ -129,7 +130,7 @@ fn collect_page_suffixes(view: &View, anchors: &Anchors) -> Vec<String> {
     }
 
     // Reverse zones give way if the list is too long.
-    top_level.sort_by_cached_key(|suffix| (suffix.contains('.'), suffix.clone()));
+    top_level.sort_compact_by_cached_key(|suffix| (suffix.contains('.'), suffix.clone()));
     top_level.dedup();
     let all = [COMMON_SUFFIX.to_owned()].into_iter().chain(anchors.keys().map(text));
     all.chain(top_level)

@@ -28,6 +28,7 @@ use djdns_base::{
         mutex::lock,
         plural::join_displayed,
         rate_limiter::{Rate, RateLimiter},
+        sort::CompactSort,
     },
 };
 use djdns_beacon::scope::is_global;
@@ -219,7 +220,7 @@ fn addresses_from_request(
     let mut addresses = parsed.collect::<Result<Vec<IpAddr>, _>>()?;
     // Routers send zeros for a family in which they have no address.
     addresses.retain(|address| !address.is_unspecified());
-    addresses.sort();
+    addresses.sort_compact();
     addresses.dedup();
     let is_valid = (1..=DYNDNS_ADDRESSES_MAX).contains(&addresses.len());
     is_valid.then_some(addresses).ok_or(DyndnsRefusal::Address)

@@ -13,6 +13,7 @@ use djdns_api::report::history::Cause;
 use djdns_base::{
     id::{Id, Kind},
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance,
@@ -370,7 +371,7 @@ fn sign_update(
         }))?);
     }
     let mut targets: Vec<Id> = statements.iter().map(Statement::id).collect();
-    targets.sort();
+    targets.sort_compact();
     // When all batch slots are taken, the ballot names the operations itself.
     if targets.len() > 1
         && let Some(slot) = free(Kind::Batch).next()

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use djdns_base::util::sort::CompactSort;
+
 use super::*;
 use crate::node_power::Bench;
 
@@ -161,7 +163,7 @@ impl AttestationTotals {
     fn build_candidate(&mut self, of: SealSupport) -> Candidate {
         let SealSupport { height, seal, support, is_held } = of;
         let mut voices = self.voices.remove(&(height, seal)).unwrap_or_default();
-        voices.sort_by_key(|voice| (Reverse(voice.power), voice.node));
+        voices.sort_compact_by_key(|voice| (Reverse(voice.power), voice.node));
         Candidate { height, seal, support, is_held, voices }
     }
 }
@@ -194,7 +196,7 @@ pub(super) fn rank_seals_by_support(
         }
         supports.push(SealSupport { height, seal, support, is_held });
     }
-    supports.sort_by_key(|seal| (Reverse(seal.support), Reverse(seal.height), seal.seal));
+    supports.sort_compact_by_key(|seal| (Reverse(seal.support), Reverse(seal.height), seal.seal));
     supports
 }
 

@@ -11,6 +11,7 @@ use std::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
+    util::sort::CompactSort,
 };
 use djdns_page::{
     Page, Seat, codec,
@@ -158,7 +159,7 @@ impl CompactProof {
             }
         }
 
-        seats.values_mut().for_each(|seats| seats.sort_unstable());
+        seats.values_mut().for_each(|seats| seats.sort_compact());
         seats
     }
 
@@ -345,6 +346,6 @@ fn extra_presences(deciding: &Excerpt, enclosed: &Excerpt) -> Vec<Rdata> {
     let leaves = enclosed.leaves_not_in(deciding).into_iter();
     let mut presences: Vec<Rdata> =
         leaves.filter_map(|(_, value)| Page::presence_in(value).map(Rdata)).collect();
-    presences.sort_unstable();
+    presences.sort_compact();
     presences
 }

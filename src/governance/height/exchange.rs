@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_page::codec;
 
 use super::{News, OpenHeight};
@@ -180,7 +180,7 @@ impl OpenHeight {
 
         let proposed = messages.proposals.iter().map(|proposal| proposal.seal);
         let mut seals: Vec<Id> = proposed.chain(wanted.iter().copied()).collect();
-        seals.sort_unstable();
+        seals.sort_compact();
         seals.dedup();
 
         let mut free_bytes = bytes_max.saturating_sub(codec::encode(&messages).len());

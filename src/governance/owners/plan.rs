@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_page::{
     entry::{EntryRefusal, RecordSet, RecordSets},
     name::Owner,
@@ -187,7 +187,7 @@ impl RelinkRequest {
 /// The positions of the requests as given, but with each author's requests by date. An older request may have arrived later.
 fn order_requests(requests: &[VerifiedRequest]) -> Vec<usize> {
     let mut by_date: Vec<usize> = (0..requests.len()).collect();
-    by_date.sort_by_key(|at| requests[*at].date);
+    by_date.sort_compact_by_key(|at| requests[*at].date);
     let mut of_author: BTreeMap<PublicKey, VecDeque<usize>> = BTreeMap::new();
     for at in by_date {
         of_author.entry(requests[at].author).or_default().push_back(at);
@@ -276,7 +276,9 @@ impl RegistryTransaction<'_> {
         let standing =
             parts.iter().map(|(_, standing)| *standing).max().unwrap_or(AuthorRelation::Free);
         // A handover comes last, and a name before the names below it.
-        parts.sort_by_key(|(name, _)| (owned_name_for_record(name).is_some(), name.label_count()));
+        parts.sort_compact_by_key(|(name, _)| {
+            (owned_name_for_record(name).is_some(), name.label_count())
+        });
         for (name, standing) in parts {
             match (standing, owned_name_for_record(name)) {
                 (AuthorRelation::HandsOver(heir), Some(name)) => {

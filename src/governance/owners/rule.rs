@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeSet, fmt, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_page::{entry::RecordSet, entry_key, name::Owner, record::RecordType};
 
 use super::{
@@ -126,7 +126,7 @@ impl AutoApprovalRule<'_> {
             .collect();
         let mut busy = BTreeSet::new();
         let mut order: Vec<usize> = (0..requests.len()).collect();
-        order.sort_by_key(|n| (requests[*n].date, requests[*n].id));
+        order.sort_compact_by_key(|n| (requests[*n].date, requests[*n].id));
         let mut decisions = vec![AutoApprovalDecision::Wait; requests.len()];
         let mut counted = approvals.clone();
         for n in order {

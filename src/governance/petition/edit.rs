@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeSet, fmt};
 
+use djdns_base::util::sort::CompactSort;
 use djdns_page::{
     delta::find_record_set, entry::RecordSet, record::RecordType, zonefile::TTL_DEFAULT,
 };
@@ -95,7 +96,7 @@ impl Edit {
             let ttl = old.filter(|_| !sets_ttl).map_or(new.ttl, |old| old.ttl);
             sets.extend((!rdata.is_empty()).then_some(RecordSet { rtype: *rtype, ttl, rdata }));
         }
-        sets.sort_unstable_by_key(|set| set.rtype);
+        sets.sort_compact_by_key(|set| set.rtype);
         sets
     }
 
@@ -219,7 +220,7 @@ impl RecordSetEdit {
         self.sets_ttl |= later.sets_ttl;
         self.added = self.added.take().zip(later.added).map(|(mut added, more)| {
             added.extend(more);
-            added.sort_unstable();
+            added.sort_compact();
             added.dedup();
             added
         });

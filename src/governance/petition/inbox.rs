@@ -9,7 +9,7 @@ pub use djdns_base::util::quota::Source;
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::quota::SenderQuotas,
+    util::{quota::SenderQuotas, sort::CompactSort},
 };
 use djdns_page::{
     codec,
@@ -290,7 +290,7 @@ impl Inbox {
     /// All rows, in order of arrival.
     pub fn rows(&self) -> Vec<&Row> {
         let mut rows: Vec<&Row> = self.rows.values().collect();
-        rows.sort_by_key(|row| (row.received, row.petition.id()));
+        rows.sort_compact_by_key(|row| (row.received, row.petition.id()));
         rows
     }
 
@@ -382,7 +382,7 @@ impl Inbox {
             .filter(|(_, row)| !row.is_waiting(now))
             .map(|(id, row)| (!row.has_expired(now), row.received, *id))
             .collect();
-        over.sort_unstable();
+        over.sort_compact();
         let dropped = over.get(..missing)?;
         Some(dropped.iter().map(|(.., id)| *id).collect())
     }

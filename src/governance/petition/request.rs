@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, key::SecretKey};
+use djdns_base::{id::Id, key::SecretKey, util::sort::CompactSort};
 use djdns_page::{codec, entry::RecordSet, name::Owner};
 
 use super::{Petition, PetitionBody, PetitionRefusal, edit::Edit};
@@ -171,7 +171,7 @@ pub fn group_petitions<T>(
         }
     }
     let request = |mut parts: Vec<T>| {
-        parts.sort_by_cached_key(|item| {
+        parts.sort_compact_by_cached_key(|item| {
             let part = PetitionText::parse(petition(item).asking()).part;
             (part.map(|part| part.number), petition(item).id())
         });

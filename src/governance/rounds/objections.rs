@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use djdns_base::{
     id::{Id, Kind},
     key::{RawKey, SecretKey, Signature},
+    util::sort::CompactSort,
 };
 use djdns_page::codec;
 use serde::{Deserialize, Serialize};
@@ -46,7 +47,7 @@ impl SignedObjection {
     ) -> SignedObjection {
         let mut registers: Vec<Id> =
             registers.iter().take(REGISTERS_MAX).map(Register::name).collect();
-        registers.sort_unstable();
+        registers.sort_compact();
 
         let body = codec::encode(&(place.height, round, &registers));
         let signature = node.sign(Kind::Objection, &place.page, &body);

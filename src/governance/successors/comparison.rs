@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_page::{
     Page, entry::RecordSet, name::Owner, origin_version, renaming, renaming::OldNameDependency,
 };
@@ -238,7 +238,7 @@ impl RecordComparison {
                 new: after,
             })
             .collect();
-        differences.sort_unstable_by(|a, b| (a.is_voted, &a.owner).cmp(&(b.is_voted, &b.owner)));
+        differences.sort_compact_by(|a, b| (a.is_voted, &a.owner).cmp(&(b.is_voted, &b.owner)));
 
         let dropped_links = links.map(|(_, owner)| owner).collect();
         RecordComparison { same_names, differences, is_renaming_invalid, dropped_links }

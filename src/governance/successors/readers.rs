@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_page::genesis::Parameters;
 use serde::{Deserialize, Serialize};
 
@@ -251,7 +251,7 @@ impl MemberActivity {
 
     /// Orders successors for a reader, so that a few ordinary members cannot hide the successor of the delegates.
     pub fn rank(&self, mut successors: Vec<EndorsedPage>) -> Vec<EndorsedPage> {
-        successors.sort_by_cached_key(|new| {
+        successors.sort_compact_by_cached_key(|new| {
             (!self.has_majority(new.page, new.power), Reverse(new.power), new.page)
         });
         successors

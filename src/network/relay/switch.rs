@@ -17,7 +17,7 @@ use bytes::Bytes;
 use djdns_base::{
     key::{PublicKey, RawKey},
     time::{MonotonicClock, Tick},
-    util::mutex::lock,
+    util::{mutex::lock, sort::CompactSort},
     wire::{RelayLimits, connection_path::ConnectionPath},
 };
 use djdns_os::runtime;
@@ -180,7 +180,7 @@ impl RelaySwitch {
         let state = self.lock_state();
         let mut all: Vec<&DirectLink> =
             state.carriers.values().filter(|carrier| carrier.key != *to).collect();
-        all.sort_by_cached_key(|carrier| {
+        all.sort_compact_by_cached_key(|carrier| {
             (carrier.failed_at, !carrier.is_own, carrier.connection.rtt())
         });
         all.into_iter()

@@ -6,7 +6,10 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::time::{MonotonicClock, Tick};
+use djdns_base::{
+    time::{MonotonicClock, Tick},
+    util::sort::CompactSort,
+};
 use tokio::{
     sync::{Notify, oneshot, watch},
     time::{sleep, timeout},
@@ -220,7 +223,7 @@ impl MappingMaintainer {
             .retain(|protocol| !target.is_pinhole() || *protocol != Some(MappingProtocol::NatPmp));
         match &self.lease {
             Some(MappingLease::Pcp(_, current, _)) => {
-                protocols.sort_by_key(|p| *p != Some(*current));
+                protocols.sort_compact_by_key(|p| *p != Some(*current));
             }
             Some(_) => protocols.rotate_right(1),
             None => {}

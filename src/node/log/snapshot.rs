@@ -3,7 +3,7 @@
 //! The leaves are parts of the state. The passage shows the seal by its certificates and window.
 //! The landing ends the jump, and has the passage's hash. [`Snapshot`] is checked elsewhere.
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_governance::{limits::PASSAGE_BYTES_MAX, seal::Seal, snapshot::Snapshot};
 use djdns_page::{
     Page, bundle,
@@ -250,7 +250,7 @@ pub(crate) fn landing_record(landing: &SnapshotLanding) -> Record {
 
 /// Sorts leaves by key, and keeps the last of each key.
 pub(crate) fn sort_leaves(kept: &mut Vec<StateLeaf>) {
-    kept.sort_by_key(|(key, _)| *key);
+    kept.sort_compact_by_key(|(key, _)| *key);
     kept.dedup_by(|later, earlier| {
         let is_same = later.0 == earlier.0;
         if is_same {

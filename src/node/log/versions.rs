@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use djdns_api::{change::EntryChange, failure::Failure};
 use djdns_base::{
     id::{Id, Kind},
-    util::mutex::lock,
+    util::{mutex::lock, sort::CompactSort},
 };
 use djdns_governance::{
     operation::{Change, Operation, Register},
@@ -277,7 +277,7 @@ impl EntryVersionLog {
     pub fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
         let ids = self.statements.keys().filter(|id| id.has_hex_prefix(prefix));
         let mut ids: Vec<Id> = ids.copied().collect();
-        ids.sort_unstable();
+        ids.sort_compact();
         ids
     }
 

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::Governance;
 use djdns_page::participant_key;
 use djdns_sync::{light_copy::LightCopy, limits::PETITION_HOSTS_MAX};
@@ -49,7 +49,7 @@ pub fn hosts(page: &Governance) -> Vec<PublicKey> {
         }
     }
     let mut hosts: Vec<(PublicKey, u64)> = power.into_iter().collect();
-    hosts.sort_by_key(|(host, power)| (Reverse(*power), *host));
+    hosts.sort_compact_by_key(|(host, power)| (Reverse(*power), *host));
     hosts.into_iter().map(|(host, _)| host).collect()
 }
 

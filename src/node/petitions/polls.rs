@@ -2,7 +2,7 @@
 //!
 //! A requester waits for the decision. A host waits for the decisions that other hosts have recorded.
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
     history::Outcome,
     petition::{Refusal, inbox::Fate},
@@ -47,7 +47,7 @@ pub fn list_due_polls(node: &Node, now: Timestamp) -> Vec<PetitionPoll> {
         // An unreadable outbox or inbox is reported when it is opened.
         let mut sent = outbox::list_rows(node, &page.id(), true, now).unwrap_or_default();
         sent.retain(|row| row.awaits_outcome(now) && !is_granted_on_page(&page, row, now));
-        sent.sort_by_key(|row| std::cmp::Reverse(row.kept));
+        sent.sort_compact_by_key(|row| std::cmp::Reverse(row.kept));
         let is_holder = |host: &PublicKey| sent.iter().any(|row| row.is_stored_at_host(host));
         let holders = hosts.iter().copied().filter(is_holder).collect();
         let sent: Vec<Id> = sent.iter().map(|row| row.petition.id()).collect();
@@ -76,7 +76,7 @@ fn received_petition_ids(node: &Node, page: &TargetPage, now: Timestamp) -> Vec<
     let requests = inbox::list_requests(node, page, false, now).unwrap_or_default();
     let rows = requests.into_iter().rev().flat_map(|request| request.parts);
     let mut rows: Vec<_> = rows.filter(|row| row.fate(now.0) == Fate::Waiting).collect();
-    rows.sort_by_key(|row| !row.petition.has_joining_form());
+    rows.sort_compact_by_key(|row| !row.petition.has_joining_form());
     rows.iter().map(|row| row.petition.id()).collect()
 }
 

@@ -17,6 +17,7 @@ use djdns_api::{
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, limits::DUE_PER_PEER_MAX, seal::SealRecord, statement::Statement,
@@ -183,7 +184,7 @@ impl Node {
         let mut statements: Vec<Statement> =
             repair.statements().iter().filter(is_new).cloned().collect();
         // Whether a ballot is of any use shows only after all operations.
-        statements.sort_by_key(|statement| statement.kind() == Kind::Ballot);
+        statements.sort_compact_by_key(|statement| statement.kind() == Kind::Ballot);
         let note = Note::new(self.now(), Cause::Repaired).record();
         for part in statements.chunks(READMIT_BATCH_SIZE) {
             let Some(page) = state.page(id) else { return Ok(()) };

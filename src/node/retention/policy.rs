@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 
 /// How many pages and bytes may be kept only for queries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,7 +66,7 @@ pub(crate) fn choose_pages_to_evict(
     }
     let mut order: Vec<&PageRetentionInfo> =
         rows.iter().filter(may_go).filter(|row| !pinned.contains(&row.page)).collect();
-    order.sort_by_key(|row| (ranks[&row.page], Reverse(row.parents.len()), row.page));
+    order.sort_compact_by_key(|row| (ranks[&row.page], Reverse(row.parents.len()), row.page));
     let mut gone = Vec::new();
     for row in order {
         if pages <= bounds.pages && bytes <= bounds.bytes {

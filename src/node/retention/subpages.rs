@@ -5,7 +5,10 @@ use std::{
     sync::Mutex,
 };
 
-use djdns_base::{id::Id, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_dns::MissingPage;
 use djdns_governance::{Governance, State as Standing, operation::Change};
 use djdns_page::name::Name;
@@ -217,7 +220,7 @@ impl Node {
                 ranked.push(((*choice, is_proposed, turn), link));
             }
         }
-        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.sort_compact_by_key(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, link)| link).collect()
     }
 }

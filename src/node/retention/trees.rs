@@ -17,7 +17,10 @@ use djdns_api::{
     report::StorageReason,
     tree::{PageStorageState, TreeSummary},
 };
-use djdns_base::{id::Id, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_dns::MissingPage;
 use djdns_page::{codec, name::Name};
 use djdns_store::files;
@@ -291,5 +294,5 @@ impl Node {
 
 /// Sorts from the root down.
 fn sort_by_name(links: &mut [MissingPage]) {
-    links.sort_by(|first, other| first.name.labels().rev().cmp(other.name.labels().rev()));
+    links.sort_compact_by(|first, other| first.name.labels().rev().cmp(other.name.labels().rev()));
 }

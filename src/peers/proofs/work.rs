@@ -17,6 +17,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Tick,
+    util::sort::CompactSort,
     wire::{ResponseProgress, transfer_timeout::time_at_minimum_rate},
 };
 use djdns_dns::MissingPage;
@@ -310,7 +311,7 @@ impl PagePeers<'_> {
         let stored = self.shared.node.page(&page);
         let has_seat = |peer: &PublicKey| stored.as_ref().is_some_and(|page| page.is_named(peer));
         let salt = self.shared.node.random();
-        peers.sort_by_cached_key(|peer| {
+        peers.sort_compact_by_cached_key(|peer| {
             (Reverse(has_seat(peer)), Id::hash(&[&salt, peer.as_bytes()]))
         });
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use djdns_base::key::RawKey;
+use djdns_base::{key::RawKey, util::sort::CompactSort};
 use djdns_governance::{
     ballot::Choice,
     rounds::{Electorate, Vote},
@@ -62,7 +62,7 @@ impl ClubSimulation<'_> {
         for round in 0..rounds {
             // Locked nodes refuse a new seal anyway, so they are the first to be left out of its quorum.
             let mut nodes = self.shuffled_nodes(electorate);
-            nodes.sort_by_key(|node| !locked.contains(node));
+            nodes.sort_compact_by_key(|node| !locked.contains(node));
             let (outside, inside) = split_off_quorum(&nodes, electorate, round);
 
             match self.random_index(10) {

@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
+use djdns_base::util::sort::CompactSort;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -61,8 +62,8 @@ pub(crate) fn compute_spread_figures(network: &ScaleNetwork, from: usize, begin:
     let arrivals: Vec<ChangeArrival> = honest.clone().filter_map(|node| node.arrival).collect();
     let mut hops: Vec<u32> = arrivals.iter().map(|arrival| arrival.hops).collect();
     let mut times: Vec<u64> = arrivals.iter().map(|arrival| arrival.at - begin).collect();
-    hops.sort();
-    times.sort();
+    hops.sort_compact();
+    times.sort_compact();
     let seconds = |share| percentile(&times, share) as f64 / 1000.0;
     let sent = honest.clone().map(|node| node.changes.sent);
     let sum = |of: fn(&ScaleNode) -> u64| honest.clone().map(of).sum::<u64>();

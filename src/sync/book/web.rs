@@ -6,6 +6,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::{Moment, Tick},
+    util::sort::CompactSort,
 };
 use djdns_beacon::web_address::WebAddress;
 use djdns_page::codec;
@@ -143,7 +144,7 @@ impl WebAddressBook {
             self.all.insert(0, entry);
         }
 
-        self.all.sort_by_key(|entry| Reverse(entry.source));
+        self.all.sort_compact_by_key(|entry| Reverse(entry.source));
         self.all.truncate(WEB_ADDRESSES_MAX);
     }
 

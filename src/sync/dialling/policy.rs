@@ -1,6 +1,8 @@
 //! Whether a page has the sources that this node's role needs, and which of them it keeps (N19).
 
-use djdns_base::{key::PublicKey, time::Tick, wire::connection_path::ConnectionPath};
+use djdns_base::{
+    key::PublicKey, time::Tick, util::sort::CompactSort, wire::connection_path::ConnectionPath,
+};
 
 use crate::limits::{HOST_DISTANCE_MAX, OUTBOUND_WANTED, PAGE_SOURCES_WANTED};
 
@@ -197,7 +199,7 @@ pub(crate) fn choose_sources_to_keep(
 
     let host = preferred_host(sources);
     let mut ranked = sources.to_vec();
-    ranked.sort_by_cached_key(|source| {
+    ranked.sort_compact_by_cached_key(|source| {
         // What this node knows comes before what a peer claims.
         let is_vouched = source.is_recommended && !source.is_host;
         let trust = (

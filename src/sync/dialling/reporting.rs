@@ -3,7 +3,10 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use djdns_base::{
-    id::Id, key::PublicKey, util::backoff::Backoff, wire::connection_path::ConnectionPath,
+    id::Id,
+    key::PublicKey,
+    util::{backoff::Backoff, sort::CompactSort},
+    wire::connection_path::ConnectionPath,
 };
 use djdns_beacon::{Beacon, PeerSource, limits::*};
 use djdns_page::entry::Rdata;
@@ -80,7 +83,7 @@ impl SyncEngine {
             };
             distances.push((*id, distance.unwrap_or(NO_DISTANCE)));
         }
-        distances.sort_unstable();
+        distances.sort_compact();
 
         SourceStatus {
             is_reachable: self.dialler.facts.is_reachable,

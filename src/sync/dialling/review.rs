@@ -5,7 +5,10 @@ use std::{
     mem::replace,
 };
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick, wire::connection_path::ConnectionPath};
+use djdns_base::{
+    id::Id, key::PublicKey, time::Tick, util::sort::CompactSort,
+    wire::connection_path::ConnectionPath,
+};
 use djdns_beacon::scope::is_global;
 
 use super::{
@@ -137,7 +140,7 @@ impl SyncEngine {
 
         let mut pages: Vec<(Id, LocalPageRole)> =
             self.pages.iter().map(|(id, page)| (*id, self.local_role(page))).collect();
-        pages.sort_by_key(|(_, role)| *role == LocalPageRole::Guest);
+        pages.sort_compact_by_key(|(_, role)| *role == LocalPageRole::Guest);
 
         let unusable = self.unusable_peers();
         let mut kept = BTreeSet::new();

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use djdns_base::{id::Id, key::PublicKey, wire::connection_path::ConnectionPath};
+use djdns_base::{
+    id::Id, key::PublicKey, util::sort::CompactSort, wire::connection_path::ConnectionPath,
+};
 use djdns_beacon::{
     PeerSource, limits::STREAM_IDLE_TIMEOUT, scope::is_global, web_address::WebAddress,
 };
@@ -43,7 +45,7 @@ impl SyncEngine {
         self.update_connected_web_entries();
 
         let mut order: Vec<usize> = (0..self.manager.book.web.all.len()).collect();
-        order.sort_by_cached_key(|at| self.manager.book.web.all[*at].failures());
+        order.sort_compact_by_cached_key(|at| self.manager.book.web.all[*at].failures());
         for at in order {
             let entry = &self.manager.book.web.all[at];
             let is_wanted = !entry.is_dialled

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey, time::Tick};
+use djdns_base::{id::Id, key::PublicKey, time::Tick, util::sort::CompactSort};
 use djdns_beacon::{PeerSource, scope::is_global};
 
 use super::state::PeerReplacement;
@@ -87,7 +87,9 @@ impl PeerManager {
         let silent = self.unresponsive_peers();
         let mut strangers: Vec<(&PublicKey, &ConnectedPeer)> = self.outbound_strangers().collect();
         strangers.retain(|(key, peer)| is_global(peer.address.ip()) && !silent.contains(key));
-        strangers.sort_by_cached_key(|(_, peer)| (peer.gave_news_at.is_none(), peer.since.tick()));
+        strangers.sort_compact_by_cached_key(|(_, peer)| {
+            (peer.gave_news_at.is_none(), peer.since.tick())
+        });
         let mut helpers = BTreeMap::new();
         for (key, peer) in strangers {
             if helpers.len() < RETAINED_STRANGER_PEERS {

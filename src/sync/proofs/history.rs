@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use djdns_base::{id::Id, key::KnownKeys, limits::RECORD_OVERHEAD_BYTES};
+use djdns_base::{id::Id, key::KnownKeys, limits::RECORD_OVERHEAD_BYTES, util::sort::CompactSort};
 use djdns_governance::{
     covered::BatchCoverage, known_seal::KnownSeal, limits::SEAL_BYTES_MAX, seal::SealRecord,
     statement::Statement,
@@ -118,7 +118,7 @@ impl HistoryCollector<'_> {
 
         let mut records: Vec<SealRecord> =
             items.iter().filter_map(|item| SealRecord::decode(item).ok()).collect();
-        records.sort_by_key(|record| record.seal.height);
+        records.sort_compact_by_key(|record| record.seal.height);
         Ok(records)
     }
 
@@ -181,7 +181,7 @@ impl HistoryCollector<'_> {
 
     fn request_by_ids(&mut self, mut ids: Vec<Id>) -> Result<Vec<Vec<u8>>, CollectError> {
         let page = self.genesis.id();
-        ids.sort();
+        ids.sort_compact();
         ids.dedup();
 
         let request = Request::Statements(StatementsRequest { page, ids });

@@ -1,6 +1,9 @@
 //! Names the work of other people that a proposal undoes.
 
-use djdns_base::{key::PublicKey, util::plural::singular_or_plural};
+use djdns_base::{
+    key::PublicKey,
+    util::{plural::singular_or_plural, sort::CompactSort},
+};
 use djdns_page::name::Name;
 
 use super::{domain_name_part, quote_user_text};
@@ -43,7 +46,7 @@ pub fn describe_by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
     for author in authors.iter().take(REVIEW_PEOPLE_MAX) {
         let mut own: Vec<&UndoneWork> =
             undone.iter().filter(|work| work.author == *author).collect();
-        own.sort_by_cached_key(|work| work.owner.to_string());
+        own.sort_compact_by_cached_key(|work| work.owner.to_string());
 
         let places =
             own.iter().take(REVIEW_VALUES_MAX).map(|work| describe_name_or_files(page, work));

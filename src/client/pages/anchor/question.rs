@@ -4,7 +4,7 @@ use djdns_api::{
     page::FetchState,
     report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
 };
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{plural::format_count, sort::CompactSort};
 
 use super::NewAnchor;
 use crate::signing::KeyNames;
@@ -65,7 +65,7 @@ fn describe_signers(rosters: &RosterComparison, people: &KeyNames) -> Vec<String
 
 fn format_key_names(keys: &KeySample, people: &KeyNames) -> String {
     let mut names: Vec<String> = keys.first.iter().map(|key| people.display_name(key)).collect();
-    names.sort();
+    names.sort_compact();
     match keys.count.saturating_sub(names.len()) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),

@@ -9,7 +9,7 @@ use std::{
     net::IpAddr,
 };
 
-use djdns_base::util::text_file;
+use djdns_base::util::{sort::CompactSort, text_file};
 use djdns_page::{name::Name, record::RecordType, zonefile};
 
 use super::omissions::{OmissionReason, Omissions};
@@ -238,7 +238,7 @@ impl ListAnswers {
     /// The names that have records, in the order of the file.
     pub(super) fn names(&self) -> Vec<&Name> {
         let mut names: Vec<&Name> = self.records.keys().collect();
-        names.sort_by_key(|name| (self.records[*name][0].line, name.labels().count()));
+        names.sort_compact_by_key(|name| (self.records[*name][0].line, name.labels().count()));
         names
     }
 }

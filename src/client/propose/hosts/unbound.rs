@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, net::IpAddr};
 
-use djdns_base::util::text_file;
+use djdns_base::util::{sort::CompactSort, text_file};
 use djdns_page::{name::Name, rdata, record::RecordType};
 
 use super::{
@@ -99,7 +99,7 @@ pub(super) fn read_settings(list: &mut NameList, text: &str, page: &Name) -> Res
     }
 
     // djdns finds the name of an address itself, if the page has that address.
-    addresses.sort();
+    addresses.sort_compact();
     for (line, pointer) in pointers {
         let is_implied = pointer.is_some_and(|pointer| addresses.binary_search(&pointer).is_ok());
         if !is_implied || is_reverse_zone(page) {

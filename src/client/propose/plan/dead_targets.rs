@@ -1,7 +1,7 @@
 //! Warns an author of the aliases and other records that her change leaves without a target.
 
 use djdns_api::{control::calls, error::plan::PlanNote, text::display_domain};
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{plural::format_count, sort::CompactSort};
 use djdns_page::relations::{NameReference, find_references, loses_addresses};
 
 use super::EditPlan;
@@ -27,7 +27,7 @@ pub(super) fn warn_of_dangling_references(
     let call = calls::plan::ListReferences { page: plan.page.id, targets };
     let mut found = client.call_if_possible(call).unwrap_or_default();
     found.retain(|reference| survives_changes(reference, plan, changes));
-    found.sort();
+    found.sort_compact();
 
     let page = &plan.page.name;
     for reference in found.iter().take(WARNINGS_MAX) {

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use djdns_base::util::sort::CompactSort;
 use djdns_page::{
     name::{Name, Owner},
     relations::find_targets_in_page,
@@ -48,7 +49,7 @@ pub(super) fn sort_steps(page: &Name, steps: &mut [EntryPlanStep]) {
     }
 
     let mut ranks = ranks.into_iter();
-    steps.sort_by_cached_key(|_| ranks.next());
+    steps.sort_compact_by_cached_key(|_| ranks.next());
 }
 
 fn sort_rank(change: &EntryDiff) -> usize {

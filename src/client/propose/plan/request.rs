@@ -15,7 +15,7 @@ use djdns_api::{
     petition::RequestDraft,
     plan::EntryDraft,
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
     corrections::REPLACED_REASON,
     limits::REASON_BYTES_MAX,
@@ -89,7 +89,7 @@ impl<'a> PendingRequests<'a> {
             }
             reports.push(report);
         }
-        reports.sort_by_key(|report| report.created);
+        reports.sort_compact_by_key(|report| report.created);
 
         let draft = draft_for_all_names(client, plan, key, &names)?;
         let mut requesting = PendingRequests { plan, draft, names, earlier: Vec::new() };
@@ -146,7 +146,7 @@ impl<'a> PendingRequests<'a> {
         if wanted.len() + carried <= PARTS_MAX {
             wanted.extend(requests.drain(..).flat_map(|(_, parts)| parts));
         }
-        wanted.sort_by_cached_key(|part| part.owner.label_count());
+        wanted.sort_compact_by_cached_key(|part| part.owner.label_count());
 
         if self.earlier.is_empty() && wanted.is_empty() {
             let name = edits.first().map_or_default(|edit| edit.owner.to_string());

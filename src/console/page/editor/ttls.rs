@@ -1,6 +1,6 @@
 //! The cache times in the form of a name: one for each type of its records, and one for new types.
 
-use djdns_base::time::lasted;
+use djdns_base::{time::lasted, util::sort::CompactSort};
 use djdns_page::{delta::find_record_set, entry::RecordSet, zonefile::TTL_DEFAULT};
 use maud::{Html, html};
 
@@ -47,7 +47,7 @@ pub(super) fn render_ttl_fields(
 
 fn render_select(field: &str, present: Option<u32>, chosen: Option<u32>) -> Html {
     let mut ttls: Vec<u32> = TTL_CHOICES.into_iter().chain(present).collect();
-    ttls.sort();
+    ttls.sort_compact();
     ttls.dedup();
     html! {
         select name=(field) {

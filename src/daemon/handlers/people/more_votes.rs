@@ -8,6 +8,7 @@ use std::{
 use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -100,7 +101,7 @@ fn logged_choices(
             );
         }
     });
-    ballots.sort_by_key(|ballot| ballot.sequence);
+    ballots.sort_compact_by_key(|ballot| ballot.sequence);
 
     let mut choices = BTreeMap::new();
     for ballot in ballots {

@@ -16,7 +16,7 @@ use djdns_api::{
     failure::Failure,
     people::{ProposalSetback, ProposalWithSetback},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     BlockingOperation, Fault, Governance, Proposal, State, agenda,
     agenda::AgendaItem,
@@ -151,7 +151,7 @@ impl<'a> ProposalHistory<'a> {
         let mut joined = self.group_by_batch(author, &self.list_rows(author));
 
         // A failure is easier to understand before its consequences.
-        joined.sort_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
+        joined.sort_compact_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
         joined.truncate(SUPERSEDED_TOLD_MAX);
         joined
     }
@@ -163,7 +163,9 @@ impl<'a> ProposalHistory<'a> {
 
         // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
         if failed.len() > INBOX_OPERATIONS_MAX {
-            failed.sort_by_key(|(_, ended)| ended.tally.is_some_and(|tally| tally.approvers == 0));
+            failed.sort_compact_by_key(|(_, ended)| {
+                ended.tally.is_some_and(|tally| tally.approvers == 0)
+            });
             failed.truncate(INBOX_OPERATIONS_MAX);
         }
         rows.extend(

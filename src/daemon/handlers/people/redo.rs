@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use djdns_api::{change::EntryChange, failure::Failure, people::ProposedChange};
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_governance::{
     BlockingOperation, Governance, agenda::is_in_effect, ballot::Choice, history::Outcome,
     limits::SOFT_CHAIN_MAX, operation::Change, statement::Statement,
@@ -24,7 +24,7 @@ pub(super) fn list_changes_to_redo(
     let mut ids = statement.as_batch().map_or(vec![id], |batch| batch.operations.clone());
     let versions = EntryVersionLog::read_for_operations(node, page.page(), &ids)?;
     let parent = |id: &Id| Some(versions.operation(id)?.change.parent());
-    ids.sort_by_cached_key(|id| std::iter::successors(Some(*id), parent).count());
+    ids.sort_compact_by_cached_key(|id| std::iter::successors(Some(*id), parent).count());
 
     let mut withdrawn = BTreeSet::new();
     if statement.as_batch().is_some() {

@@ -6,7 +6,7 @@ use djdns_api::{
     plan::{EntryDraft, RetainedOperation},
     undo::strip_undo_mark,
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     BlockingOperation, Governance, Proposal, State, agenda,
     agenda::AgendaItem,
@@ -30,7 +30,7 @@ pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> 
             names.push(owner);
         }
     }
-    names.sort();
+    names.sort_compact();
     names.dedup();
     names
 }
@@ -97,7 +97,7 @@ pub(super) fn find_open_operations<'p>(
 ) -> Vec<&'p Proposal> {
     let mut own: Vec<&Proposal> = page.proposals_on(&Register::Entry(owner.clone())).collect();
     own.retain(|proposal| author_approval_sequence(page, proposal, author).is_some());
-    own.sort_by_cached_key(|proposal| author_approval_sequence(page, proposal, author));
+    own.sort_compact_by_cached_key(|proposal| author_approval_sequence(page, proposal, author));
     own
 }
 
@@ -137,7 +137,7 @@ pub(super) fn find_types_added_by(
     let votes =
         read_last_votes(node, page, author, &operations, |ballot, _| added_types(&ballot.reason));
     let mut types: Vec<RecordType> = votes.into_values().flatten().collect();
-    types.sort();
+    types.sort_compact();
     types.dedup();
     types
 }

@@ -1,7 +1,7 @@
 //! Finds the requests that two participants have proposed separately, so that neither proposal has both votes (G13).
 
 use djdns_api::plan::DuplicateProposal;
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{Governance, Proposal, State, ballot::Choice};
 use djdns_node::{Node, petitions::inbox::objections};
 
@@ -36,7 +36,7 @@ fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Propose
     if own.iter().all(|proposal| page.proposals_on(&proposal.register()).nth(1).is_none()) {
         return Vec::new();
     }
-    own.sort_by_cached_key(|proposal| proposal.register());
+    own.sort_compact_by_cached_key(|proposal| proposal.register());
 
     let mut grants: Vec<ProposedGrant<'p>> = Vec::new();
     for proposal in own {
@@ -129,7 +129,7 @@ fn equal_operations<'p>(
                 equal.push(other);
             }
         }
-        equal.sort_by_cached_key(|other| other.statement().id());
+        equal.sort_compact_by_cached_key(|other| other.statement().id());
         equal
     };
 

@@ -11,6 +11,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance,
@@ -121,7 +122,7 @@ pub(super) fn rank_operations(
 
     // A new key or rule must not hide among many removals or admissions.
     let is_cut = ranked.len() > REVIEW_PARTS_MAX;
-    ranked.sort_by_cached_key(|(kind, found)| match found {
+    ranked.sort_compact_by_cached_key(|(kind, found)| match found {
         KnownOperation::Entry(entry) => {
             (*kind, false, Some(entry.owner.wire().get(1..).unwrap_or_default()))
         }

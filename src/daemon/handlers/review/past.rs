@@ -25,6 +25,7 @@ use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
     time::Timestamp,
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance,
@@ -206,7 +207,7 @@ impl LogTail {
             );
         }
 
-        all.sort_by_key(|(_, (sequence, ..))| *sequence);
+        all.sort_compact_by_key(|(_, (sequence, ..))| *sequence);
         let mut newest = BTreeMap::new();
         for (voter, cast) in all {
             newest.insert(voter, cast);
@@ -222,7 +223,7 @@ impl LogTail {
         let group = |meant: Choice| {
             let mut voters: Vec<_> =
                 cast().filter(|(_, (_, choice, _))| *choice == meant).collect();
-            voters.sort_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
+            voters.sort_compact_by_key(|(key, (sequence, ..))| (!viewers.contains(key), *sequence));
             let named = voters.iter().take(REVIEW_PEOPLE_MAX).map(|(key, (.., ballot))| Voter {
                 reason: reason_without_citation(ballot),
                 ..Voter::new(**key)
@@ -381,7 +382,7 @@ fn find_voted_proposal_ids(page: &Governance, tail: &LogTail, keys: &[PublicKey]
         }
     }
     let mut ids: Vec<(Id, u64)> = newest.into_iter().collect();
-    ids.sort_unstable_by_key(|(id, sequence)| (Reverse(*sequence), *id));
+    ids.sort_compact_by_key(|(id, sequence)| (Reverse(*sequence), *id));
     ids.into_iter().map(|(id, _)| id).collect()
 }
 

@@ -8,6 +8,7 @@ use djdns_api::{
     change::{EntryChange, VoterWarning},
     limits::{REVIEW_PARTS_MAX, REVIEW_PEOPLE_MAX},
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_governance::{Governance, Proposal, ballot::Choice};
 use djdns_page::{
     entry::RecordSets,
@@ -69,7 +70,7 @@ pub(super) fn find_dangling_references(
         }
     }
 
-    dead.sort();
+    dead.sort_compact();
     dead.truncate(REVIEW_PARTS_MAX);
     dead
 }

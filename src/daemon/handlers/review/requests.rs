@@ -6,6 +6,7 @@ use djdns_api::change::{ChangeTense, CitedRequests, EntryChange, RequestObjectio
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
+    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, Proposal,
@@ -57,7 +58,7 @@ impl InboxRequests {
         let mut rows =
             inbox::list_rows(node, &page.page().id(), true, node.timestamp()).unwrap_or_default();
         rows.retain(|row| !row.petition.has_joining_form());
-        rows.sort_by_cached_key(|row| row.petition.asking().created);
+        rows.sort_compact_by_cached_key(|row| row.petition.asking().created);
         let job = zone_sender::last_granted_author(page, &rows);
         let mut held = InboxRequests { objections, job, ..InboxRequests::default() };
         for request in request::group_petitions(rows, |row| &row.petition) {
@@ -203,7 +204,7 @@ impl ChangeDescriber<'_> {
                 tense,
             ));
         }
-        all.listed.sort_by_cached_key(|request| {
+        all.listed.sort_compact_by_cached_key(|request| {
             (request.from_owner != Some(false), request.names.first().cloned())
         });
         // A later request can take over an operation of the request that it replaces.
@@ -296,7 +297,7 @@ impl ChangeDescriber<'_> {
         let mut names: Vec<Owner> = changes.iter().map(name).collect();
         let link = self.sole_link_change(&shown);
         names.extend(link.iter().map(|link| link.owner.clone()));
-        names.sort_by_cached_key(|name| (name.label_count(), name.clone()));
+        names.sort_compact_by_cached_key(|name| (name.label_count(), name.clone()));
         names.dedup();
         // The page overrules the voter, as long as it has the owners from before the change.
         let owners = || names.iter().filter_map(|name| nearest_owner_key(self.page, name));

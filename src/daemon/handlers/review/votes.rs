@@ -8,7 +8,7 @@ use djdns_api::{
     review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
     undo::strip_undo_mark,
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     Cast, Governance, Proposal, State,
     ballot::Choice,
@@ -165,7 +165,7 @@ fn list_missing_voters(page: &Governance, proposal: &Proposal) -> Vec<PublicKey>
     }
     let mut missing: Vec<(&PublicKey, u32)> =
         roster.iter().filter(|(key, _)| proposal.vote_by(key).is_none()).collect();
-    missing.sort_by_key(|(_, power)| Reverse(*power));
+    missing.sort_compact_by_key(|(_, power)| Reverse(*power));
     missing.into_iter().map(|(key, _)| *key).collect()
 }
 

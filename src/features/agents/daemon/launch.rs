@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_config::secret_paths::known_secret_paths;
 use djdns_daemon::live_config::LiveConfig;
 use djdns_node::Node;
@@ -107,7 +107,7 @@ impl TaskLauncher {
         let mut known = known_secret_paths(node.data_dir());
         known.extend(key_dirs);
         known.extend(self.config.secret_files().iter().flat_map(path::absolute));
-        known.sort();
+        known.sort_compact();
         known.dedup();
         let mut hidden = secrets::find_symlinks(&known);
         for folder in permitted {

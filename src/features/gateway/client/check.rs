@@ -6,6 +6,7 @@ use std::{
 };
 
 use djdns_api::features::services::{url::UrlHost, visit::ServiceFault};
+use djdns_base::util::sort::CompactSort;
 use djdns_beacon::scope::is_global;
 use djdns_client::{Client, ClientError, Result};
 use djdns_config::gateway::public::PublicSettings;
@@ -99,7 +100,7 @@ fn check_dns(settings: &PublicSettings) -> SetupCheckResult {
     let resolve = |host: &str| {
         let found = (format!("{host}."), 0).to_socket_addrs().into_iter().flatten();
         let mut addresses: Vec<IpAddr> = found.map(|address| address.ip()).collect();
-        addresses.sort_unstable();
+        addresses.sort_compact();
         addresses.dedup();
         addresses
     };

@@ -2,6 +2,7 @@
 //!
 //! Behind a reverse proxy some cookies may be missed. An open tab can also set them again, and a service then receives them.
 
+use djdns_base::util::sort::CompactSort;
 use djdns_http::proxy::is_proxied;
 use hyper::{
     HeaderMap, Request,
@@ -66,7 +67,7 @@ fn cookie_names(headers: &HeaderMap) -> Vec<&str> {
 
     let mut names: Vec<&str> = pairs.map(|(name, _)| name.trim_ascii()).collect();
     names.retain(|name| !name.starts_with("__Host-"));
-    names.sort_unstable();
+    names.sort_compact();
     names
 }
 

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{Client, ClientError, Result};
 
 use super::{
@@ -38,7 +39,7 @@ pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec
     for (path, why) in &passed_over {
         client.warn(format!("{} is left out: {why}. To add it, give its path", path.display()));
     }
-    left_out.sort();
+    left_out.sort_compact();
     for (n, (path, why)) in left_out.iter().enumerate() {
         let is_last = n + 1 == left_out.len();
         let remedy =

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_client::Client;
 use djdns_page::rdata::Track;
 
@@ -139,7 +139,7 @@ pub(crate) fn group_into_albums(
         }
         found.groups.extend(grouping::group_into_albums(files));
     }
-    found.groups.sort_by_cached_key(|files| {
+    found.groups.sort_compact_by_cached_key(|files| {
         files.first().map(|file| (file.details.album_artist.clone(), file.track.album.clone()))
     });
     found
@@ -166,7 +166,7 @@ impl AlbumFolder {
             }
         }
         if others.len() <= MUSIC_FOLDER_FILES_MAX {
-            others.sort_by(|a, b| a.0.cmp(&b.0));
+            others.sort_compact_by(|a, b| a.0.cmp(&b.0));
             let read = |(path, location): (PathBuf, FolderLocation)| {
                 Some((files::read_quietly(&path)?, location, false))
             };

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_client::{
     Client, ClientError, Result,
     pages::export,
@@ -127,7 +127,7 @@ impl ProjectedPage {
             }
             changes.albums.extend((!changed.is_empty()).then_some(changed));
         }
-        changes.albums.sort_by_cached_key(Vec::len);
+        changes.albums.sort_compact_by_cached_key(Vec::len);
         changes
     }
 
@@ -170,7 +170,7 @@ impl ProjectedPage {
 
         sets.retain(|set| !set.rtype.is_music());
         sets.extend(music(&entry.after));
-        sets.sort_by_key(|set| set.rtype);
+        sets.sort_compact_by_key(|set| set.rtype);
         Ok(())
     }
 }

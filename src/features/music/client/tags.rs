@@ -26,6 +26,7 @@ use std::{
 };
 
 use djdns_api::text::plain_text::is_bidi_control;
+use djdns_base::util::sort::CompactSort;
 use lofty::{
     config::{ParseOptions, ParsingMode},
     file::{AudioFile, FileType, TaggedFile, TaggedFileExt},
@@ -165,7 +166,7 @@ fn parse_tags_with_options(
 /// The tags of a file, the format's own tag first. ID3v1 is last, because it cuts texts at 30 bytes.
 fn tags_by_priority(file: &TaggedFile) -> Vec<&Tag> {
     let mut tags: Vec<&Tag> = file.tags().iter().collect();
-    tags.sort_by_cached_key(|tag| {
+    tags.sort_compact_by_cached_key(|tag| {
         (tag.tag_type() != file.primary_tag_type(), tag.tag_type() == TagType::Id3v1)
     });
     tags
@@ -216,7 +217,7 @@ pub(crate) fn read_folder_cover(folder: &Path, warn: &dyn Fn(String)) -> Option<
     };
     let files = folder.read_dir().ok()?.flatten().map(|entry| entry.path());
     let mut pictures: Vec<_> = files.filter_map(|path| Some((rank(&path)?, path))).collect();
-    pictures.sort();
+    pictures.sort_compact();
     pictures.into_iter().find_map(|(_, path)| {
         let mut bytes = Vec::new();
         let most = CONTENT_PICTURE_BYTES_MAX as u64 + 1;

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{ClientError, Result};
 
 use super::tags::{self, AudioFileError};
@@ -67,7 +68,7 @@ impl MusicFileScan {
     fn scan_folder(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
         let entries = folder.read_dir()?.map(|entry| Ok(entry?.path()));
         let mut paths = entries.collect::<io::Result<Vec<_>>>()?;
-        paths.sort();
+        paths.sort_compact();
         for path in paths {
             if let Some(why) = self.scan_entry(&path, depth) {
                 self.left_out.push((path, why));

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use djdns_base::{id::Id, key::RawKey};
+use djdns_base::{id::Id, key::RawKey, util::sort::CompactSort};
 use djdns_daemon::{handlers::Api, limits::CONTROL_PART_BYTES};
 use djdns_governance::{
     Governance, Proposal, State,
@@ -123,7 +123,7 @@ fn follow_proposal_chain(
     user: &RawKey,
 ) -> Option<ProposedEntry> {
     let is_own = |proposal: &Proposal| proposal.statement().author().raw() == *user;
-    open.sort_by_cached_key(|proposal| (!is_own(proposal), proposal.statement().id()));
+    open.sort_compact_by_cached_key(|proposal| (!is_own(proposal), proposal.statement().id()));
     let mut last = page.version(&Register::Entry(owner.clone()));
     let mut by_user = Vec::new();
     let mut by_others = Vec::new();

@@ -11,7 +11,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use djdns_base::{id::Id, util::folding::fold};
+use djdns_base::{
+    id::Id,
+    util::{folding::fold, sort::CompactSort},
+};
 use djdns_page::rdata::Track;
 
 use crate::{
@@ -331,7 +334,7 @@ fn count_tracks_per_disc(
     let mut discs: BTreeMap<(u32, u32), Vec<u32>> = BTreeMap::new();
     places.for_each(|place| discs.entry((place.disc, place.side)).or_default().push(place.number));
     let length = |(disc, mut numbers): ((u32, u32), Vec<u32>)| {
-        numbers.sort_unstable();
+        numbers.sort_compact();
         numbers.iter().copied().eq(1..=numbers.len() as u32).then_some((disc, numbers.len()))
     };
     discs.into_iter().filter_map(length).collect()

@@ -17,7 +17,7 @@ use djdns_api::features::services::{
     url::{ServiceUrl, UrlHost},
     visit::ServiceFault,
 };
-use djdns_base::util::{mutex::lock, octets};
+use djdns_base::util::{mutex::lock, octets, sort::CompactSort};
 use djdns_dns::{Answer, OutsideQuery, Source, View, query_name::QueryName};
 use djdns_http::upload_socket::ResetOnDropSocket;
 use djdns_node::Node;
@@ -157,7 +157,7 @@ impl ShareConnector {
         if gateway.is_some_and(|gateway| permitted.contains(&gateway)) {
             return Err(ServiceFault::OwnPort(url.port));
         }
-        permitted.sort_by_key(IpAddr::is_ipv6);
+        permitted.sort_compact_by_key(IpAddr::is_ipv6);
         permitted.truncate(SERVICE_ADDRESSES_MAX);
         Ok(permitted.into_iter().map(|address| SocketAddr::new(address, url.port)).collect())
     }

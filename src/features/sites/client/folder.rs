@@ -13,7 +13,7 @@ use std::{
 use djdns_api::features::sites::{
     PathRefusal, SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX,
 };
-use djdns_base::util::plural::format_exact_byte_size;
+use djdns_base::util::{plural::format_exact_byte_size, sort::CompactSort};
 use djdns_client::{ClientError, Result};
 use djdns_config::secret_paths::is_data_dir;
 use djdns_console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX};
@@ -72,8 +72,8 @@ impl SiteFolder {
         while let Some(prefix) = prefixes.pop() {
             folder.scan_subfolder(&prefix, &mut prefixes)?;
         }
-        folder.files.sort_by(|left, other| left.path.cmp(&other.path));
-        folder.left_out.sort();
+        folder.files.sort_compact_by(|left, other| left.path.cmp(&other.path));
+        folder.left_out.sort_compact();
         if folder.files.is_empty() {
             let has_left_out = !folder.left_out.is_empty();
             return Err(SiteActionError::EmptyFolder { folder: folder.dir, has_left_out }.into());

@@ -15,7 +15,7 @@ use djdns_api::{
 };
 use djdns_base::{
     id::Id,
-    util::{backoff::Backoff, mutex::lock},
+    util::{backoff::Backoff, mutex::lock, sort::CompactSort},
 };
 use djdns_content::scheduler::Urgency;
 use djdns_os::{
@@ -196,7 +196,9 @@ async fn fetch_version(sites: &SiteManager, record: SiteRecord) -> Result<(), Si
         let all = [&first].into_iter().chain(manifest.parts());
         let mut missing: Vec<SitePart> = all.filter(|part| !store.has(part)).copied().collect();
         // Each host has its own order, so that the hosts get different parts from the author, and exchange them.
-        missing.sort_by_cached_key(|part| Id::hash(&[&node.key().raw().0, part.root.as_bytes()]));
+        missing.sort_compact_by_cached_key(|part| {
+            Id::hash(&[&node.key().raw().0, part.root.as_bytes()])
+        });
         missing
     });
     let missing = missing.await.map_err(|_| SiteError::shutting_down())?;

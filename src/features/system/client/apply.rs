@@ -3,6 +3,7 @@
 //! The order: write and sync the record of old files, change the files, run the commands, mark the
 //! record as done. Undoing follows the same order, and removes the record last.
 
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{ClientError, Result};
 
 use super::{
@@ -82,7 +83,7 @@ pub(crate) fn plan_enable(
         });
     }
     // The innermost directories first, since they are removed in this order.
-    record.directories.sort_by_key(|directory| std::cmp::Reverse(directory.len()));
+    record.directories.sort_compact_by_key(|directory| std::cmp::Reverse(directory.len()));
     Ok((record, plan))
 }
 

@@ -12,6 +12,7 @@ use std::{
 
 use data_encoding::BASE64;
 use djdns_api::limits::TEXT_FILE_BYTES_MAX;
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{ClientError, Result};
 use djdns_config::{file, system_dns};
 use djdns_os::{file_system, permissions, platform::Platform};
@@ -179,7 +180,7 @@ impl FilesystemRoot {
         let entries = fs::read_dir(self.real_path(path)).into_iter().flatten().flatten();
         let mut names: Vec<_> =
             entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-        names.sort();
+        names.sort_compact();
         names
     }
 

@@ -5,6 +5,7 @@
 //!
 //! A new file begins with a copy of the distribution's policies. If the administrator has set one of the preferences, that value wins.
 
+use djdns_base::util::sort::CompactSort;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -116,7 +117,7 @@ impl FirefoxPolicyLayer {
         let is_changed = !root.read(FIREFOX_POLICIES)?.has_same_content(&next.after);
         if is_changed {
             next.directories.extend(root.missing_parent_dirs(FIREFOX_POLICIES));
-            next.directories.sort();
+            next.directories.sort_compact();
             next.directories.dedup();
 
             // After an interruption the file may have the old entries or the new entries.
@@ -137,7 +138,7 @@ impl FirefoxPolicyLayer {
             |domain: &&String| is_valid_suffix(domain) && domain.rsplit('.').next() != Some("arpa");
         let mut domains: Vec<String> = domains.iter().filter(is_typed).cloned().collect();
         domains.push(COMMON_SUFFIX.to_owned());
-        domains.sort();
+        domains.sort_compact();
         domains.dedup();
 
         Ok(self.for_base_file(root, self.file_without_entries(root)?, domains))

@@ -12,6 +12,7 @@
 
 use std::{net::Ipv4Addr, path::Path};
 
+use djdns_base::util::sort::CompactSort;
 use zeroize::Zeroizing;
 
 pub(crate) mod daemon;
@@ -220,7 +221,7 @@ pub fn system_https_candidates(client: &Client, options: &SystemOptions) -> Vec<
     };
     let mut labels: Vec<String> = domains.iter().map(|domain| top_label(domain)).collect();
     labels.retain(|label| check_label(label).is_ok() && !enabled.contains(label));
-    labels.sort();
+    labels.sort_compact();
     labels.dedup();
     labels.iter().filter_map(|label| Name::parse(label).ok()).collect()
 }
@@ -303,7 +304,7 @@ pub(super) fn build_desired_https(
     if authorities.len() > HTTPS_LABELS_MAX {
         return Err(SystemError::TooManyLabels { max: HTTPS_LABELS_MAX }.into());
     }
-    authorities.sort_by(|a, b| a.label.cmp(&b.label));
+    authorities.sort_compact_by(|a, b| a.label.cmp(&b.label));
 
     // Only Linux keeps a server on all addresses and the gateway from sharing a port.
     let is_linux = root.platform() == Platform::Linux;

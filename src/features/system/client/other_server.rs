@@ -17,6 +17,7 @@ use std::{
 use djdns_api::features::system::other_server::{
     ForwarderSettings, OtherServerProblem, ServerProgram,
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE};
 use djdns_os::{clock, interfaces, port_owner, systemd};
 
@@ -67,7 +68,7 @@ impl<'a> ForwardingTarget<'a> {
             is_valid_suffix(domain) && is_routable(domain, allowed) && !is_reverse(domain)
         });
         domains.retain(|domain| domain != COMMON_SUFFIX);
-        domains.sort();
+        domains.sort_compact();
         domains.dedup();
 
         ForwardingTarget { data_dir, address, listeners: daemon_dns_addresses(data_dir), domains }

@@ -16,6 +16,7 @@ use djdns_api::{
     control::{calls, greeting::Greeting},
     status::NodeStatus,
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{
     Client, ClientError, Result,
     location::NodeLocation,
@@ -84,7 +85,7 @@ impl RunningDaemon {
                 break;
             }
         }
-        domains.sort();
+        domains.sort_compact();
         domains.dedup();
         Ok(domains)
     }

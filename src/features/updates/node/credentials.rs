@@ -10,7 +10,11 @@ use std::{
 
 use arc_swap::ArcSwapOption;
 use djdns_api::{failure::Failure, grants::StoredAccess};
-use djdns_base::{id::Id, limits::NOTE_BYTES_MAX, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    limits::NOTE_BYTES_MAX,
+    util::{mutex::lock, sort::CompactSort},
+};
 use djdns_node::{Node, hooks::AccessFile, name_keys::NameKey, sentence};
 use djdns_page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType};
 use djdns_store::{
@@ -95,7 +99,7 @@ pub(crate) fn create_credential(
     name: Name,
     mut types: Vec<RecordType>,
 ) -> Result<Arc<Credential>, Failure> {
-    types.sort();
+    types.sort_compact();
     types.dedup();
     let is_fixed = |rtype: &&RecordType| {
         !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)

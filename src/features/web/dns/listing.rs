@@ -1,5 +1,6 @@
 //! Lists the web names of the stored pages.
 
+use djdns_base::util::sort::CompactSort;
 use djdns_dns::{View, packed_name::PackedName, query_name::QueryName, view::PageView};
 use djdns_page::record::RecordType;
 
@@ -21,7 +22,7 @@ pub fn list_web_names(view: &View) -> Vec<WebName> {
 /// [`list_web_names`] for some of the pages.
 pub fn list_web_names_in_pages(view: &View, mut pages: Vec<&PageView>) -> Vec<WebName> {
     // Small pages come first, so that a large page cannot use up the limits for them.
-    pages.sort_by_cached_key(|page| (page.name_count(), page.meta().id));
+    pages.sort_compact_by_cached_key(|page| (page.name_count(), page.meta().id));
     let nodes = pages.into_iter().flat_map(|page| page.nodes().map(move |node| (page, node)));
     let mut names = Vec::new();
     let candidates = nodes.take(WEB_NAMES_SEARCHED_MAX).filter_map(|(page, node)| {
@@ -33,7 +34,7 @@ pub fn list_web_names_in_pages(view: &View, mut pages: Vec<&PageView>) -> Vec<We
             _ => {}
         }
     }
-    names.sort_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
+    names.sort_compact_by(|a, b| a.name.labels().rev().cmp(b.name.labels().rev()));
     names.dedup_by(|a, b| a.name == b.name);
     names
 }

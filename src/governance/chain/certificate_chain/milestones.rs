@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeSet, ops::Range, sync::Arc};
 
-use djdns_base::{key::RawKey, limits::MIB};
+use djdns_base::{key::RawKey, limits::MIB, util::sort::CompactSort};
 use djdns_page::{
     Page, Roll, Seat,
     codec::fields::{FieldReader, FieldWriter},
@@ -336,7 +336,7 @@ impl Milestones {
     /// The recalled and the kept milestones, oldest first.
     fn all(&self) -> Vec<&Milestone> {
         let mut all: Vec<&Milestone> = self.recalled.iter().map(Arc::as_ref).collect();
-        all.sort_by_key(|milestone| milestone.seal.height);
+        all.sort_compact_by_key(|milestone| milestone.seal.height);
         all.extend(self.kept.iter().map(Arc::as_ref));
         all
     }

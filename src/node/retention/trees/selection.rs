@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use djdns_api::limits::TREE_LINKS_MAX;
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_dns::MissingPage;
 
 use crate::limits::TREE_PAGES_MAX;
@@ -85,7 +85,7 @@ fn order_pages_by_priority(
         }
     }
 
-    pages.sort_by_key(|(used, _, page)| (*used, page.link.page));
+    pages.sort_compact_by_key(|(used, _, page)| (*used, page.link.page));
     pages.into_iter().map(|(_, parent, page)| (parent, page)).collect()
 }
 

@@ -6,7 +6,7 @@ use djdns_api::{
     people::{BatchOutcomeCounts, ProposalSetback},
     report::effect::fingerprint,
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     agenda::is_in_effect,
     ballot::Choice,
@@ -80,7 +80,7 @@ impl ProposalHistory<'_> {
                     .all(|id| ids.contains(id) || is_in_effect(page, id))
         });
 
-        batches.sort_by_cached_key(|batch| {
+        batches.sort_compact_by_cached_key(|batch| {
             let missed =
                 rows.iter().filter(|row| !row.is_settled && !contains_operation(batch, &row.id));
             (page.is_batch_replaced(batch), missed.count())

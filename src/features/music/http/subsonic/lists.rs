@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, ops::RangeInclusive};
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 
 use super::{
     call::SubsonicCall,
@@ -75,7 +75,7 @@ fn sorted_albums(
             let (years, is_reversed) = parse_year_range(query)?;
             let mut albums: Vec<usize> =
                 all.filter(|at| years.contains(&album_year(call, *at))).collect();
-            albums.sort_by_cached_key(|at| album_year(call, *at));
+            albums.sort_compact_by_cached_key(|at| album_year(call, *at));
             if is_reversed {
                 albums.reverse();
             }
@@ -94,7 +94,7 @@ fn sorted_albums(
 fn rank_by_score(items: impl Iterator<Item = usize>, score: &dyn Fn(usize) -> u64) -> Vec<usize> {
     let mut scored: Vec<(Reverse<u64>, usize)> =
         items.map(|at| (Reverse(score(at)), at)).filter(|(score, _)| score.0 > 0).collect();
-    scored.sort_unstable();
+    scored.sort_compact();
     scored.into_iter().map(|(_, at)| at).collect()
 }
 
@@ -182,7 +182,7 @@ pub(super) fn get_similar_songs(
         LibraryItem::Song(at) => (index.songs[at].artists.clone(), vec![at]),
     };
     let mut genres: Vec<&String> = own.iter().flat_map(|at| &index.song(*at).genres).collect();
-    genres.sort_unstable();
+    genres.sort_compact();
     genres.dedup();
     let by_genre = genres.iter().filter_map(|name| index.find_genre(name)).flat_map(|g| &g.songs);
     let by_artist = artists.iter().flat_map(|at| &index.artists[*at].songs);

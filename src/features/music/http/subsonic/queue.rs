@@ -1,6 +1,6 @@
 //! The calls for the play queue and bookmarks, with which listening resumes on another device.
 
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 
 use super::{
     auth::USER,
@@ -85,7 +85,7 @@ pub(super) fn get_bookmarks(call: &SubsonicCall<'_>, out: &mut SubsonicWriter) -
     let all = resume.bookmarks.iter();
     let mut listed: Vec<(usize, &Bookmark)> =
         all.filter_map(|(id, bookmark)| Some((call.index.find_song(id)?, bookmark))).collect();
-    listed.sort_unstable_by_key(|(song, _)| *song);
+    listed.sort_compact_by_key(|(song, _)| *song);
     out.write_object("bookmarks", |out| {
         out.write_list("bookmark", listed, |out, (song, bookmark)| {
             out.write_long("position", bookmark.position).write_text("username", USER);

@@ -1,6 +1,6 @@
 //! The calls that search. An empty query finds everything, which is how players copy the library.
 
-use djdns_base::util::folding::fold;
+use djdns_base::util::{folding::fold, sort::CompactSort};
 
 use super::{
     call::SubsonicCall,
@@ -34,7 +34,7 @@ pub(super) fn search_library(
             return (offset..count).take(size).collect();
         }
         let mut found: Vec<_> = (0..count).filter_map(|at| Some((rank(at)?, at))).collect();
-        found.sort_unstable();
+        found.sort_compact();
         found.into_iter().skip(offset).take(size).map(|(_, at)| at).collect::<Vec<usize>>()
     };
     let by_name = &index.artists_by_name;

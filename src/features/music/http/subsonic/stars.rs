@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use djdns_base::{id::Id, time::Timestamp};
+use djdns_base::{id::Id, time::Timestamp, util::sort::CompactSort};
 
 use super::{
     auth::USER,
@@ -26,7 +26,7 @@ pub(super) fn starred_items(call: &SubsonicCall<'_>) -> Result<StarredItems, Sub
     let listed =
         stars.0.iter().filter_map(|(id, mark)| Some((mark.starred?, call.index.find(id)?)));
     let mut listed: Vec<(Timestamp, LibraryItem)> = listed.collect();
-    listed.sort_unstable_by_key(|(time, item)| (Reverse(*time), *item));
+    listed.sort_compact_by_key(|(time, item)| (Reverse(*time), *item));
     let mut starred = StarredItems::default();
     for (_, item) in listed {
         match item {

@@ -1,5 +1,6 @@
 //! The entries of Firefox's policies that make page names work, as changes of JSON. Reads and writes nothing.
 
+use djdns_base::util::sort::CompactSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -81,7 +82,7 @@ impl AddedPolicyEntries {
     pub(crate) fn union(&self, other: &AddedPolicyEntries) -> AddedPolicyEntries {
         let both = |first: &[String], second: &[String]| {
             let mut all = [first, second].concat();
-            all.sort();
+            all.sort_compact();
             all.dedup();
             all
         };

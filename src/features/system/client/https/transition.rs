@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{ClientError, Result};
 use djdns_gateway::daemon::https::settings::{HttpsSettings, SETTINGS_FILE, key_file};
 use serde::{Deserialize, Serialize};
@@ -168,7 +169,7 @@ impl HttpsPlanner<'_> {
         let mut directories = held.map_or(Vec::new(), |held| held.directories.clone());
         directories.extend(kept.iter().flat_map(|path| root.missing_parent_dirs(path)));
         directories.retain(|directory| directory != RECORD_DIR);
-        directories.sort_by(|a, b| (b.len(), b).cmp(&(a.len(), a)));
+        directories.sort_compact_by(|a, b| (b.len(), b).cmp(&(a.len(), a)));
         directories.dedup();
         let stop = self.plan_commands(&settings, &changes, &kept, &mut plan);
         let is_needed = !(plan.files.is_empty() && plan.commands.is_empty() && stop.is_empty())

@@ -5,6 +5,7 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::util::sort::CompactSort;
 use djdns_os::platform::Platform;
 use djdns_page::{icann, name::Name, outside_use::RESERVED_TLDS, reverse_name};
 
@@ -60,7 +61,7 @@ impl DesiredRoutes {
         if !is_usable_server_address(platform, list.address) {
             return routes;
         }
-        suffixes.sort();
+        suffixes.sort_compact();
         suffixes.dedup();
         let mut routed = Vec::new();
         for suffix in suffixes {
@@ -103,7 +104,7 @@ impl DnsRouteTable {
     pub(crate) fn suffixes(&self) -> Vec<String> {
         let namespaces = self.own.iter().flat_map(|rule| &rule.namespaces);
         let mut suffixes: Vec<String> = namespaces.map(|name| namespace_to_suffix(name)).collect();
-        suffixes.sort();
+        suffixes.sort_compact();
         suffixes.dedup();
         suffixes
     }

@@ -11,6 +11,7 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use djdns_api::text::shell_word::shell_quote;
+use djdns_base::util::sort::CompactSort;
 use djdns_client::{ClientError, Result};
 use djdns_os::file_system;
 use sha2::{Digest, Sha256};
@@ -141,7 +142,7 @@ fn build_script(root: &FilesystemRoot, record: &ChangeRecord) -> String {
 
     // resolv.conf comes first, because the copy of its old servers goes too.
     let mut changes: Vec<&RecordedFileChange> = record.changes.iter().collect();
-    changes.sort_by_key(|change| change.path != RESOLV_CONF);
+    changes.sort_compact_by_key(|change| change.path != RESOLV_CONF);
     for change in changes {
         lines.push(format_undo_line(
             change,

@@ -8,6 +8,7 @@ use djdns_api::{
     features::system::BlockedContainerNetwork, files::SERVICE_CHANGES_FILE,
     limits::TEXT_FILE_BYTES_MAX,
 };
+use djdns_base::util::sort::CompactSort;
 use djdns_client::Result;
 use djdns_config::file;
 use djdns_os::{platform::Platform, systemd::USER_SERVICE};
@@ -135,7 +136,7 @@ impl ServiceRecord {
         let listed = listed.filter(|suffix| is_routable(suffix, &self.domains));
 
         let mut domains: Vec<String> = listed.chain(&self.domains).cloned().collect();
-        domains.sort();
+        domains.sort_compact();
         domains.dedup();
         if domains.is_empty() {
             // Without any domain, the plan would turn off the validation of systemd-resolved.

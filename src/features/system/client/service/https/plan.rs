@@ -5,6 +5,7 @@
 
 use std::net::Ipv4Addr;
 
+use djdns_base::util::sort::CompactSort;
 use djdns_gateway::daemon::https::{
     authority::LabelAuthority,
     settings::{DIR_NAME, HttpsSettings, SETTINGS_NAME},
@@ -141,7 +142,7 @@ impl CurrentHttpsState {
         let of_settings = self.authorities().iter().map(|authority| authority.label.as_str());
         let mut removed: Vec<String> = of_files.chain(of_settings).map(str::to_owned).collect();
         removed.retain(|label| kept.as_ref().is_none_or(|kept| !kept.labels().contains(label)));
-        removed.sort();
+        removed.sort_compact();
         removed.dedup();
         (kept, removed)
     }
