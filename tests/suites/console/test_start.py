@@ -16,6 +16,10 @@ JOIN_CANCEL_JOIN = """
 """
 
 
+def trusts(home, page):
+    return page in [anchor["page_id"] for anchor in home.json("status", check=False)["anchors"]]
+
+
 class Start(lab.Test):
     @classmethod
     def setUpClass(cls):
@@ -81,10 +85,10 @@ class Start(lab.Test):
         self.check(ben, "searching")
         ben.click("Cancel")
         ben.sees("You cancelled the request", "Welcome to djdns")
-        lab.wait_for(lambda: len(ben.home.json("status", check=False)["anchors"]) == 1, "the end of the trust")
+        lab.wait_for(lambda: not trusts(ben.home, page), "the end of the trust")
         self.join("ben")
         ben.js(JOIN_CANCEL_JOIN, page)
-        lab.wait_for(lambda: len(ben.home.json("status", check=False)["anchors"]) == 2, "the trust after a repeated request")
+        lab.wait_for(lambda: trusts(ben.home, page), "the trust after a repeated request")
         ben.click("Join", selector="button")
         ben.click("Home")
         ben.sees("You asked to join", "Looking for your friend's machine")
