@@ -114,7 +114,8 @@ class Lists(judge.Test):
 
     def compare(self, file, expected, code, messages, djdns):
         lines = judge.named_lines(messages) if code == 1 else set()
-        if code == 1 and not (lines and file.is_hard):
+        # A list of only blocked names is refused as empty. Its answers are still compared.
+        if code == 1 and not (lines and file.is_hard) and "has no records of" not in messages:
             return "the import exits with 1, although it may leave nothing out, or names no line"
         self.counts["files with a named line" if code else "files imported whole"] += 1
         named = {name.removeprefix("*.") for number in lines for name in file.lines[number - 1][1]}
