@@ -68,7 +68,9 @@ def serve(folder, *command, is_ready=lambda: True):
     """Runs a server in a folder, and gives a socket for it. That is None if the server refuses its files."""
 
     def responds():
-        with contextlib.suppress(ConnectionRefusedError), connect(JUDGE_PORT) as client:
+        # A server that is still starting can lose a probe.
+        with contextlib.suppress(ConnectionRefusedError, TimeoutError), connect(JUDGE_PORT) as client:
+            client.settimeout(1)
             return is_ready() and ask(client, dns.name.from_text("localhost"), "A")
 
     with open(folder / "log", "w") as log, subprocess.Popen(command, cwd=folder, stdout=log, stderr=log) as server:
