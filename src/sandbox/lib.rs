@@ -6,10 +6,6 @@
 //! [`ConfinementGap`](djdns_diagnostics::confinement::ConfinementGap).
 
 #![warn(clippy::unwrap_used, unreachable_pub)]
-#![cfg_attr(
-    any(not(target_os = "linux"), feature = "portable"),
-    expect(dead_code, reason = "only Linux reads the rules and reports an ending")
-)]
 
 use std::path::{Path, PathBuf};
 
