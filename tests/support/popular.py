@@ -1,7 +1,6 @@
 """A page with a few hosts and many readers, who all run with the default settings. It builds on lab.py."""
 
 import concurrent.futures
-import contextlib
 import pathlib
 import socket
 import struct
@@ -18,31 +17,6 @@ AUTHENTIC_DATA = 0x20
 def each(job, items, at_once=6):
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         return list(pool.map(job, items))
-
-
-class ProcessorShare:
-    """Measures which part of the machine's processor time is left to this lab, used or idle, from now on.
-
-    A crowd keeps all processors busy, so its times grow with the load of other programs. On a quiet machine the share is 1.
-    """
-
-    def __init__(self):
-        self.began = self.ticks()
-
-    @staticmethod
-    def ticks():
-        """The clock ticks that were left to the lab, and all ticks. See proc_stat(5) and proc_pid_stat(5)."""
-        user, nice, system, idle, iowait, *others = map(int, pathlib.Path("/proc/stat").read_text().split()[1:9])
-        used = 0
-        # This /proc has only the lab's processes. The time of one that has ended counts at its parent.
-        for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
-            with contextlib.suppress(OSError):
-                used += sum(map(int, stat.read_text().rpartition(")")[2].split()[11:15]))
-        return used + idle + iowait, user + nice + system + idle + iowait + sum(others)
-
-    def so_far(self):
-        left, total = (now - before for now, before in zip(self.ticks(), self.began, strict=True))
-        return min(1, left / total) if total else 1
 
 
 class Node(lab.Home):

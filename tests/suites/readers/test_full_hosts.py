@@ -3,7 +3,7 @@
 import time
 
 import lab
-from popular import PAGE, Crowd, Node, ProcessorShare, each
+from popular import PAGE, Crowd, Node, each
 
 PLACES = 4
 LINKED = ["alpha", "beta"]
@@ -31,31 +31,25 @@ class FullHosts(lab.Test):
     def readers_at(self, host):
         return sum(not peer["outbound"] for peer in host.peers()["peers"])
 
-    def assert_prompt(self, what, measure):
-        """`measure` returns the seconds of each reader. The time in which other programs had the processors does not count."""
-        processors = ProcessorShare()
-        slowest = max(measure())
-        share = processors.so_far()
-        print(f"{what}: the slowest reader took {slowest:.1f} s, with {share:.0%} of the processors")
-        self.assertLess(slowest * share, 5)
-
     def test_the_readers_move_on_to_other_readers(self):
         lab.wait_for(lambda: all(self.readers_at(host) <= PLACES for host in self.hosts), "the end of the visits", 120)
 
     def test_members_seal_and_every_reader_gets_the_change(self):
-        self.assert_prompt("the seal", lambda: self.crowd.seal("192.0.2.2"))
+        self.assertLess(max(self.crowd.seal("192.0.2.2")), 5)
 
     def resolve_everywhere(self, name, at_once):
         def resolve(reader):
             started = time.monotonic()
             # A stub resolver repeats a failed query.
-            while not (address := reader.resolve(f"www.{name}.{PAGE}")[0]) and time.monotonic() < started + lab.PATIENCE:
+            while not (address := reader.resolve(f"www.{name}.{PAGE}")[0]) and time.monotonic() < started + 20:
                 time.sleep(0.2)
             self.assertEqual(address, "192.0.2.7", reader.name)
             return time.monotonic() - started
 
         # The readers without a place come first, so that no other reader has the page.
-        self.assert_prompt(f"{at_once} at once", lambda: each(resolve, reversed(self.crowd.readers), at_once))
+        slowest = max(each(resolve, reversed(self.crowd.readers), at_once))
+        print(f"{at_once} at once, the slowest reader took {slowest:.1f} s")
+        self.assertLess(slowest, 5)
 
     def test_each_reader_resolves_a_cold_linked_name(self):
         self.resolve_everywhere("alpha", at_once=1)
