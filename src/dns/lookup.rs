@@ -273,7 +273,7 @@ impl<'v> LookupState<'v> {
         self.is_authentic = false;
         if self.passed.is_empty() {
             self.answer.authoritative = true;
-            self.answer.source = Source::Override;
+            self.answer.source = Source::Local;
             self.stale = None;
         }
         let part =

@@ -12,8 +12,10 @@ pub enum Source {
     Page,
     /// Built-in answers for special names (RFC 6761), including `localhost.`.
     Special,
-    /// Overrides in the configuration, and the hosts file.
-    Override,
+    /// A local name of the configuration or of the hosts file.
+    Local,
+    /// The user or a list blocks the name, or a name behind its aliases.
+    Blocked,
     /// The cache of upstream answers.
     Cache,
     /// An upstream resolver.
@@ -26,11 +28,12 @@ pub enum Source {
 
 impl Source {
     /// All sources, in the order of their numbers.
-    pub const ALL: [Source; 8] = [
+    pub const ALL: [Source; 9] = [
         Source::Nowhere,
         Source::Page,
         Source::Special,
-        Source::Override,
+        Source::Local,
+        Source::Blocked,
         Source::Cache,
         Source::Forwarded,
         Source::Stale,
@@ -43,7 +46,8 @@ impl Source {
             Source::Nowhere => "none",
             Source::Page => "page",
             Source::Special => "special",
-            Source::Override => "override",
+            Source::Local => "override",
+            Source::Blocked => "blocked",
             Source::Cache => "cache",
             Source::Forwarded => "forwarded",
             Source::Stale => "stale",

@@ -110,7 +110,7 @@ impl<'r> From<&'r AnswerRecord> for RecordJson<'r> {
 impl<'r> From<&'r ForwardTrace> for ForwardingJson<'r> {
     fn from(ForwardTrace { origin, by }: &'r ForwardTrace) -> Self {
         let source = match origin {
-            AnswerOrigin::Override => Source::Override,
+            AnswerOrigin::Override => Source::Local,
             AnswerOrigin::Cache => Source::Cache,
             AnswerOrigin::Expired => Source::Stale,
             AnswerOrigin::Upstream => Source::Forwarded,

@@ -139,7 +139,7 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
     if let Some(reasons) = explain_upstream_answer(api, &answer, &path) {
         return NameExplanation { reasons, ..outside };
     }
-    if answer.source == Source::Override
+    if answer.source == Source::Local
         && let Some(entry) = view.local_overrides().find_entry(&outside.name)
     {
         let reasons = vec![AnswerReason::Extended(answer_source::describe_local_entry(

@@ -129,7 +129,7 @@ pub(super) fn to_response_code(rcode: Rcode) -> ResponseCode {
 fn is_fresh(answer: &Answer) -> bool {
     match answer.source {
         Source::Page => !answer.errors.iter().any(ExtendedError::is_stale),
-        source => [Source::Override, Source::Cache, Source::Forwarded].contains(&source),
+        source => [Source::Local, Source::Cache, Source::Forwarded].contains(&source),
     }
 }
 
@@ -151,7 +151,7 @@ pub(super) fn page_source(api: Api<'_>) -> Option<ServerPageFetcher<'_>> {
 fn report_forwarding(answer: &Answer) -> Option<ForwardTrace> {
     let origin = match answer.source {
         Source::Nowhere | Source::Page | Source::Special => return None,
-        Source::Override => AnswerOrigin::Override,
+        Source::Local => AnswerOrigin::Override,
         Source::Cache => AnswerOrigin::Cache,
         Source::Forwarded => AnswerOrigin::Upstream,
         Source::Stale => AnswerOrigin::Expired,

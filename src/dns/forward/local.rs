@@ -14,7 +14,7 @@ pub(crate) fn answer_from_overrides(
 ) -> Option<Answer<'static>> {
     let (rtype, rdata) = overrides.find_records(wanted.name.wire(), wanted.qtype)?;
     let answer = rdata.iter().map(|rdata| Part::made(None, rtype, OWN_NAME_TTL, rdata)).collect();
-    Some(Answer { answer, source: Source::Override, ..Answer::default() })
+    Some(Answer { answer, source: Source::Local, ..Answer::default() })
 }
 
 #[cfg(test)]

@@ -122,7 +122,7 @@ pub(super) fn lacks_ipv6(answer: &Answer<'_>) -> bool {
     let mut addresses = sets.flat_map(Part::iter).filter_map(|record| parse_ipv6(record.rdata));
 
     answer.rcode == Rcode::NOERROR
-        && answer.source != Source::Override
+        && answer.source != Source::Local
         && addresses.all(|address| address.to_ipv4_mapped().is_some())
 }
 
