@@ -4,8 +4,8 @@
 //! one lookup. A batch allocates its buffers once. Each answer reuses the address that the kernel wrote for
 //! the query. On `0.0.0.0` and `[::]` it also leaves from the address that was queried, as clients require.
 //!
-//! A busy client on this machine, such as a proxy, has several queries in one batch. Its answers of equal length pass the network stack
-//! as one packet, which the kernel divides at the client's socket (`UDP_SEGMENT` in udp(7)). Other devices may refuse such packets.
+//! A busy client on this machine, such as a proxy, has several queries in one batch. Three or more answers of equal length pass the network
+//! stack as one packet, which the kernel divides at the client's socket (`UDP_SEGMENT` in udp(7)). Other devices may refuse such packets.
 //!
 //! A single query finds the processor's caches cold, and each call into another part of the program then costs more than
 //! its work. So the loops use indices: builds without link-time optimisation do not inline nested `zip`s.
@@ -104,7 +104,9 @@ const QUERY_STRIDE: usize = DNS_UDP_QUERY_BYTES_MAX + 64;
 /// Answers that have waited, and are sent with one call (choice: more are rarely ready together).
 const DEFERRED_ANSWERS_PER_CALL: usize = 16;
 
-/// Answers in one packet (choice: within the kernel's 64 segments, and its 64 KiB).
+/// The fewest answers in one packet. tcpdump decodes only the first, and would hide one answer of each lookup for A and AAAA.
+const SEGMENTS_MIN: usize = 3;
+/// The most answers in one packet (choice: within the kernel's 64 segments, and its 64 KiB).
 const SEGMENTS_MAX: usize = 32;
 
 const ADDRESS_BYTES: libc::socklen_t = size_of::<RawSocketAddress>() as libc::socklen_t;
@@ -253,7 +255,7 @@ impl Batch {
         let mut end = first + 1;
         let head = &self.slots[first];
         // The place of the control message may be taken by the local address.
-        if end == self.received || !self.can_segment || head.control_len != 0 {
+        if first + SEGMENTS_MIN > self.received || !self.can_segment || head.control_len != 0 {
             return end;
         }
         let Some(client) = head.from.read(head.from_len).filter(|it| it.ip().is_loopback()) else {
@@ -267,7 +269,7 @@ impl Batch {
         {
             end += 1;
         }
-        end
+        if end - first < SEGMENTS_MIN { first + 1 } else { end }
     }
 }
 
@@ -421,4 +423,23 @@ fn message(
 fn attach_control_message(header: &mut libc::msghdr, control: &mut ControlMessage, len: u32) {
     header.msg_control = ptr::from_mut(control).cast();
     header.msg_controllen = len as _;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn answers_are_merged_from_three_on() {
+        let [server, client] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        let mut batch = Batch { can_segment: true, ..Batch::new() };
+        for (lengths, end) in [(&[40, 40][..], 1), (&[40, 40, 60], 1), (&[40, 40, 40], 3)] {
+            for _ in lengths {
+                client.send_to(b"q", server.local_addr().unwrap()).unwrap();
+            }
+            assert_eq!(batch.receive(&server, DNS_UDP_BATCH).unwrap(), lengths.len());
+            batch.split().zip(lengths).for_each(|(mut datagram, len)| datagram.answer(*len));
+            assert_eq!(batch.end_of_packet(0), end, "{lengths:?}");
+        }
+    }
 }
