@@ -17,6 +17,8 @@
 //! 9. A query that has probably reached a nearby upstream is not sent again from 1 s to 5 s, and no spare's denial ends it in that
 //!    time: see [`delivery`].
 //! 10. Time in which djdns has had no processor does not count against a server: see [`stalls`].
+//! 11. On a link that loses datagrams, the first sends follow each other after one pause each, whatever rules 2 and 3 say. They are no
+//!     more than rule 9 has ids for, and only come earlier.
 //!
 //! RFC 9520 section 3.1 allows three sends to one server. Delegated servers belong to strangers, and get no more. An upstream is the
 //! user's own choice, and three sends cannot both repair a loss within 50 ms and outlast a gap of several seconds.
@@ -31,7 +33,7 @@ use super::{
     pool::{Pool, UpstreamFailureKind},
     secure::Trouble,
 };
-use crate::{Rcode, limits::*, zone_resolver::AttemptBudget};
+use crate::{Rcode, limits::*, upstream::Transport, zone_resolver::AttemptBudget};
 
 pub(super) mod connections;
 mod delivery;
@@ -269,6 +271,17 @@ impl<'a> RetryState<'a> {
         // lengthen the pauses.
         let took = now.since(exchange.started_at);
         let delay = now.since(exchange.sent_at);
+
+        // Across the internet all sends have one id. A pause outlasts the recent answers, so a resend most likely follows a loss.
+        let upstream = &pool.servers()[server].upstream;
+        let has_one_id = upstream.transport == Transport::Plain && !upstream.is_plain_and_nearby();
+        let send = match send {
+            AnsweredSend::Unknown if has_one_id && exchange.sends > 1 => {
+                AnsweredSend::LaterDatagram
+            }
+            AnsweredSend::Unknown if has_one_id => AnsweredSend::FirstDatagram,
+            send => send,
+        };
         let health = pool.health_mut(server);
         health.on_answer(self.question.qtype(), send, now);
         health.end_pause_older_than(exchange.started_at);
@@ -576,9 +589,16 @@ impl<'a> RetryState<'a> {
                 continue;
             }
 
-            let server = *server;
+            // The pause has grown all the same, so the sends after the quick ones keep their distance.
+            let health = pool.health(*server);
+            let is_lossy = !is_delegated && health.is_losing_datagrams(now);
+            let is_quick = is_lossy && exchange.has_room_for_quick_sends(1, now);
+            if is_quick && exchange.has_room_for_quick_sends(2, now + health.first_retry_delay()) {
+                exchange.resend_at = exchange.resend_at.min(now + health.first_retry_delay());
+            }
+
             let is_owed = is_delegated || mem::take(&mut exchange.is_resend_owed);
-            if (is_owed || pool.health(server).may_resend(now)) && self.take_send_budget() {
+            if (is_owed || is_quick || health.may_resend(now)) && self.take_send_budget() {
                 self.resend_to_first_listed(pool, place, now);
                 return self.targets[place].resend(pool, now);
             }
@@ -658,6 +678,13 @@ impl<'a> RetryState<'a> {
 }
 
 impl ExchangeTimers {
+    /// Whether so many more sends up to this time leave an id each for a filter's last chance, and for the last early send.
+    fn has_room_for_quick_sends(&self, count: usize, until: Tick) -> bool {
+        let reserved = 1 + usize::from(self.last_chance_at != Tick::NEVER);
+        self.sends as usize + count + reserved <= QUERY_IDS_MAX
+            && until < self.started_at + LAST_EARLY_SEND_AFTER
+    }
+
     /// Puts off all resends until glibc would make its own.
     fn hold(&mut self) {
         self.hold_until(self.started_at + STUB_RESEND_AFTER);

@@ -74,6 +74,15 @@ impl ServerHealth {
         is_due && !self.refuses_resends(now)
     }
 
+    /// Whether a query without a response has probably lost a datagram, and has met neither a gap nor a full server.
+    pub(super) fn is_losing_datagrams(&self, now: Tick) -> bool {
+        let is_in_gap = self.unanswered_since.is_some_and(|since| now >= since + RETRY_PAUSE_MAX);
+        self.link.is_lossy(now)
+            && !is_in_gap
+            && self.open_queries() <= QUICK_RESEND_QUERIES_MAX
+            && !self.refuses_resends(now)
+    }
+
     pub(super) fn open_query(&self) -> OpenQuery {
         self.open_queries.clone()
     }

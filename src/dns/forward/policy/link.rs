@@ -10,6 +10,8 @@ use crate::limits::*;
 const WRONG_HOLD_CHANCE_MAX: f32 = 0.01;
 /// The weight of one answer in the share of losses (choice: a single loss changes no decision).
 const LOSS_WEIGHT: f32 = 1.0 / 16.0;
+/// The share of losses from which a link counts as lossy (choice: two recent losses reach it, and one does not).
+const LOSSY_SHARE_MIN: f32 = 1.25 * LOSS_WEIGHT;
 /// How long losses count (choice: longer than the pauses between the lookups for a web page).
 const LOSS_MEMORY: Duration = Duration::from_secs(10);
 
@@ -52,6 +54,10 @@ impl LinkQuality {
 
     fn recent_loss(&self, now: Tick) -> f32 {
         if is_within(self.lost_at, LOSS_MEMORY, now) { self.loss } else { 0.0 }
+    }
+
+    pub(super) fn is_lossy(&self, now: Tick) -> bool {
+        self.recent_loss(now) >= LOSSY_SHARE_MIN
     }
 
     /// Whether a ping is due. That counts as sent.

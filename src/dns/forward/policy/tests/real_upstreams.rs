@@ -76,6 +76,52 @@ fn losses_hold_at_most_one_query_in_a_hundred() {
 }
 
 #[test]
+fn heavy_loss_costs_less_than_half_a_second() {
+    for upstreams in [ROUTER, ONE] {
+        // A query and its response are each lost with 30 %.
+        let lossy = Scenario { loss: 51, ..scenario(upstreams, gaps(&[])) };
+        let runs = SEEDS.map(|seed| simulate(&lossy, &steady(seed, 20), seed));
+        let slow = runs.flat_map(|run| run.outcomes).filter(|outcome| outcome.took > 500).count();
+
+        // A lookup has two queries, and 95 % of the lookups have to be fast.
+        println!("{upstreams:?}: {slow} of 4000 queries take over 500 ms");
+        assert!(slow <= 100, "{upstreams:?}: {slow}");
+    }
+}
+
+/// dnsmasq takes a repeated id for a client's timeout.
+#[test]
+fn a_slow_name_on_a_lossy_link_has_an_id_for_each_send() {
+    // From the second half on, one name in ten gets no answer before the hold.
+    let is_slow = |lookup: usize| lookup >= 100 && lookup.is_multiple_of(10);
+    for upstreams in [ROUTER, ROUTER_AND_SPARE] {
+        for round_trip in [5, 30, 45, 70, 120] {
+            let link = move |packet: Packet| {
+                answer_after(round_trip).filter(|_| packet.is_ping || !is_slow(packet.lookup))
+            };
+            let lossy = Scenario { loss: 30, ..scenario(upstreams, Box::new(link)) };
+            let run = simulate(&lossy, &steady(1, 20), 1);
+
+            for lookup in (0..200).filter(|lookup| is_slow(*lookup)) {
+                let early = run.sends(lookup, 0).into_iter().filter(|at| *at < 950).count();
+                assert!(early <= QUERY_IDS_MAX, "{upstreams:?}, {round_trip} ms: {early}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_gap_in_a_lossy_link_gets_few_resends() {
+    for seed in SEEDS {
+        let lossy = Scenario { loss: 30, ..scenario(ROUTER, gaps(&[(5000, u64::MAX)])) };
+        let run = simulate(&lossy, &steady(seed, 10), seed);
+        let is_resend = |packet: &&Packet| !packet.is_first && !packet.is_ping;
+        let in_gap = run.packets.iter().filter(|packet| (6500..10_000).contains(&packet.at));
+        assert!(in_gap.filter(is_resend).count() <= 3500 / 50 + 1, "seed {seed}");
+    }
+}
+
+#[test]
 fn a_spares_denial_waits_for_a_slow_first_upstream() {
     let result = |first_takes: u64| {
         let link = move |packet: Packet| match packet.server {
