@@ -38,6 +38,7 @@ use crate::limits::*;
 
 pub mod bailiwick;
 pub(crate) mod cache;
+mod circles;
 pub mod dns64;
 pub mod dnssec;
 pub mod exchange;
@@ -184,7 +185,7 @@ impl Forward {
         cache.size().0
     }
 
-    /// Detects upstreams that send their queries back to djdns. Call it once after each change of the rules,
+    /// Detects default upstreams that send their queries back to djdns. Call it once after each change of the rules,
     /// while the listeners are open. It takes as long as the slowest upstream.
     pub async fn find_loops(&self) {
         self.current_network().send_loop_probes().await;

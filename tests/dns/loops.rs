@@ -1,4 +1,4 @@
-//! Upstreams that forward to djdns itself, directly or through others, are reported and not used.
+//! Upstreams that forward to djdns itself, directly or through others, are reported and not used. A rule's server keeps its names.
 
 use std::{
     net::SocketAddr,
@@ -21,7 +21,7 @@ use super::{
 type ReceivedQueries = Arc<Mutex<Vec<Vec<u8>>>>;
 
 /// A forwarder like dnsmasq: it passes questions to `target` and returns the answers. Without a target it
-/// answers 192.0.2.1.
+/// answers 192.0.2.1. It always answers `tv.lan` itself, and the names in `slow.lan` after half a second.
 async fn stub(target: Arc<Mutex<Option<SocketAddr>>>) -> (SocketAddr, ReceivedQueries) {
     let socket = Arc::new(UdpSocket::bind("127.0.0.1:0").await.unwrap());
     let own = socket.local_addr().unwrap();
@@ -32,8 +32,14 @@ async fn stub(target: Arc<Mutex<Option<SocketAddr>>>) -> (SocketAddr, ReceivedQu
         while let Ok((len, from)) = socket.recv_from(&mut buffer).await {
             let (socket, query) = (socket.clone(), buffer[..len].to_vec());
             hears.lock().unwrap().push(question(&query).to_ascii_lowercase());
-            let target = *target.lock().unwrap();
+            let asked = question(&query).to_ascii_lowercase();
+            let is_slow = asked.ends_with(b"\x04slow\x03lan\0\0\x01\0\x01");
+            let is_known = is_slow || asked.starts_with(b"\x02tv\x03lan\0");
+            let target = target.lock().unwrap().filter(|_| !is_known);
             tokio::spawn(async move {
+                if is_slow {
+                    sleep(Duration::from_millis(500)).await;
+                }
                 let response = match target {
                     None => address(&query, 1, 60, |_| {}),
                     Some(target) => {
@@ -54,6 +60,21 @@ async fn stub(target: Arc<Mutex<Option<SocketAddr>>>) -> (SocketAddr, ReceivedQu
 fn rules(upstreams: &[SocketAddr]) -> Rules {
     let upstreams = upstreams.iter().map(|address| address.to_string().parse().unwrap());
     Rules { upstreams: Upstreams::new(upstreams.collect(), Vec::new()), ..Rules::default() }
+}
+
+/// A resolver with a rule for `lan`, whose server passes the names that it does not know back. Without another `default` upstream that
+/// server is the default one too.
+async fn resolver_behind_a_router(default: Option<SocketAddr>) -> (Resolver, ReceivedQueries) {
+    let back = Arc::new(Mutex::new(None));
+    let (router, heard) = stub(back.clone()).await;
+    let list = |address: SocketAddr| vec![address.to_string().parse().unwrap()];
+    let upstreams =
+        Upstreams::new(list(default.unwrap_or(router)), vec![(name("lan."), list(router))]);
+
+    let resolver = resolver_by(Rules { upstreams, ..Rules::default() }, view());
+    *back.lock().unwrap() = Some(resolver.address);
+    resolver.forward.find_loops().await;
+    (resolver, heard)
 }
 
 fn looped(resolver: &Resolver) -> Vec<bool> {
@@ -123,4 +144,44 @@ async fn a_loop_of_two_is_seen_by_both() {
     };
     timeout(Duration::from_secs(20), reported).await.expect("one of them at least");
     assert_eq!(one.ask("www.example.org").await, nothing());
+}
+
+#[tokio::test]
+async fn a_rules_server_gets_no_name_outside_its_rule() {
+    let (good, _) = stub(Arc::default()).await;
+    let (resolver, heard) = resolver_behind_a_router(Some(good)).await;
+    assert!(heard.lock().unwrap().is_empty());
+    assert_eq!(looped(&resolver), [false, false]);
+    assert_eq!(resolver.ask("tv.lan").await, found(&["60 192.0.2.1"]));
+}
+
+#[tokio::test]
+async fn a_circle_ends_only_the_query_that_runs_in_it() {
+    let (good, _) = stub(Arc::default()).await;
+    let (resolver, heard) = resolver_behind_a_router(Some(good)).await;
+
+    let answer = timeout(Duration::from_secs(5), resolver.ask("unknown.lan")).await;
+    assert_eq!(answer.expect("sooner than the forwarder's timeout"), nothing());
+    let mut asked = heard.lock().unwrap().clone();
+    asked.retain(|question| !question.starts_with(b"\x09localhost\0"));
+    assert!(asked.len() <= 10, "{} queries", asked.len());
+    assert!(asked.iter().all(|question| question.ends_with(b"\x07unknown\x03lan\0\0\x01\0\x01")));
+
+    assert_eq!(resolver.ask("tv.lan").await, found(&["60 192.0.2.1"]));
+    assert_eq!(looped(&resolver), [false, false]);
+}
+
+#[tokio::test]
+async fn two_clients_of_a_slow_name_are_no_circle() {
+    let (resolver, _) = resolver_behind_a_router(None).await;
+    let (one, other) = tokio::join!(resolver.ask("www.slow.lan"), resolver.ask("www.slow.lan"));
+    assert_eq!([one, other], [found(&["60 192.0.2.1"]), found(&["60 192.0.2.1"])]);
+}
+
+#[tokio::test]
+async fn a_default_upstream_that_loops_keeps_the_names_of_its_rule() {
+    let (resolver, _) = resolver_behind_a_router(None).await;
+    assert_eq!(looped(&resolver), [true]);
+    assert_eq!(resolver.ask("www.example.org").await, nothing());
+    assert_eq!(resolver.ask("tv.lan").await, found(&["60 192.0.2.1"]));
 }

@@ -43,6 +43,8 @@ pub(crate) enum NoAnswerReason {
     Machine(String),
     /// The client's query may take no more time, or send no more questions to delegated servers.
     OverBudget,
+    /// A rule's server passes this question back to djdns.
+    Circle,
     /// DNSSEC validation has failed, here or at an upstream.
     Bogus(Arc<FailureReason>),
 }

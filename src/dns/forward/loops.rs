@@ -1,6 +1,6 @@
 //! Detects upstreams that send their queries back to djdns.
 //!
-//! Each upstream is asked once for a unique name of 128 random bits below [`ZONE`]. If that name arrives at
+//! Each default upstream is asked once for a unique name of 128 random bits below [`ZONE`]. If that name arrives at
 //! the own listeners, the upstream leads back here, whatever is in between. The name reveals nothing about
 //! the machine or its users. This module sends nothing.
 //!
@@ -8,6 +8,8 @@
 //! forwarders pass these names on. `test.`, which dnsmasq uses for this purpose, is answered locally by many
 //! servers, including djdns, which would hide a loop through two of them. Pages cannot contain these names,
 //! so another djdns in the loop passes them on as well.
+//!
+//! A rule's server gets no name outside its rule, and may well pass such names to djdns. `circles` looks at its single queries.
 
 use crate::query_name::QueryName;
 
@@ -16,19 +18,14 @@ pub(crate) const ZONE: &[u8] = b"\x0adjdns-loop\x07example\0";
 /// Hexadecimal digits of 128 bits.
 const PROBE_HEX_DIGITS: usize = 32;
 
-/// The probe names, in the order of the upstreams.
+/// The probe names, in the order of the upstreams. Only those of the default upstreams are sent.
 #[derive(Debug)]
 pub(crate) struct Probes(Vec<Box<[u8]>>);
 
 impl Probes {
     /// Creates one name per upstream from unpredictable bits.
     pub(crate) fn new(upstreams: usize, random: impl Fn() -> [u64; 5]) -> Probes {
-        let name = |_| {
-            let [high, low, ..] = random();
-            let digits = format!("{high:016x}{low:016x}");
-            [&[PROBE_HEX_DIGITS as u8][..], digits.as_bytes(), ZONE].concat().into()
-        };
-        Probes((0..upstreams).map(name).collect())
+        Probes((0..upstreams).map(|_| probe_below(ZONE, random())).collect())
     }
 
     /// The names in wire form.
@@ -45,10 +42,22 @@ impl Probes {
     }
 }
 
+/// A name of unpredictable bits below a domain, both in wire form. It may be too long for a name.
+pub(super) fn probe_below(domain: &[u8], [high, low, ..]: [u64; 5]) -> Box<[u8]> {
+    let digits = format!("{high:016x}{low:016x}");
+    [&[PROBE_HEX_DIGITS as u8][..], digits.as_bytes(), domain].concat().into()
+}
+
+/// Whether the first label is as long as that of [`probe_below`].
+#[inline]
+pub(super) fn has_probe_label(name: &QueryName) -> bool {
+    usize::from(name.wire()[0]) == PROBE_HEX_DIGITS
+}
+
 /// Whether a name is a probe of any djdns.
 #[inline]
 pub(crate) fn is_probe(name: &QueryName) -> bool {
-    name.labels() == 3 && name.suffix(1) == ZONE && usize::from(name.wire()[0]) == PROBE_HEX_DIGITS
+    name.labels() == 3 && name.suffix(1) == ZONE && has_probe_label(name)
 }
 
 #[cfg(test)]

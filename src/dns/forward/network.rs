@@ -6,6 +6,7 @@
 use std::{
     borrow::Cow,
     collections::HashSet,
+    future::pending,
     sync::{
         Arc, Mutex,
         atomic::{AtomicU64, Ordering},
@@ -21,16 +22,18 @@ use djdns_base::{
 };
 use djdns_os::{limits::*, open_files};
 use djdns_page::record::RecordType;
+use futures_util::future::join_all;
 use lru::LruCache;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, oneshot},
     task::JoinSet,
-    time::timeout,
+    time::{sleep, timeout},
 };
 
 use super::{
     Ambient, Counters, Rules, answer_from_cache,
     cache::{Cache, FailureReason, Freshness, Hit, Key},
+    circles::CircleChecks,
     dnssec::Validator,
     exchange::{LetterCase, Plain, Question},
     flights::{
@@ -56,6 +59,9 @@ mod home;
 pub(super) mod portal;
 pub(super) mod zones;
 
+/// Why a query that goes in a circle fails.
+const CIRCLE_TEXT: &str = "forwarding loop: the rule's server passes this name back to djdns";
+
 /// Upstreams, cache and running questions for one set of rules.
 pub(crate) struct ForwardingState {
     ambient: Ambient,
@@ -71,6 +77,7 @@ pub(crate) struct ForwardingState {
     /// Whether the AD bit of each upstream counts.
     trusted: Vec<bool>,
     probes: Probes,
+    circles: CircleChecks,
     cache: Mutex<Cache>,
     flights: Arc<InFlightQueries>,
     /// Permits for flights that continue without a client.
@@ -122,6 +129,7 @@ impl ForwardingState {
             roots: rules.roots,
             trusted: all.iter().map(|upstream| rules.upstreams.trusts_ad_from(upstream)).collect(),
             probes: Probes::new(all.len(), ambient.random),
+            circles: CircleChecks::default(),
             upstreams: rules.upstreams,
             overrides: ArcSwap::from_pointee(rules.overrides),
             cache: Mutex::new(Cache::new(FORWARD_CACHE_BYTES)),
@@ -187,6 +195,15 @@ impl ForwardingState {
         (0..self.servers.names.len()).filter(|n| is_default(&pool.servers()[*n])).collect()
     }
 
+    /// The upstreams that are asked for a name. A default upstream that leads back to djdns still gets the names of its rules.
+    fn usable_upstreams(&self, name: &[u8]) -> Cow<'_, [Upstream]> {
+        let candidates = self.upstreams.for_name(name);
+        if self.upstreams.has_rule(name) {
+            return Cow::Borrowed(candidates);
+        }
+        lock(&self.servers.pool).without_looped(candidates)
+    }
+
     /// Asks one upstream for a short time, which does not count in its statistics.
     pub(crate) async fn query_one_upstream(
         &self,
@@ -219,13 +236,13 @@ impl ForwardingState {
         lock(&self.cache).size()
     }
 
-    /// Sends each upstream its probe. A probe that arrives in [`ForwardingState::answer_query`] reveals a loop. The results
+    /// Sends each default upstream its probe. A probe that arrives in [`ForwardingState::answer_query`] reveals a loop. The results
     /// also show how the upstreams perform. With validation, it then finds out whether they send signatures.
     pub(crate) async fn send_loop_probes(&self) {
         let mut probes = JoinSet::new();
-        for (n, name) in self.probes.names().enumerate() {
-            let raw = [name, &RecordType::A.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat();
-            let question = Question { raw: raw.into(), dnssec_ok: false, checking_disabled: false };
+        let defaults = self.default_upstreams();
+        for (n, name) in self.probes.names().enumerate().filter(|(n, _)| defaults.contains(n)) {
+            let question = probe_question(name, RecordType::A);
             probes.spawn(self.servers.clone().send_probe(n, question, FORWARD_ATTEMPT));
         }
         while probes.join_next().await.is_some() {}
@@ -247,6 +264,33 @@ impl ForwardingState {
         let text = "forwarding loop: an upstream resolver forwards queries back to djdns";
         let answer = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, text);
         Answer { source: Source::Failed, ..answer }
+    }
+
+    /// Returns once it is known that the servers of a rule pass this question back. Otherwise it waits for ever.
+    async fn wait_for_circle(&self, key: &Key) {
+        let Some(name) = QueryName::read(&key.name) else { return pending().await };
+        let qtype = RecordType(key.qtype);
+        if self.circles.has_found(&name, qtype, self.ambient.current_tick()) {
+            return;
+        }
+
+        // A name that the server knows has its answer before that, and needs no probe.
+        sleep(CIRCLE_CHECK_AFTER).await;
+        let now = self.ambient.current_tick();
+        let check = self.circles.join_or_start(&name, qtype, (self.ambient.random)(), now);
+        let Some((check, is_new)) = check else { return pending().await };
+
+        // The responses do not matter. A probe that comes back is answered at once.
+        if is_new {
+            let servers = lock(&self.servers.pool).indexes_of(self.upstreams.for_name(&key.name));
+            let question = probe_question(check.probe.wire(), qtype);
+            let probes = servers.into_iter().map(|n| self.query_one_upstream(n, question.clone()));
+            tokio::select! {
+                _ = join_all(probes) => {}
+                _ = check.returned.wait() => {}
+            }
+        }
+        check.returned.wait().await;
     }
 
     /// Returns the answer if it needs no upstream.
@@ -296,6 +340,8 @@ impl ForwardingState {
         Some(match result {
             Ok(kept) => Answer { source: Source::Forwarded, ..kept.answer(name, 0) },
             Err(NoAnswerReason::Bogus(rejection)) => rejection_answer(&rejection, counters),
+            // An expired answer would come back from the rule's server as a new one.
+            Err(NoAnswerReason::Circle) => servfail_answer(EDE_OTHER, CIRCLE_TEXT.into(), counters),
             Err(NoAnswerReason::Machine(why)) if stale.is_none() => {
                 let text = format!("this machine cannot send queries: {why}");
                 servfail_answer(EDE_OTHER, text.into(), counters)
@@ -304,7 +350,7 @@ impl ForwardingState {
                 servfail_answer(EDE_NO_REACHABLE_AUTHORITY, text.into(), counters)
             }
             Err(_) => {
-                self.stale_or_servfail(name, stale.as_ref(), EDE_NO_REACHABLE_AUTHORITY, counters)
+                self.stale_or_servfail(wanted, stale.as_ref(), EDE_NO_REACHABLE_AUTHORITY, counters)
             }
         })
     }
@@ -315,7 +361,7 @@ impl ForwardingState {
             return Duration::ZERO;
         }
 
-        let candidates = self.upstreams.for_name(name.wire());
+        let candidates = &*self.usable_upstreams(name.wire());
         let pool = lock(&self.servers.pool);
 
         // Upstreams that fail because of a wrong clock still resolve time servers.
@@ -357,13 +403,28 @@ impl ForwardingState {
             },
             LeaderOrFollower::Other(receiver) => {
                 increment_counter(&counters.coalesced);
+                // This question may be the flight's own query, which a rule's server has passed back.
+                if self.upstreams.has_rule(&key.name) {
+                    return Box::pin(self.wait_unless_in_circle(key, wait, receiver)).await;
+                }
                 receiver
             }
         };
 
-        match timeout(wait, receiver).await {
-            Ok(result) => result.ok(),
-            Err(_) => Some(Err(NoAnswerReason::OverBudget)),
+        wait_for_result(receiver, wait).await
+    }
+
+    /// Waits for the flight of an equal question, unless that goes in a circle.
+    async fn wait_unless_in_circle(
+        &self,
+        key: &Key,
+        wait: Duration,
+        receiver: oneshot::Receiver<SharedQueryResult>,
+    ) -> Option<SharedQueryResult> {
+        tokio::select! {
+            biased;
+            result = wait_for_result(receiver, wait) => result,
+            () = self.wait_for_circle(key) => Some(Err(NoAnswerReason::Circle)),
         }
     }
 
@@ -380,6 +441,10 @@ impl ForwardingState {
         let name = &wanted.name;
         if let Some(n) = self.probes.asked_of(name) {
             return Ok(self.on_loop_probe(n));
+        }
+        if self.circles.on_query(name) {
+            let answer = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, CIRCLE_TEXT);
+            return Ok(Answer { source: Source::Failed, ..answer });
         }
         if let Some(answer) = local::answer_from_overrides(&self.overrides.load(), wanted) {
             return Ok(answer);
@@ -407,7 +472,7 @@ impl ForwardingState {
                 Ok(match rejection {
                     Some(rejection) => rejection_answer(&rejection, counters),
                     None => {
-                        self.stale_or_servfail(name, stale.as_ref(), EDE_CACHED_ERROR, counters)
+                        self.stale_or_servfail(wanted, stale.as_ref(), EDE_CACHED_ERROR, counters)
                     }
                 })
             }
@@ -418,7 +483,7 @@ impl ForwardingState {
     /// Answers with the expired answer, or with SERVFAIL and the reason.
     fn stale_or_servfail(
         &self,
-        name: &QueryName,
+        OutsideQuery { name, qtype, .. }: &OutsideQuery,
         stale: Option<&Hit>,
         why: u16,
         counters: &Counters,
@@ -429,6 +494,9 @@ impl ForwardingState {
                 let answer = answer_from_cache(name, hit);
                 // Its signatures may have expired.
                 Answer { authentic: answer.authentic && self.validator.is_none(), ..answer }
+            }
+            None if self.circles.has_found(name, *qtype, self.ambient.current_tick()) => {
+                servfail_answer(why, CIRCLE_TEXT.into(), counters)
             }
             None => servfail_answer(why, self.failure_text(name), counters),
         }
@@ -549,8 +617,8 @@ impl ForwardingState {
         question: &Question,
         skipped: &[usize],
     ) -> Result<(usize, KeptResponse), NoAnswerReason> {
-        let candidates = self.upstreams.for_name(name);
-        let (n, kept) = self.servers.query_upstreams(candidates, skipped, question).await?;
+        let candidates = self.usable_upstreams(name);
+        let (n, kept) = self.servers.query_upstreams(&candidates, skipped, question).await?;
         if let Some(verdict) = kept.validation_error() {
             return Err(self.upstream_bogus_error(n, &verdict));
         }
@@ -584,6 +652,22 @@ pub(super) fn question_for_key(key: &Key) -> Question {
     let raw = [&key.name[..], &key.qtype.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat().into();
     let Key { dnssec_ok, checking_disabled, .. } = *key;
     Question { raw, dnssec_ok, checking_disabled }
+}
+
+fn probe_question(name: &[u8], qtype: RecordType) -> Question {
+    let raw = [name, &qtype.0.to_be_bytes(), &CLASS_IN.to_be_bytes()].concat().into();
+    Question { raw, dnssec_ok: false, checking_disabled: false }
+}
+
+/// Waits at most `wait` for the result of a flight. `None`: the flight was cancelled.
+async fn wait_for_result(
+    receiver: oneshot::Receiver<SharedQueryResult>,
+    wait: Duration,
+) -> Option<SharedQueryResult> {
+    match timeout(wait, receiver).await {
+        Ok(result) => result.ok(),
+        Err(_) => Some(Err(NoAnswerReason::OverBudget)),
+    }
 }
 
 fn servfail_answer(why: u16, text: Cow<'static, str>, counters: &Counters) -> Answer<'static> {

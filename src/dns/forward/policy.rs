@@ -640,7 +640,7 @@ impl<'a> RetryState<'a> {
             NoAnswerReason::Machine(_) => 1,
             NoAnswerReason::Timeout => 2,
             NoAnswerReason::BareRefusal(_) | NoAnswerReason::Refusal => 3,
-            NoAnswerReason::Upstreams | NoAnswerReason::Bogus(_) => 4,
+            NoAnswerReason::Upstreams | NoAnswerReason::Circle | NoAnswerReason::Bogus(_) => 4,
             NoAnswerReason::OverBudget => 5,
         };
         if self.failure.as_ref().is_none_or(|known| rank(known) < rank(&failure)) {

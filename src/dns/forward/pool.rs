@@ -2,7 +2,7 @@
 //!
 //! The module only keeps statistics and sends nothing. `now` is in milliseconds.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{borrow::Cow, net::SocketAddr, time::Duration};
 
 use djdns_base::time::Tick;
 
@@ -33,7 +33,7 @@ pub struct Server {
     /// The response code, if the last failure was an error response. The upstream is then reachable, but
     /// fails on the name or refuses this machine.
     pub refusal: Option<Rcode>,
-    /// Whether its queries come back to djdns. It is then not asked again.
+    /// Whether its queries come back to djdns. It then gets only the names of its rules.
     pub looped: bool,
     /// Time of the last failure.
     failed_at: Tick,
@@ -99,6 +99,20 @@ impl Pool {
         &self.servers
     }
 
+    /// The indexes of these upstreams.
+    pub(super) fn indexes_of(&self, upstreams: &[Upstream]) -> Vec<usize> {
+        (0..self.servers.len()).filter(|n| upstreams.contains(&self.servers[*n].upstream)).collect()
+    }
+
+    /// The candidates whose queries do not come back to djdns.
+    pub(super) fn without_looped<'a>(&self, candidates: &'a [Upstream]) -> Cow<'a, [Upstream]> {
+        let mut usable = Cow::Borrowed(candidates);
+        for server in self.servers.iter().filter(|server| server.looped) {
+            usable.to_mut().retain(|candidate| *candidate != server.upstream);
+        }
+        usable
+    }
+
     /// Returns the order in which to ask the candidates.
     ///
     /// Failed upstreams come last for a time that grows with each failure. An upstream that was not measured
@@ -114,7 +128,7 @@ impl Pool {
             .servers
             .iter()
             .enumerate()
-            .filter(|(_, server)| !server.looped && candidates.contains(&server.upstream))
+            .filter(|(_, server)| candidates.contains(&server.upstream))
             .map(|(n, server)| {
                 (server.is_backing_off(now), server.round_trip.unwrap_or_default(), n)
             })
@@ -310,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn looping_upstream_is_never_asked() {
+    fn looping_upstream_is_left_out() {
         let upstream = |text: &str| text.parse::<Upstream>().unwrap();
         let plain = upstream("192.0.2.1:853");
         let tls = upstream("tls://192.0.2.1#dns.example");
@@ -322,7 +336,7 @@ mod tests {
         assert_eq!(pool.loops(0), None);
         let troubles: Vec<_> = pool.servers().iter().map(Server::trouble).collect();
         assert_eq!(troubles, [Some("it forwards queries back to djdns"), Some("it is silent")]);
-        assert_eq!(pool.order(&[plain, tls], 0), [1]);
+        assert_eq!(*pool.without_looped(&[plain, tls.clone()]), [tls]);
     }
 
     #[test]

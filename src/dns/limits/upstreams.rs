@@ -80,6 +80,14 @@ pub(crate) const SPARE_UPSTREAM_DELAY: Duration = Duration::from_secs(1);
 /// Seconds for which a spare upstream's answer is cached (choice: the first upstream may block the name when it is back).
 pub(crate) const SPARE_UPSTREAM_TTL_MAX: u32 = 60;
 
+/// How long a question waits for an equal one at a rule's server, before a probe looks for a circle (choice: a router answers the names
+/// that it knows sooner, also after a loss).
+pub(crate) const CIRCLE_CHECK_AFTER: Duration = Duration::from_millis(200);
+/// How long the result of that probe counts (choice: a query gets one probe, whatever its resends).
+pub(crate) const CIRCLE_CHECK_LIFETIME: Duration = UPSTREAM_QUERY_TIMEOUT;
+/// Such probes that are remembered (choice: the reverse lookups of a home network's 254 addresses).
+pub(crate) const CIRCLE_CHECKS_MAX: usize = 256;
+
 /// Extended errors of one upstream response that are passed on (choice: resolvers send one or two).
 pub(crate) const UPSTREAM_ERRORS_MAX: usize = 3;
 

@@ -172,7 +172,7 @@ impl Pool {
     ) -> bool {
         let mut has_outage = false;
         for server in &self.servers {
-            if server.looped || !candidates.contains(&server.upstream) {
+            if !candidates.contains(&server.upstream) {
                 continue;
             }
 

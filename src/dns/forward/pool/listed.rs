@@ -12,11 +12,11 @@ use super::{Pool, Server};
 use crate::{Rcode, Upstream, limits::FORWARD_FAILURES_OUTAGE, upstream::UpstreamOrder};
 
 impl Pool {
-    /// The candidates that are in use, as they are listed.
-    fn usable_in_listed_order(&self, candidates: &[Upstream]) -> Vec<usize> {
+    /// The candidates as they are listed, each once.
+    fn in_listed_order(&self, candidates: &[Upstream]) -> Vec<usize> {
         let mut listed = Vec::with_capacity(candidates.len());
         for candidate in candidates {
-            let is_it = |server: &Server| !server.looped && server.upstream == *candidate;
+            let is_it = |server: &Server| server.upstream == *candidate;
             let n = self.servers.iter().position(is_it).filter(|n| !listed.contains(n));
             listed.extend(n);
         }
@@ -29,7 +29,7 @@ impl Pool {
 
     /// The candidates in their listed order. Candidates that another has replaced come last.
     pub(super) fn failover_order(&self, candidates: &[Upstream]) -> Vec<usize> {
-        let listed = self.usable_in_listed_order(candidates);
+        let listed = self.in_listed_order(candidates);
         let (mut order, replaced): (Vec<usize>, Vec<usize>) =
             listed.iter().partition(|n| !self.has_failed_over(**n, &listed));
         order.extend(replaced);
@@ -60,7 +60,7 @@ impl Pool {
             return Vec::new();
         }
 
-        let mut listed = self.usable_in_listed_order(candidates);
+        let mut listed = self.in_listed_order(candidates);
         listed.truncate(listed.iter().position(|other| *other == n).unwrap_or(0));
         listed
     }
