@@ -31,6 +31,7 @@ pub mod answer;
 pub(crate) mod batch;
 mod batch_context;
 pub mod bind;
+pub mod block;
 mod connection_limit;
 pub mod convert;
 pub mod cookie;

@@ -245,6 +245,15 @@ pub(crate) const OVERRIDE_ADDRESSES_MAX: usize = 256;
 /// Host names of one address in reverse lookups (choice: blocklists give one address to millions of names).
 pub(crate) const OVERRIDE_REVERSE_NAMES_MAX: usize = 10;
 
+/// Bytes of the text of all blocklists together (choice: several times the largest public lists).
+pub const BLOCK_LIST_BYTES_MAX: u64 = 256 * MIB as u64;
+/// Blocks and exceptions of all blocklists together (choice: they take 157 MiB of memory).
+pub const BLOCK_LIST_NAMES_MAX: u64 = 20_000_000;
+/// Blocklists (each rule has one byte for the number of its list).
+pub const BLOCK_LISTS_MAX: usize = 256;
+/// Bytes of a line in a blocklist. A longer line is counted as not applied (choice: 256 of the longest names).
+pub(crate) const BLOCK_LINE_BYTES_MAX: usize = 64 * KIB;
+
 /// Connections to an upstream with HTTP/1.1, which carries one query at a time (choice).
 pub(crate) const SECURE_HTTP1_CONNECTIONS_MAX: usize = 16;
 /// Seconds for which a time server's address is cached if the certificate's dates were not checked (choice).

@@ -12,7 +12,7 @@ pub const CODEC_DEPTH_MAX: usize = 12;
 /// Octets of a domain name in wire form, the root's zero included (RFC 1035 section 2.3.4).
 pub const NAME_BYTES_MAX: usize = 255;
 /// Octets of one label (RFC 1035 section 2.3.4).
-pub(crate) const LABEL_BYTES_MAX: usize = 63;
+pub const LABEL_BYTES_MAX: usize = 63;
 /// Seconds a record set may be cached: one week (P8).
 pub const TTL_SECONDS_MAX: u32 = 604_800;
 /// Bytes of one record's data: a 16 bit length (RFC 1035 section 3.2.1).

@@ -11,6 +11,7 @@ use djdns_beacon::{Beacon, Code, texts_of_record};
 use djdns_config::{Config, hosts::Hosts, resolv_conf::ResolvConf};
 use djdns_discovery::Packet;
 use djdns_dns::{
+    block::{CompiledList, ListBudget, ListParser},
     cookie::Cookies,
     fast_path,
     forward::{
@@ -67,7 +68,7 @@ use djdns_sync::{
 pub type Target = (&'static str, fn(&[u8]));
 
 /// All targets.
-pub const TARGETS: [Target; 23] = [
+pub const TARGETS: [Target; 24] = [
     ("codec_decode", codec_decode),
     ("statement_admit", statement_admit),
     ("attestation_admit", attestation_admit),
@@ -90,6 +91,7 @@ pub const TARGETS: [Target; 23] = [
     ("upstream_text", upstream_text),
     ("resolv_conf", resolv_conf),
     ("hosts_file", hosts_file),
+    ("block_list", block_list),
     ("config_file", config_file),
 ];
 
@@ -504,6 +506,19 @@ pub fn hosts_file(bytes: &[u8]) {
     let Some(text) = text(bytes) else { return };
     let lines = text.lines().count();
     assert!(Hosts::parse(text).faults.iter().all(|(line, _)| (1..=lines).contains(line)));
+}
+
+/// The ends of the chunks do not change a list, and its stored form gives it back.
+pub fn block_list(bytes: &[u8]) {
+    let mut parser = ListParser::new(ListBudget::FULL);
+    let fed = bytes.chunks(3).try_for_each(|chunk| parser.feed(chunk));
+    let list = fed.and_then(|()| parser.finish()).ok();
+    assert_eq!(list, CompiledList::parse(bytes, ListBudget::FULL).ok());
+
+    let Some(list) = list else { return };
+    let mut stored = Vec::new();
+    list.write(&mut stored).expect("memory takes every write");
+    assert_eq!(CompiledList::read(&mut stored.as_slice()).ok(), Some(list));
 }
 
 /// A configuration, or the line of the first fault.

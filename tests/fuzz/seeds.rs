@@ -86,6 +86,11 @@ pub fn seeds(target: &str) -> Vec<Vec<u8>> {
         "hosts_file" => {
             lines("127.0.0.1 localhost\n::1 a b # c\nfe80::1%lo x\n192.0.2.1\nrubbish y")
         }
+        "block_list" => lines(
+            "0.0.0.0 a.example b.example # c\n*.bücher.example\n@@||a.example^$important,badfilter\n\
+             address=/a.example/b/#\nlocal-zone: \"a.example.\" redirect\nlocal-data: \"a.example A ::\"\n\
+             $ORIGIN rpz.\n@ SOA a. b. (\n1 2 3 4 5 )\n*.a.example.rpz. 60 IN CNAME rpz-passthru.",
+        ),
         "config_file" => {
             let example = include_str!("../../src/config/example.toml");
             let full: Vec<&str> =
