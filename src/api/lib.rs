@@ -47,6 +47,7 @@ mod prevalidated;
 pub mod problem;
 pub mod proposal;
 pub mod public_names;
+pub mod queries;
 pub mod quorum;
 pub mod reader_news;
 pub mod report;

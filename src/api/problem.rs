@@ -64,7 +64,7 @@ pub struct Problem {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Severity {
-    /// The node works, and has news for members.
+    /// The node works, and has something to tell, such as news for members.
     Info,
     /// Names resolve, but something needs attention.
     Warning,
@@ -366,9 +366,9 @@ pub enum ProblemKind {
     ///
     /// Remedy: In a terminal, press Ctrl-Q. `djdns logs` has the newest lines.
     LogLinesDropped { count: u64 },
-    /// Every query is logged.
+    /// The query log is on, so `djdns queries` shows who asked for which name.
     ///
-    /// Remedy: Set `query-log = false`.
+    /// Remedy: If you do not want that, set `query-log = false`.
     QueryLogOn,
     /// Proposals wait for votes.
     ///
@@ -649,7 +649,8 @@ impl ProblemKind {
             Other(OtherProblem(InternalProblem::PublicNames(problem))) if problem.is_harmless() => {
                 Severity::Info
             }
-            VotesAwaited { .. }
+            QueryLogOn
+            | VotesAwaited { .. }
             | RequestsWaiting { .. }
             | ProposalSuperseded { .. }
             | ProposalSetBack { .. }

@@ -54,6 +54,7 @@ pub const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
             "restore",
             "repair",
             "logs",
+            "queries",
             "stats",
             "cache",
             "portal",

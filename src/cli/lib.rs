@@ -70,6 +70,7 @@ mod presence;
 mod proposals;
 pub mod propose;
 pub mod qr;
+mod queries;
 mod repair;
 mod request;
 mod requests;
@@ -185,6 +186,7 @@ commands! {
         Open(open::OpenCommand),
         Mcp(mcp::McpCommand),
         Logs(logs::LogsCommand),
+        Queries(queries::QueriesCommand),
         Cache(cache::CacheCommand),
         Portal(portal::PortalCommand),
         Join(join::JoinCommand),

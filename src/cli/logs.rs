@@ -4,7 +4,7 @@ use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::report::running::LogPart;
 use djdns_api::report::running::{LogLine, LogSeverity};
-use djdns_client::Result;
+use djdns_client::{QueryLogState, Result};
 
 use super::{
     context::CommandContext,
@@ -16,8 +16,8 @@ use super::{
 /// Show the newest log lines of the running daemon.
 ///
 /// The daemon keeps its newest thousand lines in memory, at level info and above, until it stops. Under
-/// systemd, `journalctl -u 'djdns*'` also has the warnings of previous runs. DNS queries are logged only if
-/// the configuration has `query-log = true`.
+/// systemd, `journalctl -u 'djdns*'` also has the warnings of previous runs. DNS queries are not in this
+/// log: `djdns queries` shows them.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns logs --lines 20\n  djdns logs --follow")]
 #[command(add = prints::<LogPart>().or::<LogLine>("with --follow, on each line"))]
@@ -40,6 +40,9 @@ impl LogsCommand {
         }
 
         let mut part = context.fetch_log_lines(None)?;
+        if context.query_log_state().is_ok_and(|state| state != QueryLogState::Off) {
+            context.show_hint("DNS queries are not in this log: `djdns queries` shows them");
+        }
         let skipped = self.lines.map_or(0, |lines| part.lines.len().saturating_sub(lines));
         part.lines.drain(..skipped);
         if !self.follow {

@@ -310,8 +310,7 @@ const DEFAULT_LOG_FILTER: &str = "djdns=info,warn,h2=error,hickory_proto=error,h
 pub(crate) fn log_to_stderr(verbose: u8, quiet: bool, kept: Option<LogBuffer>) {
     let level = match (quiet, verbose) {
         (true, _) => "error",
-        // The query log is off unless the configuration turns it on: then it is shown.
-        (_, 0) => "warn,h2=error,hickory_proto=error,hickory_net=error,djdns::query=info",
+        (_, 0) => "warn,h2=error,hickory_proto=error,hickory_net=error",
         (_, 1) => &format!("{DEFAULT_LOG_FILTER},{}=debug", flow::LOG_TARGET),
         _ => "djdns=trace,info",
     };

@@ -90,10 +90,11 @@ fn render_music_traffic(content: &ContentStats, style: TerminalStyle) -> String 
 }
 
 /// The sources of answers, in the order in which they are tried.
-const ANSWER_SOURCES: [(&str, &str); 8] = [
+const ANSWER_SOURCES: [(&str, &str); 9] = [
     ("page", "pages"),
     ("special", "special names"),
-    ("override", "overrides and the hosts file"),
+    ("override", "local names and the hosts file"),
+    ("blocked", "a block: yours, or a list's"),
     ("cache", "the cache"),
     ("forwarded", "an upstream resolver"),
     ("stale", "the cache, expired: no upstream responded"),
@@ -284,6 +285,13 @@ mod tests {
     fn every_result_of_a_transfer_has_its_words() {
         assert_eq!(TRANSFER_RESULTS.map(|(word, _)| word), End::WORDS);
         assert_eq!(TRANSFER_REFUSALS.map(|(word, _)| word), Refusal::WORDS);
+    }
+
+    #[test]
+    fn every_source_of_an_answer_has_its_words() {
+        for source in djdns_dns::Source::ALL {
+            assert!(ANSWER_SOURCES.iter().any(|(word, _)| *word == source.word()), "{source:?}");
+        }
     }
 
     #[test]

@@ -15,7 +15,7 @@ use djdns_api::{
         display_domain, member_batch,
         news::Notice,
         plain_text::format_list_item,
-        problem::{describe_in_plain_words, listed_problems, summarize_health},
+        problem::{QUERY_LOG_IS_ON, describe_in_plain_words, listed_problems, summarize_health},
         review::standing,
         shell_word::quote_page_name,
     },
@@ -475,6 +475,10 @@ fn render_summary_and_problems(
         });
 
         out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
+    }
+
+    if problems.iter().any(|problem| problem.kind == ProblemKind::QueryLogOn) {
+        out += &format_list_item(QUERY_LOG_IS_ON);
     }
 
     let cards = TerminalCardRenderer::new(known, style);

@@ -62,6 +62,7 @@ mod portal;
 pub mod presence;
 pub mod proposal;
 pub mod propose;
+mod queries;
 mod question;
 mod remarks;
 mod reopen;
@@ -119,6 +120,10 @@ pub use djdns_api::{
         ProblemKind, Remedy, RestoreStep, Severity, StaleReason, StorageProblem,
     },
     proposal::{Batch, Proposal, ProposalList, ProposalState, Vote},
+    queries::{
+        ClientCount, LoggedQuery, NameCount, QueryFilter, QueryList, QueryLogState, QueryOutcome,
+        QueryPosition, TopQueries,
+    },
     quorum::{QuorumObstacle, SealProgress},
     report::{Power, history::AuditRow},
 };

@@ -5,13 +5,20 @@ use jiff::{civil::Date, tz::TimeZone};
 
 /// Such as "18 January 2027, 23:59".
 pub fn format_local_time(time: Timestamp) -> String {
+    format_in_local_zone(time, "%-d %B %Y, %H:%M")
+}
+
+/// Such as "2027-01-18 23:59:07", for the lines of a log.
+pub fn format_local_timestamp(time: Timestamp) -> String {
+    format_in_local_zone(time, "%Y-%m-%d %H:%M:%S")
+}
+
+fn format_in_local_zone(time: Timestamp, format: &str) -> String {
     let instant =
         i64::try_from(time.0).ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
     instant.map_or_else(
         || time.in_words(),
-        |instant| {
-            instant.to_zoned_datetime(TimeZone::system()).strftime("%-d %B %Y, %H:%M").to_string()
-        },
+        |instant| instant.to_zoned_datetime(TimeZone::system()).strftime(format).to_string(),
     )
 }
 

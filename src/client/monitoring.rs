@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use djdns_api::{
     control::calls,
     error::action::ActionError,
+    queries::QueryOutcome,
     report::{day::HourReport, running, running::LogSeverity},
 };
 
@@ -25,6 +26,8 @@ pub struct Stats {
     pub queries: BTreeMap<String, u64>,
     /// Responses by response code, such as `NOERROR`.
     pub responses: BTreeMap<String, u64>,
+    /// Queries by how they were answered.
+    pub outcomes: BTreeMap<QueryOutcome, u64>,
     /// Queries for names outside the pages that the cache answered.
     pub cache_hits: u64,
     /// Queries that were sent to an upstream resolver.
@@ -73,7 +76,11 @@ impl Client {
     /// Returns the counters of the running daemon.
     pub fn stats(&mut self) -> Result<Stats> {
         let report = self.stats_report()?;
+        let count = |outcome: &QueryOutcome| {
+            (*outcome, report.queries.sources.get(outcome.source_word()).copied().unwrap_or(0))
+        };
         Ok(Stats {
+            outcomes: QueryOutcome::ALL.iter().map(count).collect(),
             uptime: Duration::from_secs(report.uptime_seconds),
             memory_bytes: report.memory_bytes,
             queries: report.queries.transports,

@@ -143,7 +143,7 @@ pub struct Config {
     /// The host names under which reverse proxies pass requests to the HTTP servers.
     #[serde(default, deserialize_with = "http_names::deserialize")]
     pub http_names: Vec<String>,
-    /// Whether every query is logged.
+    /// Whether the daemon keeps its newest queries in memory.
     #[serde(default)]
     pub query_log: bool,
     /// Connections to peers.

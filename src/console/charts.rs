@@ -25,12 +25,13 @@ const HOURS_SHOWN: u64 = 24;
 const NO_VALUE_TEXT: &str = "–";
 
 /// The sources of responses as people know them: label, colour, and the daemon's words.
-const SOURCES: [(&str, u8, &[&str]); 5] = [
+const SOURCES: [(&str, u8, &[&str]); 6] = [
     ("Pages", 1, &["page"]),
     ("Cache", 2, &["cache", "stale"]),
     ("Internet", 3, &["forwarded"]),
-    ("Local rules", 4, &["override", "special"]),
-    ("Failed", 5, &["failed", "none"]),
+    ("Local names", 4, &["override", "special"]),
+    ("Blocked", 5, &["blocked"]),
+    ("Failed", 6, &["failed", "none"]),
 ];
 /// The sources for names outside the pages that the cache has answered, and that it has not.
 const CACHE_HIT_SOURCES: &[&str] = &["cache", "stale"];
@@ -75,7 +76,7 @@ impl LastDayStats {
     }
 
     fn queries_chart(&self) -> Chart<'_> {
-        // The two rare sources appear once they have answered.
+        // The other sources appear once they have answered.
         let is_shown = |(n, (.., words)): &(usize, (&str, u8, &[&str]))| {
             *n < 3 || self.sum(&|hour| hour.count_responses(words)) > 0
         };

@@ -68,6 +68,7 @@ pub mod problems;
 mod proofs;
 pub mod proposal_list;
 mod proposals;
+mod queries;
 pub mod quorum;
 mod reader_news;
 pub(crate) mod reading;
@@ -159,6 +160,7 @@ fn register(handlers: &mut registry::Handlers) {
     plan::register(handlers);
     proofs::register(handlers);
     proposals::register(handlers);
+    queries::register(handlers);
     review::register(handlers);
     seats::register(handlers);
     successors::register(handlers);

@@ -91,7 +91,7 @@ pub const CONTROL_PART_BYTES: usize = 8 * MIB;
 pub(crate) const LOG_LINES_MAX: usize = 1000;
 /// Characters of one such line (choice): with [`LOG_LINES_MAX`] at most a few megabytes.
 pub(crate) const LOG_LINE_CHARACTERS_MAX: usize = 1000;
-/// How long a node waits for the next log line before it notifies a follower that there is none
+/// How long a node waits for the next log line or query before it notifies a follower that there is none
 /// (choice: this also detects a follower that left).
 pub(crate) const LOG_WAIT: Duration = Duration::from_secs(5);
 /// Pages with metrics of their own (choice): a monitoring system stores a series for each.
@@ -169,7 +169,7 @@ const _: () = {
 /// The size of a followed tree, unless the user sets one (choice: as for the pages that queries bring).
 pub(crate) const TREE_DEFAULT_BYTES: u64 = 1024 * MIB as u64;
 
-/// Bytes that wait for a stream that is not read, such as standard error (choice: some 30,000 lines of the query log).
+/// Bytes that wait for a stream that is not read, such as standard error (choice: some 30,000 lines).
 pub(crate) const OUTPUT_QUEUE_BYTES_MAX: usize = 4 * MIB;
 /// How long an ending daemon waits for such a stream (choice: a working reader needs milliseconds).
 pub(crate) const OUTPUT_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);

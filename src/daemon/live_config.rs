@@ -510,13 +510,16 @@ impl LiveConfig {
         running.unused.store(Arc::new(self.start.find_unused_settings(config, &pending)));
     }
 
-    /// Turns the query log on or off, with a warning in the log itself.
+    /// Turns the query log on or off. The daemon's own log says when it begins.
     fn set_query_logging(&self, on: bool) {
         let Some(running) = self.daemon.get() else { return };
-        if on && !running.witness.is_logging() {
+        let log = running.witness.query_log();
+        if !on {
+            log.stop();
+        } else if !log.is_on() {
             tracing::warn!("{QUERY_LOG_IS_ON}");
+            log.start(u64::from_le_bytes(random::bytes()), clock::now);
         }
-        running.witness.set_logging(on);
     }
 
     fn running_peers(&self) -> Option<&djdns_peers::PeersService> {

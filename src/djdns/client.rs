@@ -13,6 +13,7 @@
 //! | keep a name current | [`Client::claim_name`], [`Client::follow_name`], [`Client::release_name`] |
 //! | follow a page | [`Client::trust_page`], [`Client::page`], [`Client::watch_page`] |
 //! | share a service | [`Client::share`], [`Client::unshare`], [`Client::pipe`] |
+//! | see who asked what | [`Client::queries`], [`Client::top_queries`] |
 //! | look after the node | [`Client::status`], [`Client::peers`], [`Client::keys`] |
 //!
 //! An argument `page: &str` is the page's name, or at least six digits of its id. An id of a proposal or a petition may be
@@ -68,6 +69,11 @@ pub use djdns_agents::{
     client::messages::AgentMessage, client::messages::Delivery, client::messages::DeliveryState,
     client::messages::Mailbox, client::permissions::AgentPermissions, client::tasks::Task,
     client::tasks::TaskInput, client::tasks::TaskOptions, client::tasks::TaskStatus,
+};
+#[doc(inline)]
+pub use djdns_api::queries::{
+    ClientCount, LoggedQuery, NameCount, QueryFilter, QueryList, QueryLogState, QueryOutcome,
+    QueryPosition, TopQueries,
 };
 #[doc(inline)]
 pub use djdns_api::{

@@ -8,6 +8,7 @@ mod music;
 mod names;
 mod node;
 mod pages;
+mod queries;
 mod services;
 mod sites;
 mod system;

@@ -57,6 +57,7 @@ mod names;
 pub mod options;
 pub mod packed_name;
 pub mod query;
+pub mod query_log;
 pub mod query_name;
 pub mod query_observer;
 pub mod referral;

@@ -21,6 +21,10 @@ pub const CNAME_CHAIN_MAX: usize = 10;
 pub(crate) const OWN_NAME_TTL: u32 = 10;
 /// The longest an answer from a page that is not fresh may be cached (RFC 8767 section 5).
 pub(crate) const STALE_TTL: Duration = Duration::from_secs(30);
+/// Queries that the query log keeps (choice: a few days of a household, in about 7 MB).
+pub const QUERY_LOG_QUERIES_MAX: u64 = 100_000;
+/// Queries in one chunk of the query log (choice: a chunk, and the list of all chunks, are copied in microseconds).
+pub(crate) const QUERY_LOG_CHUNK_QUERIES: usize = 512;
 /// Bytes of the text in one extended DNS error (choice: a sentence and a name).
 pub(crate) const EDE_TEXT_BYTES_MAX: usize = 200;
 /// Record sets in the additional section of one answer, with addresses of its targets (choice).

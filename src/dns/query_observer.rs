@@ -1,24 +1,12 @@
-//! Counts every answer, and writes the query log while that is on.
-//!
-//! The query log has the client's address and the queried name, so it is off by default; it then costs one
-//! atomic load per query. Octets that are not printable ASCII are logged as `\DDD` (RFC 1035 section 5.1), so
-//! that a name cannot forge log lines or control a terminal.
+//! Counts every answer, and adds it to the query log while that is on. A log that is off costs one atomic load per query.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use super::{
     Answer, Client, Counters, Query, Rcode, Source, Transport,
     counters::{AnswerFacts, CounterSnapshot, Tally},
+    query_log::{AnsweredQuery, QueryLog},
 };
-
-/// Tracing target of the query log, for log filters.
-pub(crate) const QUERY_LOG: &str = "djdns::query";
 
 /// Counts and logs every answer. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -26,13 +14,13 @@ pub struct QueryObserver {
     /// Monotonic clock in microseconds.
     clock: fn() -> u64,
     counters: Arc<Counters>,
-    is_logging: Arc<AtomicBool>,
+    log: Arc<QueryLog>,
 }
 
 impl QueryObserver {
     /// Starts with all counters at zero and the query log off.
     pub fn new(clock: fn() -> u64) -> QueryObserver {
-        QueryObserver { clock, counters: Arc::default(), is_logging: Arc::default() }
+        QueryObserver { clock, counters: Arc::default(), log: Arc::default() }
     }
 
     /// A snapshot of the counters.
@@ -40,15 +28,15 @@ impl QueryObserver {
         self.counters.read()
     }
 
-    /// Turns the query log on or off.
-    pub fn set_logging(&self, on: bool) {
-        self.is_logging.store(on, Ordering::Relaxed);
+    /// The log that gets the answered queries.
+    pub fn query_log(&self) -> &QueryLog {
+        &self.log
     }
 
     /// Whether the query log is on.
     #[inline]
     pub fn is_logging(&self) -> bool {
-        self.is_logging.load(Ordering::Relaxed)
+        self.log.is_on()
     }
 
     /// The current time, taken when a query arrives.
@@ -82,7 +70,9 @@ impl QueryObserver {
         let source = answer.source;
         self.counters.answered(AnswerFacts { transport, rcode, source, truncated, took });
         if self.is_logging() {
-            log_query(query, answer, client, took);
+            let client = client.address.to_canonical();
+            let question = query.question.as_ref().map(|asked| (asked.path.wire(), asked.qtype));
+            self.log.push(&AnsweredQuery { client, transport, question, rcode, source, took });
         }
     }
 
@@ -104,20 +94,4 @@ impl QueryObserver {
         let took = Duration::from_micros((self.clock)().saturating_sub(arrival));
         self.counters.answered_together(tally, took);
     }
-}
-
-fn log_query(query: &Query<'_>, answer: &Answer<'_>, client: Client, took: Duration) {
-    let transport = client.transport.word();
-    let (name, qtype) = match &query.question {
-        Some(question) => (question.path.to_name().to_string(), question.qtype.to_string()),
-        None => ("-".to_owned(), "-".to_owned()),
-    };
-    let milliseconds = took.as_secs_f64() * 1000.0;
-    tracing::info!(
-        target: QUERY_LOG,
-        "{} {transport} {name} {qtype} {} {} {milliseconds:.1} ms",
-        client.address.to_canonical(),
-        answer.rcode,
-        answer.source.word(),
-    );
 }

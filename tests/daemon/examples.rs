@@ -29,6 +29,7 @@ const ELSEWHERE: &[&str] = &[
     "djdns portal",
     "djdns config reload",
     "djdns logs",
+    "djdns queries",
     "djdns open",
     "djdns peers",
     "djdns connect",

@@ -1,8 +1,8 @@
 //! The daemon on machines in trouble: a log that is not read, and a data directory that has become read-only.
 
 use std::{
-    io::{BufRead, BufReader},
-    net::{Ipv4Addr, UdpSocket},
+    io::{BufRead, BufReader, Read, Write},
+    net::{Ipv4Addr, TcpStream, UdpSocket},
     process::Stdio,
     sync::mpsc,
 };
@@ -19,15 +19,18 @@ fn an_unread_log_stops_nothing() {
     let home = Home::new();
     let (log, writer) = std::io::pipe().expect("a pipe");
     let mut serve = home.serve();
-    serve.arg("--config").arg(home.write("djdns.toml", "query-log = true\n")).stderr(writer);
-    let daemon = home.start_as(&mut serve);
+    let daemon = home.start_as(serve.env("DJDNS_LOG", "warn,djdns_http=debug").stderr(writer));
     drop(serve);
-    // Each octet of the name takes four characters in the log.
-    let labels = [&[60][..], &[1; 60]].concat().repeat(4);
-    let query =
-        [&[0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0][..], &labels, b"\x04test\0\0\x01\0\x01"].concat();
-    let client = UdpSocket::bind("127.0.0.1:0").expect("a port is free");
-    client.set_read_timeout(Some(PATIENCE)).expect("a time");
+    // The HTTP server logs a line for each request that it cannot read.
+    let http = daemon.status().http.expect("it answers HTTP");
+    let log_lines = |count: usize| {
+        for _ in 0..count {
+            let mut client = TcpStream::connect(http).expect("it listens");
+            client.set_read_timeout(Some(PATIENCE)).expect("a time");
+            client.write_all(b"\0\r\n\r\n").expect("loopback");
+            client.read_to_end(&mut Vec::new()).expect("a response");
+        }
+    };
     let is_dropping = || {
         daemon.status().problems.iter().any(|problem| {
             problem.area() == ProblemArea::Daemon
@@ -35,10 +38,7 @@ fn an_unread_log_stops_nothing() {
         })
     };
     for round in 0.. {
-        for _ in 0..500 {
-            client.send_to(&query, daemon.dns()).expect("loopback");
-            client.recv(&mut [0; 512]).expect("an answer");
-        }
+        log_lines(2000);
         if is_dropping() {
             break;
         }
@@ -50,10 +50,7 @@ fn an_unread_log_stops_nothing() {
     let mut lines = (&mut log).lines().map(|line| line.expect("text"));
     assert!(lines.any(|line| line.contains("log lines were dropped")));
     // The log stalls again, and the daemon still ends.
-    for _ in 0..200 {
-        client.send_to(&query, daemon.dns()).expect("loopback");
-        client.recv(&mut [0; 512]).expect("an answer");
-    }
+    log_lines(2000);
     assert_eq!(daemon.terminate().code(), Some(0));
 }
 

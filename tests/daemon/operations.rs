@@ -14,6 +14,7 @@ use std::{
     time::Duration,
 };
 
+use djdns::client::{Name, QueryFilter, QueryLogState, QueryOutcome};
 use djdns_http::limits::{HTTP_CONNECTIONS_MAX, HTTP_REQUEST_BYTES_MAX};
 use djdns_os::clock;
 
@@ -199,7 +200,7 @@ fn forwarded_names_are_cached_counted_and_traced() {
 #[test]
 fn commands_that_need_a_daemon_say_so() {
     let home = Home::new();
-    for command in [&["stats"][..], &["logs"], &["logs", "--follow"]] {
+    for command in [&["stats"][..], &["logs"], &["logs", "--follow"], &["queries", "--follow"]] {
         let output = run(&home, command);
         let said = text(&output.stderr);
         assert_eq!(output.status.code(), Some(4), "{command:?}: {said}");
@@ -245,6 +246,10 @@ fn the_query_log_is_off_unless_configured() {
     let lines = shown(&home, &["logs"]);
     assert!(!lines.contains("example") && !lines.contains("brickwindows"), "{lines}");
     assert!(!shown(&home, &["status"]).contains("query log"));
+    assert_eq!(daemon.library().query_log_state().expect("a state"), QueryLogState::Off);
+    let refused = run(&home, &["queries"]);
+    assert_eq!(refused.status.code(), Some(1));
+    assert!(text(&refused.stderr).contains("`djdns config set query-log true`"), "{refused:?}");
     daemon.kill();
 
     let file = home.data_dir().with_file_name("djdns.toml");
@@ -253,24 +258,49 @@ fn the_query_log_is_off_unless_configured() {
     serve.arg("--config").arg(&file);
     let daemon = home.start_as(&mut serve);
     ask(&daemon);
-    // Read before the next command writes the file again.
-    let written = home.errors_until("127.0.0.1 tcp ");
     let status = shown(&home, &["status"]);
-    let attention = "names resolve; something needs attention, see below\n";
-    assert!(status.contains(attention), "{status}");
-    assert!(status.contains("- the query log is on: every query is logged"), "{status}");
-    let remembered = shown(&home, &["logs"]);
-    for lines in [remembered, written] {
-        for expect in [
-            "127.0.0.1 udp www.example. A NOERROR forwarded ",
-            "127.0.0.1 udp brickwindows.ff.ct. A NOERROR page ",
-            r"127.0.0.1 tcp a\010b\027[2j.example. A NOERROR forwarded ",
-        ] {
-            let line = lines.lines().find(|line| line.contains(expect));
-            assert!(line.is_some_and(|line| line.ends_with(" ms")), "{expect} in {lines}");
-        }
-        assert!(!lines.contains('\x1b'), "{lines:?}");
+    assert!(status.contains("all is well\n- the query log is on: "), "{status}");
+    let lines = shown(&home, &["logs"]);
+    assert!(!lines.contains("example") && !lines.contains("brickwindows"), "{lines}");
+
+    let lines = shown(&home, &["queries"]);
+    for (middle, end) in [
+        ("udp  forwarded NOERROR ", " A     www.example."),
+        ("udp  page      NOERROR ", " A     brickwindows.ff.ct."),
+        ("tcp  forwarded NOERROR ", r" A     a\010b\027[2j.example."),
+    ] {
+        let is_expected = |line: &str| line.contains(middle) && line.ends_with(end);
+        assert!(lines.lines().any(is_expected), "{end} in {lines}");
     }
+}
+
+#[test]
+fn the_library_follows_queries_and_flushes_a_name() {
+    use QueryOutcome::{Cached, Forwarded};
+    let (home, upstream) = (Home::new(), Upstream::new());
+    let mut serve = home.serve_with_upstream(&upstream.address.to_string());
+    let daemon = home.start_as(serve.env("DJDNS_QUERY_LOG", "true"));
+    let mut library = daemon.library();
+    let filter = QueryFilter { name: Name::parse("example").ok(), ..QueryFilter::default() };
+    let mut next = library.queries(&filter, 0).expect("the log is on").next;
+    let mut ask_both = || -> Vec<QueryOutcome> {
+        for name in ["one.example.", "two.example."] {
+            assert_eq!(daemon.resolver().addresses(name), [ADDRESS]);
+        }
+        let list = library.wait_for_queries(&filter, next).expect("the log is on");
+        next = list.next;
+        list.queries.iter().map(|query| query.outcome).collect()
+    };
+
+    assert_eq!(ask_both(), [Forwarded, Forwarded]);
+    assert_eq!(ask_both(), [Cached, Cached]);
+    let name = Name::parse("one.example").expect("a name");
+    assert_eq!(daemon.library().flush_cached_name(&name).expect("it runs"), 1);
+    assert_eq!(ask_both(), [Forwarded, Cached]);
+
+    let top = library.top_queries(&filter, 1).expect("the log is on");
+    assert_eq!((top.queries, &top.names[0].name, top.names[0].queries), (6, &name, 3));
+    assert_eq!(library.stats().expect("it runs").outcomes[&Cached], 3);
 }
 
 #[test]
@@ -329,7 +359,7 @@ fn metrics_have_problems_and_the_age_of_seals() {
         metrics.iter().filter(|(name, _)| name.starts_with(start)).map(|(_, it)| it.1).collect()
     };
     assert_eq!(of("djdns_problems{").len(), 21);
-    assert_eq!(of("djdns_problems{severity=\"warning\",area=\"daemon\"}"), [1.0]);
+    assert_eq!(of("djdns_problems{severity=\"info\",area=\"daemon\"}"), [1.0]);
     let ages = of("djdns_page_seal_age_seconds{page=\"ourclub.\"");
     assert_matches!(ages[..], [age] if age < 600.0);
 }

@@ -23,6 +23,10 @@ pub enum DaemonError {
     DiskHangs { waited: Duration },
     /// A file belongs to another user, and root has dropped its privileges.
     DeniedAsRoot,
+    /// The setting `query-log` is off.
+    QueryLogOff,
+    /// The client is neither the daemon's account nor root.
+    QueryLogPrivate,
     /// A file to reset is not lost.
     FileNotLost { name: String },
 }
@@ -33,6 +37,8 @@ impl From<DaemonError> for Failure {
         match error {
             DeniedAsRoot
             | NewerDaemon { .. }
+            | QueryLogOff
+            | QueryLogPrivate
             | UnknownRequest
             | UnreadableMessage { .. }
             | UnexpectedResponse => Failure::refused(error),

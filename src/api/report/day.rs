@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::queries::QueryOutcome;
+
 /// The counts of one hour. Hours in which the daemon did not run have no report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HourReport {
@@ -29,6 +31,11 @@ impl HourReport {
     /// The number of responses from these sources.
     pub fn count_responses(&self, sources: &[&str]) -> u64 {
         sources.iter().filter_map(|source| self.sources.get(*source)).sum()
+    }
+
+    /// The number of responses with these outcomes.
+    pub fn count_outcomes(&self, outcomes: &[QueryOutcome]) -> u64 {
+        outcomes.iter().filter_map(|outcome| self.sources.get(outcome.source_word())).sum()
     }
 
     pub fn count_queries(&self) -> u64 {

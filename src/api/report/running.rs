@@ -1,6 +1,6 @@
 //! Reports of a running daemon: upstream resolvers, counters and log.
 //!
-//! Their field names are those of `--json`. Only log lines contain queried names.
+//! Their field names are those of `--json`. The counters contain no queried names.
 
 use std::{collections::BTreeMap, net::SocketAddr};
 
@@ -115,8 +115,8 @@ pub struct Queries {
     pub transports: BTreeMap<String, u64>,
     /// By response code.
     pub rcodes: BTreeMap<String, u64>,
-    /// By source of the answer: `page`, `special`, `override`, `cache`, `forwarded`, `stale`, `failed`,
-    /// `none`.
+    /// By source of the answer: `page`, `special`, `override` (local names), `blocked`, `cache`, `forwarded`, `stale`,
+    /// `failed`, `none` (refused).
     pub sources: BTreeMap<String, u64>,
     /// Truncated answers.
     pub truncated: u64,

@@ -47,9 +47,8 @@ use crate::{
 };
 
 /// The notice shown while the query log is on.
-pub const QUERY_LOG_IS_ON: &str = "the query log is on: every query is logged with the client's \
-                                   address. Turn it off with `query-log = false` in the \
-                                   configuration";
+pub const QUERY_LOG_IS_ON: &str = "the query log is on: `djdns queries` shows who asked for which \
+                                   name. Turn it off with `djdns config set query-log false`";
 
 /// The command that restarts the daemon.
 pub const RESTART_COMMAND: &str = "djdns serve --restart";
@@ -60,8 +59,10 @@ const NAMES_LISTED: usize = 3;
 /// The problem that the summary names, besides a missing daemon.
 pub fn find_worst_problem(problems: &[Problem]) -> Option<&Problem> {
     let of_node = problems.iter().filter(|problem| problem.kind != ProblemKind::NoDaemon);
-    let is_harmless =
-        |problem: &Problem| problem.as_public_names().is_some_and(PublicNamesProblem::is_harmless);
+    let is_harmless = |problem: &Problem| {
+        problem.kind == ProblemKind::QueryLogOn
+            || problem.as_public_names().is_some_and(PublicNamesProblem::is_harmless)
+    };
 
     of_node
         .filter(|problem| !is_harmless(problem))
@@ -111,14 +112,12 @@ pub fn listed_problems(problems: &[Problem]) -> impl Iterator<Item = &Problem> {
     })
 }
 
-/// The [`listed_problems`] of some areas, without the query log, which reports show on its own.
+/// The [`listed_problems`] of some areas.
 pub fn problems_in_areas<'p>(
     problems: &'p [Problem],
     areas: &'p [ProblemArea],
 ) -> impl Iterator<Item = &'p Problem> {
-    listed_problems(problems).filter(|problem| {
-        problem.kind != ProblemKind::QueryLogOn && areas.contains(&problem.area())
-    })
+    listed_problems(problems).filter(|problem| areas.contains(&problem.area()))
 }
 
 /// A problem in the output of a daemon that starts. Most first starts lack port 53, so that takes only one line.
@@ -717,9 +716,11 @@ mod tests {
         let attention = "something needs attention, see below";
         check(&[], "all is well", &[]);
         check(&[NoDaemon], NO_DAEMON, &[]);
-        check(&[QueryLogOn], &format!("names resolve; {attention}"), &[QueryLogOn]);
-        check(&[QueryLogOn, NoDaemon], &format!("{NO_DAEMON}; {attention}"), &[QueryLogOn]);
-        check(&[NoRoot, DiskFull, QueryLogOn], DISK_FULL, &[NoRoot, QueryLogOn]);
+        check(&[QueryLogOn], "all is well", &[]);
+        let lost = || LogLinesDropped { count: 1 };
+        check(&[lost()], &format!("names resolve; {attention}"), &[lost()]);
+        check(&[lost(), NoDaemon], &format!("{NO_DAEMON}; {attention}"), &[lost()]);
+        check(&[NoRoot, DiskFull, lost()], DISK_FULL, &[NoRoot, lost()]);
         let removed = KeyRemoved { selector: "club.".to_owned() };
         check(&[removed], &format!("names resolve; {attention}"), &[]);
     }

@@ -103,6 +103,7 @@ impl NodeSession {
 impl Session for NodeSession {
     fn set_user(&mut self, user: u32) {
         self.state.user = user;
+        self.state.may_read_queries = control_socket::is_operator(user);
     }
 
     fn greet(&self) -> Greeting {

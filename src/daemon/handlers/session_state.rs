@@ -17,6 +17,8 @@ pub trait Transfer: Any + Send {
 pub struct SessionState {
     /// The user of the client, by number.
     pub user: u32,
+    /// Whether the control socket has named the daemon's account or root. The console in the daemon has no such client.
+    pub may_read_queries: bool,
     /// The pipe that the last call has opened.
     pub takeover: Option<Takeover>,
     transfers: HashMap<TypeId, Box<dyn Transfer>>,

@@ -10,6 +10,7 @@ use crate::{
     peers::PeerList,
     people::ChosenNames,
     public_names::{PortalChange, PortalMode},
+    queries::{QueryFilter, QueryList, QueryLogState, QueryPosition, TopQueries},
     report::{
         BeaconReport,
         connections::ConnectionsReport,
@@ -38,6 +39,14 @@ declare_calls! {
     ReadLastDay -> Vec<HourReport>;
     /// The daemon's log lines from number `from` on. With `wait`, it waits a while for the first line.
     ReadLog { from: u64, wait: bool } -> LogPart;
+    /// Whether the query log is on, and this client may read it.
+    ReadQueryLogState -> QueryLogState;
+    /// The newest queries that match.
+    ListQueries { filter: QueryFilter, limit: usize } -> QueryList;
+    /// The matching queries after a position. It waits a while for the first query.
+    FollowQueries { filter: QueryFilter, next: QueryPosition } -> QueryList;
+    /// The most frequent names and clients of the queries that match.
+    RankQueries { filter: QueryFilter, limit: usize } -> TopQueries;
     /// What uses the disk. Without `always_measures`, only a small disk is measured.
     MeasureSpace { always_measures: bool } -> SpaceReport;
     /// Answers the question after a copied data directory (S5). Replies with what is left to do.
@@ -45,6 +54,8 @@ declare_calls! {
 
     /// Empties the cache of forwarded answers. Replies with their number.
     FlushCache -> u64;
+    /// Removes one name from that cache. Replies with the number of its answers.
+    FlushName { name: Name } -> u64;
     /// Resolves a name like the DNS server, with the sources. `offline` excludes upstream resolvers and peers.
     ResolveName { name: Name, rtype: RecordType, offline: bool } -> LookupResult;
     /// Explains the answer for a name.

@@ -50,6 +50,16 @@ impl Display for DaemonError {
                 "djdns drops root's privileges, so it can only use files that root owns\n\
                  Run djdns as the owner of the data directory, or choose another directory with --data-dir"
             ),
+            QueryLogOff => write!(
+                f,
+                "the query log is off, so djdns does not know who asked what\n\
+                 Turn it on with `djdns config set query-log true`. `djdns stats` has the counts without it"
+            ),
+            QueryLogPrivate => write!(
+                f,
+                "only the daemon's account and root can read the query log\n\
+                 It shows what people look at. Run the command as that account, or with administrator rights"
+            ),
             FileNotLost { name } => {
                 write!(f, "no file named `{name}` is lost\n`djdns repair` lists the lost files")
             }
