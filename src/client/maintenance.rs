@@ -7,6 +7,7 @@ use djdns_api::{
     error::action::ActionError,
 };
 use djdns_os::{clock, signals};
+use djdns_page::name::Name;
 
 use super::{
     error::{ClientError, Result},
@@ -17,6 +18,11 @@ impl Client {
     /// Removes all answers of upstream resolvers from the daemon's cache, and returns their number.
     pub fn flush_cache(&mut self) -> Result<u64> {
         self.call_daemon(calls::FlushCache)
+    }
+
+    /// Removes one name from the daemon's cache, and returns the number of removed answers.
+    pub fn flush_cached_name(&mut self, name: &Name) -> Result<u64> {
+        self.call_daemon(calls::FlushName { name: name.clone() })
     }
 
     /// Stops the daemon of this client's data directory, and waits until it has ended.

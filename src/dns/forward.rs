@@ -185,6 +185,13 @@ impl Forward {
         cache.size().0
     }
 
+    /// Removes one name from the cache, and the answers whose aliases pass it. Returns the number of removed answers.
+    pub fn flush_name(&self, name: &Name) -> usize {
+        let removed = self.current_network().flush_name(name.wire());
+        self.0.changes.fetch_add(1, Ordering::Relaxed);
+        removed
+    }
+
     /// Detects default upstreams that send their queries back to djdns. Call it once after each change of the rules,
     /// while the listeners are open. It takes as long as the slowest upstream.
     pub async fn find_loops(&self) {

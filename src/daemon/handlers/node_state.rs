@@ -43,6 +43,9 @@ pub(super) fn register(handlers: &mut Handlers) {
 fn register_resolver_calls(handlers: &mut Handlers) {
     handlers
         .add(|cx, calls::FlushCache| Ok(cx.api.require_daemon()?.forward().flush_cache() as u64));
+    handlers.add(|cx, calls::FlushName { name }| {
+        Ok(cx.api.require_daemon()?.forward().flush_name(&name) as u64)
+    });
     handlers.add(|cx, calls::ResolveName { name, rtype, offline }| {
         Ok(resolve::resolve_name(cx.api, &name, rtype, offline))
     });

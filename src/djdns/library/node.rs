@@ -8,7 +8,7 @@ use std::{
 use super::Client;
 use crate::client::{
     BackupContents, BackupOptions, Beacon, ConfigCheck, Connected, EffectiveConfig, Id, Identity,
-    JoinRequest, Log, MemberMachines, Options, PageSelector, Peers, Proposal, ProposeOptions,
+    JoinRequest, Log, MemberMachines, Name, Options, PageSelector, Peers, Proposal, ProposeOptions,
     PublicKey, RestoreOptions, Restored, Result, StartedDaemon, Stats, Status,
 };
 #[cfg(doc)]
@@ -119,6 +119,14 @@ impl Client {
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn flush_cache(&mut self) -> Result<u64> {
         self.0.flush_cache()
+    }
+
+    /// Removes the answers for one name from the daemon's cache, and those whose aliases pass it. Returns their number.
+    ///
+    /// # Errors
+    /// As [`Client::flush_cache`].
+    pub fn flush_cached_name(&mut self, name: &Name) -> Result<u64> {
+        self.0.flush_cached_name(name)
     }
 
     /// Stops the daemon of this client's data directory, and waits until it has ended.

@@ -6,6 +6,7 @@
 use std::{num::NonZeroUsize, sync::Arc, time::Duration};
 
 use djdns_base::{id::Id, time::Tick};
+use djdns_page::record::RecordType;
 use foldhash::quality::RandomState;
 use lru::LruCache;
 
@@ -192,6 +193,27 @@ impl Cache {
         }
     }
 
+    /// Drops the failures of a name, and all answers that depend on it, in every scope. Returns the number of these answers.
+    pub(crate) fn remove_name(&mut self, name: &[u8]) -> usize {
+        let failed = self.failed.iter().map(|(key, _)| key);
+        let failed: Vec<Key> =
+            failed.filter(|key| key.name_without_scope() == name).cloned().collect();
+        for key in &failed {
+            self.failed.pop(key);
+        }
+
+        let answers = self.entries.iter().filter(|(key, entry)| {
+            key.name_without_scope() == name || depends_on_name(&entry.kept, name)
+        });
+        let answers: Vec<Key> = answers.map(|(key, _)| key.clone()).collect();
+        for key in &answers {
+            // A failure of an alias may be one of its target.
+            self.failed.pop(key);
+            self.remove(key);
+        }
+        answers.len()
+    }
+
     /// Number of cached answers, and their approximate size in bytes.
     pub(crate) fn size(&self) -> (usize, usize) {
         (self.entries.len(), self.bytes)
@@ -204,6 +226,18 @@ impl Cache {
     }
 }
 
+/// Whether an answer's aliases pass a name or end at it, or a referral has the name's address as glue.
+fn depends_on_name(kept: &KeptResponse, name: &[u8]) -> bool {
+    let in_answer = kept.answer.iter().any(|record| {
+        *record.owner == *name
+            || (record.rtype == RecordType::CNAME && record.rdata.eq_ignore_ascii_case(name))
+    });
+    in_answer
+        || kept.authority.iter().any(|record| {
+            *record.owner == *name && matches!(record.rtype, RecordType::A | RecordType::AAAA)
+        })
+}
+
 /// Approximate size of an entry: its list node, its slot in a half-empty hash table, the name and the answer.
 fn estimate_entry_size(key: &Key, kept: &KeptResponse) -> usize {
     let node = size_of::<Key>() + size_of::<AnswerCacheEntry>() + 2 * size_of::<usize>();
@@ -213,8 +247,6 @@ fn estimate_entry_size(key: &Key, kept: &KeptResponse) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use djdns_page::record::RecordType;
-
     use super::{super::reply::Record, *};
 
     fn key(n: u8) -> Key {
@@ -286,6 +318,45 @@ mod tests {
         let gone = 5 + FORWARD_STALE_MAX.as_secs();
         cache.outdate((gone - 1) * 1000, |_| true);
         assert_eq!(freshness(&mut cache, gone), None);
+    }
+
+    #[test]
+    fn a_name_is_removed_with_all_that_depends_on_it() {
+        let record = |owner: u8, rtype, target: u8| Record {
+            owner: key(owner).name,
+            rtype,
+            ttl: 100,
+            rdata: key(target).name,
+        };
+        let response = |answer: Vec<Record>, authority: Vec<Record>| {
+            let (answer, authority) = (answer.into(), authority.into());
+            Arc::new(KeptResponse { answer, authority, ..KeptResponse::default() })
+        };
+        let address = |owner| response(vec![record(owner, RecordType::A, 0)], Vec::new());
+        let name = key(b'n');
+
+        let mut cache = Cache::new(100_000);
+        cache.keep(key(2), address(2), 0);
+        cache.keep(Key { name: Box::from(*b"\x01w\x01n\x00"), ..key(0) }, address(2), 0);
+        // The name's SOA in the answer for another name does not count.
+        let soa = record(b'n', RecordType::SOA, 0);
+        cache.keep(key(3), response(vec![record(3, RecordType::A, 0)], vec![soa]), 0);
+        cache.fail(key(4), 0);
+        let others = cache.size();
+        assert_eq!(others.0, 3);
+
+        cache.keep(name.clone(), address(b'n'), 0);
+        cache.keep(Key { qtype: 28, dnssec_ok: true, ..name.clone() }, address(b'n'), 0);
+        cache.keep(name.clone().with_scope(&Id::ZERO), address(b'n'), 0);
+        cache.keep(key(5), response(vec![record(5, RecordType::CNAME, b'N')], Vec::new()), 0);
+        let referral = vec![record(6, RecordType::NS, b'n'), record(b'n', RecordType::A, 0)];
+        cache.keep(key(6), response(Vec::new(), referral), 0);
+        let failed = Key { checking_disabled: true, ..name.clone() };
+        cache.fail(failed.clone(), 0);
+
+        assert_eq!(cache.remove_name(&name.name), 5);
+        assert_eq!(cache.size(), others);
+        assert!(!cache.has_failed(&failed, 1) && cache.has_failed(&key(4), 1));
     }
 
     #[test]

@@ -168,6 +168,14 @@ impl ForwardingState {
         std::mem::replace(&mut *lock(&self.cache), empty)
     }
 
+    /// Removes a name from the cache, with its validated keys. Returns the number of removed answers.
+    pub(crate) fn flush_name(&self, name: &[u8]) -> usize {
+        if let Some(validator) = &self.validator {
+            validator.flush_name(name);
+        }
+        lock(&self.cache).remove_name(name)
+    }
+
     /// Whether the second name goes to other resolvers than the first, by a rule or as a name of the home.
     pub(crate) fn uses_different_resolvers(&self, name: &QueryName, target: &QueryName) -> bool {
         self.upstreams.for_name(name.wire()) != self.upstreams.for_name(target.wire())

@@ -114,6 +114,14 @@ impl Validator {
         lock(&self.slots).clear();
     }
 
+    /// Forgets the keys and the delegation at a name, in every scope.
+    pub(crate) fn flush_name(&self, name: &[u8]) {
+        let mut slots = lock(&self.slots);
+        for (_, slot) in slots.iter_mut().filter(|(key, _)| key.starts_with(name)) {
+            slot.known = None;
+        }
+    }
+
     /// Whether the upstream with this index removes signatures.
     pub(crate) fn strips_signatures(&self, upstream: usize) -> bool {
         self.strips[upstream].load(Ordering::Relaxed)
