@@ -84,6 +84,8 @@ pub struct ForwardTrace {
 pub enum AnswerOrigin {
     /// The configuration or the hosts file.
     Override,
+    /// The user or a list blocks the name, or a name behind its aliases.
+    Blocked,
     Cache,
     /// An expired answer in the cache.
     Expired,

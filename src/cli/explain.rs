@@ -4,7 +4,7 @@ use crate::json::contract::prints;
 use crate::json::lookup::ExplanationJson;
 use clap::Args;
 use djdns_api::{
-    lookup::{AnswerReason, LookupResult, NameExplanation},
+    lookup::{AnswerOrigin, AnswerReason, LookupResult, NameExplanation},
     problem::ProblemKind,
     sentence::ChangeReview,
     text::{
@@ -35,9 +35,9 @@ use crate::{
 /// --details adds the proofs. An answer that is not final yet has
 /// enough votes, but another change of the same name can still replace it. Contested means that several such changes compete.
 ///
+/// It also shows the local names, blocks, exceptions, rules and lists that cover the name, and which of them decides.
 /// For a name outside the pages, it queries the address, and shows whether an upstream resolver, the
-/// network's resolver, the cache, an override or the hosts file answers or blocks it, and whether DNS64
-/// makes its IPv6 addresses.
+/// network's resolver or the cache answers it, and whether DNS64 makes its IPv6 addresses.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns explain brickwindows.ff.ct")]
 #[command(add = prints::<ExplanationJson>())]
@@ -174,10 +174,23 @@ fn render_answer(
             text_cell(sanitize(&record.value_with_detail())),
         ]);
     }
+    let is_local =
+        lookup.forwarded.as_ref().is_some_and(|from| from.origin == AnswerOrigin::Override)
+            && lookup.records.first().is_some_and(|first| {
+                // A page's alias may lead to a local name too.
+                first.rtype != RecordType::CNAME || sets.iter().all(|set| set.rtype != first.rtype)
+            });
     for record in lookup.records.iter().filter(|record| {
-        sets.iter().all(|set| set.rtype != record.rtype) || record.name != lookup.name
+        is_local || sets.iter().all(|set| set.rtype != record.rtype) || record.name != lookup.name
     }) {
-        let kind = if record.rtype == RecordType::A { "address" } else { "alias" };
+        let is_replacement = is_local && !sets.is_empty();
+        let kind = match record.rtype {
+            RecordType::A if is_replacement => "address here",
+            RecordType::A => "address",
+            RecordType::PTR => "name",
+            _ if is_replacement => "alias here",
+            _ => "alias",
+        };
         table.add_row([
             text_cell(""),
             text_cell(kind),

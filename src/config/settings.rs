@@ -6,6 +6,7 @@ use std::{
     fmt, io,
     net::SocketAddr,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use djdns_base::util::text_file;
@@ -13,17 +14,23 @@ use djdns_diagnostics::{
     settings::SettingProblem,
     upstream::{LeftOut, Reason},
 };
-use djdns_dns::{Overrides, Upstream, Upstreams, upstream::UpstreamOrder};
+use djdns_dns::{
+    Upstream, Upstreams,
+    local::{LocalNames, LocalNamesBuilder, Precedence},
+    upstream::UpstreamOrder,
+};
 use djdns_os::platform::Platform;
 use djdns_page::name::Name;
 
 use super::{
-    Config, file,
+    Config,
+    block::ListSource,
+    file,
     home_network::{self, DefaultUpstreams, LocalIpv6Subnets},
     hosts::Hosts,
+    local_value::LocalValue,
     system_dns::{self, NothingFound},
     system_files,
-    upstream::Address,
 };
 use crate::limits::HOSTS_BYTES_MAX;
 
@@ -61,7 +68,8 @@ pub struct Settings {
     pub network_zones: Vec<Name>,
     /// Domains with upstreams of their own.
     pub rules: Vec<(Name, Vec<Upstream>)>,
-    pub overrides: Overrides,
+    /// The names of `[overrides]` and of the hosts file, with the blocks, exceptions and rules.
+    pub local_names: Arc<LocalNames>,
     /// The number of names from the hosts file.
     pub hosts_names: usize,
     /// Configured servers that are not used.
@@ -129,25 +137,15 @@ impl Settings {
             Some(false) => Hosts::default(),
             _ => read_hosts(root),
         };
-        let mut overrides = Overrides::default();
-        for (name, addresses) in &config.overrides {
-            for address in &addresses.0 {
-                match *address {
-                    Address::ONLY => overrides.mark_addresses_only(&name.0),
-                    Address(address) => overrides.add(&name.0, address, true),
-                }
-            }
-        }
-        let hosts_names = hosts.overrides.len();
-        let overrides = overrides.over(hosts.overrides);
-        upstreams.set_host_addresses(&overrides);
+        let local_names = Arc::new(build_local_names(config, &upstreams, hosts.names));
+        upstreams.set_host_addresses(&|host| local_names.addresses(host));
         Settings {
             network_zones: upstreams.network_zones(),
             upstreams,
             upstreams_from,
             rules,
-            hosts_names,
-            overrides,
+            hosts_names: local_names.hosts_name_count(),
+            local_names,
             left_out,
             nobody: nothing,
             hosts_faults: hosts.faults,
@@ -160,6 +158,7 @@ impl Settings {
             || self.upstreams.validation.is_some()
             || !config.rules.is_empty()
             || !config.overrides.is_empty()
+            || !config.block.is_empty()
             || !config.allow_tld.is_empty()
             || config.hosts == Some(true)
             || config.query_log
@@ -190,12 +189,52 @@ fn default_order(from: &Origin) -> UpstreamOrder {
     if are_adapters { UpstreamOrder::Fastest } else { UpstreamOrder::Listed }
 }
 
+/// Adds what the configuration says about names to those of the hosts file.
+fn build_local_names(
+    config: &Config,
+    upstreams: &Upstreams,
+    mut names: LocalNamesBuilder,
+) -> LocalNames {
+    for (name, values) in &config.overrides {
+        let name = &name.0;
+        let precedence = if config.override_wins_over_pages(name) {
+            Precedence::OverPages
+        } else {
+            Precedence::BelowPages
+        };
+        for value in &values.0 {
+            match value {
+                LocalValue::Address(address) => names.add_address(name, precedence, *address),
+                LocalValue::Only => names.hide_other_types(name),
+                LocalValue::Record { rtype, ttl, rdata } => {
+                    names.add_record(name, precedence, *rtype, *ttl, rdata);
+                }
+            }
+        }
+    }
+
+    config.block.names.iter().for_each(|domain| names.block(&domain.0));
+    config.block.allow.iter().for_each(|domain| names.allow(&domain.0));
+    config.rules.keys().for_each(|domain| names.add_rule(&domain.0));
+
+    let hosts_of_lists = config.block.lists.iter().filter_map(ListSource::host);
+    hosts_of_lists.chain(upstreams.host_names()).for_each(|host| names.add_needed_host(&host));
+    names.finish()
+}
+
+/// This machine's host name, or nothing on a system without that file.
+fn read_machine_name(root: &Path) -> String {
+    let file = system_dns::place(root, Path::new("/etc/hostname"));
+    let text = file.and_then(|file| file::read(&file, HOSTS_BYTES_MAX).ok()).unwrap_or_default();
+    String::from_utf8_lossy(&text).trim().to_owned()
+}
+
 /// Reads the hosts file; empty if it does not exist.
 fn read_hosts(root: &Path) -> Hosts {
     let Some(at) = system_dns::place(root, Path::new(HOSTS_FILE)) else { return Hosts::default() };
     match file::read(&at, HOSTS_BYTES_MAX) {
         Ok(bytes) => match text_file::decode(&bytes) {
-            Ok(text) => Hosts::parse(&String::from_utf8_lossy(&text)),
+            Ok(text) => Hosts::parse(&String::from_utf8_lossy(&text), &read_machine_name(root)),
             Err(fault) => Hosts { faults: vec![(0, fault.to_string())], ..Hosts::default() },
         },
         Err(error) if error.kind() == io::ErrorKind::NotFound => Hosts::default(),
@@ -296,9 +335,14 @@ mod tests {
         let root = machine(&[("/etc/hosts", "192.0.2.3 nas.home.example\n")]);
         let text = "[overrides]\n'*.home.example' = ['192.0.2.1', 'only']\n\
                     '*.lab.home.example' = ['192.0.2.2']";
-        let overrides = Settings::read(&config(text), &[], root.path(), &[]).overrides;
+        let names = Settings::read(&config(text), &[], root.path(), &[]).local_names;
+        let view = djdns_dns::View::new().with_local(&|local| local.set_names(names.clone()));
         let of = |name: &str, qtype| {
-            overrides.find_records(Name::parse(name).unwrap().wire(), qtype).map(|(_, data)| data)
+            let answer =
+                djdns_dns::Answer::look_up(&view, &(&Name::parse(name).unwrap()).into(), qtype);
+            let records = answer.answer.iter().flat_map(djdns_dns::answer::Part::iter);
+            let data: Vec<Vec<u8>> = records.map(|record| record.rdata.to_vec()).collect();
+            (answer.source == djdns_dns::Source::Local).then_some(data)
         };
         let address = |last: u8| Some(vec![vec![192, 0, 2, last]]);
         assert_eq!(of("a.b.home.example", RecordType::A), address(1));
@@ -352,7 +396,8 @@ mod tests {
         let text = "[overrides]\n\"printer.lan\" = [\"192.168.1.9\"]\n";
         let settings = Settings::read(&config(text), &[], root.path(), &[]);
         let of = |settings: &Settings, name: &str| {
-            settings.overrides.addresses(Name::parse(name).unwrap().wire()).map(<[_]>::to_vec)
+            Some(settings.local_names.addresses(&Name::parse(name).unwrap()))
+                .filter(|all| !all.is_empty())
         };
         assert_eq!(of(&settings, "printer.lan"), Some(vec!["192.168.1.9".parse().unwrap()]));
         assert!(of(&settings, "nas.lan").is_some());

@@ -263,6 +263,7 @@ fn page_row(step: &LookupPathPage, above: Option<&LookupPathPage>) -> Html {
 fn upstream_row(step: &ForwardTrace) -> Html {
     let (tone, title) = match step.origin {
         AnswerOrigin::Override => (StatusTone::Dim, "A local entry on this machine"),
+        AnswerOrigin::Blocked => (StatusTone::Notice, "Blocked on this machine"),
         AnswerOrigin::Cache => (StatusTone::Dim, "This machine's cache"),
         AnswerOrigin::Expired => {
             (StatusTone::Notice, "An expired answer from this machine's cache")

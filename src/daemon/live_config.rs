@@ -31,7 +31,7 @@ use djdns_config::{
 };
 use djdns_diagnostics::settings::ConfigFault;
 use djdns_dns::{
-    Access, Forward, Overrides, Upstream,
+    Access, Forward, Upstream,
     access::NoAccessList,
     forward::{Ambient, Roots, Rules, dnssec::ValidationSettings},
     upstream,
@@ -167,7 +167,7 @@ impl LiveConfig {
         let rules = config.transfer_rules()?;
         log_ignored_settings(&settings);
         node.serve_by(&config);
-        node.set_local_names(settings.overrides.clone());
+        node.set_local_names(&settings.local_names);
         if defers_hosts {
             node.await_hosts_file();
         }
@@ -460,12 +460,10 @@ impl LiveConfig {
     fn apply_settings(&self, state: &mut LiveConfigState, settings: Settings, slept: bool) {
         log_ignored_settings(&settings);
         let only_names = !slept && only_local_names_differ(&state.settings, &settings);
-        match only_names {
-            // Earlier answers for these names do not count any more.
-            true => self.forward.set_overrides(Overrides::default()),
-            false => self.forward.set_rules(forwarding_rules(&settings)),
+        if !only_names {
+            self.forward.set_rules(forwarding_rules(&settings));
         }
-        self.node.set_local_names(settings.overrides.clone());
+        self.node.set_local_names(&settings.local_names);
         set_network_zones(&self.node, &settings, &self.forward);
         if let Some(running) = self.daemon.get() {
             running.asks_by(&settings);
@@ -561,7 +559,7 @@ fn log_ignored_settings(settings: &Settings) {
 
 /// Whether the upstream resolvers are the same, and only local names differ.
 fn only_local_names_differ(old: &Settings, new: &Settings) -> bool {
-    new.upstreams == old.upstreams && new.overrides != old.overrides
+    new.upstreams == old.upstreams && new.local_names != old.local_names
 }
 
 fn set_network_zones(node: &Node, settings: &Settings, forward: &Forward) {
@@ -577,8 +575,7 @@ fn forwarding_rules(settings: &Settings) -> Rules {
     if any_secure || upstreams.validation.is_some() {
         roots = roots.with_time_servers(time_servers::read(Path::new("/")));
     }
-    // The view has the own names: they come before special names.
-    Rules { upstreams: upstreams.clone(), overrides: Overrides::default(), roots }
+    Rules { upstreams: upstreams.clone(), roots }
 }
 
 /// Compares two configurations.
@@ -704,12 +701,12 @@ mod tests {
         let check = |new: Settings, expect: bool| {
             assert_eq!(only_local_names_differ(&old, &new), expect);
         };
-        let mut overrides = Overrides::default();
-        let printer = Name::parse("printer.lan").unwrap();
-        overrides.add(&printer, "192.168.1.9".parse().unwrap(), true);
+        let mut names = djdns_dns::local::LocalNamesBuilder::default();
+        names.add_host(&Name::parse("printer.lan").unwrap(), "192.168.1.9".parse().unwrap(), true);
+        let local_names = Arc::new(names.finish());
         let other = read(&["192.0.2.2".parse().unwrap()]);
-        check(Settings { overrides: overrides.clone(), ..old.clone() }, true);
-        check(Settings { overrides, ..other }, false);
+        check(Settings { local_names: local_names.clone(), ..old.clone() }, true);
+        check(Settings { local_names, ..other }, false);
         check(old.clone(), false);
     }
 

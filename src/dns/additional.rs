@@ -80,6 +80,10 @@ pub(crate) fn add_target_addresses<'v>(
         if target.labels() == 0 && is_service && record.rdata[..2] != [0, 0] {
             target = *owner; // RFC 9460 section 2.5.2: "." means this very name.
         }
+        // A cache would keep the page's address in place of the local one.
+        if view.local().may_replace_page_name(&target) {
+            continue;
+        }
         let Authority::Page(found) = view.find_authority(&target, RecordType::A) else { continue };
         let AuthoritativePage { page, cut, ttl_max, .. } = found;
         let occluded = |label| {

@@ -10,6 +10,7 @@ use djdns_page::{name::Name, record::RecordType};
 
 pub use super::rcode::Rcode;
 use super::{
+    local::Asker,
     packed_name::{Prebuilt, Record, push_record, records},
     query::Query,
     query_name::{QueryName, name_len},
@@ -43,6 +44,8 @@ pub struct Answer<'v> {
     pub source: Source,
     /// The upstream resolver that the answer comes from.
     pub told: Option<UpstreamOrigin>,
+    /// For whom the names behind the aliases are looked up.
+    pub asker: Asker,
 }
 
 /// A page that a link or an anchor leads to, and that is not held here.
@@ -84,6 +87,7 @@ pub const EDE_OTHER: u16 = 0;
 pub(super) const EDE_STALE: u16 = 3;
 pub(super) const EDE_CACHED_ERROR: u16 = 13;
 pub(super) const EDE_NOT_READY: u16 = 14;
+pub(super) const EDE_BLOCKED: u16 = 15;
 pub const EDE_PROHIBITED: u16 = 18;
 pub(super) const EDE_STALE_NXDOMAIN: u16 = 19;
 pub(super) const EDE_NO_REACHABLE_AUTHORITY: u16 = 22;

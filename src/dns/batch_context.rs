@@ -62,7 +62,6 @@ impl<'s> BatchContext<'s> {
         shutdown: &'s ShutdownSignal,
     ) -> BatchContext<'s> {
         let is_logging = service.0.observer.as_ref().is_some_and(QueryObserver::is_logging);
-        replies.set_epoch(service.0.outside.as_ref().map_or(0, |outside| outside.epoch()));
         BatchContext {
             service,
             access: service.0.access.load(),
@@ -87,6 +86,10 @@ impl<'s> BatchContext<'s> {
         later: &mut DeferQueryFn<'_>,
     ) {
         let view = self.service.0.views.load();
+        // Both numbers only grow, so their sum changes with either.
+        let epoch = self.service.0.outside.as_ref().map_or(0, |outside| outside.epoch());
+        self.replies.set_epoch(epoch + view.local().version());
+
         let mut group = BatchLookup::new(&view);
         let mut datagrams = batch.split().peekable();
         // The first query goes alone, and finds the page that the other queries are likely in.
@@ -166,7 +169,11 @@ impl<'s> BatchContext<'s> {
                 FastPathOutcome::Written(written) => (Some(written), false),
                 FastPathOutcome::Outside => {
                     self.has_outside_name = true;
-                    (self.replies.write_cached_response(simple, self.arrival, buffer), true)
+                    let cached =
+                        self.replies.write_cached_response(simple, client, self.arrival, buffer);
+                    let blocked =
+                        || fast_path::answer_if_blocked(view, simple, client, recursive, buffer);
+                    (cached.or_else(blocked), true)
                 }
                 FastPathOutcome::Unsupported | FastPathOutcome::TooLong => (None, false),
             };
@@ -185,7 +192,7 @@ impl<'s> BatchContext<'s> {
         };
         // Without a clock stored responses would never expire.
         if is_outside && source == Source::Cache && service.0.observer.is_some() {
-            self.replies.store_response(simple, &buffer[..len], self.arrival);
+            self.replies.store_response(simple, client, &buffer[..len], self.arrival);
         }
         Ok(len)
     }

@@ -1,13 +1,15 @@
 //! The fast path: answers common queries by copying prebuilt records, without allocating.
 //!
 //! A query is common if it has one question of class IN, and no OPT or one with at most a cookie. Its answer
-//! must come from one page: records without targets, a wildcard, NODATA, NXDOMAIN or a referral. Every other
+//! must come from one page: records without targets, a wildcard, NODATA, NXDOMAIN or a referral. Or its name is blocked. Every other
 //! query is left to [`Answer`](super::Answer). Both say the same, which a property test and a fuzz target check.
 
+mod blocked;
 mod opt;
 
 use std::ptr;
 
+pub(super) use blocked::answer_if_blocked;
 use djdns_base::{id::Id, util::octets};
 use djdns_os::limits::UDP_ANSWER_BYTES_MAX;
 use djdns_page::{
@@ -130,7 +132,7 @@ pub(super) fn try_fast_path_at<const CAPACITY: usize>(
     recursive: bool,
     buffer: &mut [u8; CAPACITY],
 ) -> FastPathOutcome {
-    if loops::is_probe(query.path) {
+    if loops::is_probe(query.path) || view.local().may_replace_page_name(query.path) {
         return FastPathOutcome::Unsupported;
     }
     let found = match place {
@@ -183,7 +185,7 @@ fn write_answer<const CAPACITY: usize>(
     rcode: Rcode,
     buffer: &mut [u8; CAPACITY],
 ) -> Option<usize> {
-    let stale = opt::stale_ede_code(at.page.meta().fresh, rcode);
+    let stale = opt::stale_error(at.page.meta().fresh, rcode);
     let opt_len = query.opt.as_ref().map_or(0, |opt| opt.answer_len(stale));
     let limit = query.answer_size_limit().checked_sub(opt_len)?;
     let mut writer = AnswerWriter { buffer, at: HEADER_BYTES, limit };

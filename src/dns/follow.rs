@@ -19,6 +19,7 @@ use super::{
         EDE_NO_REACHABLE_AUTHORITY, EDE_NOT_AUTHORITATIVE, EDE_OTHER, EDE_STALE,
         EDE_STALE_NXDOMAIN, Part,
     },
+    local::{Asker, Place, Verdict},
     lookup::ALIAS_LOOP_TEXT,
     query_name::QueryName,
     referral::{Referral, find_alias_target},
@@ -68,10 +69,12 @@ pub fn follow_aliases<'a, 'v: 'a>(
         );
     }
     // Most names are in no page, and lead to none. Their future is small, and the resolver has a deadline.
+    let asker = begun.asker;
     Box::pin(async move {
         let found = outside.resolve(wanted).await;
         let rest = {
-            let mut chase = AliasFollower::from_upstream_answer(found, view, wanted, outside);
+            let mut chase =
+                AliasFollower::from_upstream_answer(found, view, wanted, asker, outside);
             if !continues_outside_pages(&chase.answer, &wanted.name) {
                 return chase.finish();
             }
@@ -92,6 +95,7 @@ fn follow_aliases_within_limits<'a, 'v: 'a>(
     let chase = AliasFollower {
         view,
         wanted,
+        asker: begun.asker,
         outside: recursion.resolver,
         answer: begun,
         passed: Vec::new(),
@@ -106,7 +110,9 @@ pub(super) fn follow_cached_aliases<'v>(
     wanted: OutsideQuery,
     outside: &dyn Resolver,
 ) -> Option<Answer<'v>> {
-    let mut chase = AliasFollower { view, wanted, outside, answer: begun, passed: Vec::new() };
+    let asker = begun.asker;
+    let mut chase =
+        AliasFollower { view, wanted, asker, outside, answer: begun, passed: Vec::new() };
     while let Some((name, referral)) = chase.next_name_to_resolve() {
         let next = OutsideQuery { name, ..wanted };
         let zone = referral.as_ref().map(|referral| referral.zone.name);
@@ -129,6 +135,7 @@ struct AliasFollower<'v, 'o> {
     view: &'v View,
     /// The query.
     wanted: OutsideQuery,
+    asker: Asker,
     outside: &'o dyn Resolver,
     answer: Answer<'v>,
     /// Names that were asked for.
@@ -141,11 +148,12 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
         found: Answer<'static>,
         view: &'v View,
         wanted: OutsideQuery,
+        asker: Asker,
         outside: &'o dyn Resolver,
     ) -> AliasFollower<'v, 'o> {
         let answer = Default::default();
         let passed = Default::default();
-        let mut chase = AliasFollower { view, wanted, outside, answer, passed };
+        let mut chase = AliasFollower { view, wanted, asker, outside, answer, passed };
         chase.add_step_answer(found, &wanted.name, None);
         chase
     }
@@ -192,16 +200,23 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
         self.finish()
     }
 
-    /// The answer, in which no name of the overrides or the hosts file is denied.
+    /// The answer, in which no local name is denied, and none with an address has an alias.
     ///
-    /// Such a name is forwarded for types other than its addresses. NXDOMAIN holds for all types (RFC 2308 section 5), so
-    /// a client's cache would deny the addresses too. It gets "no data" instead.
+    /// Such a name is forwarded for the types that it does not have. NXDOMAIN and an alias hold for all types (RFC 2308
+    /// section 5), so a client's cache would use them in place of the local records. It gets "no data" instead.
     fn finish(self) -> Answer<'v> {
-        let AliasFollower { view, wanted, mut answer, .. } = self;
-        if answer.rcode != Rcode::NXDOMAIN {
+        let AliasFollower { view, wanted, asker, mut answer, .. } = self;
+        // Its owner has not signed what this machine makes of a local name.
+        let verdict = || view.local().decide(&wanted.name, wanted.qtype, Place::Outside, asker);
+        answer.authentic = answer.authentic && !matches!(verdict(), Verdict::Local(_));
+
+        let has_alias = answer.answer.iter().any(|part| part.rtype == RecordType::CNAME);
+        if answer.rcode != Rcode::NXDOMAIN && !has_alias {
             return answer;
         }
-        let Some(aliases) = aliases_to_local_name(view, &answer, &wanted) else { return answer };
+        let Some(aliases) = aliases_to_contradicted_name(view, &answer, &wanted, asker) else {
+            return answer;
+        };
 
         retain_only_aliases(&mut answer, &wanted.name, &aliases);
         answer.authentic = false;
@@ -221,8 +236,9 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
         zone: Option<&QueryName>,
     ) {
         let OutsideQuery { name: asked, qtype, .. } = &self.wanted;
+        let step = OutsideQuery { name: *name, ..self.wanted };
         let back =
-            strip_overridden_records(self.view, &mut found, name, *qtype, self.outside, zone);
+            strip_foreign_records(self.view, &mut found, &step, self.asker, self.outside, zone);
         found.add_hidden_name_error(self.view, name);
         let begun = std::mem::take(&mut self.answer);
         self.answer = match self.passed.is_empty() && name.wire() == asked.wire() {
@@ -234,10 +250,11 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
         if target.wire() == asked.wire() {
             return self.answer.add_extended_error(EDE_OTHER, ALIAS_LOOP_TEXT);
         }
-        let mut said = Answer::look_up(self.view, &target, *qtype);
+        let mut said = Answer::look_up_for(self.view, &target, *qtype, self.asker);
         // That error is for servers without a resolver. Here the next step forwards the target.
         said.errors.retain(|error| error.code != EDE_NOT_AUTHORITATIVE);
         let outside = said.outside;
+        self.asker = said.asker;
         let was_authentic = self.answer.authentic && said.answer.is_empty();
         self.answer = std::mem::take(&mut self.answer).followed_by(said, &target);
         self.answer.outside = outside;
@@ -252,11 +269,11 @@ impl<'v, 'o> AliasFollower<'v, 'o> {
 /// Removes an upstream resolver's records for names about which others are asked: pages, this machine, the servers of
 /// a rule. `zone` is that of the server, if it has no other. Returns the first such name that an alias leads to, or the
 /// last one if the server has not followed it.
-fn strip_overridden_records(
+fn strip_foreign_records(
     view: &View,
     found: &mut Answer<'static>,
-    name: &QueryName,
-    qtype: RecordType,
+    &OutsideQuery { ref name, qtype, .. }: &OutsideQuery,
+    mut asker: Asker,
     resolver: &dyn Resolver,
     zone: Option<&QueryName>,
 ) -> Option<QueryName> {
@@ -278,8 +295,9 @@ fn strip_overridden_records(
         }
         // The servers of a zone know nothing about other names.
         let is_other = zone.is_some_and(|zone| target.cut_at(zone.wire()).is_none());
-        let outside = Answer::look_up(view, &target, qtype).outside;
-        if outside.is_none_or(|outside| outside.wire() != target.wire())
+        let here = Answer::look_up_for(view, &target, qtype, asker);
+        asker = here.asker;
+        if here.outside.is_none_or(|outside| outside.wire() != target.wire())
             || is_other
             || resolver.has_other_servers(last, &target)
         {
@@ -291,16 +309,17 @@ fn strip_overridden_records(
     Some(target)
 }
 
-/// The names whose aliases lead from the queried name to the first name of the overrides or the hosts file. `None` if the
-/// answer reaches no such name.
-fn aliases_to_local_name(
+/// The names whose aliases lead from the queried name to the first local name that other servers deny, or give an alias in
+/// place of its address. `None` if the answer reaches no such name.
+fn aliases_to_contradicted_name(
     view: &View,
     answer: &Answer<'_>,
     wanted: &OutsideQuery,
+    asker: Asker,
 ) -> Option<Vec<QueryName>> {
-    // A page wins over the overrides, also where it denies a name.
+    // The lookup has dealt with the names that a page answers.
     let is_forwarded = |name: &QueryName| {
-        let outside = Answer::look_up(view, name, wanted.qtype).outside;
+        let outside = Answer::look_up_for(view, name, wanted.qtype, asker).outside;
         outside.is_some_and(|outside| outside.wire() == name.wire())
     };
 
@@ -308,12 +327,16 @@ fn aliases_to_local_name(
     let mut name = wanted.name;
     // Only a loop has more steps than the answer has record sets.
     while aliases.len() <= answer.answer.len() {
-        if view.local_overrides().contains_name(name.wire()) && is_forwarded(&name) {
+        let target = find_alias_target(answer, &name, &wanted.name);
+        if let Verdict::Local(entry) =
+            view.local().decide(&name, wanted.qtype, Place::Outside, asker)
+            && (answer.rcode == Rcode::NXDOMAIN || target.is_some() && entry.has_address())
+            && is_forwarded(&name)
+        {
             return Some(aliases);
         }
-        let target = find_alias_target(answer, &name, &wanted.name)?;
         aliases.push(name);
-        name = target;
+        name = target?;
     }
     None
 }

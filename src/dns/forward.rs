@@ -28,7 +28,7 @@ use djdns_page::{name::Name, record::RecordType};
 use futures_util::future::BoxFuture;
 
 use super::{
-    Answer, Overrides, Rcode, Resolver, Source, Upstream, Upstreams,
+    Answer, Rcode, Resolver, Source, Upstream, Upstreams,
     answer::{EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, EDE_STALE, EDE_STALE_NXDOMAIN},
     query_name::QueryName,
     service::{LookupFuture, OutsideQuery},
@@ -44,7 +44,6 @@ pub mod dnssec;
 pub mod exchange;
 mod flights;
 pub mod home;
-mod local;
 pub(crate) mod loops;
 mod network;
 mod policy;
@@ -130,11 +129,10 @@ struct ForwarderState {
     loop_found: tokio::sync::Notify,
 }
 
-/// Which upstreams resolve which names, and local overrides.
+/// Which upstreams resolve which names.
 #[derive(Debug, Default)]
 pub struct Rules {
     pub upstreams: Upstreams,
-    pub overrides: Overrides,
     /// Root certificates for upstreams over TLS and HTTPS.
     pub roots: Roots,
 }
@@ -169,12 +167,6 @@ impl Forward {
         new.inherit_cache(&self.current_network());
 
         self.replace_network(lock(&self.0.network), new);
-    }
-
-    /// Replaces the overrides and keeps everything else.
-    pub fn set_overrides(&self, overrides: Overrides) {
-        self.current_network().set_overrides(overrides);
-        self.0.changes.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Empties the cache, including expired answers and failures. Returns the number of removed answers.

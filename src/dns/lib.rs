@@ -8,6 +8,7 @@
 //! - [`fast_path`] answers common queries by copying prebuilt records, without allocating.
 //! - [`Service`] gets every other message, which hickory parses. It checks that the client may ask ([`Access`]) and
 //!   picks the source of the answer: [`Answer::of`] looks in the [`View`]. [`Face`] is its request handler for hickory-server.
+//! - [`local`] decides whether a local name, a block or a page answers a name.
 //! - [`transfer`] serves zone transfers, and `updates` takes dynamic updates. Both need TSIG signatures.
 //! - [`Forward`] asks upstream resolvers for names outside the pages, and [`Fetch`] waits a short while for a
 //!   page that is being downloaded.
@@ -26,7 +27,6 @@
 
 pub mod access;
 mod additional;
-mod address_table;
 pub mod answer;
 pub(crate) mod batch;
 mod batch_context;
@@ -49,6 +49,7 @@ mod rcode;
 mod wanted;
 pub use djdns_page::icann;
 pub mod listeners;
+pub mod local;
 pub mod lookup;
 pub(crate) mod port_owner;
 pub mod shutdown;
@@ -97,7 +98,7 @@ pub use service::{OutsideQuery, Resolver};
 pub use source::Source;
 pub use special::Special;
 pub use transfer::Transfers;
-pub use upstream::{Overrides, Upstream, Upstreams};
+pub use upstream::{Upstream, Upstreams};
 pub use view::{PageMeta, PageView, Trouble, View};
 pub use wire::Transport;
 

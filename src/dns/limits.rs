@@ -244,10 +244,10 @@ pub(crate) const DNS64_REFRESH_WITHOUT_PREFIX: Duration = Duration::from_secs(60
 pub(crate) const HOSTS_LOAD_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval at which such a query checks whether the file is loaded (choice).
 pub(crate) const HOSTS_POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// Addresses of one name in the hosts file or `[overrides]` (choice: more than fit into a UDP response).
-pub(crate) const OVERRIDE_ADDRESSES_MAX: usize = 256;
+/// Records of one name and type in the hosts file or `[overrides]` (choice: more than fit into a UDP response).
+pub const LOCAL_RECORDS_PER_SET_MAX: usize = 256;
 /// Host names of one address in reverse lookups (choice: blocklists give one address to millions of names).
-pub(crate) const OVERRIDE_REVERSE_NAMES_MAX: usize = 10;
+pub(crate) const LOCAL_REVERSE_NAMES_MAX: usize = 10;
 
 /// Bytes of the text of all blocklists together (choice: several times the largest public lists).
 pub const BLOCK_LIST_BYTES_MAX: u64 = 256 * MIB as u64;

@@ -15,7 +15,8 @@ use super::{
         Part, Rcode, STALE_PAGE_TEXT,
     },
     forward::loops,
-    packed_name::{PackedName, Prebuilt},
+    local::{Asker, Place, Verdict},
+    packed_name::PackedName,
     query::{Fault, Query},
     query_name::QueryName,
     source::Source,
@@ -23,13 +24,19 @@ use super::{
     suffix,
     view::{AuthoritativePage, Authority, PageProvenance, PageView, Trouble, View},
 };
-use crate::limits::{CNAME_CHAIN_MAX, OWN_NAME_TTL};
+use crate::limits::CNAME_CHAIN_MAX;
 
 mod light;
+mod local;
 
 impl<'v> Answer<'v> {
-    /// Answers a query, also a malformed one.
+    /// Answers a query of a program on this machine, also a malformed one.
     pub fn of(view: &'v View, query: &Query<'_>) -> Answer<'v> {
+        Answer::of_asker(view, query, Asker::THIS_MACHINE)
+    }
+
+    /// Answers a query, also a malformed one.
+    pub(crate) fn of_asker(view: &'v View, query: &Query<'_>, asker: Asker) -> Answer<'v> {
         let question = match (query.fault, &query.question) {
             (None, Some(question)) => question,
             (fault, _) => return Answer::for_query_fault(fault.unwrap_or(Fault::Questions)),
@@ -51,7 +58,7 @@ impl<'v> Answer<'v> {
                 "this record type cannot be queried",
             ),
             qtype => {
-                let mut answer = Answer::look_up(view, &question.path, qtype);
+                let mut answer = Answer::look_up_for(view, &question.path, qtype, asker);
                 if !query.edns.is_some_and(|edns| edns.dnssec_ok) {
                     // The DS of a referral is only for validating resolvers (RFC 4035 section 3.1).
                     answer.authority.retain(|part| part.rtype != RecordType::DS);
@@ -69,17 +76,30 @@ impl<'v> Answer<'v> {
         Answer::failed(fault.rcode(), code, fault.text())
     }
 
-    /// Looks up a name in the pages: RFC 1034 section 4.3.2, repeated for each alias.
+    /// Looks up a name for the daemon itself, which gets the pages' own records, and heeds no list.
     pub fn look_up(view: &'v View, name: &QueryName, qtype: RecordType) -> Answer<'v> {
+        Answer::look_up_for(view, name, qtype, Asker::default())
+    }
+
+    /// Looks up a name in the pages and the local names: RFC 1034 section 4.3.2, repeated for each alias.
+    pub fn look_up_for(
+        view: &'v View,
+        name: &QueryName,
+        qtype: RecordType,
+        asker: Asker,
+    ) -> Answer<'v> {
         let mut search = LookupState {
             view,
             qtype,
+            asker,
             answer: Answer::default(),
             passed: Vec::new(),
             stale: None,
             is_authentic: true,
         };
         let mut next = search.look_up_name(name);
+        // No list blocks a page's name, not even by the names behind its aliases or of its delegation.
+        search.asker.heeds_lists &= search.answer.source != Source::Page;
         while let Some(target) = next {
             if search.passed.iter().any(|passed| passed.wire() == target.wire())
                 || target.wire() == name.wire()
@@ -126,7 +146,7 @@ fn describe_hidden_name(view: &View, name: &QueryName) -> Option<String> {
 
 /// Names that this machine gives itself and a page has as well: the page answers them.
 pub fn local_names_shadowed_by_pages(view: &View) -> Vec<Name> {
-    let names = view.local_overrides().all().filter_map(QueryName::read);
+    let names = view.local().names().owners_below_pages().filter_map(QueryName::read);
     let is_page = |name: &QueryName| {
         // The first check is much faster, and rules out the names of a blocklist.
         !matches!(view.find_authority(name, RecordType::A), Authority::Nowhere)
@@ -145,6 +165,7 @@ pub fn is_answered_by_page(view: &View, domain: &Name) -> bool {
 struct LookupState<'v> {
     view: &'v View,
     qtype: RecordType,
+    asker: Asker,
     answer: Answer<'v>,
     /// Targets of the aliases followed so far.
     passed: Vec<QueryName>,
@@ -167,11 +188,20 @@ struct PagePosition<'v, 'n> {
 impl<'v> LookupState<'v> {
     /// Looks up one name. Returns the next name, if this one is an alias.
     fn look_up_name(&mut self, name: &QueryName) -> Option<QueryName> {
-        let first = self.passed.is_empty();
         if loops::is_probe(name) {
             self.mark_for_forwarding(name);
             return None;
         }
+        match self.view.local().decide(name, self.qtype, Place::InPage, self.asker) {
+            Verdict::Local(entry) if entry.decides(self.qtype) => self.answer_local(name, entry),
+            Verdict::Local(entry) => self.look_up_behind_local_name(name, entry),
+            Verdict::Blocked(entry) => self.answer_blocked(name, entry),
+            Verdict::Passed | Verdict::Untouched => self.look_up_in_pages(name),
+        }
+    }
+
+    fn look_up_in_pages(&mut self, name: &QueryName) -> Option<QueryName> {
+        let first = self.passed.is_empty();
         match self.view.find_authority(name, self.qtype) {
             Authority::Page(AuthoritativePage { page, cut, ttl_max, .. }) => {
                 let at = PagePosition { page, name, cut, ttl_max };
@@ -197,10 +227,7 @@ impl<'v> LookupState<'v> {
                 self.answer_missing_page(page, id, trouble);
                 None
             }
-            Authority::Nowhere => {
-                self.answer_outside_pages(name);
-                None
-            }
+            Authority::Nowhere => self.answer_outside_pages(name),
         }
     }
 
@@ -226,19 +253,32 @@ impl<'v> LookupState<'v> {
     }
 
     /// Answers a name that is in no page. An alias that leads here is still a valid answer.
-    fn answer_outside_pages(&mut self, name: &QueryName) {
-        let own = self.view.local_overrides();
-        // A name with an address exists, if on this machine alone.
-        let unless_own =
-            |rcode| if own.contains_name(name.wire()) { Rcode::NOERROR } else { rcode };
+    fn answer_outside_pages(&mut self, name: &QueryName) -> Option<QueryName> {
         if let Some(real) = suffix::strip(name) {
             // Names below the suffix are never forwarded.
             let zone = name.suffix(real.labels());
             self.answer.add_extended_error(EDE_SYNTHESIZED, "no page has this name");
             self.answer_special_name(name, zone, Rcode::NXDOMAIN, None);
-        } else if let Some((rtype, rdata)) = own.find_records(name.wire(), self.qtype) {
-            self.answer_local_override(name, rtype, &rdata);
-        } else if self.view.is_hosts_file_pending() {
+            return None;
+        }
+
+        let verdict = self.view.local().decide(name, self.qtype, Place::Outside, self.asker);
+        // What the user has chosen beats the lists, also behind the name's aliases.
+        self.asker.heeds_lists &= matches!(verdict, Verdict::Untouched);
+        match verdict {
+            Verdict::Local(entry) if entry.decides(self.qtype) => self.answer_local(name, entry),
+            Verdict::Blocked(entry) => self.answer_blocked(name, entry),
+            _ => {
+                self.deny_or_forward(name, matches!(verdict, Verdict::Local(_)));
+                None
+            }
+        }
+    }
+
+    /// Leaves a name to the upstreams, unless it must not reach them. A local name exists, if on this machine alone.
+    fn deny_or_forward(&mut self, name: &QueryName, is_local: bool) {
+        let unless_own = |rcode| if is_local { Rcode::NOERROR } else { rcode };
+        if self.view.local().is_hosts_file_pending() {
             let text = "the hosts file is still being loaded";
             self.answer = Answer::failed(Rcode::SERVFAIL, EDE_NOT_READY, text);
             self.stale = None;
@@ -266,20 +306,6 @@ impl<'v> LookupState<'v> {
         } else {
             self.mark_for_forwarding(name);
         }
-    }
-
-    /// Answers a name that this machine gives itself.
-    fn answer_local_override(&mut self, name: &QueryName, rtype: RecordType, rdata: &[Vec<u8>]) {
-        self.is_authentic = false;
-        if self.passed.is_empty() {
-            self.answer.authoritative = true;
-            self.answer.source = Source::Local;
-            self.stale = None;
-        }
-        let part =
-            |rdata: &Vec<u8>| Part::made(self.record_owner(name), rtype, OWN_NAME_TTL, rdata);
-        let parts: Vec<Part<'v>> = rdata.iter().map(part).collect();
-        self.answer.answer.extend(parts);
     }
 
     /// Marks the name for forwarding, and prepares REFUSED for servers without a resolver.
@@ -337,7 +363,7 @@ impl<'v> LookupState<'v> {
                 return None;
             }
             if label > 0 && node.is_subtree_alias() {
-                return self.follow_dname(at, label, node);
+                return self.follow_dname(at.name, label, node, at.ttl_max);
             }
             if label == 0 {
                 return self.answer_matched_name(at, node);
@@ -352,27 +378,33 @@ impl<'v> LookupState<'v> {
         at: &PagePosition<'v, '_>,
         node: PackedName<'v>,
     ) -> Option<QueryName> {
-        let follows = ![RecordType::CNAME, RecordType::ANY].contains(&self.qtype);
-        if !(node.is_alias() && follows) {
-            self.answer_queried_type(at, Some(node));
-            return None;
+        if self.leads_through_alias(node) {
+            return self.follow_alias(at.name, node, at.ttl_max);
         }
+        self.answer_queried_type(at, Some(node));
+        None
+    }
+
+    fn leads_through_alias(&self, node: PackedName<'v>) -> bool {
+        node.is_alias() && ![RecordType::CNAME, RecordType::ANY].contains(&self.qtype)
+    }
+
+    /// Adds the alias of a name, and returns its target.
+    fn follow_alias(
+        &mut self,
+        name: &QueryName,
+        node: PackedName<'v>,
+        ttl_max: u32,
+    ) -> Option<QueryName> {
         let alias = node.get(RecordType::CNAME)?;
         let target = QueryName::read(alias.iter().next()?.rdata)?;
-        self.push_answer(at, alias);
+        self.answer.answer.push(Part::held(self.record_owner(name), alias, ttl_max));
         Some(target)
     }
 
     /// Answers with the records of the queried type at an existing name, or with NODATA.
     fn answer_queried_type(&mut self, at: &PagePosition<'v, '_>, node: Option<PackedName<'v>>) {
-        let found = match self.qtype {
-            RecordType::ANY => self.answer_any_query(at, node),
-            qtype => node.and_then(|node| node.get(qtype)).is_some_and(|set| {
-                self.push_answer(at, set);
-                additional::add_target_addresses(self.view, &mut self.answer, set, at.name);
-                true
-            }),
-        };
+        let found = node.is_some_and(|node| self.add_queried_set(at.name, node, at.ttl_max));
         let made = !found && at.cut == 0 && self.answer_apex_soa_or_ns(at);
         if !found && !made {
             self.answer_negative(at, Rcode::NOERROR);
@@ -380,6 +412,21 @@ impl<'v> LookupState<'v> {
         if !found {
             self.forward_root_dnskey(at);
         }
+    }
+
+    /// Adds the records of the queried type, and returns whether there are any. ANY gets the smallest set (RFC 8482 section 4.1).
+    fn add_queried_set(&mut self, name: &QueryName, node: PackedName<'v>, ttl_max: u32) -> bool {
+        let set = match self.qtype {
+            RecordType::ANY => node.sets().min_by_key(|set| set.records.len()),
+            qtype => node.get(qtype),
+        };
+        let Some(set) = set else { return false };
+
+        self.answer.answer.push(Part::held(self.record_owner(name), set, ttl_max));
+        if self.qtype != RecordType::ANY {
+            additional::add_target_addresses(self.view, &mut self.answer, set, name);
+        }
+        true
     }
 
     /// Forwards a query for the root's DNSKEY, whose keys belong to the public root. A validating stub
@@ -396,17 +443,6 @@ impl<'v> LookupState<'v> {
         if is_root && is_public && self.passed.is_empty() {
             self.answer.outside = Some(*at.name);
         }
-    }
-
-    /// Answers ANY with one record set, the smallest (RFC 8482 section 4.1).
-    fn answer_any_query(
-        &mut self,
-        at: &PagePosition<'v, '_>,
-        node: Option<PackedName<'v>>,
-    ) -> bool {
-        let sets = node.into_iter().flat_map(PackedName::sets);
-        let smallest = sets.min_by_key(|set| set.records.len());
-        smallest.inspect(|set| self.push_answer(at, *set)).is_some()
     }
 
     /// Answers with the SOA or NS that every page has at its apex.
@@ -450,20 +486,21 @@ impl<'v> LookupState<'v> {
     /// 6672 section 3).
     fn follow_dname(
         &mut self,
-        at: &PagePosition<'v, '_>,
+        name: &QueryName,
         label: usize,
         node: PackedName<'v>,
+        ttl_max: u32,
     ) -> Option<QueryName> {
         let set = node.get(RecordType::DNAME)?;
         let record = set.iter().next()?;
-        self.answer.answer.push(Part::held(Some(at.name.suffix(label)), set, at.ttl_max));
-        let Some(target) = at.name.graft(label, record.rdata) else {
+        self.answer.answer.push(Part::held(Some(name.suffix(label)), set, ttl_max));
+        let Some(target) = name.graft(label, record.rdata) else {
             self.answer.rcode = Rcode::YXDOMAIN;
             self.answer.add_extended_error(EDE_OTHER, "the name is too long after a DNAME");
             return None;
         };
-        let owner = self.record_owner(at.name);
-        let ttl = record.ttl.min(at.ttl_max);
+        let owner = self.record_owner(name);
+        let ttl = record.ttl.min(ttl_max);
         self.answer.answer.push(Part::made(owner, RecordType::CNAME, ttl, target.wire()));
         (self.qtype != RecordType::CNAME).then_some(target)
     }
@@ -477,8 +514,7 @@ impl<'v> LookupState<'v> {
         }
         // A top-level domain that is missing from the root page may exist in the public DNS, so there is no NXDOMAIN.
         if at.page.meta().name.is_root() && encloser == at.cut && suffix::strip(at.name).is_none() {
-            self.answer_outside_pages(at.name);
-            return None;
+            return self.answer_outside_pages(at.name);
         }
         self.answer_negative(at, Rcode::NXDOMAIN);
         None
@@ -495,11 +531,6 @@ impl<'v> LookupState<'v> {
         self.answer.authority.push(Part::made(owner, RecordType::SOA, ttl, &rdata));
     }
 
-    fn push_answer(&mut self, at: &PagePosition<'v, '_>, set: Prebuilt<'v>) {
-        let part = Part::held(self.record_owner(at.name), set, at.ttl_max);
-        self.answer.answer.push(part);
-    }
-
     /// The owner name of a record: `None`, the queried name, until an alias was followed.
     fn record_owner<'n>(&self, name: &'n QueryName) -> Option<&'n [u8]> {
         (!self.passed.is_empty()).then(|| name.wire())
@@ -508,6 +539,7 @@ impl<'v> LookupState<'v> {
     fn finish(mut self) -> Answer<'v> {
         let is_answer = [Rcode::NOERROR, Rcode::NXDOMAIN].contains(&self.answer.rcode);
         self.answer.authentic = self.is_authentic && is_answer;
+        self.answer.asker = self.asker;
         if let Some(page) = self.stale {
             let code = match self.answer.rcode {
                 Rcode::NXDOMAIN => EDE_STALE_NXDOMAIN,
@@ -532,49 +564,5 @@ impl<'v> LookupState<'v> {
             }
             None => STALE_PAGE_TEXT.into(),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use super::*;
-    use crate::Overrides;
-
-    fn name(text: &str) -> Name {
-        Name::parse(text).unwrap()
-    }
-
-    #[test]
-    fn own_names_come_before_special_names() {
-        let mut own = Overrides::default();
-        own.add(&name("printer.local"), "192.168.1.9".parse().unwrap(), true);
-        own.add(&name("example.org"), "192.168.1.8".parse().unwrap(), true);
-        own.add(&name("ads.example"), "0.0.0.0".parse().unwrap(), true);
-        own.add(&name("closed.example"), "192.168.1.7".parse().unwrap(), true);
-        own.mark_addresses_only(&name("closed.example"));
-        let view = View::new().with_local_overrides(Arc::new(own));
-        let check = |at: &str, qtype, records: usize, rcode, source| {
-            let said = Answer::look_up(&view, &QueryName::from(&name(at)), qtype);
-            let found = (said.answer.len(), said.rcode, said.source, said.outside.is_some());
-            assert_eq!(found, (records, rcode, source, rcode == Rcode::REFUSED), "{at} {qtype}");
-        };
-        use Source::{Override, Special};
-        let here = Rcode::NOERROR;
-        let forwarded = Rcode::REFUSED;
-        check("printer.local", RecordType::A, 1, here, Override);
-        check("printer.local", RecordType::AAAA, 0, here, Override);
-        check("printer.local", RecordType::ANY, 1, here, Override);
-        // Multicast names have no other records in the DNS, and this one exists.
-        check("printer.local", RecordType::MX, 0, here, Special);
-        check("scanner.local", RecordType::A, 0, Rcode::NXDOMAIN, Special);
-        check("9.1.168.192.in-addr.arpa", RecordType::PTR, 1, here, Override);
-        check("6.1.168.192.in-addr.arpa", RecordType::PTR, 0, Rcode::NXDOMAIN, Special);
-        check("example.org", RecordType::A, 1, here, Override);
-        check("example.org", RecordType::MX, 0, forwarded, Source::default());
-        check("www.example.org", RecordType::A, 0, forwarded, Source::default());
-        check("ads.example", RecordType::HTTPS, 0, here, Override);
-        check("closed.example", RecordType::MX, 0, here, Override);
     }
 }

@@ -8,7 +8,7 @@
 //! A lookup waits for memory twice: for its slot, and for the response. The table is not a `HashSet`, so that these waits can
 //! overlap for the queries of a batch, as they do for the names of a page.
 
-use std::{hash::BuildHasher, iter, mem, ptr};
+use std::{hash::BuildHasher, iter, mem, net::IpAddr, ptr};
 
 use djdns_base::util::octets;
 use foldhash::quality::RandomState;
@@ -120,10 +120,11 @@ impl ResponseCache {
     pub(super) fn write_cached_response(
         &self,
         query: &SimpleQuery<'_>,
+        client: IpAddr,
         now: u64,
         buffer: &mut Room,
     ) -> Option<WrittenAnswer> {
-        let key = ResponseCacheKey::for_query(query, &self.hasher)?;
+        let key = ResponseCacheKey::for_query(query, &self.hasher)?.for_client(client);
         let held =
             self.slots[self.find_slot_for_key(&key)].as_ref().filter(|held| now < held.until)?;
         let cookie = query.opt.as_ref().and_then(|opt| opt.response_cookie());
@@ -140,7 +141,13 @@ impl ResponseCache {
     }
 
     /// Stores the response to this query, which the forwarder's cache gave, if no TTL in it ends sooner.
-    pub(super) fn store_response(&mut self, query: &SimpleQuery<'_>, wire: &[u8], now: u64) {
+    pub(super) fn store_response(
+        &mut self,
+        query: &SimpleQuery<'_>,
+        client: IpAddr,
+        wire: &[u8],
+        now: u64,
+    ) {
         let has_question = wire.len() >= HEADER_BYTES + query.raw.len();
         let ttl = u64::from(wire::smallest_ttl(wire));
         let is_whole = wire.get(2).is_some_and(|flags| flags & FLAG_TC == 0) && ttl > 1;
@@ -149,6 +156,7 @@ impl ResponseCache {
         else {
             return;
         };
+        let key = key.for_client(client);
         let Some((wire, options)) = strip_cookie(wire, query) else { return };
         let Some(ttls) = wire::ttl_offsets(&wire) else { return };
         if wire.len() > DNS_REPLY_BYTES_MAX {
@@ -299,6 +307,13 @@ impl<'q> ResponseCacheKey<'q> {
         let hash = hasher.hash_one((name, query.qtype.0, rest[2])) as u32;
         Some(ResponseCacheKey { name, rest, hash })
     }
+
+    /// Keeps the responses for other machines apart, which get no loopback address from the hosts file.
+    #[inline]
+    fn for_client(mut self, client: IpAddr) -> ResponseCacheKey<'q> {
+        self.rest[2] |= u8::from(client.to_canonical().is_loopback()) << 2;
+        self
+    }
 }
 
 #[cfg(test)]
@@ -338,13 +353,18 @@ mod tests {
             opt.set_response_cookie(&cookie);
         }
         replies
-            .write_cached_response(&simple, now, &mut buffer)
+            .write_cached_response(&simple, [127, 0, 0, 1].into(), now, &mut buffer)
             .map(|written| buffer[..written.len].to_vec())
     }
 
     fn keep(replies: &mut ResponseCache, query: &[u8], wire: &[u8], now: u64) {
         let mut path = QueryName::ROOT;
-        replies.store_response(&SimpleQuery::parse(query, &mut path).unwrap(), wire, now);
+        replies.store_response(
+            &SimpleQuery::parse(query, &mut path).unwrap(),
+            [127, 0, 0, 1].into(),
+            wire,
+            now,
+        );
     }
 
     const OPT: [u8; 11] = [0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0];

@@ -1,7 +1,7 @@
 //! Answers DNS messages: from pages at once, and from a resolver for names outside the pages.
 //!
 //! Every message takes the same way, whatever transport it came by, and hickory parses it once. The order is: signatures,
-//! zone transfers and updates (`signed`), then access and cookies, pages, own names, special names, and last the resolver.
+//! zone transfers and updates (`signed`), then access and cookies, pages, local names and blocks, special names, and last the resolver.
 //! A well-formed query without a signature gets its response from `face`, which is hickory-server's request handler.
 //!
 //! Answers from pages never wait. A message that has to wait becomes a value (`waiting`), and its transport decides
@@ -34,6 +34,7 @@ use super::{
     fast_path::{FastPathOutcome, SimpleQuery, WrittenAnswer},
     follow,
     follow::ServerPageFetcher,
+    local::{Asker, Place, Verdict},
     lookup::ALIAS_LOOP_TEXT,
     options,
     options::Client,
@@ -341,6 +342,16 @@ impl Service {
         let mut buffer = [0; UDP_ANSWER_BYTES_MAX as usize];
         match fast_path::try_fast_path(&view, &simple, recursive, &mut buffer) {
             FastPathOutcome::Written(written) => Some((buffer[..written.len].to_vec(), written)),
+            FastPathOutcome::Outside => {
+                let written = fast_path::answer_if_blocked(
+                    &view,
+                    &simple,
+                    client.address,
+                    recursive,
+                    &mut buffer,
+                )?;
+                Some((buffer[..written.len].to_vec(), written))
+            }
             FastPathOutcome::TooLong if simple.is_on_stream => {
                 let mut buffer = Box::new([0; u16::MAX as usize]);
                 match fast_path::try_fast_path(&view, &simple, recursive, &mut buffer) {
@@ -386,7 +397,7 @@ impl Service {
     fn try_respond_now(&self, query: &Query<'_>, exchange: &RequestContext) -> Option<DnsResponse> {
         let view = exchange.view_for_query(self.0.views.load_full());
         let mut answer = self.answer_from_view(&view, query, exchange);
-        if (view.is_hosts_file_pending() && answer.needs_hosts_file())
+        if (view.local().is_hosts_file_pending() && answer.needs_hosts_file())
             || self.may_missing_page_arrive(&answer, query)
         {
             return None;
@@ -406,7 +417,7 @@ impl Service {
     /// The response to a query, however long it takes.
     async fn resolve_query(&self, query: &Query<'_>, exchange: &RequestContext) -> DnsResponse {
         let mut view = exchange.view_for_query(self.0.views.load_full());
-        if view.is_hosts_file_pending()
+        if view.local().is_hosts_file_pending()
             && self.answer_from_view(&view, query, exchange).needs_hosts_file()
         {
             view = exchange.view_for_query(Box::pin(self.wait_for_hosts_file()).await);
@@ -446,7 +457,7 @@ impl Service {
     /// The first view with the hosts file, or the newest one after [`HOSTS_LOAD_TIMEOUT`].
     async fn wait_for_hosts_file(&self) -> Arc<View> {
         let loaded = async {
-            while self.0.views.load().is_hosts_file_pending() {
+            while self.0.views.load().local().is_hosts_file_pending() {
                 sleep(HOSTS_POLL_INTERVAL).await;
             }
         };
@@ -560,11 +571,20 @@ impl Service {
 
         // Clients that sign manage or copy the page, so they get its own records.
         let is_signed = !matches!(exchange.signing, ResponseSigner::None);
-        let feature_answer = || self.0.answer_override?(view, query, client.address);
+        let asker = Asker::of_client(client.address, query.recursion_desired, is_signed);
+        let feature_answer = || {
+            let answer = self.0.answer_override?(view, query, client.address)?;
+            let question = query.question.as_ref()?;
+            match view.local().decide(&question.path, question.qtype, Place::InPage, asker) {
+                Verdict::Local(entry) if !entry.decides(question.qtype) => Some(answer),
+                Verdict::Local(_) | Verdict::Blocked(_) => None,
+                Verdict::Passed | Verdict::Untouched => Some(answer),
+            }
+        };
         let mut answer = self
             .answer_from_edns_options(query, client)
             .or_else(|| if is_signed { None } else { feature_answer() })
-            .unwrap_or_else(|| Answer::of(view, query));
+            .unwrap_or_else(|| Answer::of_asker(view, query, asker));
 
         if !query.recursion_desired
             && !is_signed
@@ -682,11 +702,15 @@ mod tests {
     use djdns_page::name::Name;
 
     use super::*;
-    use crate::{Overrides, shutdown::ShutdownSignal};
+    use crate::{
+        local::{LocalNamesBuilder, LocalPolicy},
+        shutdown::ShutdownSignal,
+    };
 
     #[tokio::test(start_paused = true)]
     async fn only_outside_names_wait_for_the_hosts_file() {
-        let views = Arc::new(ArcSwap::from_pointee(View::new().with_hosts_file_pending()));
+        let views =
+            Arc::new(ArcSwap::from_pointee(View::new().with_local(&LocalPolicy::await_hosts_file)));
         let service = Service::new(views.clone(), None);
         let client = Client { address: [127, 0, 0, 1].into(), transport: Transport::Udp };
         let name = |text: &str| Name::parse(text).unwrap();
@@ -699,9 +723,10 @@ mod tests {
         assert_eq!(service.outside(&blocked, client).await[3] & 0x0f, 2, "SERVFAIL in the end");
         let load = async {
             sleep(HOSTS_LOAD_TIMEOUT / 2).await;
-            let mut hosts = Overrides::default();
-            hosts.add(&name("ads.example"), [127, 0, 0, 9].into(), true);
-            views.store(Arc::new(View::new().with_local_overrides(Arc::new(hosts))));
+            let mut hosts = LocalNamesBuilder::default();
+            hosts.add_host(&name("ads.example"), [127, 0, 0, 9].into(), true);
+            let hosts = Arc::new(hosts.finish());
+            views.store(Arc::new(View::new().with_local(&|local| local.set_names(hosts.clone()))));
         };
         let (response, ()) = tokio::join!(service.outside(&blocked, client), load);
         assert!(response.ends_with(&[127, 0, 0, 9]), "{response:?}");
@@ -709,7 +734,8 @@ mod tests {
 
     #[test]
     fn a_query_without_a_permit_is_told_why_it_fails() {
-        let views = Arc::new(ArcSwap::from_pointee(View::new().with_hosts_file_pending()));
+        let views =
+            Arc::new(ArcSwap::from_pointee(View::new().with_local(&LocalPolicy::await_hosts_file)));
         let client = Client { address: [127, 0, 0, 1].into(), transport: Transport::Stream };
         let header = [0, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1];
         let opt = [0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0];

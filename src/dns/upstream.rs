@@ -1,4 +1,4 @@
-//! Upstream resolvers, forwarding rules for parts of the name space, and local overrides.
+//! Upstream resolvers, and forwarding rules for parts of the name space.
 //!
 //! These are plain data types with their text format. `forward` sends the queries.
 
@@ -7,19 +7,15 @@ use std::{
     fmt,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     str::FromStr,
-    sync::Arc,
 };
 
-use djdns_base::util::octets;
-use djdns_page::{name::Name, record::RecordType};
+use djdns_page::name::Name;
 use foldhash::quality::RandomState;
 use serde::Deserialize;
 
-use super::{address_table::AddressTable, forward::dnssec::ValidationSettings};
-use crate::limits::OVERRIDE_REVERSE_NAMES_MAX;
+use super::forward::dnssec::ValidationSettings;
 
 pub mod home_network;
-mod local_entry;
 
 use home_network::HomeNetwork;
 
@@ -352,11 +348,20 @@ impl Upstreams {
         self.trusts_ad = trusts_ad;
     }
 
-    /// Takes the addresses for the host names of encrypted resolvers from the overrides and the hosts file.
-    pub fn set_host_addresses(&mut self, overrides: &Overrides) {
+    /// The host names of all encrypted resolvers.
+    pub fn host_names(&self) -> Vec<Name> {
+        let host = |upstream: &Upstream| match &upstream.transport {
+            Transport::Tls { name: host } | Transport::Https { host, .. } => Name::parse(host).ok(),
+            Transport::Plain => None,
+        };
+        self.all_resolvers().into_iter().filter_map(host).collect()
+    }
+
+    /// Takes the addresses for the host names of encrypted resolvers from the local names.
+    pub fn set_host_addresses(&mut self, local_addresses: &dyn Fn(&Name) -> Vec<IpAddr>) {
         let mut found = Vec::new();
         for host in self.all_resolvers().into_iter().filter_map(Upstream::host_to_look_up) {
-            let addresses = overrides.addresses(host.wire()).unwrap_or_default();
+            let addresses = local_addresses(&host);
             let usable = addresses.iter().filter(|ip| !is_invalid_server_address(**ip));
             found.extend(usable.map(|ip| (host.clone(), *ip)));
         }
@@ -424,170 +429,6 @@ fn name_suffixes(wire: &[u8]) -> impl Iterator<Item = &[u8]> {
         rest = now.get(1 + len..).filter(|above| len > 0 && !above.is_empty());
         Some(now)
     })
-}
-
-/// Names with local addresses, from the configuration and the hosts file.
-///
-/// They decide the A, AAAA and PTR records of a name. Records of other types are looked up normally, unless the name is
-/// blocked, or `only` stands among its addresses.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Overrides {
-    addresses: Arc<AddressTable>,
-    /// Names without records of other types.
-    only: HashSet<Box<[u8]>>,
-    /// Host names by reverse name (below `in-addr.arpa` or `ip6.arpa`).
-    names: HashMap<Box<[u8]>, Vec<Name>, RandomState>,
-    /// Names such as `*.home.example`, by their domain.
-    wildcards: HashMap<Box<[u8]>, Name, RandomState>,
-    /// The names and reverse names that [`Overrides::over`] has put above the hosts file.
-    upper: HashSet<Box<[u8]>>,
-}
-
-impl Overrides {
-    /// Adds an address. `pointed_at` also adds the reverse name (PTR). It is false for aliases in the hosts
-    /// file (hosts(5)), and is ignored for 0.0.0.0 and `::`, which only block a name. A reverse name gets the first
-    /// few names of its address, that of a loopback address only the first: blocklists use loopback addresses too.
-    pub fn add(&mut self, name: &Name, address: IpAddr, pointed_at: bool) {
-        Arc::make_mut(&mut self.addresses).add(name.wire(), &[address]);
-        if !self.index_if_wildcard(name) && pointed_at && !address.is_unspecified() {
-            let most = if address.is_loopback() { 1 } else { OVERRIDE_REVERSE_NAMES_MAX };
-            let names = self.names.entry(reverse_name(address)).or_default();
-            if names.len() < most && !names.contains(name) {
-                names.push(name.clone());
-            }
-        }
-    }
-
-    /// Notes that a name has no records but its addresses.
-    pub fn mark_addresses_only(&mut self, name: &Name) {
-        Arc::make_mut(&mut self.addresses).add(name.wire(), &[]);
-        self.only.insert(name.wire().into());
-        self.index_if_wildcard(name);
-    }
-
-    /// Indexes a name if it is a wildcard, and returns whether it is.
-    fn index_if_wildcard(&mut self, name: &Name) -> bool {
-        let domain = name.wire().strip_prefix(b"\x01*").filter(|domain| domain.len() > 1);
-        domain.map(|domain| self.wildcards.insert(domain.into(), name.clone())).is_some()
-    }
-
-    /// The name whose addresses count: the name itself, or else the closest wildcard above it.
-    fn find_matching_owner<'a>(&'a self, name: &'a [u8]) -> &'a [u8] {
-        if self.wildcards.is_empty() || self.addresses(name).is_some() {
-            return name;
-        }
-        let wildcard = name_suffixes(name).skip(1).find_map(|domain| self.wildcards.get(domain));
-        wildcard.map_or(name, Name::wire)
-    }
-
-    /// The data of the records that a name in lower-case wire form has of this type, and their type. `None`: they are to
-    /// be looked up elsewhere.
-    pub fn find_records(
-        &self,
-        wire_lowercase_name: &[u8],
-        qtype: RecordType,
-    ) -> Option<(RecordType, Vec<Vec<u8>>)> {
-        let wire_lowercase_name = self.find_matching_owner(wire_lowercase_name);
-        let is_any = qtype == RecordType::ANY;
-        if let Some(addresses) = self.addresses(wire_lowercase_name) {
-            // With 0.0.0.0 or `::` a name is blocked.
-            let is_only = || {
-                self.only.contains(wire_lowercase_name)
-                    || addresses.iter().any(IpAddr::is_unspecified)
-            };
-            let (v4, v6): (Vec<&IpAddr>, Vec<&IpAddr>) =
-                addresses.iter().partition(|address| address.is_ipv4());
-            return match qtype {
-                RecordType::AAAA => Some((qtype, addresses_to_rdata(&v6))),
-                RecordType::A => Some((qtype, addresses_to_rdata(&v4))),
-                _ if is_any && v4.is_empty() => Some((RecordType::AAAA, addresses_to_rdata(&v6))),
-                _ if is_any => Some((RecordType::A, addresses_to_rdata(&v4))),
-                _ => is_only().then(|| (qtype, Vec::new())),
-            };
-        }
-        let names = self.names(wire_lowercase_name)?.iter().map(|name| name.wire().to_vec());
-        (is_any || qtype == RecordType::PTR).then(|| (RecordType::PTR, names.collect()))
-    }
-
-    /// Whether this machine gives the name an address, or a host name to the reverse name.
-    pub(crate) fn contains_name(&self, wire_lowercase_name: &[u8]) -> bool {
-        self.addresses.get(self.find_matching_owner(wire_lowercase_name)).is_some()
-            || self.names.contains_key(wire_lowercase_name)
-    }
-
-    /// All names with addresses, in wire form.
-    pub fn all(&self) -> impl Iterator<Item = &[u8]> {
-        self.addresses.iter().map(|(name, _)| name)
-    }
-
-    /// Adds the names and addresses of `below` that are not in `self`.
-    #[must_use]
-    pub fn over(mut self, below: Overrides) -> Overrides {
-        let reverse_names = self.names.keys().cloned();
-        self.upper = self.all().map(Box::<[u8]>::from).chain(reverse_names).collect();
-
-        let mut only = below.only;
-        only.retain(|name| self.addresses.get(name).is_none());
-        self.only.extend(only);
-        self.wildcards.extend(below.wildcards);
-        // `below` is the hosts file, which may be large and is not copied.
-        let above = std::mem::replace(&mut self.addresses, below.addresses);
-        for (name, addresses) in above.iter() {
-            Arc::make_mut(&mut self.addresses).set(name, addresses);
-        }
-        for (reverse, names) in below.names {
-            self.names.entry(reverse).or_insert(names);
-        }
-        self
-    }
-
-    /// All IPv4 and IPv6 addresses of a name in lower-case wire form, if it has an override.
-    pub fn addresses(&self, wire_lowercase_name: &[u8]) -> Option<&[IpAddr]> {
-        self.addresses.get(wire_lowercase_name)
-    }
-
-    /// The host names for a reverse name in lower-case wire form.
-    pub fn names(&self, wire_lowercase_name: &[u8]) -> Option<&[Name]> {
-        self.names.get(wire_lowercase_name).map(Vec::as_slice)
-    }
-
-    /// Number of names.
-    pub fn len(&self) -> usize {
-        self.addresses.len()
-    }
-
-    /// Whether there are no names.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-}
-
-fn addresses_to_rdata(addresses: &[&IpAddr]) -> Vec<Vec<u8>> {
-    addresses.iter().map(|address| octets::from_ip(**address)).collect()
-}
-
-/// The reverse name of an address (RFC 1035 section 3.5, RFC 3596 section 2.5).
-fn reverse_name(address: IpAddr) -> Box<[u8]> {
-    let digit = |value: u8| b"0123456789abcdef"[usize::from(value)];
-    let mut wire = Vec::with_capacity(74);
-    match address {
-        IpAddr::V4(ip) => {
-            for octet in ip.octets().into_iter().rev() {
-                let digits = [octet / 100, octet / 10 % 10, octet % 10].map(digit);
-                let zeros = usize::from(octet < 100) + usize::from(octet < 10);
-                wire.push(3 - zeros as u8);
-                wire.extend_from_slice(&digits[zeros..]);
-            }
-            wire.extend_from_slice(b"\x07in-addr\x04arpa\0");
-        }
-        IpAddr::V6(ip) => {
-            for octet in ip.octets().into_iter().rev() {
-                wire.extend_from_slice(&[1, digit(octet & 0x0f), 1, digit(octet >> 4)]);
-            }
-            wire.extend_from_slice(b"\x03ip6\x04arpa\0");
-        }
-    }
-    wire.into()
 }
 
 #[cfg(test)]
@@ -706,29 +547,5 @@ mod tests {
         // Invalid names use the default resolvers.
         assert_eq!(upstreams.for_name(&[63, 1]), of("192.0.2.1"));
         assert_eq!(upstreams.for_name(&[]), of("192.0.2.1"));
-    }
-
-    #[test]
-    fn upper_overrides_win_name_by_name() {
-        let ip = |text: &str| text.parse::<IpAddr>().unwrap();
-        let mut own = Overrides::default();
-        own.add(&name("printer.lan"), ip("192.168.1.9"), true);
-        let mut hosts = Overrides::default();
-        hosts.add(&name("printer.lan"), ip("192.168.1.8"), true);
-        hosts.add(&name("nas.lan"), ip("192.168.1.7"), true);
-        hosts.add(&name("nas"), ip("192.168.1.7"), false);
-        hosts.add(&name("ads.example"), ip("0.0.0.0"), true);
-        hosts.add(&name("nas.lan"), ip("2001:db8::7"), true);
-        let all = own.over(hosts);
-        assert_eq!(all.len(), 4);
-        assert_eq!(all.addresses(name("printer.lan").wire()), Some(&[ip("192.168.1.9")][..]));
-        assert_eq!(all.addresses(name("nas.lan").wire()).map(<[IpAddr]>::len), Some(2));
-        assert_eq!(all.addresses(name("lan").wire()), None);
-        let reverse = |text: &str| all.names(name(text).wire());
-        assert_eq!(reverse("7.1.168.192.in-addr.arpa"), Some(&[name("nas.lan")][..]));
-        assert_eq!(reverse("0.0.0.0.in-addr.arpa"), None);
-        let zeros = "0.".repeat(23);
-        let v6 = format!("7.{zeros}8.b.d.0.1.0.0.2.ip6.arpa");
-        assert_eq!(reverse(&v6), Some(&[name("nas.lan")][..]));
     }
 }

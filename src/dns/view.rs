@@ -44,7 +44,8 @@ pub use root_names::ReverseConsent;
 pub use search_domains::SearchDomains;
 
 use super::{
-    Overrides, icann,
+    icann,
+    local::LocalPolicy,
     packed_name::PackedName,
     query_name::QueryName,
     special::Special,
@@ -101,10 +102,8 @@ pub struct View {
     network_zones: Arc<[Name]>,
     /// The domains that clients may append to a page's name.
     search_domains: Arc<SearchDomains>,
-    /// Names that this machine gives itself.
-    own_names: Arc<Overrides>,
-    /// Whether the names of the hosts file are still missing from `own_names`.
-    awaits_hosts: bool,
+    /// Local names, blocks and lists.
+    local: LocalPolicy,
     /// Whether the list of trusted pages is lost, so that any name without a public top-level domain may be a page's.
     has_lost_anchors: bool,
     /// Names that the operator allows to be served from pages although the public DNS has them too.
@@ -193,8 +192,7 @@ impl View {
             special: Arc::default(),
             network_zones: Arc::default(),
             search_domains: Arc::default(),
-            own_names: Arc::default(),
-            awaits_hosts: false,
+            local: LocalPolicy::default(),
             has_lost_anchors: false,
             allowed: Arc::default(),
             reverse: None,
@@ -216,10 +214,12 @@ impl View {
         View { network_zones: zones, ..self.clone() }
     }
 
-    /// Sets the names of the configuration and the hosts file. They are answered if no page has them.
+    /// Changes the local names, the lists or the pause.
     #[must_use]
-    pub fn with_local_overrides(&self, own_names: Arc<Overrides>) -> View {
-        View { own_names, awaits_hosts: false, ..self.clone() }
+    pub fn with_local(&self, change: &dyn Fn(&mut LocalPolicy)) -> View {
+        let mut view = self.clone();
+        change(&mut view.local);
+        view
     }
 
     /// Answers this machine's programs with the gateway's address for web names at or below these labels (W5).
@@ -255,12 +255,6 @@ impl View {
     ) -> bool {
         self.gateway()
             .is_some_and(|(_, labels)| is_local_address_query(labels, name, qtype, client))
-    }
-
-    /// Holds back names outside the pages until [`View::with_local_overrides`], because the hosts file may block them.
-    #[must_use]
-    pub fn with_hosts_file_pending(&self) -> View {
-        View { awaits_hosts: true, ..self.clone() }
     }
 
     /// Serves these names, and those below them, from the root page although the public DNS has their
@@ -443,8 +437,10 @@ impl View {
         asked.map(|page| page.meta.id).collect()
     }
 
-    pub fn local_overrides(&self) -> &Overrides {
-        &self.own_names
+    /// Local names, blocks and lists.
+    #[inline]
+    pub fn local(&self) -> &LocalPolicy {
+        &self.local
     }
 
     pub fn with_lost_anchors(&self, has_lost_anchors: bool) -> View {
@@ -457,10 +453,6 @@ impl View {
         self.has_lost_anchors
             && name.labels() > 0
             && !icann::is_delegated(top().strip_suffix(&[0]).unwrap_or_default())
-    }
-
-    pub(super) fn is_hosts_file_pending(&self) -> bool {
-        self.awaits_hosts
     }
 
     pub(super) fn is_in_network_zone(&self, name: &QueryName) -> bool {

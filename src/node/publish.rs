@@ -9,7 +9,11 @@ use djdns_api::{
 use djdns_base::id::Id;
 use djdns_config::Config;
 use djdns_dns::{
-    Overrides, PageMeta, PageView, Special, View, lookup, suffix, view::SearchDomains,
+    PageMeta, PageView, Special, View,
+    block::BlockTable,
+    local::{LocalNames, LocalPolicy},
+    lookup, suffix,
+    view::SearchDomains,
 };
 use djdns_governance::Governance;
 use djdns_page::{
@@ -58,17 +62,29 @@ impl Node {
         self.view.rcu(|view| view.with_gateway(address, labels).with_web_addresses_kept(keeps));
     }
 
-    /// Sets the names that this machine gives itself, in the configuration and the hosts file.
-    pub fn set_local_names(&self, own_names: Overrides) {
-        let own_names = Arc::new(own_names);
-        let _alone = self.lock_state();
-        self.view.rcu(|view| view.with_local_overrides(own_names.clone()));
+    /// Sets the local names, and the user's blocks and exceptions.
+    pub fn set_local_names(&self, names: &Arc<LocalNames>) {
+        self.change_local_policy(&|local| local.set_names(names.clone()));
     }
 
     /// Holds back names outside the pages until the next [`Node::set_local_names`].
     pub fn await_hosts_file(&self) {
+        self.change_local_policy(&LocalPolicy::await_hosts_file);
+    }
+
+    /// Replaces the blocklists at once, also for cached answers.
+    pub fn set_block_lists(&self, lists: Arc<BlockTable>) {
+        self.change_local_policy(&|local| local.set_lists(lists.clone()));
+    }
+
+    /// Suspends all blocks at once, or ends that.
+    pub fn set_blocking_paused(&self, is_paused: bool) {
+        self.change_local_policy(&|local| local.set_paused(is_paused));
+    }
+
+    fn change_local_policy(&self, change: &dyn Fn(&mut LocalPolicy)) {
         let _alone = self.lock_state();
-        self.view.rcu(|view| view.with_hosts_file_pending());
+        self.view.rcu(|view| view.with_local(change));
     }
 
     /// Names of the configuration and the hosts file that a page has too, so that they are not used.

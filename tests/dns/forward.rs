@@ -14,10 +14,11 @@ use djdns_dns::{
     forward::{Ambient, Forward, Rules},
     limits::FORWARD_DEADLINE,
     listeners::{Listeners, RunningListeners},
+    local::LocalNamesBuilder,
     options::Client,
     query_observer::QueryObserver,
     service::{Reply, Service},
-    upstream::{Overrides, Upstreams},
+    upstream::Upstreams,
     view::View,
     wire::Transport,
 };
@@ -121,6 +122,7 @@ fn silent() -> Script {
 pub struct Resolver {
     pub address: SocketAddr,
     pub forward: Forward,
+    views: Arc<ArcSwap<View>>,
     _serving: RunningListeners,
 }
 
@@ -138,12 +140,12 @@ pub fn resolver_by(rules: Rules, view: View) -> Resolver {
     let ambient = Ambient { now: clock::ticks, random: random::words };
     let forward = Forward::new(rules, ambient);
     let views = Arc::new(ArcSwap::from_pointee(view));
-    let service = Service::new(views, Some(Arc::new(forward.clone())))
+    let service = Service::new(views.clone(), Some(Arc::new(forward.clone())))
         .with_witness(QueryObserver::new(clock::microseconds));
     let listeners = Listeners::bind(&["127.0.0.1:0".parse().unwrap()]).unwrap();
     let address = listeners.addresses()[0];
     let serving = listeners.serve(&service).unwrap();
-    Resolver { address, forward, _serving: serving }
+    Resolver { address, forward, views, _serving: serving }
 }
 
 /// RD, AD, no EDNS.
@@ -155,6 +157,16 @@ pub fn query(name: &str, id: u16) -> Vec<u8> {
 }
 
 impl Resolver {
+    /// Gives these names the address 192.0.2.99, and no others.
+    fn set_hosts(&self, hosts: &[&str]) {
+        let mut names = LocalNamesBuilder::default();
+        for host in hosts {
+            names.add_host(&name(host), [192, 0, 2, 99].into(), true);
+        }
+        let names = Arc::new(names.finish());
+        self.views.rcu(|view| view.with_local(&|local| local.set_names(names.clone())));
+    }
+
     pub async fn client(&self) -> UdpSocket {
         let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         socket.connect(self.address).await.unwrap();
@@ -217,9 +229,7 @@ async fn repeated_answers_are_counted_aged_and_replaced() {
     }
     assert_eq!(upstream.asked.load(Ordering::SeqCst), 1);
     assert!(resolver.forward.counters().hits.load(Ordering::SeqCst) > 50);
-    let mut overrides = Overrides::default();
-    overrides.add(&name("www.example."), "192.0.2.99".parse().unwrap(), true);
-    resolver.forward.set_overrides(overrides);
+    resolver.set_hosts(&["www.example."]);
     assert_eq!(resolver.ask("www.example").await, found(&["10 192.0.2.99"]));
 }
 
@@ -470,14 +480,12 @@ async fn a_change_of_hosts_keeps_the_cache() {
     let upstream = upstream(helpful(1, 60)).await;
     let resolver = resolver(&[&upstream]);
     resolver.ask("www.example").await;
-    let mut overrides = Overrides::default();
-    overrides.add(&name("printer.lan."), "192.0.2.99".parse().unwrap(), true);
-    resolver.forward.set_overrides(overrides);
+    resolver.set_hosts(&["printer.lan."]);
     assert_eq!(resolver.ask("printer.lan").await, found(&["10 192.0.2.99"]));
     assert_eq!(resolver.ask("www.example").await.1.len(), 1);
     assert_eq!(upstream.asked.load(Ordering::SeqCst), 1);
     assert!(resolver.forward.upstreams()[0].round_trip.is_some());
-    resolver.forward.set_overrides(Overrides::default());
+    resolver.set_hosts(&[]);
     assert_eq!(resolver.ask("printer.lan").await, found(&["60 192.0.2.1"]));
 }
 

@@ -306,7 +306,7 @@ fn resolver(servers: &[&Server], roots: Roots) -> Resolver {
 
 fn rules(servers: &[&Server], roots: Roots) -> Rules {
     let servers = servers.iter().map(|server| server.written.parse().unwrap()).collect();
-    Rules { upstreams: Upstreams::new(servers, Vec::new()), roots, ..Rules::default() }
+    Rules { upstreams: Upstreams::new(servers, Vec::new()), roots }
 }
 
 fn alpn(scheme: Scheme) -> &'static [u8] {

@@ -505,7 +505,9 @@ pub fn resolv_conf(bytes: &[u8]) {
 pub fn hosts_file(bytes: &[u8]) {
     let Some(text) = text(bytes) else { return };
     let lines = text.lines().count();
-    assert!(Hosts::parse(text).faults.iter().all(|(line, _)| (1..=lines).contains(line)));
+    let hosts = Hosts::parse(text, "server");
+    assert!(hosts.faults.iter().all(|(line, _)| (1..=lines).contains(line)));
+    assert!(hosts.names.finish().hosts_name_count() <= text.len());
 }
 
 /// The ends of the chunks do not change a list, and its stored form gives it back.

@@ -111,6 +111,7 @@ impl<'r> From<&'r ForwardTrace> for ForwardingJson<'r> {
     fn from(ForwardTrace { origin, by }: &'r ForwardTrace) -> Self {
         let source = match origin {
             AnswerOrigin::Override => Source::Local,
+            AnswerOrigin::Blocked => Source::Blocked,
             AnswerOrigin::Cache => Source::Cache,
             AnswerOrigin::Expired => Source::Stale,
             AnswerOrigin::Upstream => Source::Forwarded,

@@ -8,10 +8,12 @@ use djdns_api::{
     proposal::{Proposal as Reported, ProposalState},
     text::answer_source,
 };
+use djdns_diagnostics::local_entry::{DecisionStep, StepCause, StepOutcome};
 use djdns_dns::{
     Answer, MissingPage, OutsideQuery, Rcode, Source,
     answer::NOT_ASKED,
     forward::{dnssec, dnssec::TrustChain},
+    local::{Asker, Place},
     query_name::QueryName,
     referral::extract_delegation,
     suffix,
@@ -38,11 +40,68 @@ use crate::handle::DaemonHandle;
 
 /// Explains the answer for a name.
 pub(crate) fn explain_name(api: Api<'_>, name: &Name) -> NameExplanation {
+    let view = api.node.view().load_full();
+    let path = QueryName::from(name);
+    let is_in_page = Answer::look_up(&view, &path, RecordType::ANY).source == Source::Page;
+    let answer = Answer::look_up_for(&view, &path, RecordType::ANY, Asker::THIS_MACHINE);
+    let is_decided_here = matches!(answer.source, Source::Local | Source::Blocked);
+
+    let mut steps =
+        view.local().explain(&path, if is_in_page { Place::InPage } else { Place::Outside });
+    // A rule that overrules nothing is named with its servers below, and `localhost` is built in.
+    let is_plain =
+        |step: &DecisionStep| matches!(step.cause, StepCause::Rule(_) | StepCause::NeededHost);
+    if steps.iter().all(is_plain) || answer.source == Source::Special {
+        steps.clear();
+    }
+    let describe =
+        |step| AnswerReason::Extended(answer_source::describe_step(name, "the name", step));
+    let mut reasons: Vec<AnswerReason> = steps.iter().map(describe).collect();
+
+    if is_decided_here && !is_in_page {
+        // Only a query shows the addresses of a name that has none here.
+        let code = steps.iter().any(decides_addresses).then(|| to_response_code(answer.rcode));
+        return NameExplanation { code, reasons, ..outside_pages(name) };
+    }
+
     let mut explained = explain_pages(api, name);
     explain_delegation(api, &mut explained);
     explain_hidden_root_entry(api.node, &mut explained);
     explained.reasons.extend(explain_missing_consent(api, name));
+    if is_decided_here {
+        explained.code = Some(to_response_code(answer.rcode));
+        reasons.push(AnswerReason::Extended(answer_source::PAGE_ELSEWHERE_MESSAGE.to_owned()));
+    }
+    explained.reasons.splice(0..0, reasons);
     explained
+}
+
+/// Whether a step that gives a local answer or a block says what the name's addresses are.
+fn decides_addresses(step: &DecisionStep) -> bool {
+    let gives_addresses = match &step.cause {
+        StepCause::Entry(entry) => {
+            let mut types = entry.records.iter().map(|record| record.rtype);
+            entry.records.is_empty()
+                || types.any(|rtype| {
+                    matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::PTR)
+                })
+        }
+        _ => true,
+    };
+    step.outcome == StepOutcome::Decides && gives_addresses
+}
+
+/// The explanation of a name that no page answers, still without reasons.
+fn outside_pages(name: &Name) -> NameExplanation {
+    NameExplanation {
+        name: name.clone(),
+        page: None,
+        owner: None,
+        status: AnswerStatus::OutsidePages,
+        code: None,
+        reasons: Vec::new(),
+        operations: Vec::new(),
+    }
 }
 
 /// Says how to give consent, if that is all that keeps a name from the network's resolver.
@@ -129,24 +188,9 @@ fn explain_pages(api: Api<'_>, name: &Name) -> NameExplanation {
         }
         text => AnswerReason::Extended(text.to_owned()),
     });
-    let name = name.clone();
-    let status = AnswerStatus::OutsidePages;
-    let page = Default::default();
-    let owner = Default::default();
-    let reasons = Default::default();
-    let operations = Default::default();
-    let outside = NameExplanation { name, page, owner, status, code: None, reasons, operations };
+    let outside = outside_pages(name);
     if let Some(reasons) = explain_upstream_answer(api, &answer, &path) {
         return NameExplanation { reasons, ..outside };
-    }
-    if answer.source == Source::Local
-        && let Some(entry) = view.local_overrides().find_entry(&outside.name)
-    {
-        let reasons = vec![AnswerReason::Extended(answer_source::describe_local_entry(
-            &outside.name,
-            &entry,
-        ))];
-        return NameExplanation { code: Some(to_response_code(answer.rcode)), reasons, ..outside };
     }
     let mut way = list_lookup_steps(api, &view, &outside.name);
     let page = way.pop();

@@ -5,15 +5,18 @@ use djdns_api::{
         AnswerNote, AnswerOrigin, AnswerRecord, AnswerStatus, ForwardTrace, LinkProofResult,
         LookupPathPage, LookupResult, ResponseCode,
     },
-    text::change::diff::format_rdata,
+    text::{answer_source, change::diff::format_rdata},
 };
+use djdns_diagnostics::local_entry::StepOutcome;
 use djdns_dns::{
     Answer, PageMeta, PageView, Rcode, Source, Trouble, View,
     answer::{ExtendedError, NOT_ASKED, Part},
     follow,
     follow::ServerPageFetcher,
     limits::MISS_PATIENCE,
+    local::{Asker, BLOCKED_TEXT, Place},
     query_name::QueryName,
+    referral::find_alias_target,
     service::OutsideQuery,
 };
 use djdns_governance::{Governance, operation::Register};
@@ -33,7 +36,7 @@ pub fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool)
         fetch_missing_pages(api, &path, rtype);
     }
     let view = api.node.view().load_full();
-    let answer = Answer::look_up(&view, &path, rtype);
+    let answer = Answer::look_up_for(&view, &path, rtype, Asker::THIS_MACHINE);
     let running = api.daemon;
     let (answer, is_left) = match running {
         Some(running) if !offline && follow::continues_outside_pages(&answer, &path) => {
@@ -50,6 +53,7 @@ pub fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool)
     // The last note says why no upstream resolver is queried, so earlier notes need not mention it.
     let note = |error: &ExtendedError| match &*error.text {
         NOT_ASKED if is_left => AnswerNote::NoPage,
+        BLOCKED_TEXT if answer.source == Source::Blocked => explain_block(&view, &answer, &path),
         text => AnswerNote::Extended(text.to_owned()),
     };
     let mut notes: Vec<AnswerNote> = answer.errors.iter().map(note).collect();
@@ -86,6 +90,20 @@ pub fn resolve_name(api: Api<'_>, name: &Name, rtype: RecordType, offline: bool)
         referral: referral_name_servers(&answer),
         notes,
     }
+}
+
+/// Says what blocks the queried name, or the name at the end of its aliases.
+fn explain_block(view: &View, answer: &Answer, asked: &QueryName) -> AnswerNote {
+    let chain = std::iter::successors(Some(*asked), |name| find_alias_target(answer, name, asked));
+    let blocked = chain.take(answer.answer.len() + 1).last().unwrap_or(*asked);
+    let name = blocked.to_name();
+    let subject =
+        if blocked.wire() == asked.wire() { "the name".to_owned() } else { name.to_host() };
+
+    let steps = view.local().explain(&blocked, Place::Outside);
+    let step = steps.iter().find(|step| step.outcome == StepOutcome::Decides);
+    let text = step.map(|step| answer_source::describe_step(&name, &subject, step));
+    AnswerNote::Extended(text.unwrap_or_else(|| BLOCKED_TEXT.to_owned()))
 }
 
 /// What a light copy cannot know about a name without an entry, because it does not see the names below a name (N12).
@@ -129,7 +147,9 @@ pub(super) fn to_response_code(rcode: Rcode) -> ResponseCode {
 fn is_fresh(answer: &Answer) -> bool {
     match answer.source {
         Source::Page => !answer.errors.iter().any(ExtendedError::is_stale),
-        source => [Source::Local, Source::Cache, Source::Forwarded].contains(&source),
+        source => {
+            [Source::Local, Source::Blocked, Source::Cache, Source::Forwarded].contains(&source)
+        }
     }
 }
 
@@ -152,6 +172,7 @@ fn report_forwarding(answer: &Answer) -> Option<ForwardTrace> {
     let origin = match answer.source {
         Source::Nowhere | Source::Page | Source::Special => return None,
         Source::Local => AnswerOrigin::Override,
+        Source::Blocked => AnswerOrigin::Blocked,
         Source::Cache => AnswerOrigin::Cache,
         Source::Forwarded => AnswerOrigin::Upstream,
         Source::Stale => AnswerOrigin::Expired,

@@ -16,6 +16,9 @@ const FLAG_DO: u8 = 0x80;
 /// The COOKIE option of a response.
 pub(crate) type CookieOption = [u8; OPTION_HEADER_BYTES + cookie::ANSWER];
 
+/// The code and the text of an extended error.
+pub(super) type ErrorOption = (u16, &'static str);
+
 /// The OPT of a query, and the cookie for its response.
 #[derive(Clone, Copy)]
 pub(crate) struct QueryOpt {
@@ -59,14 +62,14 @@ impl QueryOpt {
 
     /// Octets of the OPT in the response, with this extended error.
     #[inline]
-    pub(super) fn answer_len(&self, stale: Option<u16>) -> usize {
-        EMPTY_OPT_BYTES + self.options_len(stale)
+    pub(super) fn answer_len(&self, error: Option<ErrorOption>) -> usize {
+        EMPTY_OPT_BYTES + self.options_len(error)
     }
 
     #[inline]
-    fn options_len(&self, stale: Option<u16>) -> usize {
+    fn options_len(&self, error: Option<ErrorOption>) -> usize {
         self.given.map_or(0, |given| given.len())
-            + stale.map_or(0, |_| EDE_HEADER_BYTES + STALE_PAGE_TEXT.len())
+            + error.map_or(0, |(_, text)| EDE_HEADER_BYTES + text.len())
     }
 }
 
@@ -94,26 +97,26 @@ pub(crate) fn begins_with_cookie(options: &[u8]) -> bool {
 
 /// The extended error for an answer that may be outdated (RFC 8914).
 #[inline]
-pub(super) fn stale_ede_code(is_fresh: bool, rcode: Rcode) -> Option<u16> {
+pub(super) fn stale_error(is_fresh: bool, rcode: Rcode) -> Option<ErrorOption> {
     match rcode {
         _ if is_fresh => None,
-        Rcode::NXDOMAIN => Some(EDE_STALE_NXDOMAIN),
-        _ => Some(EDE_STALE),
+        Rcode::NXDOMAIN => Some((EDE_STALE_NXDOMAIN, STALE_PAGE_TEXT)),
+        _ => Some((EDE_STALE, STALE_PAGE_TEXT)),
     }
 }
 
 impl<const CAPACITY: usize> AnswerWriter<'_, CAPACITY> {
     /// Appends the OPT: the cookie, then the extended error, in the order of [`super::super::response`].
     #[inline(always)]
-    pub(super) fn write_opt(&mut self, opt: &QueryOpt, stale: Option<u16>) -> Option<()> {
+    pub(super) fn write_opt(&mut self, opt: &QueryOpt, error: Option<ErrorOption>) -> Option<()> {
         let [high, low] = UDP_ANSWER_BYTES_MAX.to_be_bytes();
         self.push(&[0, 0, 41, high, low, 0, 0, u8::from(opt.dnssec_ok) << 7, 0])?;
-        self.push(&(opt.options_len(stale) as u16).to_be_bytes())?;
+        self.push(&(opt.options_len(error) as u16).to_be_bytes())?;
         if let Some(cookie) = &opt.given {
             self.push(cookie)?;
         }
-        let Some(code) = stale else { return Some(()) };
-        let words = STALE_PAGE_TEXT.as_bytes();
+        let Some((code, text)) = error else { return Some(()) };
+        let words = text.as_bytes();
         self.push(&encode_option_header(EDE_OPTION, (2 + words.len()) as u16))?;
         self.push(&code.to_be_bytes())?;
         self.push(words)

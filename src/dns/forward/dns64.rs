@@ -4,7 +4,7 @@
 //! records, so a new route or prefix takes effect at once. The prefix is discovered when the first name needs it, by asking the
 //! network's resolver and then the upstreams for `ipv4only.arpa` (RFC 7050, RFC 8880).
 //!
-//! Router advertisements are not read for a prefix. Addresses from pages, overrides and the hosts file are not translated.
+//! Router advertisements are not read for a prefix. Addresses of pages and of local names are not translated.
 
 use std::{
     net::Ipv6Addr,

@@ -14,7 +14,6 @@ use std::{
     time::Duration,
 };
 
-use arc_swap::ArcSwap;
 use djdns_base::{
     id::Id,
     time::{MonotonicClock, Tick},
@@ -39,7 +38,6 @@ use super::{
     flights::{
         InFlightQueries, InFlightQuery, LeaderOrFollower, NoAnswerReason, SharedQueryResult,
     },
-    local,
     loops::Probes,
     pool::Server,
     reply::KeptResponse,
@@ -48,7 +46,7 @@ use super::{
     signals::ResendSignals,
 };
 use crate::{
-    Answer, OutsideQuery, Overrides, Rcode, Source, Upstreams,
+    Answer, OutsideQuery, Rcode, Source, Upstreams,
     answer::{CLASS_IN, EDE_CACHED_ERROR, EDE_NO_REACHABLE_AUTHORITY, EDE_OTHER, ExtendedError},
     limits::*,
     query_name::QueryName,
@@ -66,8 +64,6 @@ const CIRCLE_TEXT: &str = "forwarding loop: the rule's server passes this name b
 pub(crate) struct ForwardingState {
     ambient: Ambient,
     upstreams: Upstreams,
-    /// May change on their own.
-    overrides: ArcSwap<Overrides>,
     /// All upstreams.
     servers: Arc<ServerSet>,
     home: home::HomeResolverState,
@@ -131,7 +127,6 @@ impl ForwardingState {
             probes: Probes::new(all.len(), ambient.random),
             circles: CircleChecks::default(),
             upstreams: rules.upstreams,
-            overrides: ArcSwap::from_pointee(rules.overrides),
             cache: Mutex::new(Cache::new(FORWARD_CACHE_BYTES)),
             flights: Arc::new(InFlightQueries::new()),
             background: Arc::new(Semaphore::new(FORWARD_BACKGROUND_MAX)),
@@ -222,11 +217,6 @@ impl ForwardingState {
             self.servers.query_one_server(n, &question, Arc::new(ResendSignals::without_driver()));
         let kept = timeout(FORWARD_ATTEMPT, Box::pin(exchange)).await.ok()?.ok()?;
         Some(kept).filter(KeptResponse::is_answer)
-    }
-
-    /// Replaces the overrides.
-    pub(crate) fn set_overrides(&self, overrides: Overrides) {
-        self.overrides.store(Arc::new(overrides));
     }
 
     /// Cancels all running questions. Their clients continue with the next network.
@@ -436,7 +426,7 @@ impl ForwardingState {
         }
     }
 
-    /// Answers from probes, overrides and cache.
+    /// Answers from probes and the cache.
     ///
     /// # Errors
     /// If an upstream has to be asked. The error has the expired answer, if there is one.
@@ -453,9 +443,6 @@ impl ForwardingState {
         if self.circles.on_query(name) {
             let answer = Answer::failed(Rcode::SERVFAIL, EDE_OTHER, CIRCLE_TEXT);
             return Ok(Answer { source: Source::Failed, ..answer });
-        }
-        if let Some(answer) = local::answer_from_overrides(&self.overrides.load(), wanted) {
-            return Ok(answer);
         }
 
         let now = (self.ambient.now)();

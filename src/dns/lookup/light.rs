@@ -102,7 +102,7 @@ impl<'v> LookupState<'v> {
                 return Ok(self.answer_matched_name(at, node));
             }
             if node.is_subtree_alias() {
-                return Ok(self.follow_dname(at, label, node));
+                return Ok(self.follow_dname(name, label, node, at.ttl_max));
             }
             encloser = label;
         }

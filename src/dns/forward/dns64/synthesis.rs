@@ -121,9 +121,7 @@ pub(super) fn lacks_ipv6(answer: &Answer<'_>) -> bool {
     let sets = answer.answer.iter().filter(|part| part.rtype == RecordType::AAAA);
     let mut addresses = sets.flat_map(Part::iter).filter_map(|record| parse_ipv6(record.rdata));
 
-    answer.rcode == Rcode::NOERROR
-        && answer.source != Source::Local
-        && addresses.all(|address| address.to_ipv4_mapped().is_some())
+    answer.rcode == Rcode::NOERROR && addresses.all(|address| address.to_ipv4_mapped().is_some())
 }
 
 /// Whether an answer has an IPv4 address that a gateway leads to.

@@ -12,7 +12,7 @@ use djdns_base::{time::Tick, util::mutex::lock};
 
 use super::ForwardingState;
 use crate::{
-    Overrides, Upstream, Upstreams,
+    Upstream, Upstreams,
     forward::{Forward, Rules, reply::KeptResponse},
 };
 
@@ -92,11 +92,7 @@ impl Forward {
 
 impl ForwardingState {
     fn with_upstreams(&self, upstreams: Upstreams) -> ForwardingState {
-        let overrides = Overrides::clone(&self.overrides.load());
-        ForwardingState::new(
-            Rules { upstreams, overrides, roots: self.roots.clone() },
-            self.ambient,
-        )
+        ForwardingState::new(Rules { upstreams, roots: self.roots.clone() }, self.ambient)
     }
 }
 

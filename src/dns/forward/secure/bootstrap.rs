@@ -37,7 +37,7 @@ use crate::{
 pub(super) struct HostnameConnector {
     host: Name,
     port: u16,
-    /// Addresses from the overrides or the hosts file. If there are any, no resolver is asked.
+    /// The addresses of a local name. If there are any, no resolver is asked.
     fixed: Vec<IpAddr>,
     resolvers: Vec<(SocketAddr, Arc<Plain>)>,
     last_good: Mutex<Option<IpAddr>>,
