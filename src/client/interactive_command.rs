@@ -3,10 +3,20 @@
 use std::process::{Command, Stdio};
 
 use djdns_api::error::restart::RestartError;
+use djdns_os::privileges;
 
 use super::Result;
 
-pub fn run_interactive_command(words: &[&str]) -> Result<()> {
+/// Runs a command through sudo, or through the program that the machine has in its place.
+pub fn run_as_root(words: &[&str]) -> Result<()> {
+    let Some(elevation) = privileges::find_elevation_program() else {
+        let command = words.iter().map(|word| (*word).to_owned()).collect();
+        return Err(RestartError::NeedsRoot { command }.into());
+    };
+    run_interactive_command(&[&[elevation], words].concat())
+}
+
+pub(crate) fn run_interactive_command(words: &[&str]) -> Result<()> {
     let command = words.iter().map(|word| (*word).to_owned()).collect();
     let Some((program, arguments)) = words.split_first() else { return Ok(()) };
 

@@ -16,8 +16,9 @@ use djdns_os::{
 };
 
 use super::{
-    Client, ClientError, Result, autostart::to_absolute_path,
-    interactive_command::run_interactive_command,
+    Client, ClientError, Result,
+    autostart::to_absolute_path,
+    interactive_command::{run_as_root, run_interactive_command},
 };
 
 impl Client {
@@ -75,7 +76,12 @@ impl Client {
                     self.update_login_entries(old, program)?;
                 }
                 let words = unit.restart_command();
-                run_interactive_command(&Vec::from_iter(words.iter().map(String::as_str)))
+                let words = Vec::from_iter(words.iter().map(String::as_str));
+                if unit.needs_root() {
+                    run_as_root(&words)
+                } else {
+                    run_interactive_command(&words)
+                }
             }
             // Without `serve`, another program has embedded the daemon.
             ProcessLauncher::Command(invocation)

@@ -171,14 +171,14 @@ impl SystemdUnit {
         String::from_utf8_lossy(&output.stdout).trim().parse().ok()
     }
 
-    /// The command with which this user restarts the unit.
-    pub fn restart_command(&self) -> Vec<String> {
-        let mut words = Vec::new();
-        if !self.is_of_user && !privileges::is_root() {
-            words.push("sudo".to_owned());
-        }
+    /// Whether this user needs the rights of root to restart the unit.
+    pub fn needs_root(&self) -> bool {
+        !self.is_of_user && !privileges::is_root()
+    }
 
-        words.extend(self.systemctl_command());
+    /// The command that restarts the unit.
+    pub fn restart_command(&self) -> Vec<String> {
+        let mut words = self.systemctl_command();
         words.extend(["restart", self.name.trim_end_matches(".service")].map(str::to_owned));
         words
     }

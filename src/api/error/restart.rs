@@ -14,6 +14,8 @@ pub enum RestartError {
     PortForbidden { port: u16, program: PathBuf },
     /// The daemon is a service of Windows, and this process has no administrator's rights.
     NeedsAdministrator,
+    /// Only root can restart the service, and no program such as sudo is installed.
+    NeedsRoot { command: Vec<String> },
     /// The daemon still runs, because a step before its restart has failed.
     Failed { cause: String },
     /// The command that restarts the service has failed.

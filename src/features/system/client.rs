@@ -486,10 +486,8 @@ pub(crate) fn restart_service(client: &Client, program: &Path) -> Result<bool> {
             Err(RestartError::NeedsAdministrator.into())
         }
         Err(ClientError::RootRequired) => {
-            let words = [&program.to_string_lossy(), "system", "update", "--quiet"];
-            interactive_command::run_interactive_command(
-                &[&[privileges::find_elevation_program().unwrap_or("sudo")], &words[..]].concat(),
-            )?;
+            let program = program.to_string_lossy();
+            interactive_command::run_as_root(&[&program, "system", "update", "--quiet"])?;
             Ok(true)
         }
         updated => updated,

@@ -162,4 +162,23 @@ class SecondAccount(lab.Test):
         self.assertEqual(list((moved / ".config/systemd/user").rglob("*.service")), [])
 
 
+class WithoutSudo(lab.Test):
+    def test_a_restart_of_the_service_names_the_command_for_root(self):
+        machine = lab.Home("minimal", serve=None)
+        ben = Account(machine, "games")
+        ben.execute("serve", "--background")
+
+        # The machine has systemd, and the service runs this data directory.
+        record = {"version": 1, "is_complete": True, "program": "djdns", "data_dir": str(ben.data), "split": True, "domains": []}
+        record["daemon"] = {"kind": "existing", "unit": "djdns.service"}
+        machine.execute("sh", "-ec", "mkdir -p /run/systemd /var/lib/djdns-system; touch /run/systemd/private")
+        machine.path("/var/lib/djdns-system/service.json").write_text(json.dumps(record))
+
+        without_sudo = {"HOME": str(ben.home), "PATH": os.path.dirname(lab.DJDNS)}
+        assignments = [f"{name}={value}" for name, value in without_sudo.items()]
+        done = machine.execute("env", *assignments, "djdns", "serve", "--restart", user=ben.user, check=False)
+        self.assertRegex(done.stderr, r"sudo is not installed\s+As root, run `\S*djdns system update")
+        self.assertEqual(done.returncode, 1)
+
+
 lab.main()

@@ -41,6 +41,12 @@ impl Display for RestartError {
                 "only an administrator can update and restart the service\n\
                  Right-click Terminal or PowerShell, choose \"Run as administrator\", and run `djdns system enable` there"
             ),
+            NeedsRoot { command } => write!(
+                f,
+                "the daemon was not restarted, because that needs root, and sudo is not installed\n\
+                 As root, run `{}`",
+                join_displayed(command.iter().map(shell_quote), " ")
+            ),
             Failed { cause } => write!(f, "the daemon was not restarted: {cause}"),
             CommandFailed { command, cause } => {
                 let command = join_displayed(command.iter().map(shell_quote), " ");
