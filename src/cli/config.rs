@@ -3,6 +3,7 @@
 //! Only `reload` needs a daemon.
 
 mod edit;
+mod rows;
 
 use std::{
     env,
@@ -59,7 +60,7 @@ enum ConfigSubcommand {
     #[command(after_help = "EXAMPLE\n  djdns config get upstreams")]
     #[command(add = prints::<Vec<Setting>>())]
     Get {
-        /// Its name, as `djdns config show` lists it
+        /// Its name, as `djdns config show --details` lists it
         setting: String,
     },
     /// Check a value, save it, and apply it to the running daemon.
@@ -97,10 +98,10 @@ enum ConfigSubcommand {
         /// The file [default: the file that djdns reads]
         file: Option<PathBuf>,
     },
-    /// Show all settings with their values, and where each comes from.
+    /// Show the settings that are set, and where each comes from.
     ///
-    /// These are the settings that `djdns serve` would start with, without arguments.
-    #[command(after_help = "EXAMPLE\n  djdns config show --json")]
+    /// These are the settings that `djdns serve` would start with, without arguments. --details and --json also have all defaults.
+    #[command(after_help = "EXAMPLE\n  djdns config show\n  djdns config show --details")]
     #[command(add = prints::<EffectiveConfig>())]
     Show,
     /// Print an example file that explains every setting.
@@ -194,10 +195,13 @@ fn show(context: &mut CommandContext) -> Result<()> {
     if context.json {
         return output::print_json(&report);
     }
-    let mut text = String::new();
-    for Setting { name, value, source, .. } in &report.settings {
-        text += &format!("{name} = {}\n    from {source}\n", value.join(", "));
-    }
+    let mut text = rows::render(report.settings, context.details);
     report.notes.iter().for_each(|note| text += &format!("note: {note}\n"));
-    context.print_paged(&text)
+    context.print_paged(&text)?;
+    if !context.details {
+        context.show_hint(
+            "all other settings have their defaults, which `djdns config show --details` lists",
+        );
+    }
+    Ok(())
 }

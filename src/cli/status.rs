@@ -419,11 +419,12 @@ fn render_machine_details(
     of_features.into_iter().for_each(|(what, value)| row(what, value));
     if let Some(forwarding) = &status.upstreams {
         row("other names", describe_default_upstreams(forwarding));
+        let mut rules = Vec::new();
         for rule in &forwarding.rules {
-            row(
-                &rule.domain.to_string(),
-                format!("sent to {}", format_upstream_list(&rule.upstreams)),
-            );
+            rules.push((rule.domain.clone(), format_upstream_list(&rule.upstreams)));
+        }
+        for (label, first) in crate::rule_rows::join_rules(&rules) {
+            row(&label, format!("sent to {}", rules[first].1));
         }
     }
     describe_bogus_answers(status).for_each(|fact| row("validation", fact));

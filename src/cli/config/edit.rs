@@ -26,7 +26,7 @@ const RELOAD_WAIT: Duration = Duration::from_millis(300);
 
 fn parse_setting_name(text: &str) -> Result<SettingName> {
     SettingName::parse(text).map_err(|why| {
-        ClientError::invalid(format!("{why}\n`djdns config show` lists the settings. `overrides.NAME 0.0.0.0` blocks a name, and `rules.DOMAIN SERVER` forwards a domain"))
+        ClientError::invalid(format!("{why}\n`djdns config show --details` lists the settings. `overrides.NAME 0.0.0.0` blocks a name, and `rules.DOMAIN SERVER` forwards a domain"))
     })
 }
 
@@ -41,7 +41,7 @@ pub(super) fn get(context: &CommandContext, name: &str) -> Result<()> {
         return output::print_json(&rows);
     }
 
-    for row in rows {
+    for row in super::rows::join_rule_rows(rows) {
         let label = if name.is_table() { format!("{} = ", row.name) } else { String::new() };
         output::print(&format!("{label}{}\n", row.value.join(", ")))?;
     }
