@@ -1,5 +1,7 @@
 //! A bounded look at a page: as much of it as people read at once, however large the page is.
 
+use std::net::IpAddr;
+
 use djdns_base::key::PublicKey;
 use djdns_page::{entry::Rdata, name::Owner, record::RecordType};
 use serde::{Deserialize, Serialize};
@@ -100,6 +102,8 @@ pub struct NameRow {
     pub more: usize,
     /// The member on whose machine its agent runs.
     pub agent_owner: Option<PublicKey>,
+    /// If the name links a stored subpage with one member, as a claimed name does: the addresses that it has there.
+    pub subpage_addresses: Vec<IpAddr>,
 }
 
 /// One record.

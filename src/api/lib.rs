@@ -52,6 +52,7 @@ pub mod quorum;
 pub mod reader_news;
 pub mod report;
 pub mod review;
+pub mod search;
 pub mod seats;
 pub mod sentence;
 pub mod shares;

@@ -17,6 +17,46 @@ pub enum Scope {
     Lan,
 }
 
+/// Where a followed name takes its addresses from.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum AddressSource {
+    Public,
+    Lan,
+    /// The network interface with this name, which may be absent for a while.
+    Interface(String),
+}
+
+impl AddressSource {
+    /// The addresses of an interface count as local.
+    pub fn scope(&self) -> Scope {
+        if *self == AddressSource::Public { Scope::Public } else { Scope::Lan }
+    }
+
+    pub fn interface(&self) -> Option<&str> {
+        match self {
+            AddressSource::Interface(name) => Some(name),
+            AddressSource::Public | AddressSource::Lan => None,
+        }
+    }
+}
+
+impl From<Scope> for AddressSource {
+    fn from(scope: Scope) -> AddressSource {
+        match scope {
+            Scope::Public => AddressSource::Public,
+            Scope::Lan => AddressSource::Lan,
+        }
+    }
+}
+
+/// The page that answers for a name, unless a local name wins.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AnsweringPage {
+    pub page: Name,
+    /// False if the page says that the name does not exist.
+    pub has_name: bool,
+}
+
 /// A name whose page has a name key on this machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ClaimReport {
@@ -29,6 +69,8 @@ pub struct ClaimReport {
     /// The open proposal that would link the page.
     pub proposal: Option<Id>,
     pub followed: Vec<FollowedName>,
+    /// The followed names that take the addresses of one interface, with its name.
+    pub interfaces: Vec<(Name, String)>,
     /// Why this machine cannot change the page.
     pub trouble: Option<String>,
 }
@@ -52,7 +94,7 @@ pub enum ClaimState {
 pub struct FollowedName {
     /// The name.
     pub name: Name,
-    /// Which addresses it follows.
+    /// Which addresses it follows. Those of one interface count as [`Scope::Lan`].
     pub scope: Scope,
     /// The addresses in its records.
     pub addresses: Vec<IpAddr>,

@@ -15,6 +15,7 @@ pub mod grants;
 mod history;
 pub mod increment;
 pub mod links;
+pub mod local_names;
 pub(crate) mod lookup;
 pub mod machines;
 pub mod member_batch;

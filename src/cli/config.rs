@@ -65,12 +65,11 @@ enum ConfigSubcommand {
     },
     /// Check a value, save it, and apply it to the running daemon.
     ///
-    /// The file keeps its comments, owner and permissions. Write settings that need each other as several SETTING=VALUE. `overrides.NAME` answers
-    /// a name on this machine only, and the address 0.0.0.0 blocks it. `overrides.+.NAME` includes
-    /// the names below it. `rules.DOMAIN` forwards a domain to other servers.
+    /// The file keeps its comments, owner and permissions. Write settings that need each other as several SETTING=VALUE.
+    /// `rules.DOMAIN` forwards a domain to other servers. For local names see `djdns set --local`, and for blocked names `djdns block`.
     #[command(
         override_usage = "djdns config set [OPTIONS] <SETTING> <VALUE>...",
-        after_help = "EXAMPLE\n  djdns config set upstreams 192.0.2.53 198.51.100.53\n  djdns config set dnssec true\n  djdns config set overrides.ads.example 0.0.0.0"
+        after_help = "EXAMPLE\n  djdns config set upstreams 192.0.2.53 198.51.100.53\n  djdns config set dnssec true\n  djdns config set rules.corp.example 10.0.0.1"
     )]
     #[command(add = prints::<edit::ConfigEditJson>())]
     Set {

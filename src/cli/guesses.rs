@@ -200,17 +200,11 @@ pub const SUBCOMMAND_GUESSES: &[(&str, &[&str], &[CommandTip])] = &[
 ];
 
 /// The guessed options of some commands, with their tips. clap would advise to pass such an option as a value.
-pub const OPTION_GUESSES: &[(&[&str], &str, &[CommandTip])] = &[
-    (&["proposals"], "--mine", &[("to see your latest proposal", "djdns undo --dry-run"), STATUS]),
-    (
-        &["set", "add", "delete"],
-        "--dry-run",
-        &[
-            ("to preview the changes of a zone file", "djdns names import FILE --dry-run"),
-            ("to take a proposal back", "djdns undo"),
-        ],
-    ),
-];
+pub const OPTION_GUESSES: &[(&[&str], &str, &[CommandTip])] = &[(
+    &["proposals"],
+    "--mine",
+    &[("to see your latest proposal", "djdns undo --dry-run"), STATUS],
+)];
 
 /// Adds the tips to the error about an unknown command or option, if it is a known guess. `command` is the whole program.
 pub(super) fn add_tips(

@@ -9,5 +9,6 @@ pub(crate) mod lookup;
 pub(crate) mod peers;
 pub(crate) mod petitions;
 pub mod proposals;
+pub(crate) mod records;
 pub(crate) mod side_effects;
 pub(crate) mod status;

@@ -1,6 +1,6 @@
 //! `djdns names`: lists, renames and imports names.
 
-use std::path::PathBuf;
+use std::{net::IpAddr, path::PathBuf};
 
 use crate::json::contract::prints;
 use crate::propose::batch::ProposedBatchJson;
@@ -8,18 +8,22 @@ use clap::{Args, Subcommand};
 use djdns_api::text::display_domain;
 use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_client::{
-    ApplyOptions, ClientError, ListedName, NameList, NamesOptions, ProposeOptions, Result,
+    ApplyOptions, ClientError, ListedName, LocalOptions, NameList, NamesOptions, ProposeOptions,
+    Result,
     petition::zone::require_current_copy,
     propose::{apply::FileImport, hosts::SuffixPolicy, rename::rename},
 };
-use djdns_page::name::Name;
+use djdns_page::{name::Name, record::RecordType};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
     args,
     context::CommandContext,
-    guesses, output,
+    guesses,
+    json::records::ListedRecordJson,
+    local_names::{self, LocalChangesJson, LocalNameListJson},
+    output,
     propose::{
         ProposerArgs,
         batch::{self, DryRunArgs},
@@ -36,15 +40,18 @@ const NAMES_PER_PAGE_MAX: usize = 2000;
 ///
 /// The list also shows what waits for votes, and which names lead nowhere. `djdns page export` prints a zone file.
 #[derive(Args)]
-#[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick")]
-#[command(add = prints::<Vec<NameListJson>>())]
+#[command(after_help = "EXAMPLE\n  djdns names ff.ct --find brick\n  djdns names --local")]
+#[command(add = prints::<Vec<NameListJson>>().or::<LocalNameListJson>("with --local"))]
 pub(crate) struct NamesCommand {
     /// Only this page: its name, or the first digits of its id [default: all your pages]
     #[arg(value_name = "PAGE", value_parser = args::parse_page_selector)]
     page: Option<String>,
-    /// Only names or values with this text
+    /// Only names or values with this text. A whole IP address finds no longer address
     #[arg(long, value_name = "TEXT")]
     find: Option<String>,
+    /// The local names of this machine, in place of a page
+    #[arg(long, global = true)]
+    local: bool,
     #[command(subcommand)]
     action: Option<NamesSubcommand>,
 }
@@ -82,8 +89,10 @@ enum NamesSubcommand {
     /// If names end in one public domain, the command offers to replace that ending too. Other public names are left out.
     ///
     /// If anything is left out, also for lack of free slots, the command proposes the rest, names what is missing, and exits with 1.
+    ///
+    /// With --local, the names of a hosts file, Pi-hole, dnsmasq or Unbound become local names, and keep their endings.
     #[command(after_help = "EXAMPLE\n  djdns names ff.ct import ff.ct.zone --dry-run --as alice")]
-    #[command(add = prints::<ProposedBatchJson>())]
+    #[command(add = prints::<ProposedBatchJson>().or::<LocalChangesJson>("with --local"))]
     Import {
         /// The file; `-` is standard input
         file: PathBuf,
@@ -124,21 +133,20 @@ pub(crate) struct ListedNameJson {
     proposals: Vec<Id>,
     /// Why it leads nowhere, as a sentence.
     fault: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ListedRecordJson {
-    #[serde(rename = "type")]
-    rtype: String,
-    ttl: u32,
-    /// As in a zone file.
-    data: String,
-    /// The data as people read it.
-    leads_to: String,
+    /// For a claimed name, the addresses that it has in its subpage.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    subpage_addresses: Vec<IpAddr>,
+    /// The records of a local name that wins over this name on this machine.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    local_records: Vec<ListedRecordJson>,
 }
 
 impl NamesCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
+        if self.local {
+            return self.run_local(context);
+        }
+
         let list_changes = !context.json;
         match self.action {
             None => {
@@ -185,6 +193,44 @@ impl NamesCommand {
             }
         }
     }
+
+    fn run_local(self, context: &mut CommandContext) -> Result<()> {
+        if self.page.is_some() {
+            return Err(ClientError::invalid(
+                "local names are in no page, so --local takes no PAGE\nTo search them, use --find",
+            ));
+        }
+
+        match self.action {
+            None => {
+                let options = NamesOptions::default().find(self.find.unwrap_or_default());
+                local_names::list(context, &options.limit(NAMES_PER_PAGE_MAX))
+            }
+            Some(NamesSubcommand::Rename { .. }) => Err(ClientError::invalid(
+                "only the names of a page can be renamed\n\
+                 Run `djdns set NEW VALUE --local`, and then `djdns delete OLD --local`",
+            )),
+            Some(NamesSubcommand::Import { file, dry_run, yes: _, prune, ending, casting }) => {
+                local_names::refuse_proposer_options(&casting)?;
+                if prune || ending.is_some() {
+                    return Err(ClientError::invalid(
+                        "--local only adds names, with their endings, so it takes no --prune or --ending",
+                    ));
+                }
+
+                let text = zone::read(context, &file)?.text;
+                let options = LocalOptions::default().dry_run(dry_run.is_set());
+                let result = djdns_client::local_names::import(context, &file, &text, &options)?;
+                context.has_differences = dry_run.exit_code && !result.changes.is_empty();
+                local_names::show_changes(
+                    context,
+                    &result,
+                    dry_run.is_set(),
+                    "the file has no new names",
+                )
+            }
+        }
+    }
 }
 
 /// Tells a user without a vote which request makes the same change.
@@ -201,7 +247,7 @@ fn advise_request(error: ClientError, request: &str) -> ClientError {
 fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Result<()> {
     let pages = page.map_or_else(|| context.own_page_ids(), |page| Ok(vec![page]))?;
     if pages.is_empty() {
-        context.show_note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`");
+        context.show_note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`\nFor the local names of this machine: `djdns names --local`");
     }
 
     let mut out = String::new();
@@ -232,19 +278,15 @@ fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Resul
 
 impl From<&ListedName> for ListedNameJson {
     fn from(name: &ListedName) -> ListedNameJson {
-        let records = name.records.iter().map(|record| ListedRecordJson {
-            rtype: record.rtype.to_string(),
-            ttl: record.ttl,
-            data: record.data.clone(),
-            leads_to: record.description.value.clone(),
-        });
         ListedNameJson {
             name: name.name.to_string(),
-            records: records.collect(),
+            records: name.records.iter().map(ListedRecordJson::from).collect(),
             more: name.more,
             is_final: name.is_final,
             proposals: name.proposals.clone(),
             fault: name.fault.clone(),
+            subpage_addresses: name.subpage_addresses.clone(),
+            local_records: name.local_records.iter().map(ListedRecordJson::from).collect(),
         }
     }
 }
@@ -259,13 +301,22 @@ fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) 
     let mut table = TextTable::new(["NAME", "KIND", "LEADS TO"]);
     for name in names {
         let state = if name.is_final { "" } else { " (not final yet)" };
-        let mut lines: Vec<(String, String)> = name
-            .descriptions()
-            .iter()
-            .map(|record| {
-                (record.label.to_lowercase(), format!("{}{state}", record.value_with_detail()))
-            })
-            .collect();
+        let mut lines: Vec<(String, String)> = Vec::new();
+        for record in name.descriptions() {
+            // Where a claimed name leads says more than that it is a subpage.
+            if record.rtype == RecordType::PAGE && !name.subpage_addresses.is_empty() {
+                lines.extend(name.subpage_addresses.iter().map(|address| {
+                    ("address".to_owned(), format!("{address}, set by its owner{state}"))
+                }));
+            } else {
+                let value = record.value_with_detail();
+                lines.push((record.label.to_lowercase(), format!("{value}{state}")));
+            }
+        }
+        for record in name.local_records.iter().map(|record| &record.description) {
+            let value = format!("{} (wins on this machine)", record.value_with_detail());
+            lines.push((format!("local {}", record.label.to_lowercase()), value));
+        }
         if name.more > 0 {
             lines.push((String::new(), format!("and {} more", name.more)));
         }

@@ -217,8 +217,8 @@ fn build_effective_config(
             row(&setting.name, setting.value, &config.origin());
         }
     }
-    for (name, addresses) in &config.overrides {
-        row(&format!("overrides.\"{}\"", name.0), to_strings(&addresses.0), &config.origin());
+    for (name, values) in &config.overrides {
+        row(&format!("overrides.\"{}\"", name.0), to_strings(&values.0), &config.origin());
     }
     let hosts = config.hosts.unwrap_or(true);
     row("hosts", vec![hosts.to_string()], &origin(config.hosts.is_some()));

@@ -32,6 +32,7 @@ pub mod keys;
 mod late_disk;
 pub mod limits;
 pub mod links;
+pub mod local_names;
 pub mod local_time;
 pub mod location;
 mod lookup;
@@ -156,6 +157,7 @@ pub use keys::{
     replacement::ReplacedKey,
     retired::actions::KeyProposal,
 };
+pub use local_names::{LocalChanges, LocalName, LocalNameList, LocalOptions, LocalSource};
 pub use lookup::{Explanation, ProvenPage, Resolution};
 pub use machines::{AddMachineOptions, RemoveMachineOptions};
 pub use monitoring::{Log, LogLevel, LogLine, Stats};

@@ -12,6 +12,13 @@ pub const PAGE_FILE_BYTES_MAX: u64 = 2048 * MIB as u64;
 /// Bytes by which an audit file may exceed the export of the whole log and is still compared row by row (choice).
 pub(crate) const AUDIT_EXCESS_BYTES_MAX: u64 = 16 * MIB as u64;
 
+/// Names in one call or response (choice: it stays well below the limit of a message).
+pub(crate) const NAMES_PER_REQUEST: usize = 2000;
+/// Bytes of a hosts file whose names are listed (choice: some two thousand lines; a longer file is a blocklist).
+pub(crate) const LISTED_HOSTS_BYTES_MAX: u64 = 64 * KIB as u64;
+/// Bytes of the name of a network interface (Windows allows 256 characters, and other systems fewer).
+pub(crate) const INTERFACE_NAME_BYTES_MAX: usize = 256;
+
 // Stored files and history.
 /// Bytes of a file that `djdns repair` takes from a backup (choice: only a log of messages comes close).
 pub(crate) const REPAIRED_FILE_BYTES_MAX: u64 = 256 * MIB as u64;

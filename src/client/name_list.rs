@@ -1,6 +1,6 @@
 //! The names of a page as the library, the terminal and the console list them: what they lead to, what waits for votes, and what is dead.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::IpAddr};
 
 use djdns_api::{
     control::calls,
@@ -12,7 +12,8 @@ use djdns_api::{
         spelling::to_unicode_name,
     },
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
+use djdns_config::local_value::LocalValue;
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::{
     name::{Name, Owner},
@@ -21,16 +22,14 @@ use djdns_page::{
 };
 
 use super::{Client, ClientError, ResponseCode, Result};
-use crate::signing::fetch_draft_unchecked;
-
-/// The most names in one response (choice: it stays well below the limit of a message).
-const NAMES_PER_REQUEST: usize = 2000;
+use crate::{limits::NAMES_PER_REQUEST, signing::fetch_draft_unchecked};
 
 /// Which names [`Client::names`] lists. The default is all names of the page.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct NamesOptions {
-    /// Only names that contain this text, or whose records do. Upper and lower case are the same.
+    /// Only names that contain this text, or whose records do. Upper and lower case are the same. A whole IP address finds
+    /// no longer address.
     pub find: Option<String>,
     /// The most served names to list. A limit of 0 counts as 1.
     pub limit: Option<usize>,
@@ -79,6 +78,10 @@ pub struct ListedName {
     pub proposals: Vec<Id>,
     /// Why the name leads nowhere, in words for people.
     pub fault: Option<String>,
+    /// If the name is claimed, or links another stored subpage with one member: the addresses that it has there.
+    pub subpage_addresses: Vec<IpAddr>,
+    /// The records of a local name that wins over this name for the clients of this machine.
+    pub local_records: Vec<ListedRecord>,
     #[doc(hidden)]
     pub owner: Owner,
 }
@@ -128,7 +131,15 @@ impl Client {
         };
 
         let summary = overview.summary;
-        let names = self.describe_names(&summary, &served, find.is_empty() && more == 0);
+        let mut names = self.describe_names(&summary, &served, find.is_empty() && more == 0);
+
+        // A client inside the daemon cannot read the settings, and lists only the page.
+        if let Ok(config) = self.config() {
+            for name in names.iter_mut().filter(|name| config.override_wins_over_pages(&name.name))
+            {
+                name.local_records = list_local_records(config.override_values(&name.name));
+            }
+        }
         Ok(NameList { page: summary.name, names, more, page_id: summary.page_id })
     }
 
@@ -157,6 +168,8 @@ impl Client {
             is_final: false,
             proposals,
             fault: None,
+            subpage_addresses: Vec::new(),
+            local_records: Vec::new(),
         });
         new.chain(names).collect()
     }
@@ -204,6 +217,8 @@ impl Client {
             is_final: !row.soft,
             proposals: Vec::new(),
             fault: None,
+            subpage_addresses: row.subpage_addresses.clone(),
+            local_records: Vec::new(),
         };
         for record in &row.records {
             let rtype = record.rtype;
@@ -299,6 +314,23 @@ impl Client {
         self.call_if_possible(calls::vote::CountAwaitedProposals { page: page.page_id.to_string() })
             .unwrap_or(estimate)
     }
+}
+
+/// The records among the values of a local name, with the addresses first.
+pub(crate) fn list_local_records(values: &[LocalValue]) -> Vec<ListedRecord> {
+    let mut records = Vec::new();
+    for (rtype, ttl, data) in values.iter().filter_map(LocalValue::to_record) {
+        if let Some(description) = record_kinds::describe(rtype, &data) {
+            records.push(ListedRecord {
+                rtype,
+                data: format_rdata(rtype, &data),
+                ttl,
+                description,
+            });
+        }
+    }
+    records.sort_compact_by_key(|record| !matches!(record.rtype, RecordType::A | RecordType::AAAA));
+    records
 }
 
 fn to_full_name(origin: &Name, owner: &Owner) -> Name {

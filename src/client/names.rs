@@ -1,9 +1,11 @@
 //! Names that this machine keeps current without further votes (U1).
 
+use std::net::IpAddr;
+
 use djdns_api::{
     control::{call::Call, calls},
     error::{action::ActionError, note::ActionNote},
-    names::{ClaimReport, ClaimState, FollowedName, Scope},
+    names::{AddressSource, ClaimReport, ClaimState, FollowedName, Scope},
     text::omissions,
 };
 use djdns_base::{id::Id, key::PublicKey};
@@ -11,8 +13,8 @@ use djdns_page::name::Name;
 
 use super::{
     Change, Choice, Client, ClientError, Petition, Proposal, ProposeOptions, Result, Risk,
-    dht_entry, links::LinkSubmission, moved_names::MovedNames, pages::join, participant,
-    propose::entry,
+    dht_entry, limits::INTERFACE_NAME_BYTES_MAX, links::LinkSubmission, moved_names::MovedNames,
+    pages::join, participant, propose::entry,
 };
 
 /// A name whose page has only one participant: a name key that this machine keeps.
@@ -31,6 +33,8 @@ pub struct ClaimedName {
     pub proposal: Option<Id>,
     /// The names of the page that follow this machine's addresses.
     pub followed: Vec<FollowedName>,
+    /// Those of them that follow one network interface, each with the name of the interface.
+    pub interfaces: Vec<(Name, String)>,
     /// Why this machine cannot change the page.
     pub trouble: Option<String>,
     parent: Option<Id>,
@@ -78,10 +82,17 @@ pub struct Release {
 }
 
 impl ClaimedName {
+    /// The network interface that a name of this page follows.
+    pub fn interface_of(&self, name: &Name) -> Option<&str> {
+        let found = self.interfaces.iter().find(|(followed, _)| followed == name);
+        found.map(|(_, interface)| interface.as_str())
+    }
+
     fn from_report(report: ClaimReport) -> Result<ClaimedName> {
-        let ClaimReport { name, page, key, state, parent, proposal, followed, trouble } = report;
+        let ClaimReport { name, page, key, state, parent, proposal, followed, interfaces, trouble } =
+            report;
         let key = PublicKey::admit(key).map_err(|_| ClientError::UnexpectedResponse)?;
-        Ok(ClaimedName { name, page, key, state, proposal, followed, trouble, parent })
+        Ok(ClaimedName { name, page, key, state, proposal, followed, interfaces, trouble, parent })
     }
 }
 
@@ -142,12 +153,25 @@ impl Client {
 
     /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        let claimed = self.send_claim_request(calls::FollowName { name: name.clone(), scope })?;
+        let source = scope.map(AddressSource::from);
+        let claimed = self.send_claim_request(calls::FollowName { name: name.clone(), source })?;
         if scope == Some(Scope::Public) {
             // DHT nodes report the public address (D9).
             dht_entry::permit_dht(self, Some(claimed.page), false);
         }
         Ok(claimed)
+    }
+
+    /// As [`Client::follow_name`], for the addresses of one network interface.
+    pub fn follow_interface(&mut self, name: &Name, interface: &str) -> Result<ClaimedName> {
+        let is_name = (1..=INTERFACE_NAME_BYTES_MAX).contains(&interface.len())
+            && !interface.contains(char::is_control)
+            && interface.parse::<IpAddr>().is_err();
+        if !is_name {
+            return Err(ClientError::invalid("give the name of a network interface, such as wg0"));
+        }
+        let source = Some(AddressSource::Interface(interface.to_owned()));
+        self.send_claim_request(calls::FollowName { name: name.clone(), source })
     }
 
     /// Gives up a claimed name: deletes its name key, and the records of a subpage.

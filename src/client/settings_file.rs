@@ -52,12 +52,30 @@ impl SettingsFile {
         let target = pending_file::follow_symlinks(path).map_err(failed)?;
         let _lock = lock_folder(parent_folder(&target)).map_err(failed)?;
 
+        Ok(SettingsFile { _lock, ..SettingsFile::read(path)? })
+    }
+
+    /// Reads the file without its lock, for a change that is not saved.
+    pub(crate) fn read(path: &Path) -> Result<SettingsFile> {
+        let is_shared = path == directories::system_file(&read_env_var);
         let text = match djdns_config::file::read_text(path) {
             Ok(text) => Some(text),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => return Err(ClientError::from_file_error("read", path, &error)),
         };
-        Ok(SettingsFile { path: path.to_owned(), text, is_shared, _lock })
+        Ok(SettingsFile { path: path.to_owned(), text, is_shared, _lock: None })
+    }
+
+    /// The text of the file. Empty if there is no file.
+    pub(crate) fn text(&self) -> &str {
+        self.text.as_deref().unwrap_or_default()
+    }
+
+    /// Checks and saves a text that changes only entries of a section of names.
+    pub(crate) fn replace_text(self, client: &Client, text: &str) -> Result<()> {
+        checks::SettingsDraft { path: &self.path, before: self.text(), text, changes: &[] }
+            .check(client)?;
+        self.save(text)
     }
 
     /// Changes these settings, or none of them. Returns whether the file has changed.
@@ -65,7 +83,7 @@ impl SettingsFile {
     /// # Errors
     /// If the daemon would not start with the new settings, or would start without its data.
     pub fn apply_changes(self, client: &Client, changes: &[SettingChange<'_>]) -> Result<bool> {
-        let before = self.text.as_deref().unwrap_or_default();
+        let before = self.text();
 
         let mut text = before.to_owned();
         for (name, value) in changes {

@@ -1,12 +1,15 @@
 //! Changes one setting in the text of a configuration file. The other lines and all comments stay.
 
-use std::fmt::{self, Display, Formatter};
+use std::{
+    fmt::{self, Display, Formatter},
+    ops::Range,
+};
 
 use djdns_page::name::Name;
-use toml_edit::{Array, Document, DocumentMut, Item, TableLike, TomlError, Value};
+use toml_edit::{Array, Document, DocumentMut, Item, Key, TableLike, TomlError, Value};
 
 use super::{
-    line_number_at, patterns,
+    errors, line_number_at, patterns,
     variables::{self, LIST_SETTINGS, TABLE_SETTINGS},
 };
 
@@ -37,7 +40,11 @@ impl SettingName {
         };
         match known.map(|name| (distance(&name), name)).min() {
             Some((0, _)) => {}
-            Some((1..=3, meant)) => {
+            _ if let Some(meant) = errors::suggest_settings_of_sections(&text) => {
+                return Err(format!("`{text}` is not a setting\nDid you mean {meant}?"));
+            }
+            // Two or three letters make another word of a short one.
+            Some((letters @ 1..=3, meant)) if letters == 1 || letters < text.len() / 2 => {
                 return Err(format!("`{text}` is not a setting. Did you mean `{meant}`?"));
             }
             _ => return Err(format!("`{text}` is not a setting")),
@@ -84,7 +91,7 @@ impl SettingName {
         // An entry is a list, as the upstreams are.
         let kind = if is_entry { "upstreams".to_owned() } else { self.to_string() };
         let written = variables::parse_value(&kind, value)?.to_string();
-        let mut value = written.parse::<Value>().map_err(|error| error.message().to_owned())?;
+        let value = written.parse::<Value>().map_err(|error| error.message().to_owned())?;
 
         let mut document =
             text.parse::<DocumentMut>().map_err(|error| describe_syntax_error(text, &error))?;
@@ -94,24 +101,14 @@ impl SettingName {
         };
         let table = table.as_table_like_mut().ok_or("its section is not a table")?;
         let key = self.find_key_in_table(table);
-        let mut item = table.entry(&key).or_insert(Item::None);
+        let key = if is_entry { quote_key(&key) } else { Key::new(key) };
+        let mut item = table.entry_format(&key).or_insert(Item::None);
         // The table of a public domain also has the fields of its SOA record, which stay.
         if self.section.as_deref() == Some("public") && item.is_table_like() {
             item = &mut item["nameservers"];
         }
-        if let Some(old) = item.as_value() {
-            *value.decor_mut() = old.decor().clone();
-            if let (Some(old), Some(new)) = (old.as_array(), value.as_array_mut()) {
-                new.set_trailing(collect_array_comments(old));
-            }
-        }
-        *item = Item::Value(value);
-        let changed = document.to_string();
-        Ok(if text.contains("\r\n") {
-            changed.replace("\r\n", "\n").replace('\n', "\r\n")
-        } else {
-            changed
-        })
+        replace_value(item, value);
+        Ok(print_with_line_ends_of(text, &document))
     }
 
     /// The text without this setting.
@@ -131,10 +128,8 @@ impl SettingName {
             );
         }
 
-        // Removing the key from the document would also remove the comments above it.
-        let start = text[..span.start].rfind('\n').map_or(0, |at| at + 1);
-        let rest = text[span.end..].trim_start_matches([' ', '\t', '\r']);
-        Ok([&text[..start], rest.strip_prefix('\n').unwrap_or(rest)].concat())
+        let entry = span_of_entry(text, &span);
+        Ok([&text[..entry.start], &text[entry.end..]].concat())
     }
 
     fn require_entry(&self) -> Result<(), String> {
@@ -186,6 +181,41 @@ impl Display for SettingName {
     }
 }
 
+/// A domain name as a key in quotes. Without them, a name such as `dns` would be taken for a misplaced setting.
+pub(super) fn quote_key(name: &str) -> Key {
+    Value::from(name).to_string().parse().unwrap_or_else(|_| Key::new(name))
+}
+
+/// Gives an item a new value. The comments of the old value stay.
+pub(super) fn replace_value(item: &mut Item, mut value: Value) {
+    if let Some(old) = item.as_value() {
+        *value.decor_mut() = old.decor().clone();
+        if let (Some(old), Some(new)) = (old.as_array(), value.as_array_mut()) {
+            new.set_trailing(collect_array_comments(old));
+        }
+    }
+    *item = Item::Value(value);
+}
+
+/// The text of a document, with the line ends of the text that it was read from.
+pub(super) fn print_with_line_ends_of(text: &str, document: &DocumentMut) -> String {
+    let changed = document.to_string();
+    if text.contains("\r\n") {
+        changed.replace("\r\n", "\n").replace('\n', "\r\n")
+    } else {
+        changed
+    }
+}
+
+/// The lines of the entry with this value, up to a comment after it.
+///
+/// They are cut from the text, because removing the key from a document would also remove the comments above it.
+pub(super) fn span_of_entry(text: &str, value: &Range<usize>) -> Range<usize> {
+    let start = text[..value.start].rfind('\n').map_or(0, |at| at + 1);
+    let rest = text[value.end..].trim_start_matches([' ', '\t', '\r']);
+    start..text.len() - rest.strip_prefix('\n').unwrap_or(rest).len()
+}
+
 /// The comments between the values of a list, each on a line of its own.
 fn collect_array_comments(list: &Array) -> String {
     let mut gaps = Vec::new();
@@ -208,7 +238,7 @@ fn is_same_key(left: &str, right: &str) -> bool {
 }
 
 /// The whole error would quote a line, which may have a password.
-fn describe_syntax_error(text: &str, error: &TomlError) -> String {
+pub(super) fn describe_syntax_error(text: &str, error: &TomlError) -> String {
     let line = line_number_at(text, error.span().map_or(0, |span| span.start));
     format!(
         "line {line} is not valid TOML\n{}. Correct the line with an editor",

@@ -78,6 +78,20 @@ pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
     ]
 }
 
+/// The settings that a name without its section may mean, such as "`peers.dht`".
+pub(super) fn suggest_settings_of_sections(name: &str) -> Option<String> {
+    // Other DNS servers have this word for the addresses of DNS.
+    let mut meant = Vec::from_iter((name == "listen").then(|| "`dns`".to_owned()));
+    for (section, names) in section_settings() {
+        if names.contains(&name) {
+            meant.push(format!("`{section}.{name}`"));
+        }
+    }
+
+    let last = meant.pop()?;
+    Some(if meant.is_empty() { last } else { format!("{} or {last}", meant.join(", ")) })
+}
+
 /// Parses an address with a port, for DNS.
 ///
 /// # Errors
@@ -270,6 +284,11 @@ pub(crate) fn plain(message: &str, text: &str, line: usize) -> String {
                 "`{unknown}` is not a setting, and djdns reads no blocklists\n\
                  To block a name, write \"ads.example\" = [\"0.0.0.0\"] below [overrides]"
             ),
+            _ if let Some(meant) = suggest_settings_of_sections(unknown) => {
+                format!(
+                    "`{unknown}` is not a setting above the first section\nDid you mean {meant}?"
+                )
+            }
             _ => {
                 let all: Vec<&str> = TOP_LEVEL_SETTINGS.iter().chain(&SECTIONS).copied().collect();
                 describe_unknown_name(unknown, &all, "setting")
@@ -298,6 +317,7 @@ pub(crate) fn plain(message: &str, text: &str, line: usize) -> String {
     }
     let wanted = match wanted {
         "a string" | "path string" => "a quoted string",
+        "i64" => "a whole number without quotes",
         "a boolean" => "true or false",
         "a map" => "a section, such as [rules]",
         other => other,
@@ -379,6 +399,10 @@ mod tests {
         assert!(block.ends_with("= [\"0.0.0.0\"] below [overrides]"), "{block}");
         check("upstream = []", 1, "`upstream` is not a setting. Did you mean `upstreams`?");
         check("data_dir = []", 1, "`data_dir` is not a setting. Did you mean `data-dir`?");
+        let section = "`dht` is not a setting above the first section\nDid you mean `peers.dht`?";
+        check("dht = \"off\"", 1, section);
+        let number = "expected a whole number without quotes, but \"5\" is a string";
+        check("[peers]\nmax-inbound = \"5\"", 2, number);
         let near = "`lans` is not a setting of [peers]. Did you mean `lan`?";
         check("[peers]\nlans = true", 2, near);
         let near = "`max_size` is not a setting of [content]. Did you mean `max-size`?";

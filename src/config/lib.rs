@@ -7,7 +7,7 @@
 #![warn(clippy::unwrap_used, unreachable_pub)]
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ffi::OsString,
     io,
     net::SocketAddr,
@@ -40,6 +40,8 @@ pub mod http_names;
 pub mod in_use;
 pub mod last_good;
 pub mod limits;
+pub mod local_edit;
+pub mod local_value;
 pub mod paths;
 pub mod patterns;
 pub mod peers;
@@ -73,13 +75,14 @@ use djdns_dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrd
 use djdns_os::platform::Platform;
 use djdns_page::{apex::Nameservers, name::Name};
 use door::HttpListen;
+use local_value::LocalValue;
 use peers::Peers;
 use public::PublicDomain;
 use settings::Origin;
 use source::ConfigSource;
 use tls::CertificateFiles;
 use transfer::Transfer;
-use upstream::{Addresses, Domain, OneName, Servers, TopLevel};
+use upstream::{Domain, LocalValues, OneName, Servers, TopLevel};
 
 /// An example file that explains every setting. Its active lines are the defaults.
 pub const EXAMPLE: &str = include_str!("example.toml");
@@ -130,9 +133,12 @@ pub struct Config {
     /// Resolvers for single domains and all names below them.
     #[serde(skip)]
     pub rules: BTreeMap<Domain, Servers>,
-    /// Addresses of single names, and of wildcards such as `*.home.example`.
+    /// The local names: single names, and wildcards such as `*.home.example`.
     #[serde(skip)]
-    pub overrides: BTreeMap<OneName, Addresses>,
+    pub overrides: BTreeMap<OneName, LocalValues>,
+    /// The local names that are written as one plain name: no wildcard, and no part of a pattern.
+    #[serde(skip)]
+    pub exact_overrides: BTreeSet<Name>,
     /// Whether the hosts file is read. The default is yes.
     pub hosts: Option<bool>,
     /// Domains that pages may use although the public DNS has them, too.
@@ -237,6 +243,21 @@ impl Config {
         ConfigSource::read(find_file(file, env).as_deref(), env)?.into_config(env)
     }
 
+    /// The values of a local name. Empty if there is no entry for exactly this name.
+    pub fn override_values(&self, name: &Name) -> &[LocalValue] {
+        self.overrides.get(&OneName(name.clone())).map_or(&[], |values| values.0.as_slice())
+    }
+
+    /// Whether a local name is written as one plain name.
+    pub fn is_exact_override(&self, name: &Name) -> bool {
+        self.exact_overrides.contains(name)
+    }
+
+    /// Whether a local name answers in place of a page's name. Only an exact name with records does.
+    pub fn override_wins_over_pages(&self, name: &Name) -> bool {
+        self.is_exact_override(name) && self.override_values(name).iter().any(LocalValue::is_record)
+    }
+
     /// The configured certificate and its key.
     pub fn tls_files(&self) -> Option<CertificateFiles> {
         let certificate = self.tls_cert.clone()?;
@@ -289,7 +310,7 @@ impl Config {
         // These two kinds of settings have parsers of their own.
         let sections = take_settings(Some(&mut *top), &["rules", "overrides"]);
         let sections = patterns::RawPatternSections::deserialize(sections).map_err(refused)?;
-        let patterns::NamePatterns { rules, overrides, .. } =
+        let patterns::NamePatterns { rules, overrides, exact_overrides, .. } =
             sections.expand_keys().map_err(positioned)?;
         let content = match top.get_mut("content").map(Spanned::get_mut) {
             Some(DeValue::Table(content)) => Some(content),
@@ -302,7 +323,7 @@ impl Config {
         let features = features::FeatureSettings::parse(of_top, of_content).map_err(refused)?;
         match config.find_contradiction(&places) {
             Some(contradiction) => Err(positioned(contradiction)),
-            None => Ok(Config { rules, overrides, features, ..config }),
+            None => Ok(Config { rules, overrides, exact_overrides, features, ..config }),
         }
     }
 
@@ -385,6 +406,20 @@ fn take_settings<'t>(table: Option<&mut DeTable<'t>>, names: &[&str]) -> toml::D
 fn line_number_at(text: &str, at: usize) -> usize {
     let before = &text.as_bytes()[..at.min(text.len())];
     1 + before.iter().filter(|byte| **byte == b'\n').count()
+}
+
+/// The line ends of a text, for finding the lines of many places.
+struct LineIndex(Vec<usize>);
+
+impl LineIndex {
+    fn new(text: &str) -> LineIndex {
+        LineIndex(text.match_indices('\n').map(|(at, _)| at).collect())
+    }
+
+    /// As [`line_number_at`].
+    fn line_at(&self, at: usize) -> usize {
+        1 + self.0.partition_point(|end| *end < at)
+    }
 }
 
 /// The default data directory: the one that systemd prepared, or else the user's.
@@ -585,7 +620,7 @@ mod tests {
         );
         assert_eq!((full.peers.contact.len(), full.peers.dht_bootstrap.len()), (2, 2));
         assert!(full.transfer.key.is_some() && full.transfer.notify.len() == 1);
-        assert!(full.rules.len() == 2 && full.overrides.len() == 2 && full.allow_tld.len() == 1);
+        assert!(full.rules.len() == 2 && full.overrides.len() == 3 && full.allow_tld.len() == 1);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! by the names that it means. A key whose meaning is unclear is reported, and prevents no start if it is a valid name.
 
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     net::IpAddr,
 };
 
@@ -13,7 +13,10 @@ use djdns_page::name::Name;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::upstream::{Addresses, Domain, OneName, Servers};
+use super::{
+    local_value,
+    upstream::{Domain, LocalValues, OneName, Servers},
+};
 
 /// A position in the text of the configuration, and a message about it.
 pub(super) type PositionedMessage = (usize, String);
@@ -23,13 +26,15 @@ pub(super) type PositionedMessage = (usize, String);
 #[serde(default)]
 pub(super) struct RawPatternSections {
     pub rules: BTreeMap<Spanned<String>, Servers>,
-    pub overrides: BTreeMap<Spanned<String>, Addresses>,
+    pub overrides: BTreeMap<Spanned<String>, LocalValues>,
 }
 
 /// Both sections by name.
 pub(super) struct NamePatterns {
     pub rules: BTreeMap<Domain, Servers>,
-    pub overrides: BTreeMap<OneName, Addresses>,
+    pub overrides: BTreeMap<OneName, LocalValues>,
+    /// The overrides that are written as one plain name.
+    pub exact_overrides: BTreeSet<Name>,
     /// Keys that have no effect.
     pub unused: Vec<PositionedMessage>,
 }
@@ -49,28 +54,62 @@ enum KeySyntax {
     Unclear,
 }
 
+/// The entry that counts for a name.
+pub(super) struct EntryInForce<'a, V> {
+    /// As it is written.
+    pub key: &'a str,
+    at: usize,
+    syntax: KeySyntax,
+    value: &'a V,
+}
+
+impl<V> EntryInForce<'_, V> {
+    /// Whether the key stands for other names than its literal text.
+    pub(super) fn is_pattern(&self) -> bool {
+        matches!(self.syntax, KeySyntax::Pattern | KeySyntax::Prefix)
+    }
+}
+
+type EntriesByName<'a, V> = BTreeMap<Name, EntryInForce<'a, V>>;
+
 impl RawPatternSections {
     /// Replaces each key by its names.
     ///
     /// # Errors
-    /// A key that is invalid, or a plain name that is listed twice.
+    /// A key that is invalid, a plain name that is listed twice, or records that a name cannot have.
     pub(crate) fn expand_keys(&self) -> Result<NamePatterns, PositionedMessage> {
         let mut unused = Vec::new();
         let rules = index_by_name(PatternSection::Rules, &self.rules, &mut unused)?;
-        let overrides = index_by_name(PatternSection::Overrides, &self.overrides, &mut unused)?;
-        Ok(NamePatterns {
-            rules: rules.into_iter().map(|(name, to)| (Domain(name), to)).collect(),
-            overrides: overrides.into_iter().map(|(name, to)| (OneName(name), to)).collect(),
-            unused,
-        })
+        let entries = index_by_name(PatternSection::Overrides, &self.overrides, &mut unused)?;
+
+        let mut overrides = BTreeMap::new();
+        let mut exact_overrides = BTreeSet::new();
+        for (name, entry) in entries {
+            local_value::check_values(&name, &entry.value.0)
+                .map_err(|error| (entry.at, error.to_string()))?;
+            if entry.syntax == KeySyntax::Plain && !is_wildcard(&name) {
+                exact_overrides.insert(name.clone());
+            }
+            overrides.insert(OneName(name), entry.value.clone());
+        }
+
+        let rules = rules.into_iter().map(|(name, entry)| (Domain(name), entry.value.clone()));
+        Ok(NamePatterns { rules: rules.collect(), overrides, exact_overrides, unused })
+    }
+
+    /// The entry of `[overrides]` that counts for each name.
+    pub(super) fn index_overrides(
+        &self,
+    ) -> Result<EntriesByName<'_, LocalValues>, PositionedMessage> {
+        index_by_name(PatternSection::Overrides, &self.overrides, &mut Vec::new())
     }
 }
 
-fn index_by_name<V: Clone + PartialEq>(
+fn index_by_name<'a, V: PartialEq>(
     section: PatternSection,
-    written: &BTreeMap<Spanned<String>, V>,
+    written: &'a BTreeMap<Spanned<String>, V>,
     unused: &mut Vec<PositionedMessage>,
-) -> Result<BTreeMap<Name, V>, PositionedMessage> {
+) -> Result<EntriesByName<'a, V>, PositionedMessage> {
     let mut written: Vec<(&Spanned<String>, &V)> = written.iter().collect();
     written.sort_compact_by_cached_key(|(key, _)| key.span().start);
     let mut rows = Vec::new();
@@ -82,18 +121,18 @@ fn index_by_name<V: Clone + PartialEq>(
     }
     // Of two prefixes with a common zone, the longer prefix has fewer zones.
     rows.sort_compact_by_key(|(form, names, ..)| (*form, names.len()));
-    let mut all: BTreeMap<Name, V> = BTreeMap::new();
+    let mut all: EntriesByName<'a, V> = BTreeMap::new();
     for (form, names, at, key, value) in rows {
         let mut lost = Vec::new();
         for name in &names {
             match all.entry(name.clone()) {
                 Entry::Vacant(entry) => {
-                    entry.insert(value.clone());
+                    entry.insert(EntryInForce { key, at, syntax: form, value });
                 }
                 Entry::Occupied(_) if form == KeySyntax::Plain => {
                     return Err((at, format!("{name} is listed twice. Remove the duplicate")));
                 }
-                Entry::Occupied(entry) => lost.extend((entry.get() != value).then_some(name)),
+                Entry::Occupied(entry) => lost.extend((entry.get().value != value).then_some(name)),
             }
         }
         let message = match (form, lost.first()) {
@@ -215,6 +254,17 @@ pub fn is_ordinary_name(name: &Name) -> bool {
     let is_reverse = name.wire().ends_with(b"\x07in-addr\x04arpa\0");
     name.labels().all(|label| is_word(label) || is_reverse && is_range(label))
         && name.labels().next_back().is_none_or(|top| !top.iter().all(u8::is_ascii_digit))
+}
+
+/// Whether a name, written as a key of `[overrides]`, means exactly itself.
+pub fn is_plain_override(name: &Name) -> bool {
+    let parsed = parse_key(PatternSection::Overrides, &name.to_host());
+    parsed.is_ok_and(|(syntax, names)| syntax == KeySyntax::Plain && names.first() == Some(name))
+}
+
+/// Whether the first label of a name is `*`.
+pub fn is_wildcard(name: &Name) -> bool {
+    name.wire().starts_with(b"\x01*")
 }
 
 fn is_host_name(name: &Name) -> bool {

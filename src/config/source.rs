@@ -15,7 +15,7 @@ use toml::{
 };
 
 use super::{
-    Config, ConfigError, Environment, errors, file, line_number_at, paths,
+    Config, ConfigError, Environment, LineIndex, errors, file, line_number_at, paths,
     variables::{self, SettingVariable},
 };
 
@@ -159,9 +159,13 @@ impl ConfigSource {
         self.fallback.as_ref().map(|fallback| &*fallback.original).or(self.file.as_deref())
     }
 
-    /// An error at a byte of the text.
-    pub(crate) fn error_at_offset(&self, at: usize, message: String) -> ConfigError {
-        self.error_at_origin(self.origin_at_offset(line_number_at(&self.text, at)), message)
+    /// An error for each message, at its byte of the text.
+    pub(crate) fn errors_at_offsets(&self, messages: Vec<(usize, String)>) -> Vec<ConfigError> {
+        let lines = LineIndex::new(&self.text);
+        let locate = |(at, message): (usize, String)| {
+            self.error_at_origin(self.origin_at_offset(lines.line_at(at)), message)
+        };
+        messages.into_iter().map(locate).collect()
     }
 
     /// An error about a setting, such as `content.listen`.
@@ -206,13 +210,14 @@ fn split_setting_name(setting: &str) -> (&str, &str) {
 fn parse_sections(text: &str) -> Option<Vec<SourceSection>> {
     let values: Table = toml::from_str(text).ok()?;
     let document = DeTable::parse(text).ok()?;
+    let lines = LineIndex::new(text);
     let entries = |table: &DeTable<'_>, values: &Table| -> Vec<(String, SourceEntry)> {
         let entries = table.iter().filter_map(|(key, _)| {
             let name = key.get_ref().to_string();
             let entry = SourceEntry {
                 key: text.get(key.span())?.to_owned(),
                 value: values.get(&name)?.clone(),
-                place: LineOrigin::Line(line_number_at(text, key.span().start)),
+                place: LineOrigin::Line(lines.line_at(key.span().start)),
             };
             Some((name, entry))
         });

@@ -19,11 +19,13 @@ use serde::{Deserialize, de::IgnoredAny};
 use toml::Spanned;
 
 use super::{
-    Config, ConfigError, Environment, directories, errors, own_file, paths,
+    Config, ConfigError, Environment, directories, errors,
+    local_value::LocalValue,
+    own_file, paths,
     patterns::{PositionedMessage, RawPatternSections, is_ordinary_name},
     peers::Contact,
     system_dns,
-    upstream::{Address, Domain, TopLevel},
+    upstream::{Domain, TopLevel},
 };
 
 type SpannedString = Spanned<String>;
@@ -66,7 +68,7 @@ impl Config {
         let source = &self.source;
         let found = check_settings_text(&source.text, self, &source.base_dir(), env);
 
-        found.into_iter().map(|(at, message)| source.error_at_offset(at, message)).collect()
+        source.errors_at_offsets(found)
     }
 
     /// [`Config::find_ineffective_settings`] and [`Config::find_overlooked_files`], for the list of problems.
@@ -153,7 +155,9 @@ fn check_settings_text(
     }
     for key in written.public.keys().chain(sections.rules.keys()).chain(sections.overrides.keys()) {
         let is_bare = text.get(key.span()) == Some(key.get_ref().as_str());
-        note(key, errors::describe_misplaced_setting(key.get_ref()).filter(|_| is_bare));
+        if is_bare {
+            note(key, errors::describe_misplaced_setting(key.get_ref()));
+        }
     }
     for (key, servers) in &sections.rules {
         let is_itself = servers
@@ -163,10 +167,9 @@ fn check_settings_text(
         let message = "the resolver of this rule is djdns itself. Name another resolver";
         note(key, check_localhost_name(key).or_else(|| is_itself.then(|| message.to_owned())));
     }
-    for (key, addresses) in &sections.overrides {
-        let is_other = |address: &Address| *address != Address::ONLY && !address.0.is_loopback();
-        note(key, check_localhost_name(key).filter(|_| addresses.0.iter().any(is_other)));
-        note(key, check_shadowed_rule(key.get_ref(), config));
+    for (key, values) in &sections.overrides {
+        let is_other = |value: &LocalValue| value.address().is_some_and(|ip| !ip.is_loopback());
+        note(key, check_localhost_name(key).filter(|_| values.0.iter().any(is_other)));
     }
     for (name, list, default) in [
         ("dns", &written.dns, "DNS is answered on localhost"),
@@ -184,19 +187,6 @@ fn check_settings_text(
 
 fn parse_name(key: &SpannedString) -> Option<Name> {
     Domain::try_from(key.get_ref().clone()).ok().map(|domain| domain.0)
-}
-
-/// A rule for a domain below a wildcard override, which decides the addresses there.
-fn check_shadowed_rule(key: &str, config: &Config) -> Option<String> {
-    let domain = Name::parse(key.trim_matches(|letter: char| !letter.is_alphanumeric())).ok()?;
-    let is_wildcard = |name: &Name| name.wire().strip_prefix(b"\x01*") == Some(domain.wire());
-    config.overrides.keys().find(|name| is_wildcard(&name.0))?;
-    let Domain(rule) =
-        config.rules.keys().find(|rule| rule.0 != domain && rule.0.is_at_or_below(&domain))?;
-    Some(format!(
-        "`{key}` also overrides the addresses of {rule} and the names below it\n\
-             {rule} has a rule. Remove either the override or the rule"
-    ))
 }
 
 /// Names at and below `localhost` have fixed addresses (RFC 6761 section 6.3).
@@ -275,7 +265,6 @@ mod tests {
             ("dns = ['127.0.0.1:53']\n[rules]\nlan = ['127.0.0.1']", "is djdns itself"),
             ("[rules]\nupstream = ['192.0.2.1']", "Move it above the first section"),
             ("[overrides]\ncontact = ['192.0.2.7']", "Move it below [peers]"),
-            ("[rules]\n'b.a' = ['10.0.0.1']\n[overrides]\n'*.a' = ['10.0.0.2']", "b.a. has a rule"),
             ("[overrides]\n'a.localhost' = ['192.0.2.7']", "always has the addresses"),
         ] {
             let found = findings(text);
@@ -289,6 +278,10 @@ mod tests {
         let text = "allow = ['10.0.1.0/32', '192.0.2.10']\nallow-tld = ['.dev']\n[overrides]\n\
                     'contact' = ['192.0.2.7']\nnas = ['192.0.2.8']\nlocalhost = ['::1']";
         assert_eq!(findings(text), []);
+        assert_eq!(
+            findings("[rules]\n'b.a' = ['10.0.0.1']\n[overrides]\n'*.a' = ['10.0.0.2']"),
+            []
+        );
         assert_eq!(findings(crate::EXAMPLE), []);
     }
 

@@ -3,14 +3,13 @@
 //! Each value is checked while it is parsed, so that errors have a line. [`super::settings`] combines
 //! them.
 
-use std::{
-    fmt,
-    net::{IpAddr, Ipv6Addr},
-};
+use std::net::IpAddr;
 
 use djdns_dns::Upstream;
 use djdns_page::{name, name::Name};
 use serde::Deserialize;
+
+use super::local_value::LocalValue;
 
 /// A domain name in any script.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
@@ -119,39 +118,5 @@ impl<T> TryFrom<Vec<T>> for AtLeastOne<T> {
 /// The resolvers of one rule.
 pub(crate) type Servers = AtLeastOne<Upstream>;
 
-/// The addresses of one override.
-pub(crate) type Addresses = AtLeastOne<Address>;
-
-/// An IP address with a clear error message, or [`Address::ONLY`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "String")]
-pub struct Address(pub IpAddr);
-
-impl Address {
-    /// The word `only`: the name has these addresses, and no records of other types. Its address belongs to no
-    /// machine (RFC 6666).
-    pub(crate) const ONLY: Address = Address(IpAddr::V6(Ipv6Addr::new(0x100, 0, 0, 0, 0, 0, 0, 0)));
-}
-
-impl TryFrom<String> for Address {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Address, String> {
-        if text == "only" {
-            return Ok(Address::ONLY);
-        }
-        text.parse().map(Address).map_err(|_| {
-            format!("`{text}` is not an IP address, such as \"192.168.1.9\" or \"2001:db8::9\"")
-        })
-    }
-}
-
-/// The format of the configuration.
-impl fmt::Display for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Address::ONLY => f.write_str("only"),
-            Address(ip) => ip.fmt(f),
-        }
-    }
-}
+/// The values of one local name.
+pub(crate) type LocalValues = AtLeastOne<LocalValue>;

@@ -33,5 +33,9 @@ pub(super) async fn keep_names_current(
 /// This machine's addresses according to the interfaces and the peers.
 pub(super) fn collect_address_evidence(peers: Option<&PeersService>) -> AddressEvidence {
     let outside = peers.map_or_default(PeersService::public_address_evidence);
-    AddressEvidence { interfaces: djdns_discovery::publishable_addresses(), ..outside }
+    AddressEvidence {
+        interfaces: djdns_discovery::publishable_addresses(),
+        by_interface: djdns_discovery::addresses_by_interface(),
+        ..outside
+    }
 }

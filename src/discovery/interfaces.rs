@@ -61,6 +61,27 @@ pub fn publishable_addresses() -> Vec<IpAddr> {
     locals.iter().map(|local| local.ip).collect()
 }
 
+/// The addresses that a name can have if it follows one interface, each with the interface's name, the longest lasting first.
+///
+/// The user has chosen the interface, so its kind does not matter. Link-local and deprecated addresses are left out.
+pub fn addresses_by_interface() -> Vec<(String, IpAddr)> {
+    let mut locals = local_addresses();
+    locals.retain(|local| {
+        rank_address(&local.ip) < OFF_LINK_RANK_MAX && local.age != AddressLifetime::Deprecated
+    });
+    locals.sort_compact_by_key(|local| (local.age, local.ip));
+
+    let interfaces = active_interfaces();
+    let mut named = Vec::new();
+    for local in locals {
+        let owners = interfaces.iter().filter(|interface| {
+            interface.ip() == local.ip && interface.index.unwrap_or_default() == local.interface
+        });
+        named.extend(owners.map(|interface| (interface.name.clone(), local.ip)));
+    }
+    named
+}
+
 /// Whether an IPv4 address is in the subnet of a bridge to this machine's containers or virtual machines.
 pub fn is_on_container_bridge(ip: IpAddr) -> bool {
     let IpAddr::V4(ip) = ip else { return false };

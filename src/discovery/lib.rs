@@ -24,7 +24,8 @@ use djdns_beacon::{Beacon, PeerSource};
 pub use djdns_os::interfaces::{DefaultRoute, NetworkChanges, default_routes};
 use djdns_os::refused_sends::SendRefusal;
 pub use interfaces::{
-    beacon_addresses, is_on_container_bridge, own_addresses, public_ipv6, publishable_addresses,
+    addresses_by_interface, beacon_addresses, is_on_container_bridge, own_addresses, public_ipv6,
+    publishable_addresses,
 };
 
 /// The settings of [`Discovery`].

@@ -9,6 +9,7 @@
 //! | look up a name | [`Client::resolve`], [`Client::explain`] |
 //! | begin with friends | [`Client::found`], [`Client::join`], [`Client::admit`], [`Client::host`] |
 //! | list and change names | [`Client::names`], [`Client::set`], [`Client::add`], [`Client::delete`] |
+//! | give this machine local names | [`Client::local_names`], [`Client::set_local`], [`Client::delete_local`] |
 //! | decide together | [`Client::propose`], [`Client::vote`], [`Client::proposals`], [`Client::inbox`] |
 //! | keep a name current | [`Client::claim_name`], [`Client::follow_name`], [`Client::release_name`] |
 //! | follow a page | [`Client::trust_page`], [`Client::page`], [`Client::watch_page`] |
@@ -110,14 +111,15 @@ pub use djdns_client::{
     ExportFormat, ExportOptions, FollowOptions, FollowSettings, ForgetOptions, ForgottenPage,
     FoundOptions, FoundedPage, FoundingState, Freshness, HistoryEvent, HistoryOptions, HostOptions,
     HostingChange, Identity, ImportedBundle, Invitation, JoinOptions, JoinRequest, JoinedPage,
-    KeyProposal, KeyRef, LightCopy, ListedName, ListedRecord, Log, LogLevel, LogLine, NameChange,
-    NameList, NamesOptions, NewPage, NewRecord, NodeContact, NoteKind, Options, Page,
-    PageAttendance, PageChange, PageDetails, Participant, Passphrase, Peer, Peers, PresenceUpdate,
-    ProposeOptions, ProposedBatch, ProvenPage, RecoveryCode, Release, ReleaseOptions,
-    RemoveMachineOptions, RenewOptions, RenewedPage, ReplacedKey, RequestOptions, Resolution,
-    RestoreOptions, Restored, Result, Reverted, SecretText, SetOptions, Setting, SignOptions,
-    Silent, StartedDaemon, Stats, Status, Submitted, Survival, SystemOptions, Tally, Tolerance,
-    TrustedPage, Ui, Verification, ZoneFile,
+    KeyProposal, KeyRef, LightCopy, ListedName, ListedRecord, LocalChanges, LocalName,
+    LocalNameList, LocalOptions, LocalSource, Log, LogLevel, LogLine, NameChange, NameList,
+    NamesOptions, NewPage, NewRecord, NodeContact, NoteKind, Options, Page, PageAttendance,
+    PageChange, PageDetails, Participant, Passphrase, Peer, Peers, PresenceUpdate, ProposeOptions,
+    ProposedBatch, ProvenPage, RecoveryCode, Release, ReleaseOptions, RemoveMachineOptions,
+    RenewOptions, RenewedPage, ReplacedKey, RequestOptions, Resolution, RestoreOptions, Restored,
+    Result, Reverted, SecretText, SetOptions, Setting, SignOptions, Silent, StartedDaemon, Stats,
+    Status, Submitted, Survival, SystemOptions, Tally, Tolerance, TrustedPage, Ui, Verification,
+    ZoneFile,
 };
 #[doc(inline)]
 pub use djdns_diagnostics::{

@@ -18,7 +18,7 @@ pub(crate) const UDP_ANSWER_BYTES_PLAIN: u16 = 512;
 /// CNAMEs that one answer follows (as Unbound's max-query-restarts, 11; guess in between).
 pub const CNAME_CHAIN_MAX: usize = 10;
 /// TTL of names in the configuration and the hosts file, in seconds (choice: a file may change at any time).
-pub(crate) const OWN_NAME_TTL: u32 = 10;
+pub const OWN_NAME_TTL: u32 = 10;
 /// The longest an answer from a page that is not fresh may be cached (RFC 8767 section 5).
 pub(crate) const STALE_TTL: Duration = Duration::from_secs(30);
 /// Queries that the query log keeps (choice: a few days of a household, in about 7 MB).

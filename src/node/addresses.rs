@@ -76,6 +76,8 @@ impl MachineAddresses {
 pub struct AddressEvidence {
     /// The lasting addresses of the interfaces, the best first.
     pub interfaces: Vec<IpAddr>,
+    /// The lasting addresses of all interfaces, also of VPNs, each with its interface's name, the best first.
+    pub by_interface: Vec<(String, IpAddr)>,
     /// The address in the setting `public-address`. A host name there does not count: it may be a followed name.
     pub configured: Option<IpAddr>,
     /// The address on which several DHT nodes agree (D9).
@@ -87,6 +89,15 @@ pub struct AddressEvidence {
 }
 
 impl AddressEvidence {
+    /// The best IPv4 and IPv6 address of one interface.
+    pub(crate) fn interface_addresses(&self, interface: &str) -> [AddressReading; 2] {
+        [true, false].map(|is_ipv4| {
+            let mut all = self.by_interface.iter();
+            let found = all.find(|(name, ip)| name == interface && ip.is_ipv4() == is_ipv4);
+            found.map_or(AddressReading::Absent, |(_, ip)| AddressReading::Known(*ip))
+        })
+    }
+
     /// The addresses that the evidence supports.
     pub(crate) fn best_addresses(&self) -> MachineAddresses {
         let own = |is_ipv4: bool, is_public: bool| {

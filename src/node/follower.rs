@@ -4,7 +4,8 @@
 //! family is removed after [`FOLLOW_REMOVAL_DELAY`].
 //!
 //! A followed name may be a wildcard. For IPv6 it gets the most stable global address of the interfaces. In the local scope it gets the
-//! IPv4 address of the interface with the default route, and a unique local IPv6 address if there is one.
+//! IPv4 address of the interface with the default route, and a unique local IPv6 address if there is one. A name that follows one
+//! interface gets the most stable address of each family that this interface has.
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +17,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_api::{names::Scope, problem::NameProblem};
+use djdns_api::{names::AddressSource, problem::NameProblem};
 use djdns_base::{
     time::Tick,
     util::{mutex::lock, octets},
@@ -38,8 +39,8 @@ pub struct AddressFollower {
     pub due: Notify,
     /// Whether the last pass found neither a followed name nor a lost address.
     is_idle: AtomicBool,
-    /// For the public and the local addresses. Locked during a whole pass, so that an older reading cannot overwrite a newer one.
-    absences: Mutex<[MissingAddressTimer; 2]>,
+    /// For each source of addresses. Locked during a whole pass, so that an older reading cannot overwrite a newer one.
+    absences: Mutex<BTreeMap<AddressSource, MissingAddressTimer>>,
     /// Lock nothing else while this is locked.
     troubles: Mutex<BTreeMap<Name, NameProblem>>,
 }
@@ -51,7 +52,7 @@ impl AddressFollower {
     }
 }
 
-/// Since when the IPv4 and the IPv6 address of a scope are missing while the other address is not.
+/// Since when the IPv4 and the IPv6 address of a source are missing while the other address is not.
 #[derive(Default)]
 struct MissingAddressTimer([Option<Tick>; 2]);
 
@@ -89,23 +90,30 @@ pub fn update_followed_names(
     let now = node.tick();
     let present = evidence.best_addresses();
     let has_lost = addresses::record_addresses(node, &present, &evidence.interfaces);
-    let public = absences[0].debounce_readings(present.public, now);
-    let lan = absences[1].debounce_readings(present.lan, now);
+    let read = |source: &AddressSource| match source.interface() {
+        Some(interface) => evidence.interface_addresses(interface),
+        None => present.for_scope(source.scope()),
+    };
+    // The timer of a source that no name follows any more is dropped.
+    let mut earlier = std::mem::take(&mut *absences);
     let mut troubles = BTreeMap::new();
     let mut timers = Vec::new();
     let keys = node.name_keys();
     let mut is_idle = keys.is_ok() && !has_lost;
     for key in keys.unwrap_or_default() {
-        for (name, scope) in key.followed_names() {
+        for (name, source) in key.followed_names() {
             is_idle = false;
-            let (readings, absence_left) = if *scope == Scope::Lan { lan } else { public };
+            let timer = absences
+                .entry(source.clone())
+                .or_insert_with(|| earlier.remove(source).unwrap_or_default());
+            let (readings, absence_left) = timer.debounce_readings(read(source), now);
             timers.extend(absence_left);
             let trouble = match publish_addresses(node, &key, name, readings) {
                 Err(why) => {
                     timers.push(FOLLOW_RETRY_DELAY);
                     Some(why)
                 }
-                Ok(()) => unknown_address_problem(*scope, present.for_scope(*scope)),
+                Ok(()) => unknown_address_problem(source, read(source)),
             };
             troubles.extend(trouble.map(|trouble| (name.clone(), trouble)));
         }
@@ -125,15 +133,19 @@ pub fn find_name_problem(node: &Node, name: &Name) -> Option<NameProblem> {
     lock(&node.follower.troubles).get(name).cloned()
 }
 
-fn unknown_address_problem(scope: Scope, readings: [AddressReading; 2]) -> Option<NameProblem> {
-    match (readings, scope) {
-        ([AddressReading::Unknown, _], _) => Some(NameProblem::AddressUnknown),
-        ([AddressReading::Absent, AddressReading::Absent], Scope::Public) => {
-            Some(NameProblem::NoInternet)
-        }
-        ([AddressReading::Absent, AddressReading::Absent], Scope::Lan) => {
-            Some(NameProblem::NoNetwork)
-        }
+fn unknown_address_problem(
+    source: &AddressSource,
+    readings: [AddressReading; 2],
+) -> Option<NameProblem> {
+    match readings {
+        [AddressReading::Unknown, _] => Some(NameProblem::AddressUnknown),
+        [AddressReading::Absent, AddressReading::Absent] => Some(match source {
+            AddressSource::Public => NameProblem::NoInternet,
+            AddressSource::Lan => NameProblem::NoNetwork,
+            AddressSource::Interface(interface) => {
+                NameProblem::NoInterfaceAddress { interface: interface.clone() }
+            }
+        }),
         _ => None,
     }
 }

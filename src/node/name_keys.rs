@@ -11,7 +11,7 @@ use djdns_api::{
     error::{claim::ClaimError, seal::SealError},
     failure::Failure,
     limits::*,
-    names::Scope,
+    names::{AddressSource, Scope},
     problem::NameProblem,
 };
 use djdns_base::{
@@ -48,7 +48,7 @@ pub struct NameKey {
     name: Name,
     secret: SecretKey,
     /// The names of the page that follow this machine's addresses.
-    followed: BTreeMap<Name, Scope>,
+    followed: BTreeMap<Name, AddressSource>,
 }
 
 impl NameKey {
@@ -67,8 +67,16 @@ impl NameKey {
     }
 
     /// The names of the page that follow this machine's addresses.
-    pub fn followed_names(&self) -> &BTreeMap<Name, Scope> {
+    pub fn followed_names(&self) -> &BTreeMap<Name, AddressSource> {
         &self.followed
+    }
+
+    /// The followed names that take the addresses of one interface, with its name.
+    pub fn followed_interfaces(&self) -> Vec<(Name, String)> {
+        let followed = self.followed.iter();
+        followed
+            .filter_map(|(name, from)| Some((name.clone(), from.interface()?.to_owned())))
+            .collect()
     }
 
     /// Signs a statement for the key's own page.
@@ -88,6 +96,9 @@ struct StoredNameKey {
     seed: Rdata,
     /// Each name, and whether it follows the local addresses.
     followed: Vec<(Name, u8)>,
+    /// Those of them that follow one interface, with its name. Without any, the row has the form that 0.10 reads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    interfaces: Vec<(Name, String)>,
 }
 
 /// The pages that the content of the file has keys for.
@@ -220,12 +231,17 @@ impl Node {
     ///
     /// # Errors
     /// If the page has [`FOLLOWED_NAMES_MAX`] followed names, or the disk fails.
-    pub fn follow_name(&self, page: &Id, name: &Name, scope: Option<Scope>) -> Result<(), Failure> {
+    pub fn follow_name(
+        &self,
+        page: &Id,
+        name: &Name,
+        source: Option<&AddressSource>,
+    ) -> Result<(), Failure> {
         self.change_name_keys(&|keys| {
             let key = keys.get_mut(page).map(Arc::make_mut);
             let key = key.ok_or_else(|| Failure::not_found(format!("{name} was released")))?;
-            match scope {
-                Some(scope) => key.followed.insert(name.clone(), scope),
+            match source {
+                Some(source) => key.followed.insert(name.clone(), source.clone()),
                 None => key.followed.remove(name),
             };
             if key.followed.len() > FOLLOWED_NAMES_MAX {
@@ -263,8 +279,9 @@ impl Node {
                 name: key.name.clone(),
                 seed: Rdata(key.secret.seed().into()),
                 followed: (key.followed.iter())
-                    .map(|(name, scope)| (name.clone(), u8::from(*scope == Scope::Lan)))
+                    .map(|(name, source)| (name.clone(), u8::from(source.scope() == Scope::Lan)))
                     .collect(),
+                interfaces: key.followed_interfaces(),
             };
             let rows: Vec<StoredNameKey> = changed.values().map(row).collect();
             let bytes = Zeroizing::new(codec::encode(&rows));
@@ -298,12 +315,17 @@ impl Node {
         }
         let rows: Vec<StoredNameKey> =
             codec::decode(&bytes, NOTE_BYTES_MAX).map_err(|_| damaged())?;
-        let key = |StoredNameKey { page, name, seed, followed }| {
+        let key = |StoredNameKey { page, name, seed, followed, interfaces }| {
             let seed = Zeroizing::new(<[u8; 32]>::try_from(&*seed.0).ok()?);
-            let scope = |is_lan| if is_lan == 0 { Scope::Public } else { Scope::Lan };
-            let followed = followed.into_iter().map(|(name, is_lan)| (name, scope(is_lan)));
+            let source =
+                |is_lan| if is_lan == 0 { AddressSource::Public } else { AddressSource::Lan };
+            let mut followed: BTreeMap<Name, AddressSource> =
+                followed.into_iter().map(|(name, is_lan)| (name, source(is_lan))).collect();
+            for (name, interface) in interfaces {
+                followed.insert(name, AddressSource::Interface(interface));
+            }
             let secret = SecretKey::from_seed(&seed);
-            Some((page, Arc::new(NameKey { page, name, secret, followed: followed.collect() })))
+            Some((page, Arc::new(NameKey { page, name, secret, followed })))
         };
         rows.into_iter().map(key).collect::<Option<NameKeyMap>>().ok_or_else(damaged)
     }

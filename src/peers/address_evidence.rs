@@ -16,6 +16,7 @@ impl PeersService {
         let peers = peers.iter().flatten();
         AddressEvidence {
             interfaces: Vec::new(),
+            by_interface: Vec::new(),
             configured: shared.configured_ip(),
             dht: shared.confirmed_public_ip(),
             router: shared.mapped_address().map(|address| address.ip()),

@@ -82,6 +82,8 @@ pub enum NameProblem {
     NoInternet,
     /// This machine has no local address.
     NoNetwork,
+    /// The followed interface is absent or down, or has no address.
+    NoInterfaceAddress { interface: String },
     /// The name has a CNAME record.
     Alias,
     /// The page refuses the change.

@@ -507,7 +507,10 @@ fn help_for_claim(problem: &NameProblem) -> ProblemHelp {
         NameProblem::SealedElsewhere { name, is_trusted } => {
             Steps(vec![RemedyStep::ReclaimName { name: name.clone(), is_trusted: *is_trusted }])
         }
-        NameProblem::NoInternet | NameProblem::NoNetwork | NameProblem::Alias => WAITING,
+        NameProblem::NoInternet
+        | NameProblem::NoNetwork
+        | NameProblem::NoInterfaceAddress { .. }
+        | NameProblem::Alias => WAITING,
         NameProblem::KeysUnreadable { .. }
         | NameProblem::AddressUnknown
         | NameProblem::Refused { .. } => ADMINISTRATOR,

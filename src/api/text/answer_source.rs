@@ -15,7 +15,8 @@ pub const NO_DAEMON_MESSAGE: &str = "no page has this name, and only a running d
                                     `djdns status` says how to start it";
 
 /// Follows the steps if a local name takes the place of a page's name.
-pub const PAGE_ELSEWHERE_MESSAGE: &str = "the page is unchanged, and other resolvers give its records";
+pub const PAGE_ELSEWHERE_MESSAGE: &str =
+    "the page is unchanged, and other resolvers give its records";
 
 /// One step of the decision about a name. `subject` is "the name", or the name behind an alias.
 pub fn describe_step(name: &Name, subject: &str, step: &DecisionStep) -> String {

@@ -26,7 +26,7 @@ const RELOAD_WAIT: Duration = Duration::from_millis(300);
 
 fn parse_setting_name(text: &str) -> Result<SettingName> {
     SettingName::parse(text).map_err(|why| {
-        ClientError::invalid(format!("{why}\n`djdns config show --details` lists the settings. `overrides.NAME 0.0.0.0` blocks a name, and `rules.DOMAIN SERVER` forwards a domain"))
+        ClientError::invalid(format!("{why}\n`djdns config show --details` lists the settings. `rules.DOMAIN SERVER` forwards a domain"))
     })
 }
 

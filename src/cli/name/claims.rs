@@ -60,7 +60,7 @@ pub(crate) struct ListClaimsCommand {}
 /// its record stays. The setting survives restarts.
 #[derive(Args)]
 #[command(
-    after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name follow nas.homelab --lan"
+    after_help = "EXAMPLE\n  djdns name claim --page homelab\n  djdns name follow nas.homelab --lan\n  djdns name follow vpn.homelab --interface wg0"
 )]
 #[command(add = prints::<ClaimedNameJson>())]
 pub(crate) struct FollowAddressCommand {
@@ -70,8 +70,11 @@ pub(crate) struct FollowAddressCommand {
     /// Follow the addresses in the local network instead of the public addresses
     #[arg(long)]
     lan: bool,
+    /// Follow the addresses of this network interface, such as a VPN's. It may be absent for a while
+    #[arg(long, value_name = "INTERFACE", conflicts_with = "lan")]
+    interface: Option<String>,
     /// Stop following. The records stay as they are
-    #[arg(long, conflicts_with = "lan")]
+    #[arg(long, conflicts_with_all = ["lan", "interface"])]
     stop: bool,
 }
 
@@ -112,6 +115,8 @@ pub(crate) struct ClaimedNameJson<'a> {
 pub(crate) struct FollowedNameJson<'a> {
     name: String,
     scope: Scope,
+    /// The network interface whose addresses it follows. The scope is then `lan`.
+    interface: Option<&'a str>,
     addresses: &'a [IpAddr],
     trouble: Option<&'a str>,
 }
@@ -121,6 +126,7 @@ impl<'a> ClaimedNameJson<'a> {
         let followed = claimed.followed.iter().map(|followed| FollowedNameJson {
             name: followed.name.to_string(),
             scope: followed.scope,
+            interface: claimed.interface_of(&followed.name),
             addresses: &followed.addresses,
             trouble: followed.trouble.as_deref(),
         });
@@ -206,11 +212,12 @@ impl ListClaimsCommand {
             return Ok(());
         }
         let mut table = TextTable::new(["NAME", "STATE", "FOLLOWS", "ADDRESSES"]);
-        let follows = |followed: &FollowedName| {
-            let scope = if followed.scope == Scope::Lan { "lan" } else { "public" };
-            [text_cell(scope), text_cell(format_addresses(followed))]
-        };
         for claimed in &names {
+            let follows = |followed: &FollowedName| {
+                let scope = if followed.scope == Scope::Lan { "lan" } else { "public" };
+                let source = claimed.interface_of(&followed.name).unwrap_or(scope);
+                [text_cell(source), text_cell(format_addresses(followed))]
+            };
             let (own, below): (Vec<_>, Vec<_>) =
                 claimed.followed.iter().partition(|followed| followed.name == claimed.name);
             let [scope, list] = own
@@ -249,7 +256,10 @@ impl ListClaimsCommand {
 impl FollowAddressCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         let scope = if self.lan { Scope::Lan } else { Scope::Public };
-        let claimed = context.follow_name(&self.name, (!self.stop).then_some(scope))?;
+        let claimed = match &self.interface {
+            Some(interface) => context.follow_interface(&self.name, interface)?,
+            None => context.follow_name(&self.name, (!self.stop).then_some(scope))?,
+        };
         if context.json {
             return output::print_json(&ClaimedNameJson::new(&claimed));
         }
@@ -260,12 +270,16 @@ impl FollowAddressCommand {
                 self.name
             ));
         };
-        let which = if self.lan { "local" } else { "public" };
+        let which = match &self.interface {
+            Some(interface) => format!("the addresses of the interface {interface}"),
+            None if self.lan => "this machine's local addresses".to_owned(),
+            None => "this machine's public addresses".to_owned(),
+        };
         let has_daemon = context.daemon_runs()?;
         let is_current = has_daemon && followed.trouble.is_none();
         let list =
             if is_current { format!(": {}", format_addresses(followed)) } else { String::new() };
-        output::print(&format!("{} follows this machine's {which} addresses{list}\n", self.name))?;
+        output::print(&format!("{} follows {which}{list}\n", self.name))?;
         warn_of_follow_problem(context, followed);
         if !has_daemon {
             context.show_note("note: the records are set once `djdns serve` runs");

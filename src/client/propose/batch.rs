@@ -68,7 +68,7 @@ impl ProposedBatch {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct NameChange {
-    /// The name, relative to the page.
+    /// The name, relative to the page. A local name is whole.
     pub name: String,
     /// Removed records with `-`, then added records with `+`.
     pub diff: Vec<String>,

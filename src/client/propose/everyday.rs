@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{Client, ClientError, ErrorKind, ProposeOptions, Result};
 
-type TypeAndData = (RecordType, Rdata);
+pub(crate) type TypeAndData = (RecordType, Rdata);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum EditAction {
@@ -144,7 +144,7 @@ impl Client {
 }
 
 /// `is_reverse`: the records are for a reverse name.
-fn parse_values(
+pub(crate) fn parse_values(
     client: &Client,
     words: &[String],
     page: &Name,
@@ -208,7 +208,7 @@ fn choose_type_for_name(value: &str, is_reverse: bool) -> Result<RecordType> {
     Ok(RecordType::PTR)
 }
 
-fn apply_edit_action(
+pub(crate) fn apply_edit_action(
     sets: &mut Vec<RecordSet>,
     verb: EditAction,
     records: &[TypeAndData],

@@ -1,8 +1,9 @@
-//! Reads a list of names as the records of a page: a hosts file, or the local names of Pi-hole, dnsmasq or Unbound.
+//! Reads a list of names as the records of a page, or as local names: a hosts file, or the local names of Pi-hole, dnsmasq or Unbound.
 
 mod dnsmasq;
 mod endings;
 mod list;
+pub(crate) mod local;
 mod omissions;
 mod placement;
 mod unbound;

@@ -1,22 +1,28 @@
 //! Reads a bounded part of a page, in a time that hardly grows with it.
 
+use std::net::IpAddr;
+
 use djdns_api::{
     control::calls::ReadExcerpt,
     excerpt::{ExcerptQuery, ExcerptSubject, NameRow, PageExcerpt, RecordRow},
     people::ChosenNames,
+    search::SearchText,
     text::change::diff::format_rdata,
 };
-use djdns_base::{key::PublicKey, util::sort::CompactSort};
+use djdns_base::{
+    key::PublicKey,
+    util::{plural::join_displayed, sort::CompactSort},
+};
 use djdns_beacon::Code;
 use djdns_governance::{
     Governance, RatifiedSets, owners::owned_name_for_record, statement::Statement,
 };
-use djdns_node::Node;
+use djdns_node::{Node, addresses::addresses_in_records};
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::Owner,
     rdata::{AgentEntry, Album},
-    record::RecordType,
+    record::{PageLink, RecordType},
     zonefile::canonical,
 };
 
@@ -57,7 +63,7 @@ fn list_names(node: &Node, page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow
         top.and_then(|top| served?.node(top.wire())?.link()).is_some()
     };
 
-    let search = TextSearch::new(&of.find, page);
+    let search = TextSearch::new(&of.find, node, page);
     let mut found: Vec<(Owner, RatifiedSets)> = page
         .outline()
         .filter(|(owner, ..)| of.after.as_ref().is_none_or(|after| canonical(owner, after).is_gt()))
@@ -75,31 +81,35 @@ fn list_names(node: &Node, page: &Governance, of: &ExcerptQuery) -> (Vec<NameRow
     }
     found.truncate(of.names);
     found.sort_compact_by(by_name);
-    (found.into_iter().map(|(owner, entry)| build_name_row(page, owner, &entry)).collect(), more)
+    (
+        found.into_iter().map(|(owner, entry)| build_name_row(node, page, owner, &entry)).collect(),
+        more,
+    )
 }
 
 /// A text that is looked for in names and in the readable data of their records.
 struct TextSearch<'p> {
-    /// In lower case.
-    text: String,
+    text: SearchText,
+    node: &'p Node,
     page: &'p Governance,
 }
 
 impl<'p> TextSearch<'p> {
-    fn new(text: &str, page: &'p Governance) -> TextSearch<'p> {
-        TextSearch { text: text.to_lowercase(), page }
+    fn new(text: &str, node: &'p Node, page: &'p Governance) -> TextSearch<'p> {
+        TextSearch { text: SearchText::new(text), node, page }
     }
 
     fn matches(&self, owner: &Owner, types: &[RecordType], entry: &RatifiedSets) -> bool {
+        let text = self.text.as_str();
         // Decoding the records costs most, and most names have only addresses.
         let may_match = |rtype: &RecordType| match *rtype {
-            RecordType::A => self.text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'),
+            RecordType::A => text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'),
             RecordType::AAAA => {
-                self.text.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.".contains(&byte))
+                text.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.".contains(&byte))
             }
             _ => true,
         };
-        self.text.is_empty()
+        text.is_empty()
             || self.is_in_name(owner)
             || types.iter().any(may_match)
                 && entry
@@ -111,11 +121,11 @@ impl<'p> TextSearch<'p> {
     fn is_in_name(&self, owner: &Owner) -> bool {
         // The page's own name would match every name, so it counts only after a dot.
         let name = match owner.at(self.page.page().name()) {
-            Ok(name) if owner.is_apex() || self.text.contains('.') => name.to_string(),
+            Ok(name) if owner.is_apex() || self.text.as_str().contains('.') => name.to_string(),
             _ => owner.to_string(),
         };
-        name.contains(&self.text)
-            || name.contains("xn--") && idna::domain_to_unicode(&name).0.contains(&self.text)
+        self.text.is_in(&name)
+            || name.contains("xn--") && self.text.is_in(&idna::domain_to_unicode(&name).0)
     }
 
     fn is_in_data(&self, rtype: RecordType, data: &[u8]) -> bool {
@@ -133,11 +143,12 @@ impl<'p> TextSearch<'p> {
                     .and_then(|presence| presence.as_presence()?.name());
                 format!("agent, {}, {}", agent.capabilities.join(", "), owner.unwrap_or_default())
             }
+            RecordType::PAGE => join_displayed(find_claimed_addresses(self.node, data), " "),
             // Hashes and keys would match by chance.
             _ if rtype.is_private() => return false,
             _ => format_rdata(rtype, data),
         };
-        text.to_lowercase().contains(&self.text)
+        self.text.is_in(&text.to_lowercase())
     }
 }
 
@@ -163,7 +174,16 @@ fn find_agent_owner<'p>(page: &'p Governance, agent: &AgentEntry) -> Option<&'p 
     owners.next().filter(|_| owners.next().is_none())
 }
 
-fn build_name_row(page: &Governance, owner: Owner, entry: &RatifiedSets) -> NameRow {
+/// The addresses of a linked name in its subpage, if that is stored and has one member, as the page of a claimed name has.
+fn find_claimed_addresses(node: &Node, link: &[u8]) -> Vec<IpAddr> {
+    let subpage = PageLink::from_rdata(link).and_then(|link| node.page(&link.page));
+    let Some(subpage) = subpage.filter(|subpage| subpage.page().roster().len() == 1) else {
+        return Vec::new();
+    };
+    addresses_in_records(&subpage.ratified(&Owner::apex()).0).collect()
+}
+
+fn build_name_row(node: &Node, page: &Governance, owner: Owner, entry: &RatifiedSets) -> NameRow {
     let sets = entry.sets();
     let line = |set: &RecordSet| {
         let rtype = set.rtype;
@@ -179,7 +199,10 @@ fn build_name_row(page: &Governance, owner: Owner, entry: &RatifiedSets) -> Name
         .find(|record| record.rtype == RecordType::AGENT)
         .and_then(|record| AgentEntry::from_rdata(&record.data.0));
     let agent_owner = agent.and_then(|agent| find_agent_owner(page, &agent)).map(Statement::author);
-    NameRow { agent_owner, owner, soft: matches!(entry, RatifiedSets::Soft(_)), records, more }
+    let link = records.iter().find(|record| record.rtype == RecordType::PAGE);
+    let subpage_addresses = link.map_or_default(|link| find_claimed_addresses(node, &link.data.0));
+    let soft = matches!(entry, RatifiedSets::Soft(_));
+    NameRow { agent_owner, owner, soft, records, more, subpage_addresses }
 }
 
 /// Some of the participants whose seats signed the newest seal, and their number.

@@ -5,11 +5,12 @@ use djdns_api::{
     draft::PageSelector,
     error::claim::ClaimError,
     failure::Failure,
-    names::{ClaimReport, ClaimState, FollowedName, Scope},
+    names::{AddressSource, AnsweringPage, ClaimReport, ClaimState, FollowedName},
     problem::{NameProblem, Problem, ProblemKind, Remedy},
     text::shell_word::quote_page_name,
 };
 use djdns_base::{id::Id, util::sort::CompactSort};
+use djdns_dns::{Answer, Rcode, Source, View, query_name::QueryName};
 use djdns_governance::{Governance, State};
 use djdns_node::{
     Node, addresses,
@@ -49,8 +50,24 @@ pub(super) fn register(handlers: &mut Handlers) {
         Ok(cx.node.name_key_covering(&name)?.map(|key| report_claim(cx.node, &key)))
     });
     handlers.add(|cx, calls::ReleaseName { name }| release_name(cx.node, &name));
-    handlers
-        .add(|cx, calls::FollowName { name, scope }| set_address_following(cx.api, &name, scope));
+    handlers.add(|cx, calls::FollowName { name, source }| {
+        set_address_following(cx.api, &name, source.as_ref())
+    });
+    handlers.add(|cx, calls::FindAnsweringPages { names }| {
+        let view = cx.node.view().load_full();
+        Ok(names.iter().map(|name| find_page_answering(&view, name)).collect())
+    });
+}
+
+/// The page that answers for a name, unless a local name wins.
+fn find_page_answering(view: &View, name: &Name) -> Option<AnsweringPage> {
+    let page = view.walk(name).last()?.meta().name.clone();
+    let answer = Answer::look_up(view, &QueryName::from(name), RecordType::CNAME);
+    let has_name = answer.rcode != Rcode::NXDOMAIN;
+
+    // The root page leaves the endings that it lacks to local names.
+    let is_of_page = answer.source == Source::Page && (has_name || !page.is_root());
+    is_of_page.then_some(AnsweringPage { page, has_name })
 }
 
 pub fn claim_name(
@@ -197,11 +214,11 @@ fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
 pub fn set_address_following(
     api: Api<'_>,
     name: &Name,
-    scope: Option<Scope>,
+    source: Option<&AddressSource>,
 ) -> Result<ClaimReport, Failure> {
     let node = api.node;
     let key = node.name_key_covering(name)?.ok_or_else(|| not_claimed_error(name))?;
-    match scope {
+    match source {
         Some(_) => check_can_follow_address(
             &node.require_hosted_name_page(&key).map_err(Failure::refused)?,
             name,
@@ -211,7 +228,7 @@ pub fn set_address_following(
             return Err(ClaimError::NotFollowed { name: name.clone() }.into());
         }
     }
-    node.follow_name(&key.page(), name, scope)?;
+    node.follow_name(&key.page(), name, source)?;
     if api.daemon.is_some() {
         follower::update_followed_names(node, &|| collect_address_evidence(api.peers()));
         // The daemon's task sets the timers.
@@ -266,12 +283,12 @@ pub fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
         () => ClaimState::NotGranted,
     };
     let page = node.page(&id);
-    let followed = key.followed_names().iter().map(|(followed, scope)| {
+    let followed = key.followed_names().iter().map(|(followed, source)| {
         let entry = page.as_ref().zip(followed.relative_to(name).ok());
         let sets = entry.map_or_default(|(page, owner)| page.ratified(&owner).0);
         FollowedName {
             name: followed.clone(),
-            scope: *scope,
+            scope: source.scope(),
             addresses: addresses::addresses_in_records(&sets).collect(),
             trouble: follower::find_name_problem(node, followed).map(|problem| problem.to_string()),
         }
@@ -284,6 +301,7 @@ pub fn report_claim(node: &Node, key: &NameKey) -> ClaimReport {
         parent: parent.as_ref().map(|parent| parent.page().id()),
         proposal,
         followed: followed.collect(),
+        interfaces: key.followed_interfaces(),
         trouble: node.require_hosted_name_page(key).err().map(|problem| problem.to_string()),
     }
 }

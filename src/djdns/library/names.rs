@@ -1,11 +1,15 @@
 //! The documented methods for names.
 
+use djdns_base::util::plural::to_strings;
+use djdns_client::{local_names, propose::everyday::EditAction};
+
 use super::Client;
 #[cfg(doc)]
 use crate::client::ClientError;
 use crate::client::{
-    Claim, ClaimOptions, ClaimedName, Explanation, Name, NameList, NamesOptions, RecordType,
-    Release, ReleaseOptions, Resolution, Result, Scope,
+    Claim, ClaimOptions, ClaimedName, Explanation, LocalChanges, LocalNameList, LocalOptions, Name,
+    NameList, NamesOptions, RecordType, Release, ReleaseOptions, Resolution, Result, Scope,
+    ZoneFile,
 };
 
 impl Client {
@@ -39,6 +43,102 @@ impl Client {
     /// If the page is not on this machine, or the node cannot be reached.
     pub fn names(&mut self, page: &str, options: &NamesOptions) -> Result<NameList> {
         self.0.names(page, options)
+    }
+
+    /// Lists the local names of the settings and of a short hosts file, as `djdns names --local` does.
+    ///
+    /// # Errors
+    /// If the configuration cannot be read.
+    pub fn local_names(&mut self, options: &NamesOptions) -> Result<LocalNameList> {
+        local_names::list(&mut self.0, options)
+    }
+
+    /// Makes a local name point to a value, as `djdns set --local` does. See [`Client::set`] for `value`.
+    ///
+    /// It needs no key and no page. The name is saved in the configuration, and a running daemon answers it when this returns.
+    ///
+    /// ```
+    /// use djdns::client::{Client, LocalOptions, Name, NamesOptions, Options};
+    ///
+    /// # let dir = tempfile::tempdir()?;
+    /// # let mut options = Options::default().data_dir(dir.path().join("data"));
+    /// # options.config_file = Some(dir.path().join("djdns.toml"));
+    /// # std::fs::write(dir.path().join("djdns.toml"), "hosts = false")?;
+    /// let mut client = Client::new(options);
+    /// client.set_local(&Name::parse("nas.lan")?, &["192.168.1.20"], &LocalOptions::default())?;
+    ///
+    /// let list = client.local_names(&NamesOptions::default())?;
+    /// assert_eq!(list.names[0].records[0].data, "192.168.1.20");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// If the name cannot have the value, or the configuration cannot be changed.
+    pub fn set_local(
+        &mut self,
+        name: &Name,
+        value: &[&str],
+        options: &LocalOptions,
+    ) -> Result<LocalChanges> {
+        local_names::edit(&mut self.0, name, EditAction::Set, &to_strings(value), options)
+    }
+
+    /// Adds a value to a local name and keeps its other values, as `djdns add --local` does.
+    ///
+    /// # Errors
+    /// As [`Client::set_local`].
+    pub fn add_local(
+        &mut self,
+        name: &Name,
+        value: &[&str],
+        options: &LocalOptions,
+    ) -> Result<LocalChanges> {
+        local_names::edit(&mut self.0, name, EditAction::Add, &to_strings(value), options)
+    }
+
+    /// Deletes a value of a local name, or the records of a type. An empty `value` deletes the name. A missing value is no error.
+    ///
+    /// # Errors
+    /// If the value cannot be read, or the configuration cannot be changed.
+    pub fn delete_local(
+        &mut self,
+        name: &Name,
+        value: &[&str],
+        options: &LocalOptions,
+    ) -> Result<LocalChanges> {
+        local_names::edit(
+            &mut self.0,
+            name,
+            EditAction::DeleteIfPresent,
+            &to_strings(value),
+            options,
+        )
+    }
+
+    /// Deletes a local name, and all local names below it.
+    ///
+    /// # Errors
+    /// If the name is the root, or the configuration cannot be changed.
+    pub fn delete_local_below(
+        &mut self,
+        name: &Name,
+        options: &LocalOptions,
+    ) -> Result<LocalChanges> {
+        local_names::delete_below(&mut self.0, name, options)
+    }
+
+    /// Adds the names of a hosts file, or of the settings of Pi-hole, dnsmasq or Unbound, as local names.
+    ///
+    /// Each line that is left out gets a warning.
+    ///
+    /// # Errors
+    /// If the file has another format or an error, or the configuration cannot be changed.
+    pub fn import_local(
+        &mut self,
+        file: &ZoneFile,
+        options: &LocalOptions,
+    ) -> Result<LocalChanges> {
+        local_names::import(&mut self.0, &file.path, &file.text, options)
     }
 
     /// Claims a name directly below a page: founds a subpage with a new name key, and requests the link to it.
@@ -91,6 +191,16 @@ impl Client {
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
         self.0.follow_name(name, scope)
+    }
+
+    /// As [`Client::follow_name`], for the addresses of one network interface, such as a VPN's.
+    ///
+    /// While the interface is absent or has no address, the records stay.
+    ///
+    /// # Errors
+    /// If the name is not claimed, or cannot have addresses.
+    pub fn follow_interface(&mut self, name: &Name, interface: &str) -> Result<ClaimedName> {
+        self.0.follow_interface(name, interface)
     }
 
     /// Gives up a claimed name: deletes its name key, and the records of a subpage.

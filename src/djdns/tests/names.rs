@@ -10,7 +10,7 @@ use std::{
 };
 
 use djdns_api::{
-    names::{ClaimState, Scope},
+    names::{AddressSource, ClaimState},
     page::WishChange,
     problem::ProblemArea,
     text::problem::problems_in_areas,
@@ -111,6 +111,35 @@ fn address(owner: &str, octets: [u8; 4]) -> (String, RecordType, Vec<u8>) {
     (owner.to_owned(), RecordType::A, octets.to_vec())
 }
 
+#[test]
+fn a_name_follows_an_interface_that_comes_and_goes() {
+    let machine = Machine::new();
+    let node = machine.open();
+    let page = claim_name(&node, &name("lab"), None).unwrap().page;
+    let source = AddressSource::Interface("wg0".to_owned());
+    set_address_following(Api::offline(&node), &name("pc.lab"), Some(&source)).unwrap();
+    drop(node);
+
+    let node = machine.open();
+    let check = |addresses: &[(&str, &str)], expect: &str, has_trouble: bool| {
+        let by_interface = addresses.iter().map(|(at, ip)| ((*at).to_owned(), ip.parse().unwrap()));
+        let evidence =
+            AddressEvidence { by_interface: by_interface.collect(), ..interfaces(&["10.0.0.2"]) };
+        follower::update_followed_names(&node, &|| evidence.clone());
+        let followed = report_claim(&node, &node.name_key(&page).unwrap()).followed.remove(0);
+        assert_eq!(format!("{:?}", followed.addresses), expect);
+        assert_eq!(followed.trouble.is_some(), has_trouble);
+    };
+    let lan = ("eth0", "10.0.0.2");
+    check(&[lan], "[]", true);
+    check(&[lan, ("wg0", "100.64.0.2"), ("wg0", "fd00::2")], "[100.64.0.2, fd00::2]", false);
+    for _ in 0..2 {
+        check(&[lan], "[100.64.0.2, fd00::2]", true);
+        machine.wait(FOLLOW_REMOVAL_DELAY.as_secs());
+    }
+    check(&[lan, ("wg0", "100.64.0.3"), ("wg0", "fd00::2")], "[100.64.0.3, fd00::2]", false);
+}
+
 fn interfaces(addresses: &[&str]) -> AddressEvidence {
     let interfaces = addresses.iter().map(|ip| ip.parse().unwrap()).collect();
     AddressEvidence { interfaces, ..AddressEvidence::default() }
@@ -179,7 +208,8 @@ fn a_name_follows_only_real_changes() {
     let machine = Machine::new();
     let node = machine.open();
     let page = claim_name(&node, &name("lab"), None).unwrap().page;
-    set_address_following(Api::offline(&node), &name("pc.lab"), Some(Scope::Public)).unwrap();
+    set_address_following(Api::offline(&node), &name("pc.lab"), Some(&AddressSource::Public))
+        .unwrap();
     drop(node);
     let node = machine.open();
     let check = |evidence: AddressEvidence, expect: &str, is_written: bool| {

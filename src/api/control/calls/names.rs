@@ -1,10 +1,10 @@
-//! The calls about claimed names.
+//! The calls about claimed and local names.
 
 use djdns_page::name::Name;
 
 use crate::{
     control::call::declare_calls,
-    names::{ClaimReport, Scope},
+    names::{AddressSource, AnsweringPage, ClaimReport},
 };
 
 declare_calls! {
@@ -18,5 +18,7 @@ declare_calls! {
     /// Deletes a name key. Replies with the name as it was before.
     ReleaseName { name: Name } -> ClaimReport;
     /// Lets a name follow this machine's addresses. `None` stops that.
-    FollowName { name: Name, scope: Option<Scope> } -> ClaimReport;
+    FollowName { name: Name, source: Option<AddressSource> } -> ClaimReport;
+    /// For each name, the page that answers for it, unless a local name wins.
+    FindAnsweringPages { names: Vec<Name> } -> Vec<Option<AnsweringPage>>;
 }

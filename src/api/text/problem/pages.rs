@@ -151,6 +151,10 @@ impl NameProblem {
             ),
             NoInternet => advice!("this machine has no connection to the internet"),
             NoNetwork => advice!("this machine is in no network"),
+            NoInterfaceAddress { interface } => advice!(
+                "the interface {interface} is absent or has no address";
+                "The records stay until it has an address"
+            ),
             Alias => advice!("it has a CNAME record, so it cannot have addresses"),
         }
     }

@@ -183,6 +183,9 @@ fn read_address(list: &mut NameList, value: &str) -> Result<(), LineFault> {
     // Without an address, the domains are blocked.
     if target.is_empty() || target == "#" {
         add_boundaries(list, domains);
+        for (domain, _) in domains.split('/').map(parse_domain) {
+            list.blocked.extend(parse_name(domain).ok().map(|name| (name, list.line)));
+        }
         return Ok(());
     }
 

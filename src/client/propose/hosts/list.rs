@@ -88,6 +88,8 @@ pub(super) struct LineError {
 pub(super) struct NameList {
     rules: BTreeMap<Name, Vec<Rule>>,
     pub omissions: Omissions,
+    /// The names that the list blocks, each with its line.
+    pub blocked: Vec<(Name, usize)>,
     /// The number of the line that is being read.
     pub line: usize,
 }
@@ -99,6 +101,8 @@ pub(super) struct ListAnswers {
     pub records: BTreeMap<Name, Vec<ListRecord>>,
     /// The lines that give a name an address which means another machine for each reader.
     pub unshareable: Vec<(Name, usize)>,
+    /// The names that the list blocks, each with its line.
+    pub blocked: Vec<(Name, usize)>,
     /// The lines that keep a name from the records of its domain, although its wildcard answers for that name.
     pub exceptions: Vec<(Name, usize)>,
     /// The names that the list has rules for, and all names above them.
@@ -153,6 +157,9 @@ impl NameList {
 
     pub(super) fn add_rule(&mut self, name: Name, reach: Reach, record: Option<ListRecord>) {
         let line = record.as_ref().map_or(self.line, |record| record.line);
+        if record.as_ref().and_then(ListRecord::address).is_some_and(|ip| ip.is_unspecified()) {
+            self.blocked.push((name.clone(), line));
+        }
         self.rules.entry(name).or_default().push(Rule { line, reach, record });
     }
 
@@ -184,6 +191,7 @@ impl NameList {
             }
         }
         answers.omissions = std::mem::take(&mut self.omissions);
+        answers.blocked = std::mem::take(&mut self.blocked);
         answers
     }
 

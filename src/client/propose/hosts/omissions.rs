@@ -1,4 +1,4 @@
-//! The lines of a list of names that a page does not get, each with its reason.
+//! The lines of a list of names that are not imported, each with its reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,11 +16,11 @@ pub(super) enum OmissionReason {
     )]
     View,
     #[error(
-        "the file's own program does not take this `*` for a label of any name\nIf you want a wildcard, add it to the page yourself"
+        "in this kind of file, a name with `*` is no wildcard\nIf you want a wildcard, add it yourself"
     )]
     Asterisk,
     #[error(
-        "a page cannot give an address to the names of all domains\nName your domain in this line"
+        "djdns cannot give an address to the names of all domains\nName your domain in this line"
     )]
     AllDomains,
     #[error(
@@ -28,7 +28,7 @@ pub(super) enum OmissionReason {
     )]
     Unshareable,
     #[error(
-        "a wildcard of a page has no exceptions, so this name gets its domain's records\nGive the name a record of its own"
+        "a wildcard has no exceptions, so this name gets its domain's records\nGive the name a record of its own"
     )]
     Exception,
     #[error(
@@ -51,6 +51,11 @@ pub(super) struct Omissions(BTreeMap<OmissionReason, BTreeSet<usize>>);
 impl Omissions {
     pub(super) fn add(&mut self, reason: OmissionReason, line: usize) {
         self.0.entry(reason).or_default().insert(line);
+    }
+
+    /// Removes the lines of a reason, for a caller with a remedy of its own.
+    pub(super) fn take(&mut self, reason: &OmissionReason) -> Option<BTreeSet<usize>> {
+        self.0.remove(reason)
     }
 
     /// One message for each reason.
