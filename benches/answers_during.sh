@@ -51,7 +51,7 @@ during() {
         chrt --idle 0 taskset -c "$server_core" bash -c "$1" 2> "$scratch/errors" || fail "$(tail "$scratch/errors")"
 }
 
-echo "p50, p99, p99.9 and the maximum in microseconds, and the number of queries"
+echo "p50, p99, p99.9 and the maximum in microseconds, and the numbers of queries and of lost ones"
 for round in $(seq "${ROUNDS:-5}"); do
     found "$home" "$scratch/zone" --param open_operations_max=512 2> /dev/null
     serve_on "$server_core" "$home" serve --dns 127.0.0.1:5300 "${alone[@]}"
@@ -66,5 +66,5 @@ for round in $(seq "${ROUNDS:-5}"); do
     wait "$server" || true
     rm -rf "$home"
 done
-printf 'p99 during the %s / idle, median: %.2f\n' "$what" "$(awk '{ print $7 / $2 }' "$scratch/rounds" | median)"
-printf 'p99.9 during the %s / idle, median: %.2f\n' "$what" "$(awk '{ print $8 / $3 }' "$scratch/rounds" | median)"
+printf 'p99 during the %s / idle, median: %.2f\n' "$what" "$(awk '{ print $8 / $2 }' "$scratch/rounds" | median)"
+printf 'p99.9 during the %s / idle, median: %.2f\n' "$what" "$(awk '{ print $9 / $3 }' "$scratch/rounds" | median)"

@@ -11,11 +11,13 @@ use std::{
     time::{Duration, Instant},
 };
 
+use crate::queries::ZONE;
+
 const INTERVAL: Duration = Duration::from_micros(200);
 /// A lost response counts as this time.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Prints p50, p99, p99.9 and the maximum in microseconds, and then the number of queries.
+/// Prints p50, p99, p99.9 and the maximum in microseconds, and then the numbers of queries and of lost ones. A wrong response is an error.
 pub fn measure(server: SocketAddr, names: u64, command: &mut Command) -> io::Result<()> {
     let socket = UdpSocket::bind("127.0.0.1:0")?;
     socket.connect(server)?;
@@ -37,7 +39,8 @@ pub fn measure(server: SocketAddr, names: u64, command: &mut Command) -> io::Res
     for share in [0.5, 0.99, 0.999, 1.0] {
         print!("{:.0} ", times[((times.len() - 1) as f64 * share) as usize]);
     }
-    println!("{}", times.len());
+    let lost = times.iter().filter(|time| **time >= TIMEOUT.as_secs_f64() * 1e6).count();
+    println!("{} {lost}", times.len());
     Ok(())
 }
 
@@ -83,6 +86,7 @@ fn query(number: u32, names: u64) -> Vec<u8> {
     let mut bytes = (number as u16).to_be_bytes().to_vec();
     bytes.extend_from_slice(&[1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 8]);
     bytes.extend_from_slice(format!("n{name:07}").as_bytes());
-    bytes.extend_from_slice(b"\x05bench\x00\x00\x01\x00\x01");
+    bytes.extend_from_slice(&ZONE);
+    bytes.extend_from_slice(&[0, 1, 0, 1]);
     bytes
 }

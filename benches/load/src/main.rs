@@ -14,9 +14,9 @@
 //! load run COMMAND...                      runs a command, and prints its processor time and its duration
 //! ```
 //!
-//! Names start at `n0000001.bench.`, as the script creates them. Half of the queries have EDNS, and letter
-//! case is random. dnsperf handles one datagram per system call, so beyond a quarter of a million queries per
-//! second it measures itself.
+//! Names start at `n0000001.bench.`, as the script creates them. The variable `LOAD_ZONE` replaces `bench`. Half of
+//! the queries have EDNS, and letter case is random. dnsperf handles one datagram per system call, so beyond a quarter
+//! of a million queries per second it measures itself.
 
 #![expect(clippy::disallowed_methods, reason = "it measures time")]
 
