@@ -8,6 +8,7 @@
 
 pub mod absence;
 pub mod admissions;
+pub mod block;
 pub mod carry_over;
 pub mod change;
 pub mod content;

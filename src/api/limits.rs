@@ -38,6 +38,11 @@ pub const PORTAL_DURATION_DEFAULT: Duration = Duration::from_mins(5);
 /// The longest portal mode (choice: enough for a payment or a code by text message, too short to be forgotten).
 pub const PORTAL_DURATION_MAX: Duration = Duration::from_mins(30);
 
+/// How long a pause of blocking lasts by default (choice: enough to finish a purchase).
+pub const BLOCK_PAUSE_DEFAULT: Duration = Duration::from_mins(5);
+/// The longest pause (choice: a holiday with guests. For longer, the lists can be removed).
+pub const BLOCK_PAUSE_MAX: Duration = Duration::from_hours(7 * 24);
+
 /// Changes of a batch that are described one by one (choice: half a screen).
 pub const REVIEW_PARTS_MAX: usize = 10;
 /// Names that are listed with one side effect of a change (choice: a short paragraph).

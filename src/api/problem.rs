@@ -6,6 +6,7 @@
 //! docs/reference/problems.md is generated from the comments of [`ProblemKind`]. It takes the first sentence of each variant, and
 //! the paragraph that begins with "Remedy:". A variant without a remedy wraps an enum, whose variants are listed below that sentence.
 
+pub mod block;
 pub mod code;
 mod daemon;
 pub mod home_network;

@@ -2,6 +2,7 @@
 
 pub mod absence;
 pub mod answer_source;
+pub mod block;
 pub mod carry_over;
 pub mod change;
 mod confinement;

@@ -50,6 +50,7 @@ pub const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
             "autostart",
             "menu",
             "config",
+            "block",
             "backup",
             "restore",
             "repair",

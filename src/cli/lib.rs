@@ -30,6 +30,7 @@ mod autostart;
 mod backup;
 mod beacon;
 mod beginning;
+mod block;
 mod cache;
 mod clock;
 mod complete;
@@ -189,6 +190,7 @@ commands! {
         Mcp(mcp::McpCommand),
         Logs(logs::LogsCommand),
         Queries(queries::QueriesCommand),
+        Block(block::BlockCommand),
         Cache(cache::CacheCommand),
         Portal(portal::PortalCommand),
         Join(join::JoinCommand),

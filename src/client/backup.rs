@@ -4,8 +4,8 @@
 
 pub(crate) mod archive;
 pub(super) mod earlier;
+mod logins;
 pub(super) mod named_files;
-mod proxy_login;
 pub(super) mod sudo;
 mod target;
 
@@ -361,10 +361,16 @@ impl BackupBuilder<'_> {
         let config = client.config()?;
         let Some(path) = &config.file else { return Ok(()) };
         let mut settings = file::read_text(path).map_err(|error| read_error(path, &error))?;
-        if !with_keys && let Some(without_login) = proxy_login::remove_proxy_login(&settings) {
+        if !with_keys && let Some(without_login) = logins::remove_proxy_login(&settings) {
             settings = without_login;
             self.left_out.push("the login in the setting `peers.proxy`".to_owned());
         }
+        if !with_keys && let Some(without_logins) = logins::remove_list_logins(&settings) {
+            settings = without_logins;
+            self.left_out.push("the logins in the setting `block.lists`".to_owned());
+        }
+        let list_files = config.block.lists.iter().filter(|list| list.url().is_none());
+        self.left_out.extend(list_files.map(|file| format!("the blocklist {file}")));
         self.add_text(archive::SETTINGS_FILE, &settings)?;
         self.contents.settings = Some(path.clone());
 

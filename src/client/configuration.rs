@@ -220,6 +220,10 @@ fn build_effective_config(
     for (name, values) in &config.overrides {
         row(&format!("overrides.\"{}\"", name.0), to_strings(&values.0), &config.origin());
     }
+    for (setting, values) in config.block.rows() {
+        let is_set = !values.is_empty();
+        row(setting, values, &origin(is_set));
+    }
     let hosts = config.hosts.unwrap_or(true);
     row("hosts", vec![hosts.to_string()], &origin(config.hosts.is_some()));
     let allowed = config.allow_tld.iter().map(|tld| tld.0.to_string()).collect();

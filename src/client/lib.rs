@@ -12,6 +12,7 @@ mod autostart;
 pub mod background;
 mod backup;
 mod beacon;
+pub mod block;
 pub mod bundle;
 mod configuration;
 mod consent;
@@ -97,6 +98,10 @@ pub use bundle::ImportedBundle;
 pub use configuration::{ConfigCheck, EffectiveConfig, Setting};
 pub use consent::Risk;
 pub use djdns_api::{
+    block::{
+        BlockAction, BlockChange, BlockList, BlockListCounts, BlockListFault, BlockListFaultKind,
+        Blocking,
+    },
     draft::PageSelector,
     failure::{Failure, FailureKind},
     features::{

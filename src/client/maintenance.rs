@@ -38,6 +38,14 @@ impl Client {
         self.signal_daemon(signals::SignalRequest::Reload, "reload").map(drop)
     }
 
+    /// Makes a running daemon read its configuration again, and waits until it is applied. Returns false if no daemon runs.
+    pub fn apply_settings(&mut self) -> Result<bool> {
+        if !self.daemon_runs()? {
+            return Ok(false);
+        }
+        self.call(calls::ReloadConfig).map(|()| true)
+    }
+
     fn signal_daemon(&mut self, request: signals::SignalRequest, verb: &str) -> Result<Connection> {
         let data_dir = self.data_dir()?;
         self.require_daemon()?;

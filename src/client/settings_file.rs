@@ -83,40 +83,52 @@ impl SettingsFile {
     /// # Errors
     /// If the daemon would not start with the new settings, or would start without its data.
     pub fn apply_changes(self, client: &Client, changes: &[SettingChange<'_>]) -> Result<bool> {
-        let before = self.text();
-
-        let mut text = before.to_owned();
+        let mut text = self.text().to_owned();
         for (name, value) in changes {
             let changed = value.map_or_else(
                 || name.remove_from_text(&text),
                 |value| name.set_in_text(&text, value),
             );
-            text = changed.map_err(|why| {
-                let path = self.path.display();
-                ClientError::invalid(format!("{name} was not changed in {path}: {why}"))
-            })?;
+            text = changed.map_err(|why| self.to_edit_error(name, &why))?;
+        }
+        self.apply_text(client, &text, changes)
+    }
+
+    pub(crate) fn to_edit_error(&self, name: &SettingName, why: &str) -> ClientError {
+        ClientError::invalid(format!("{name} was not changed in {}: {why}", self.path.display()))
+    }
+
+    /// [`SettingsFile::apply_changes`] with a text that has these changes already.
+    pub(crate) fn apply_text(
+        self,
+        client: &Client,
+        text: &str,
+        changes: &[SettingChange<'_>],
+    ) -> Result<bool> {
+        for (name, _) in changes {
             if let Some(variable) =
                 variables::variable_for_setting(&name.to_string(), &read_env_var)
             {
                 client.warn(format!("{variable} overrides this setting"));
             }
         }
+        let before = self.text();
         if text == before {
             return Ok(false);
         }
 
-        let draft = checks::SettingsDraft { path: &self.path, before, text: &text, changes };
+        let draft = checks::SettingsDraft { path: &self.path, before, text, changes };
         let config = draft.check(client)?;
-        if draft.sets_password() {
-            self.protect_password(client)?;
+        if let Some(owner) = draft.find_new_password(&config) {
+            self.protect_password(client, owner)?;
         }
-        self.save(&text)?;
+        self.save(text)?;
         draft.warn_of_faults(client, &config);
         Ok(true)
     }
 
     /// Makes the user's own file private, and refuses any other file that every user can read.
-    fn protect_password(&self, client: &Client) -> Result<()> {
+    fn protect_password(&self, client: &Client, owner: &str) -> Result<()> {
         let is_world_readable = || match permissions::exposed_mode(&self.path) {
             Ok(mode) => mode.is_some_and(|mode| mode & 0o004 != 0),
             // A new file of the machine is created for every user to read.
@@ -135,7 +147,7 @@ impl SettingsFile {
         }
 
         let command = (!self.is_shared).then(|| permissions::private_command(&self.path));
-        Err(ClientError::refused(describe_exposed_password(&self.path, command.as_deref())))
+        Err(ClientError::refused(describe_exposed_password(owner, &self.path, command.as_deref())))
     }
 
     /// Writes the first text of the file.

@@ -6,7 +6,9 @@ use std::{
 };
 
 use djdns_page::name::Name;
-use toml_edit::{Array, Document, DocumentMut, Item, Key, TableLike, TomlError, Value};
+use toml_edit::{
+    Array, Decor, Document, DocumentMut, Item, Key, RawString, TableLike, TomlError, Value,
+};
 
 use super::{
     errors, line_number_at, patterns,
@@ -109,6 +111,67 @@ impl SettingName {
         }
         replace_value(item, value);
         Ok(print_with_line_ends_of(text, &document))
+    }
+
+    /// The text with a further item in this list, unless the list has the same item. Each item gets a line of its own.
+    pub fn add_to_list(
+        &self,
+        text: &str,
+        item: &str,
+        is_same: &dyn Fn(&str) -> bool,
+    ) -> Result<String, String> {
+        let mut document =
+            text.parse::<DocumentMut>().map_err(|error| describe_syntax_error(text, &error))?;
+        let list = self.find_or_insert_list(&mut document)?;
+        if list.iter().filter_map(Value::as_str).any(is_same) {
+            return Ok(text.to_owned());
+        }
+
+        let mut gaps = take_gaps(list);
+        list.push(item);
+        gaps.push(String::new());
+        put_on_lines(list, &gaps);
+        Ok(print_with_line_ends_of(text, &document))
+    }
+
+    /// The text without the same items in this list. Their comments stay.
+    pub fn remove_from_list(
+        &self,
+        text: &str,
+        is_same: &dyn Fn(&str) -> bool,
+    ) -> Result<String, String> {
+        let mut document =
+            text.parse::<DocumentMut>().map_err(|error| describe_syntax_error(text, &error))?;
+        let list = self.find_or_insert_list(&mut document)?;
+        let is_removed = |item: &Value| item.as_str().is_some_and(is_same);
+        if !list.iter().any(is_removed) {
+            return Ok(text.to_owned());
+        }
+
+        let mut gaps = take_gaps(list);
+        for at in (0..list.len()).rev() {
+            if list.get(at).is_some_and(is_removed) {
+                list.remove(at);
+                // The item's comment must not end up behind another item.
+                let after = gaps.remove(at + 1);
+                gaps[at] = format!("{}\n  {}", gaps[at].trim_end(), after.trim());
+            }
+        }
+        put_on_lines(list, &gaps);
+        Ok(print_with_line_ends_of(text, &document))
+    }
+
+    fn find_or_insert_list<'d>(
+        &self,
+        document: &'d mut DocumentMut,
+    ) -> Result<&'d mut Array, &'static str> {
+        let table = match &self.section {
+            Some(section) => document.entry(section).or_insert_with(toml_edit::table),
+            None => document.as_item_mut(),
+        };
+        let table = table.as_table_like_mut().ok_or("its section is not a table")?;
+        let item = table.entry(&self.key).or_insert(toml_edit::value(Array::new()));
+        item.as_array_mut().ok_or("it is not a list")
     }
 
     /// The text without this setting.
@@ -216,6 +279,31 @@ pub(super) fn span_of_entry(text: &str, value: &Range<usize>) -> Range<usize> {
     start..text.len() - rest.strip_prefix('\n').unwrap_or(rest).len()
 }
 
+/// Takes the white space and the comments before each item of a list, and after its last item.
+fn take_gaps(list: &mut Array) -> Vec<String> {
+    let text = |raw: Option<&RawString>| raw.and_then(RawString::as_str).unwrap_or("").to_owned();
+    let mut gaps = Vec::new();
+    let mut behind = String::new();
+    for item in list.iter_mut() {
+        gaps.push(behind + text(item.decor().prefix()).as_str());
+        behind = text(item.decor().suffix());
+        item.decor_mut().clear();
+    }
+    gaps.push(behind + text(Some(list.trailing())).as_str());
+    gaps
+}
+
+/// Puts each item on a line of its own, after the comments of its gap.
+fn put_on_lines(list: &mut Array, gaps: &[String]) {
+    for (item, gap) in list.iter_mut().zip(gaps) {
+        *item.decor_mut() = Decor::new(format!("{}\n  ", gap.trim_end()), "");
+    }
+    let last = gaps.last().map_or("", |gap| gap.trim_end());
+    let end = if list.is_empty() && last.is_empty() { "" } else { "\n" };
+    list.set_trailing(format!("{last}{end}"));
+    list.set_trailing_comma(!list.is_empty());
+}
+
 /// The comments between the values of a list, each on a line of its own.
 fn collect_array_comments(list: &Array) -> String {
     let mut gaps = Vec::new();
@@ -244,4 +332,29 @@ pub(super) fn describe_syntax_error(text: &str, error: &TomlError) -> String {
         "line {line} is not valid TOML\n{}. Correct the line with an editor",
         error.message().trim()
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_keeps_the_comments_of_its_items() {
+        let setting = SettingName::new_unchecked("block.names");
+        let add =
+            |text: &str, new: &str| setting.add_to_list(text, new, &|item| item == new).unwrap();
+        let remove =
+            |text: &str, old: &str| setting.remove_from_list(text, &|item| item == old).unwrap();
+        let list = |items: &str| format!("[block]\nnames = [{items}]\n");
+
+        assert_eq!(add("", "a"), list("\n  \"a\",\n"));
+        assert_eq!(add(&list("'a'"), "a"), list("'a'"));
+        assert_eq!(add(&list("'a' # one\n"), "b"), list("\n  'a', # one\n  \"b\",\n"));
+
+        let two = list("\n  'a', # one\n  'b', # two\n");
+        assert_eq!(remove(&two, "a"), list("\n  # one\n  'b', # two\n"));
+        assert_eq!(remove(&two, "b"), list("\n  'a', # one\n  # two\n"));
+        assert_eq!(remove(&list("'a'"), "a"), list(""));
+        assert_eq!(remove("", "a"), "");
+    }
 }

@@ -36,8 +36,8 @@ const BOOLEAN_SETTINGS: [&str; 5] =
     ["network-resolver", "trust-ad", "dnssec", "hosts", "query-log"];
 
 /// The sections.
-pub(super) const SECTIONS: [&str; 7] =
-    ["peers", "content", "gateway", "transfer", "public", "rules", "overrides"];
+pub(super) const SECTIONS: [&str; 8] =
+    ["peers", "content", "gateway", "transfer", "block", "public", "rules", "overrides"];
 
 /// The common settings of `[peers]`. They are recognised in a section of names, too.
 const PEERS_SETTINGS: [&str; 7] =
@@ -69,12 +69,13 @@ const CONTENT_SETTINGS: [&str; 4] = ["listen", "max-size", "upload", "download"]
 pub(super) const GATEWAY_SETTINGS: [&str; 3] = ["domain", "pages", "listen"];
 
 /// The sections that have settings, each with the names of its settings.
-pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 4] {
+pub(super) fn section_settings() -> [(&'static str, Vec<&'static str>); 5] {
     [
         ("peers", [&PEERS_SETTINGS[..], &RARE_PEERS_SETTINGS].concat()),
         ("content", [&CONTENT_SETTINGS[..], &super::sites::SETTING_NAMES].concat()),
         ("gateway", GATEWAY_SETTINGS.to_vec()),
         ("transfer", TRANSFER_SETTINGS.to_vec()),
+        ("block", vec!["names", "allow", "lists"]),
     ]
 }
 
@@ -192,10 +193,10 @@ pub(crate) fn misplaced(text: &str) -> Option<(usize, String)> {
         let key = parse_line_key(line).unwrap_or_default();
         if let Some(section) = section
             && TOP_LEVEL_SETTINGS.contains(&key)
-            && !(section == "transfer" && TRANSFER_SETTINGS.contains(&key))
+            && !(key == "allow" && ["transfer", "block"].contains(&section))
         {
             let there = match section {
-                "peers" | "content" | "gateway" | "transfer" => "where it is not valid",
+                "peers" | "content" | "gateway" | "transfer" | "block" => "where it is not valid",
                 _ => "where it would be a domain name",
             };
             let message =
@@ -264,8 +265,8 @@ pub(crate) fn plain(message: &str, text: &str, line: usize) -> String {
     if word.parse::<Ipv4Addr>().is_ok() {
         return "an address needs quotes, as in [\"192.0.2.53\"]".to_owned();
     }
-    let names =
-        section.filter(|section| !["peers", "content", "gateway", "transfer"].contains(section));
+    let names = section
+        .filter(|section| !["peers", "content", "gateway", "transfer", "block"].contains(section));
     // In [public] the part after the dot is read as a setting of a domain's table.
     let is_split = message.starts_with("invalid type") || message.starts_with("unknown field");
     if names.is_some() && key.contains('.') && is_split {
@@ -281,8 +282,8 @@ pub(crate) fn plain(message: &str, text: &str, line: usize) -> String {
                 describe_unknown_name(unknown, &super::public::NAMES, "setting of a public domain")
             }
             _ if unknown.contains("block") => format!(
-                "`{unknown}` is not a setting, and djdns reads no blocklists\n\
-                 To block a name, write \"ads.example\" = [\"0.0.0.0\"] below [overrides]"
+                "`{unknown}` is not a setting\n\
+                 Blocked names and blocklists are `names` and `lists` below [block]"
             ),
             _ if let Some(meant) = suggest_settings_of_sections(unknown) => {
                 format!(
@@ -396,7 +397,7 @@ mod tests {
         check("upstreams = [\n  10.0.0.1,\n]", 2, quotes);
         check("dnssec = no", 1, "expected `dnssec = true` or `dnssec = false`");
         let (_, block) = Config::parse("blocklist = \"ads.txt\"").unwrap_err();
-        assert!(block.ends_with("= [\"0.0.0.0\"] below [overrides]"), "{block}");
+        assert!(block.ends_with("`lists` below [block]"), "{block}");
         check("upstream = []", 1, "`upstream` is not a setting. Did you mean `upstreams`?");
         check("data_dir = []", 1, "`data_dir` is not a setting. Did you mean `data-dir`?");
         let section = "`dht` is not a setting above the first section\nDid you mean `peers.dht`?";

@@ -19,15 +19,23 @@ use crate::limits::CONFIG_BYTES_MAX;
 /// # Errors
 /// The system's error; or when it is not a regular file, or too long.
 pub fn read(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
-    read_regular_file(path, bytes_max).map_err(|error| path_error::explained(path, error))
+    read_open_file(open(path)?, bytes_max).map_err(|error| path_error::explained(path, error))
 }
 
-fn read_regular_file(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
+/// Opens a regular file.
+///
+/// # Errors
+/// The system's error; or when it is not a regular file.
+pub fn open(path: &Path) -> io::Result<std::fs::File> {
+    open_regular_file(path).map_err(|error| path_error::explained(path, error))
+}
+
+fn open_regular_file(path: &Path) -> io::Result<std::fs::File> {
     // Opening a device may already have an effect.
     if !path.metadata()?.is_file() {
         return Err(not_regular_file_error());
     }
-    read_open_file(file_system::open_without_blocking(path)?, bytes_max)
+    file_system::open_without_blocking(path)
 }
 
 /// As [`read`], but refuses a symbolic link, by which another account could make root read any file.

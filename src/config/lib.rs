@@ -21,6 +21,7 @@ use toml::{
     de::{DeTable, DeValue},
 };
 
+pub mod block;
 pub mod connections;
 mod contact;
 pub mod content;
@@ -139,6 +140,9 @@ pub struct Config {
     /// The local names that are written as one plain name: no wildcard, and no part of a pattern.
     #[serde(skip)]
     pub exact_overrides: BTreeSet<Name>,
+    /// Blocked names, exceptions and blocklists.
+    #[serde(default)]
+    pub block: block::BlockSettings,
     /// Whether the hosts file is read. The default is yes.
     pub hosts: Option<bool>,
     /// Domains that pages may use although the public DNS has them, too.

@@ -138,6 +138,8 @@ impl ConfigSource {
             *path = path.take().map(|path| self.resolve_path(setting, &path, env));
         }
 
+        config.block.resolve_paths(&|path| self.resolve_path("block.lists", path, env));
+
         Ok(Config { file: self.file.clone(), source: Arc::new(self), ..config })
     }
 

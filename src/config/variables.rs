@@ -14,7 +14,7 @@ use super::{ConfigError, Environment, errors, non_empty_var};
 const PREFIX: &str = "DJDNS_";
 
 /// The settings that take a list.
-pub(super) const LIST_SETTINGS: [&str; 16] = [
+pub(super) const LIST_SETTINGS: [&str; 19] = [
     "dns",
     "dot",
     "doh",
@@ -31,6 +31,9 @@ pub(super) const LIST_SETTINGS: [&str; 16] = [
     "transfer.allow",
     "transfer.notify",
     "transfer.pages",
+    "block.names",
+    "block.allow",
+    "block.lists",
 ];
 
 /// The settings that take a number. Sizes and rates are text.

@@ -45,11 +45,17 @@ use super::{
     certificate::Certificate, hourly_counts::HourlyTotals, log_buffer::LogBuffer, log_output,
     secondaries::Notifier, unused_settings::UnusedSettings,
 };
-use crate::limits::{LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES};
+use crate::{
+    block::Blocker,
+    limits::{LOCAL_UPSTREAM_PAUSE, LOCAL_UPSTREAM_PROBES},
+};
 
 mod home_network;
 mod portal;
 mod public_names;
+
+/// Reloads the configuration, and returns when it is applied.
+type Reloader = Box<dyn Fn() + Send + Sync>;
 
 /// A running daemon.
 pub struct DaemonHandle {
@@ -80,6 +86,8 @@ pub struct DaemonHandle {
     socket_problems: OpaqueBox<Mutex<Vec<Problem>>>,
     /// Sends NOTIFY to secondaries.
     notifier: OpaqueBox<OnceLock<Arc<Notifier>>>,
+    blocker: OpaqueBox<OnceLock<Arc<Blocker>>>,
+    reloader: OnceLock<Reloader>,
     /// Why the last reload of the configuration failed.
     refused: OpaqueBox<Mutex<Option<Problem>>>,
     /// Settings that have no effect.
@@ -135,6 +143,8 @@ impl DaemonHandle {
             certificate: OpaqueBox::default(),
             socket_problems: OpaqueBox::default(),
             notifier: OpaqueBox::default(),
+            blocker: OpaqueBox::default(),
+            reloader: OnceLock::new(),
             refused: OpaqueBox::default(),
             unused: OpaqueBox::default(),
             recent,
@@ -237,6 +247,7 @@ impl DaemonHandle {
         problems.extend(self.upstream_problems());
         problems.extend(self.refused_answers_problem());
         problems.extend(self.home_network_problems());
+        problems.extend(self.blocker().map_or_default(Blocker::problems));
         problems
     }
 
@@ -257,6 +268,26 @@ impl DaemonHandle {
     /// Records why the configuration was not reloaded, or `None` after a successful reload.
     pub(crate) fn set_reload_problem(&self, problem: Option<Problem>) {
         *lock(&self.refused) = problem;
+    }
+
+    pub(crate) fn set_reloader(&self, reloader: Reloader) {
+        // This is called once, before the first request.
+        let _ = self.reloader.set(reloader);
+    }
+
+    /// Reloads the configuration. Returns the problem if it is refused.
+    pub(crate) fn reload_config(&self) -> Option<Problem> {
+        self.reloader.get()?();
+        lock(&self.refused).clone()
+    }
+
+    pub(crate) fn set_blocker(&self, blocker: Arc<Blocker>) {
+        // This is called once, before the first request.
+        let _ = self.blocker.set(blocker);
+    }
+
+    pub(crate) fn blocker(&self) -> Option<&Blocker> {
+        self.blocker.get().map(Arc::as_ref)
     }
 
     /// Sets the notifier of secondaries.

@@ -15,6 +15,7 @@ pub mod attestations;
 pub mod audit_log;
 pub(crate) mod batch;
 pub(crate) mod beacon;
+mod block;
 pub(crate) mod carry_over;
 mod clock;
 mod content;
@@ -140,6 +141,7 @@ impl<'a> Api<'a> {
 
 /// Adds the handlers of the core.
 fn register(handlers: &mut registry::Handlers) {
+    block::register(handlers);
     carry_over::register(handlers);
     content::register(handlers);
     excerpt::register(handlers);

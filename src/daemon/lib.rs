@@ -61,6 +61,7 @@ use crate::limits::{
     DNS_CERTIFICATE_LOOK,
 };
 
+pub mod block;
 pub mod certificate;
 mod follower;
 pub mod handle;
@@ -208,6 +209,7 @@ pub fn serve_until_shutdown(
             &dns_addresses,
             &web_addresses,
             certificate.clone(),
+            shared,
         )?);
         routes::watch_routes(config.clone(), network.clone(), shared);
         let forward = config.forward.clone();
@@ -229,6 +231,13 @@ pub fn serve_until_shutdown(
         daemon.add_socket_problems(problems);
         daemon.set_certificate(certificate.clone());
         daemon.set_mirrors(config.transfers.notifier.clone());
+        daemon.set_blocker(config.blocker.clone());
+        let reloaded = Arc::downgrade(&config);
+        daemon.set_reloader(Box::new(move || {
+            if let Some(config) = reloaded.upgrade() {
+                reload_config(&config);
+            }
+        }));
         let mut extensions = hooks::ListenerExtensions::default();
         for feature in hooks::features(node.feature_list()) {
             feature.extend_listeners(shared, node, &mut extensions)?;
@@ -536,6 +545,7 @@ fn start_peers(
 
 /// Reloads the configuration. Returns the result as a sentence for the service manager.
 fn reload_config(config: &LiveConfig) -> String {
+    let _reloading = lock(&config.reloading);
     let (result, refused) = match config.reload() {
         Ok(reloaded) => {
             config.save_as_last_good();

@@ -8,6 +8,7 @@ use djdns_api::limits::{CONTROL_ALIVE, CONTROL_SILENCE, JOIN_PATIENCE};
 use djdns_base::limits::{
     CHAIN_PROOF_BYTES_MAX, KIB, MIB, PRESENCE_BEACON_BYTES_MAX, REQUEST_BYTES_MAX,
 };
+use djdns_base::util::backoff::Backoff;
 use djdns_beacon::limits::{BEACON_BYTES_MAX, BEACON_HEAD_BYTES, BEACON_LIFE, BEACON_LIFE_MAX};
 use djdns_content::limits::{
     CONTENT_INVENTORY_MAX, CONTENT_PIECE_BYTES, CONTENT_PIECES_MAX, CONTENT_RUN_MAX,
@@ -42,6 +43,38 @@ use djdns_sync::limits::{
     ANSWER_BYTES_MAX, FOLLOW_ROWS_MAX, NEWS_IDS_MAX, NOTICE_BYTES_MAX, PARTS_ASKED_MAX,
     PETITION_ANSWER_BYTES_MAX, STANDING_BYTES_MAX, STATEMENTS_IDS_MAX, SUBTREES_ROWS_MAX,
 };
+
+/// The interval at which the URL of a blocklist is checked (choice: most public lists change daily).
+pub(crate) const BLOCK_URL_INTERVAL: Duration = Duration::from_hours(24);
+/// The same for a file (choice: the check reads only its metadata).
+pub(crate) const BLOCK_FILE_INTERVAL: Duration = Duration::from_hours(1);
+/// The delays after failed updates (choice: a network is up soon after a start, and a broken server gets six requests a day).
+pub(crate) const BLOCK_LIST_RETRY: Backoff =
+    Backoff::new(Duration::from_secs(30), Duration::from_hours(4));
+/// The age of a list from which a server that cannot be reached is a problem (choice: a weekend without a network).
+pub(crate) const BLOCK_LIST_STALE_AFTER: Duration = Duration::from_hours(3 * 24);
+/// How far the clock may be set back before the dates of lists and of a pause count as wrong (choice: more than a step of NTP).
+pub(crate) const BLOCK_CLOCK_SLACK: Duration = Duration::from_mins(1);
+/// Bytes of a changed file for which a start or a reload waits (choice: two million lines, which take less than a second).
+pub(crate) const BLOCK_FILE_WAITED_BYTES_MAX: u64 = 64 * MIB as u64;
+/// An update is refused if it makes a list smaller by more than this factor (choice: no clean-up by a publisher goes that far).
+pub(crate) const BLOCK_LIST_SHRINK_FACTOR: u64 = 10;
+/// The names from which a list has that protection (choice: a smaller list may be the user's own, on her own server).
+pub(crate) const BLOCK_LIST_SHRINK_NAMES_MIN: u64 = 100;
+/// How long a fetched list waits for the settings to name it (choice: a command waits 30 s for the lock of the settings).
+pub(crate) const BLOCK_LIST_RESERVED_TIME: Duration = Duration::from_mins(5);
+/// Bytes of a list that are parsed at a time (choice).
+pub(crate) const BLOCK_LIST_PIECE_BYTES: usize = 64 * KIB;
+/// Bytes of an `ETag` or a `Last-Modified` that is kept (choice: ten times the usual length).
+pub(crate) const BLOCK_LIST_VERSION_BYTES_MAX: usize = KIB;
+/// How long a download waits for a response, and for its next bytes (choice).
+pub(crate) const BLOCK_DOWNLOAD_SILENCE: Duration = Duration::from_secs(20);
+/// Bytes per second that a download needs on average after that time (choice: half the rate of a throttled mobile link).
+pub(crate) const BLOCK_DOWNLOAD_RATE_MIN: u64 = 4 * KIB as u64;
+/// The longest download (choice: 70 MiB at one megabit per second).
+pub(crate) const BLOCK_DOWNLOAD_TIME_MAX: Duration = Duration::from_mins(10);
+/// Redirects that a download follows (choice: a short link, a release and a mirror take four).
+pub(crate) const BLOCK_DOWNLOAD_REDIRECTS_MAX: usize = 10;
 
 /// Candidates, and nodes for each, that `djdns attestations` lists (choice: a few dozen nodes seal a page
 /// of a hundred thousand seats).

@@ -46,6 +46,7 @@ use djdns_os::{
 
 use super::{
     ServeOptions,
+    block::Blocker,
     certificate::{Certificate, CertificateFault},
     handle::DaemonHandle,
     secondaries::TransferService,
@@ -73,6 +74,9 @@ pub struct LiveConfig {
     pub access: Arc<ArcSwap<Access>>,
     pub forward: Forward,
     pub transfers: Arc<TransferService>,
+    pub(crate) blocker: Arc<Blocker>,
+    /// Held during a reload, so that an earlier text of the file is never applied last.
+    pub(crate) reloading: Mutex<()>,
     start: StartupOptions,
     /// The names of reverse proxies in front of the HTTP servers.
     pub http_names: ProxyNames,
@@ -151,6 +155,7 @@ impl LiveConfig {
         dns_addresses: &[SocketAddr],
         web: &[SocketAddr],
         certificate: Option<Arc<Certificate>>,
+        runtime: &Spawner,
     ) -> Result<LiveConfig, ConfigRejection> {
         let config = options.config.clone();
         let defers_hosts = config.hosts != Some(false)
@@ -180,6 +185,7 @@ impl LiveConfig {
         http_names.set(config.http_names.clone());
         let transfers = TransferService::new(node);
         transfers.configure(rules, config.transfer.notify.clone());
+        let blocker = Arc::new(Blocker::start(node, &forward, &config, runtime));
         Ok(LiveConfig {
             node: node.clone(),
             daemon: OnceLock::new(),
@@ -192,6 +198,8 @@ impl LiveConfig {
             access: Arc::new(ArcSwap::from_pointee(access)),
             forward,
             transfers,
+            blocker,
+            reloading: Mutex::default(),
             start: StartupOptions::new(options, dns_addresses, web),
             http_names,
             defers_hosts,
@@ -278,8 +286,12 @@ impl LiveConfig {
             reloaded.changed.extend(peers.set_stream_settings(config.peers.streams()));
         }
         self.record_unused_settings(&config);
-        state.config = config;
+        state.config = config.clone();
         self.publish_resolver_needs(&state);
+        drop(state);
+
+        // Lists take their time, and a new network must not wait for them.
+        self.blocker.configure(&config);
         Ok(reloaded)
     }
 
@@ -400,6 +412,7 @@ impl LiveConfig {
         if change.slept {
             // These sleep until a time of day, by a timer that has stood still.
             self.node.alarm.raise();
+            self.blocker.on_clock_jumped();
             for feature in self.node.features() {
                 feature.on_clock_jumped(&self.node);
             }
@@ -601,6 +614,7 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
         rules,
         overrides,
         exact_overrides,
+        block,
         public,
         hosts,
         allow_tld,
@@ -622,6 +636,7 @@ fn diff_configs(old: &Config, new: &Config) -> ReloadOutcome {
         ("trust-ad", *trust_ad != old.trust_ad),
         ("rules", *rules != old.rules),
         ("overrides", *overrides != old.overrides || *exact_overrides != old.exact_overrides),
+        ("block", *block != old.block),
         ("public", *public != old.public),
         ("hosts", *hosts != old.hosts),
         ("allow-tld", *allow_tld != old.allow_tld),

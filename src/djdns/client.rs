@@ -15,6 +15,7 @@
 //! | follow a page | [`Client::trust_page`], [`Client::page`], [`Client::watch_page`] |
 //! | share a service | [`Client::share`], [`Client::unshare`], [`Client::pipe`] |
 //! | see who asked what | [`Client::queries`], [`Client::top_queries`] |
+//! | block names | [`Client::block_name`], [`Client::allow_name`], [`Client::add_block_list`], [`Client::pause_blocking`] |
 //! | look after the node | [`Client::status`], [`Client::peers`], [`Client::keys`] |
 //!
 //! An argument `page: &str` is the page's name, or at least six digits of its id. An id of a proposal or a petition may be
@@ -70,6 +71,11 @@ pub use djdns_agents::{
     client::messages::AgentMessage, client::messages::Delivery, client::messages::DeliveryState,
     client::messages::Mailbox, client::permissions::AgentPermissions, client::tasks::Task,
     client::tasks::TaskInput, client::tasks::TaskOptions, client::tasks::TaskStatus,
+};
+#[doc(inline)]
+pub use djdns_api::block::{
+    BlockAction, BlockChange, BlockList, BlockListCounts, BlockListFault, BlockListFaultKind,
+    Blocking,
 };
 #[doc(inline)]
 pub use djdns_api::queries::{

@@ -1,6 +1,7 @@
 //! The documented [`Client`]. It has the list of features, and forwards each method to the core's client or to a feature.
 
 mod agents;
+mod block;
 mod clubs;
 mod gateway;
 mod keys;

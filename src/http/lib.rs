@@ -1,4 +1,4 @@
-//! The HTTP server's accept loop, ranges and metrics, the client for shared services, and the URLs of proxies.
+//! The HTTP server's accept loop, ranges and metrics, the client for shared services, and outgoing connections with their proxies.
 //!
 //! It does not know pages: its caller supplies every response.
 //!
@@ -35,6 +35,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{sync::Semaphore, task::AbortHandle, time::timeout};
 
 pub mod accept;
+pub mod connect;
 pub mod departure;
 pub mod limits;
 pub mod metrics;

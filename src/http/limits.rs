@@ -23,3 +23,10 @@ pub const HTTP_REQUEST_BYTES_MAX: usize = 48 * KIB;
 pub const HTTP_BODY_BYTES_MAX: usize = 64 * KIB;
 /// Pause after the system could not accept a connection (choice).
 pub(crate) const HTTP_RETRY: Duration = Duration::from_millis(100);
+
+/// Addresses of a server that are tried (choice).
+pub(crate) const CONNECT_ADDRESSES_MAX: u32 = 8;
+/// Delay before the next of them is tried (RFC 8305 section 5).
+pub(crate) const CONNECT_NEXT_ADDRESS: Duration = Duration::from_millis(250);
+/// The head start of a proxy (choice). A laptop keeps its setting where the proxy does not exist.
+pub(crate) const PROXY_HEAD_START: Duration = Duration::from_secs(3);

@@ -2,6 +2,7 @@
 //!
 //! An argument `page` of the type `String` is a page's name, or the first digits of its id.
 
+pub mod block;
 pub mod carry_over;
 pub mod content;
 mod copies;

@@ -5,7 +5,7 @@ use heck::ToKebabCase;
 use super::{Problem, ProblemArea, Severity};
 
 /// The variants that wrap an enum of problems. Their name begins the code.
-const TOPICS: [&str; 12] = [
+const TOPICS: [&str; 13] = [
     "Storage",
     "Setting",
     "Peers",
@@ -16,6 +16,7 @@ const TOPICS: [&str; 12] = [
     "Nameserver",
     "PublicNames",
     "HomeNetwork",
+    "Block",
     "Notices",
     "Stop",
 ];

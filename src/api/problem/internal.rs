@@ -128,6 +128,8 @@ pub enum InternalProblem {
     PublicNames(crate::public_names::PublicNamesProblem),
     /// The network's own resolver. It is not asked, or does not respond.
     HomeNetwork(super::home_network::HomeNetworkProblem),
+    /// Blocking. It is paused, or a list is out of date.
+    Block(super::block::BlockProblem),
     /// Notices that the user may miss.
     Notices(super::notices::NoticeProblem),
     /// A page has a successor, and one of its members has to decide or act (G16).

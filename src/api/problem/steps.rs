@@ -404,6 +404,7 @@ fn help_for_internal(problem: &InternalProblem) -> ProblemHelp {
         }
         NotCarriedOver(_) | OutdatedLink(_) | AwaitingNews { .. } => WAITING,
         RootNamesHidden { .. } | LastGoodSettings { .. } | HomeNetwork(_) => change_settings(),
+        Block(_) => change_settings(),
         // An agent is a program that its owner has set up with commands.
         AgentsPaused { .. }
         | AgentsClosed { .. }

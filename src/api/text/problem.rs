@@ -224,6 +224,7 @@ fn describe_internal_problem(
         Uncertifiable(host) => host.advice(),
         PublicNames(problem) => problem.advice(),
         HomeNetwork(problem) => problem.advice(),
+        Block(problem) => problem.advice(),
         Notices(problem) => problem.advice(),
         Renewal(problem) => problem.advice(),
         Stop(stop) => stop.advice(people),

@@ -32,14 +32,16 @@ pub fn describe_port_in_use(address: SocketAddr, holder: &str) -> String {
     )
 }
 
+/// `owner` is what has the password.
+///
 /// `command` makes the file private. The machine's file has no such command, because the daemon reads it as another user.
-pub fn describe_exposed_password(file: &Path, command: Option<&str>) -> String {
+pub fn describe_exposed_password(owner: &str, file: &Path, command: Option<&str>) -> String {
     let remedy = match command {
         Some(command) => format!("Run {command}"),
         None => "Give the file to the daemon's group, and let only that group read it".to_owned(),
     };
     format!(
-        "the proxy's password was not saved, because every user could read it in {}\n{remedy}. Then repeat this command",
+        "the {owner}'s password was not saved, because every user could read it in {}\n{remedy}. Then repeat this command",
         file.display()
     )
 }

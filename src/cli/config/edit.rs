@@ -1,7 +1,5 @@
 //! `djdns config get`, `set` and `unset`.
 
-use std::time::Duration;
-
 use djdns_api::{problem::ProblemKind, text::shell_word::shell_quote};
 use djdns_client::{
     ClientError, Result,
@@ -9,7 +7,6 @@ use djdns_client::{
 };
 use djdns_config::edit::SettingName;
 use djdns_diagnostics::settings::SettingProblem;
-use djdns_os::clock;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -20,9 +17,6 @@ pub(crate) struct ConfigEditJson {
     file: String,
     changed: bool,
 }
-
-/// The time for the daemon to read its file again (measured: a few milliseconds).
-const RELOAD_WAIT: Duration = Duration::from_millis(300);
 
 fn parse_setting_name(text: &str) -> Result<SettingName> {
     SettingName::parse(text).map_err(|why| {
@@ -145,8 +139,7 @@ fn reload_daemon(context: &mut CommandContext) -> Result<()> {
         return Ok(());
     }
 
-    context.reload_config()?;
-    clock::pause(RELOAD_WAIT);
+    context.apply_settings()?;
     let problems = context.node_status()?.problems;
     match problems.iter().find(|problem| {
         matches!(problem.kind, ProblemKind::Setting(SettingProblem::RestartNeeded { .. }))

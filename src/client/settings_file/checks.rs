@@ -103,10 +103,18 @@ impl SettingsDraft<'_> {
         }
     }
 
-    pub(super) fn sets_password(&self) -> bool {
-        self.changes.iter().any(|(name, value)| {
+    /// What the change gives a password, if anything.
+    pub(super) fn find_new_password(&self, config: &Config) -> Option<&'static str> {
+        let is_of_proxy = self.changes.iter().any(|(name, value)| {
             name.matches_row("peers.proxy") && value.is_some_and(|url| url.contains('@'))
-        })
+        });
+        if is_of_proxy {
+            return Some("proxy");
+        }
+
+        let old = Config::parse(self.before).map_or_default(|old| old.block.lists);
+        let mut lists = config.block.lists.iter();
+        lists.any(|list| list.has_login() && !old.contains(list)).then_some("list")
     }
 
     fn changes_setting(&self, setting: &str) -> bool {

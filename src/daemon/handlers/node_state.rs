@@ -20,6 +20,11 @@ pub(super) fn register(handlers: &mut Handlers) {
         cx.node.check_files();
         Ok(cx.api.node_status())
     });
+    handlers.add(|cx, calls::ReloadConfig| {
+        cx.session.require_operator()?;
+        let refusal = cx.api.require_daemon()?.reload_config();
+        refusal.map_or(Ok(()), |problem| Err(Failure::refused(problem)))
+    });
     handlers.add(|cx, calls::ConfirmClock| cx.node.confirm_clock());
     handlers.add(|cx, calls::ReadStats| {
         Ok(Box::new(stats::collect_stats(cx.node, cx.api.require_daemon()?)))

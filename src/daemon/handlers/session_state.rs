@@ -5,7 +5,8 @@ use std::{
     collections::HashMap,
 };
 
-use djdns_api::control::server::Takeover;
+use djdns_api::{control::server::Takeover, failure::Failure};
+use djdns_os::control_socket;
 
 /// The state of a transfer that takes several calls. Its type belongs to the handlers of those calls.
 pub trait Transfer: Any + Send {
@@ -30,6 +31,17 @@ impl SessionState {
         let entry = self.transfers.entry(TypeId::of::<T>());
         let transfer: &mut dyn Any = entry.or_insert_with(|| Box::new(T::default())).as_mut();
         transfer.downcast_mut().expect("a transfer is stored under its own type")
+    }
+
+    /// Refuses the other members of the daemon's group.
+    pub(super) fn require_operator(&self) -> Result<(), Failure> {
+        if control_socket::is_operator(self.user) {
+            return Ok(());
+        }
+        Err(Failure::refused(
+            "this account may not change the daemon's settings\n\
+             Run the command as the daemon's user, or with administrator rights",
+        ))
     }
 
     pub(super) fn is_transferring(&self) -> bool {

@@ -1,44 +1,25 @@
 //! Opens a WebSocket to a web address, directly or through an HTTP or SOCKS5 proxy (N17).
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    pin::pin,
-    sync::Arc,
-    time::Duration,
-};
+use std::net::{IpAddr, SocketAddr};
 
 use anyhow::{Context as _, bail};
 use djdns_beacon::{scope::is_global, web_address::WebAddress};
-use djdns_http::proxy_url::{PROXY_FORMS_HINT, ProxyUrl, proxy_from_environment};
-use djdns_os::{crypto_provider::crypto_provider, root_certificates};
-use futures_util::future::select_ok;
+use djdns_http::{
+    connect::{choose_proxy, connect_to_any, open_proxy_tunnel, prefer_proxy, start_tls},
+    proxy_url::ProxyUrl,
+};
+use djdns_os::crypto_provider::crypto_provider;
 use http::{Request, StatusCode, Uri, header};
 use hyper::client::conn::http1;
-use hyper_util::{
-    client::{
-        legacy::connect::{
-            HttpConnector,
-            proxy::{SocksV5, Tunnel},
-        },
-        proxy::matcher::Intercept,
-    },
-    rt::TokioIo,
-};
-use rustls::{ClientConfig, RootCertStore, pki_types::ServerName};
+use hyper_util::{client::proxy::matcher::Intercept, rt::TokioIo};
 use tokio::{
     net::{TcpStream, lookup_host},
-    task::spawn_blocking,
-    time::{sleep, timeout},
+    time::timeout,
 };
-use tokio_rustls::TlsConnector;
 use tokio_websockets::ClientBuilder;
-use tower_service::Service as _;
 
 use super::{StreamIo, WebSocket, compute_websocket_accept, websocket_limits};
 use crate::limits::*;
-
-/// The head start of a proxy (choice). A laptop keeps its setting where the proxy does not exist.
-const PROXY_HEAD_START: Duration = Duration::from_secs(3);
 
 /// One attempt to open a stream.
 pub struct WebSocketDialer {
@@ -54,25 +35,11 @@ pub struct WebSocketDialer {
 impl WebSocketDialer {
     /// Returns the stream, and the address of the web server or proxy.
     pub(super) async fn open(&self) -> Result<(WebSocket, IpAddr), String> {
-        let proxy = match &self.proxy {
-            _ if self.is_of_stranger && self.verified_ip.is_none() => None,
-            Some(proxy) => proxy.intercept(self.address.uri()),
-            None => proxy_from_environment(|name| std::env::var(name).ok(), self.address.uri()),
-        };
+        let may_use_proxy = !self.is_of_stranger || self.verified_ip.is_some();
+        let proxy = choose_proxy(self.proxy.as_ref(), self.address.uri()).filter(|_| may_use_proxy);
         let Some(proxy) = proxy else { return self.open_via(None).await };
 
-        let mut proxied = pin!(self.open_via(Some(proxy)));
-        let mut direct = pin!(async {
-            sleep(PROXY_HEAD_START).await;
-            self.open_via(None).await
-        });
-        tokio::select! {
-            result = &mut proxied => match result {
-                Err(of_proxy) => direct.await.map_err(|_| of_proxy),
-                opened => opened,
-            },
-            result = &mut direct => if result.is_ok() { result } else { proxied.await },
-        }
+        prefer_proxy(Box::pin(self.open_via(Some(proxy))), Box::pin(self.open_via(None))).await
     }
 
     async fn open_via(&self, proxy: Option<Intercept>) -> Result<(WebSocket, IpAddr), String> {
@@ -102,38 +69,21 @@ impl WebSocketDialer {
         }
     }
 
-    /// Tries the addresses of the host in parallel, each a little later than the last (RFC 8305).
     async fn connect_tcp(&self) -> anyhow::Result<TcpStream> {
         let found = lookup_host((self.address.host(), self.address.port())).await;
         let mut addresses: Vec<SocketAddr> = found.context("its name does not resolve")?.collect();
         addresses.retain(|address| !self.is_of_stranger || is_global(address.ip().to_canonical()));
-        addresses.truncate(NETWORK_ADDRESSES_TRIED_MAX);
         if addresses.is_empty() {
             bail!("it has no public address");
         }
-
-        let mut attempts = Vec::new();
-        for (turn, address) in (0u32..).zip(addresses) {
-            attempts.push(Box::pin(async move {
-                sleep(NETWORK_NEXT_ADDRESS * turn).await;
-                TcpStream::connect(address).await
-            }));
-        }
-        Ok(select_ok(attempts).await?.0)
+        connect_to_any(addresses).await
     }
 
     async fn upgrade_to_websocket(&self, tcp: TcpStream) -> anyhow::Result<(WebSocket, IpAddr)> {
         tcp.set_nodelay(true)?;
         let ip = tcp.peer_addr()?.ip();
 
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(spawn_blocking(root_certificates::load).await?.0);
-        let config = ClientConfig::builder_with_provider(Arc::new(crypto_provider()))
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let name = ServerName::try_from(self.address.host().to_owned())?;
-        let tls = TlsConnector::from(Arc::new(config)).connect(name, tcp).await?;
+        let tls = start_tls(self.address.host(), tcp).await?;
 
         let websocket = request_websocket(&self.address, Box::new(tls)).await;
         Ok((websocket.context("its web server passes no WebSocket")?, ip))
@@ -177,33 +127,6 @@ async fn request_websocket(
 
     let io: Box<dyn StreamIo> = Box::new(TokioIo::new(upgraded));
     Ok(ClientBuilder::new().limits(websocket_limits()).take_over(io))
-}
-
-/// The proxy gets the name unresolved, because this network may have no resolver.
-async fn open_proxy_tunnel(proxy: &Intercept, to: Uri) -> anyhow::Result<TcpStream> {
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-
-    let stream = match proxy.uri().scheme_str() {
-        Some("http") => {
-            let mut tunnel = Tunnel::new(proxy.uri().clone(), tcp);
-            if let Some(credentials) = proxy.basic_auth() {
-                tunnel = tunnel.with_auth(credentials.clone());
-            }
-            tunnel.call(to).await?
-        }
-        Some("socks5" | "socks5h") => {
-            let host = proxy.uri().host().unwrap_or_default();
-            let address = format!("socks5://{host}:{}", proxy.uri().port_u16().unwrap_or(1080));
-            let mut socks = SocksV5::new(address.parse()?, tcp);
-            if let Some((user, password)) = proxy.raw_auth() {
-                socks = socks.with_auth(user.to_owned(), password.to_owned());
-            }
-            socks.call(to).await?
-        }
-        _ => bail!(PROXY_FORMS_HINT),
-    };
-    Ok(stream.into_inner())
 }
 
 #[cfg(test)]

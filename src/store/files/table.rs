@@ -58,12 +58,14 @@ files! {
     PORTS = "ports" Cache Framed(*b"djdnsps1"), Never, "the ports in place of defaults that another program had";
     PORT_53 = "port-53-taken" Cache Framed(*b"djdnspt1"), Never, "the addresses whose port 53 another server had";
     BEACON = "beacon" Cache Framed(*b"djdnsbe1"), Never, "when the last beacon expires";
+    BLOCK_PAUSE = "block-pause" Cache Framed(*b"djdnsbp1"), Never, "the pause of blocking";
     INVENTORY = "inventory" Cache Own, Never, "which of the files above exist, and which were lost";
     FORMAT = "format" Cache Own, Always, "the format number of the data directory";
     "dns-cert.pem" Cache Own, WithKeys, "the certificate for encrypted DNS";
     "dns-cert.previous.pem" Cache Own, Never, "the certificate that a wrong date displaced";
     "last-good.toml" Cache Own, Never, "the last configuration with which the service ran";
     "restored" Cache Own, Never, "a mark of a restore";
+    BLOCK_LISTS = "blocklists/*" Cache Own, Never, "the compiled blocklists";
     "index/**" Cache Own, Never, "the position of each record in the logs";
     "light/*" Cache Own, Never, "light copies: the seal, the seats of a large page, whether it is over its size limit, and the buckets, which show roughly which names were queried";
     "pages/*/image" Cache Own, Never, "a prebuilt copy of a large page";

@@ -27,6 +27,8 @@ use crate::{
 declare_calls! {
     /// The health of the node.
     ReadStatus -> NodeStatus;
+    /// Reloads the configuration, and replies when it is applied. Only the daemon's user and root may ask for that.
+    ReloadConfig -> ();
     /// Confirms this machine's clock (S6).
     ConfirmClock -> ();
     /// Stores the demonstration's missing pages before the user starts it again. Replies with its root.

@@ -104,6 +104,7 @@ pub fn headline(problem: &Problem) -> Headline<'_> {
             (14, "djdns is paused as this machine's nameserver", SEE_BELOW)
         }
         Other(OtherProblem(InternalProblem::Stop(stop))) => (14, stop.headline(), SEE_BELOW),
+        Other(OtherProblem(InternalProblem::Block(problem))) => (15, problem.headline(), SEE_BELOW),
         PageAlmostTooLarge { .. }
         | PageHidden { .. }
         | BeaconExpiring { .. }
