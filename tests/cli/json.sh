@@ -22,6 +22,13 @@ for command in status 'page list' 'page list --tree' 'names ff.ct' 'config check
     run $command
 done
 
+run set nas.lan 192.0.2.1 --local
+run add nas.lan TXT hello --local
+echo '192.0.2.2 tv.lan' >hosts
+run names import hosts --local
+run names --local
+run delete lan --below --local
+
 run key new zoe
 run key list
 run key show zoe
@@ -66,7 +73,9 @@ run site get www.mylab copy
 run site unpublish www.mylab --as zoe
 wait_a_while
 run name claim --page homelab
+run name follow homelab --interface wg0
 run name list
+run name follow homelab --stop
 run name secret nas.homelab
 run name secrets
 run name revoke "$(field id)"

@@ -133,8 +133,9 @@ fn variables_override_the_file_and_outlast_a_reload() {
 
     let shown = command(&home, &["config", "show"]).envs(variables).output().expect("it starts");
     let shown = text(&shown.stdout);
-    assert!(shown.contains("peers.relay = false\n    from $DJDNS_PEERS_RELAY\n"), "{shown}");
-    assert!(shown.contains("= 192.0.2.2\n    from $DJDNS_OVERRIDES\n"), "{shown}");
+    assert!(shown.contains("from $DJDNS_PEERS_RELAY\n  peers.relay = false\n"), "{shown}");
+    let overrides = "from $DJDNS_OVERRIDES\n  overrides.\"a.example.\" = 192.0.2.2\n";
+    assert!(shown.contains(overrides), "{shown}");
 
     let mut check = command(&home, &["config", "check"]);
     let refused = check.env("DJDNS_WEB", "0.0.0.0:8055").output().expect("it starts");

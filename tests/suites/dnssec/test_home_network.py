@@ -130,7 +130,7 @@ class HomeNames(lab.Test):
         configure(plain, "network-resolver = false\n")
         self.assertEqual(laptop.ask("tv.lan").rcode, "NXDOMAIN")
         self.assertEqual(router.resolver.names(), set())
-        self.assertRegex(laptop.run("config", "show"), r"network-resolver\W+false")
+        self.assertRegex(laptop.run("config", "show", "--details"), r"network-resolver\W+false")
 
     def test_a_chosen_pi_hole_comes_before_the_router(self):
         shell(router, "ip address add 192.168.1.3/24 dev wlan0")

@@ -151,7 +151,7 @@ class Order(lab.Test):
         write(PIHOLE, f"{SPARE}#5335", more=rules)
         home.run("config", "reload")
         lab.wait_for(lambda: "upstream-order" in home.log.read_text(), "the reload")
-        self.assertRegex(says("config", "show"), r"upstream-order \S* ?listed")
+        self.assertRegex(says("config", "show", "--details"), r"upstream-order \S* ?listed")
 
     def test_the_slower_first_upstream_gets_all_queries(self):
         spare.asked.clear()
