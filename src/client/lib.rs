@@ -70,6 +70,7 @@ mod remarks;
 mod reopen;
 pub mod repair;
 pub mod replaced_file;
+pub mod resolver_settings;
 
 mod restart;
 mod restore;

@@ -40,6 +40,9 @@ use crate::{
     settings_file::SettingsFile,
 };
 
+/// The time to live of a local record, in seconds, unless the user chooses another.
+pub const TTL_DEFAULT: u32 = OWN_NAME_TTL;
+
 /// The options of a change of local names.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -100,6 +103,40 @@ pub fn edit(
             _ => Ok(NewValues::from([(name.clone(), new)])),
         }
     })
+}
+
+/// The records that the settings have for a name, and whether it has the word `only`.
+pub fn read(client: &Client, name: &Name) -> Result<(Vec<RecordSet>, bool)> {
+    let config = client.config()?;
+    let values = config.override_values(name);
+    Ok((gather_sets(&mut values.iter())?, values.contains(&LocalValue::Only)))
+}
+
+/// Gives a name exactly these records. `former` is deleted in the same step, so that a name can be renamed.
+pub fn replace(
+    client: &mut Client,
+    former: Option<&Name>,
+    name: &Name,
+    sets: &[RecordSet],
+    is_only: bool,
+) -> Result<LocalChanges> {
+    if !patterns::is_plain_override(name) {
+        return Err(ClientError::invalid(text::describe_unusable_name(name)));
+    }
+
+    let mut values = Vec::new();
+    for set in sets {
+        for data in &set.rdata {
+            values.push(LocalValue::from_record(set.rtype, set.ttl, data.0.to_vec()));
+        }
+    }
+    values.extend(is_only.then_some(LocalValue::Only));
+    local_value::check_values(name, &values).map_err(ClientError::invalid)?;
+
+    let mut new = NewValues::new();
+    new.extend(former.map(|former| (former.clone(), Vec::new())));
+    new.insert(name.clone(), values);
+    change_names(client, &LocalOptions::default(), &|_, _| Ok(new.clone()))
 }
 
 /// Deletes a name, and all local names below it.
@@ -204,13 +241,9 @@ impl TypedValues {
             |rtype| matches!(rtype, RecordType::A | RecordType::AAAA | RecordType::CNAME);
         let ends_block = action == EditAction::Set
             && self.records.iter().any(|(rtype, _)| is_destination(*rtype));
-        let kept = old.iter().filter(|value| !(ends_block && value.is_block()));
+        let mut kept = old.iter().filter(|value| !(ends_block && value.is_block()));
 
-        let mut sets: Vec<RecordSet> = Vec::new();
-        for (rtype, ttl, data) in kept.filter_map(LocalValue::to_record) {
-            let smallest = find_ttl(&sets, rtype).map_or(ttl, |other| other.min(ttl));
-            entry::add_record(&mut sets, rtype, Some(smallest), Rdata(data.into()))?;
-        }
+        let mut sets = gather_sets(&mut kept)?;
         let old_types: Vec<RecordType> = sets.iter().map(|set| set.rtype).collect();
         everyday::apply_edit_action(&mut sets, action, &self.records, ttl)?;
 
@@ -252,6 +285,16 @@ impl TypedValues {
         }
         values
     }
+}
+
+/// The records among some values, by type. Records of one type get the smallest of their TTLs.
+fn gather_sets(values: &mut dyn Iterator<Item = &LocalValue>) -> Result<Vec<RecordSet>> {
+    let mut sets: Vec<RecordSet> = Vec::new();
+    for (rtype, ttl, data) in values.filter_map(LocalValue::to_record) {
+        let smallest = find_ttl(&sets, rtype).map_or(ttl, |other| other.min(ttl));
+        entry::add_record(&mut sets, rtype, Some(smallest), Rdata(data.into()))?;
+    }
+    Ok(sets)
 }
 
 fn find_ttl(sets: &[RecordSet], rtype: RecordType) -> Option<u32> {

@@ -18,6 +18,7 @@ fn join_styles(features: FeatureList) -> String {
         include_str!("assets/votes.css"),
         include_str!("assets/names.css"),
         include_str!("assets/lending.css"),
+        include_str!("assets/dns.css"),
     ];
     let of_features = hooks::features(features).map(hooks::ConsoleFeature::style);
     [include_str!("assets/console.css")].into_iter().chain(of_features).chain(views).collect()

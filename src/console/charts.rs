@@ -5,10 +5,7 @@
 pub(super) mod carriers;
 mod plot;
 
-use djdns_api::report::{
-    day::HourReport,
-    running::{Stats, UpstreamReport},
-};
+use djdns_api::report::{day::HourReport, running::Stats};
 use djdns_base::{time::Timestamp, util::plural::size};
 use djdns_client::{Client, Result};
 use maud::{Html, html};
@@ -16,7 +13,7 @@ use plot::{Chart, ChartUnit, Series};
 
 use super::{
     Console, ConsoleView,
-    markup::{StatusTone, format_count, format_number, render_untrusted_text},
+    markup::{StatusTone, format_count, format_number},
     ui::{self, Icon, equivalent_command},
 };
 
@@ -38,13 +35,13 @@ const CACHE_HIT_SOURCES: &[&str] = &["cache", "stale"];
 const CACHE_MISS_SOURCES: &[&str] = &["forwarded", "failed"];
 
 /// The last 24 hours.
-struct LastDayStats {
+pub(crate) struct LastDayStats {
     starts: Vec<u64>,
     reports: Vec<HourReport>,
 }
 
 impl LastDayStats {
-    fn load(client: &mut Client, now: Timestamp) -> Result<LastDayStats> {
+    pub(crate) fn load(client: &mut Client, now: Timestamp) -> Result<LastDayStats> {
         let reports = client.hourly_stats()?;
         let newest = reports.last().map_or(now.0 / HOUR * HOUR, |hour| hour.start);
         let starts = (0..HOURS_SHOWN).rev().map(|ago| newest.saturating_sub(ago * HOUR)).collect();
@@ -75,7 +72,7 @@ impl LastDayStats {
         Chart { caption, unit, hours: &self.starts, series }
     }
 
-    fn queries_chart(&self) -> Chart<'_> {
+    pub(crate) fn queries_chart(&self) -> Chart<'_> {
         // The other sources appear once they have answered.
         let is_shown = |(n, (.., words)): &(usize, (&str, u8, &[&str]))| {
             *n < 3 || self.sum(&|hour| hour.count_responses(words)) > 0
@@ -117,6 +114,27 @@ impl LastDayStats {
         self.build_chart("Data per hour", ChartUnit::Bytes, vec![received, sent])
     }
 
+    pub(crate) fn count_queries(&self) -> u64 {
+        self.sum(&HourReport::count_queries)
+    }
+
+    pub(crate) fn count_blocked(&self) -> u64 {
+        self.sum(&|hour| hour.count_outcomes(&[djdns_api::queries::QueryOutcome::Blocked]))
+    }
+
+    /// The number of all queries, and of those of each source. Failures are shown once there are any.
+    pub(crate) fn render_counts_by_source(&self) -> Html {
+        html! {
+            div .stats .source-counts {
+                (ui::stat_figure("Queries", &format_number(self.count_queries())))
+                @for (label, _, sources) in SOURCES {
+                    @let count = self.sum(&|hour| hour.count_responses(sources));
+                    @if count > 0 || !sources.contains(&"failed") { (ui::stat_figure(label, &format_number(count))) }
+                }
+            }
+        }
+    }
+
     fn render_key_figures(&self) -> Html {
         let microseconds =
             self.sum(&|hour| hour.latencies.iter().map(|latency| latency.microseconds).sum());
@@ -131,7 +149,7 @@ impl LastDayStats {
         };
         html! {
             div .stats {
-                (ui::stat_figure("Queries", &format_number(self.sum(&HourReport::count_queries))))
+                (ui::stat_figure("Queries", &format_number(self.count_queries())))
                 (ui::stat_figure("Average response", &shown(ChartUnit::Microseconds, ratio(microseconds, responses))))
                 (ui::stat_figure("Cache hits", &shown(ChartUnit::Percent, hits)))
                 (ui::stat_figure("Traffic with peers", &ChartUnit::Bytes.format(traffic as f64)))
@@ -148,29 +166,17 @@ fn hit_rate(hits: u64, misses: u64) -> Option<f64> {
     ratio(100 * hits, hits + misses)
 }
 
+/// A short time, such as "12 ms".
+pub(crate) fn format_seconds(seconds: f64) -> String {
+    ChartUnit::Microseconds.format(seconds * 1e6)
+}
+
 /// The tabs of the views about the network.
 pub(crate) fn render_network_tabs(is_charts: bool) -> Html {
     ui::tabs(
         "Network",
         &[("peers".to_owned(), "Machines", !is_charts), ("charts".to_owned(), "Charts", is_charts)],
     )
-}
-
-/// A card with the queries of the last day. Empty without a daemon.
-pub(crate) fn render_queries_card(console: &mut Console<'_>) -> Html {
-    let now = console.now;
-    let day = console.load_or_default(|client| match client.daemon_runs()? {
-        true => LastDayStats::load(client, now).map(Some),
-        false => Ok(None),
-    });
-    let Some(day) = day else { return html! {} };
-
-    let queries = day.sum(&HourReport::count_queries);
-    let body = html! {
-        p { span .figure { (format_number(queries)) } span .dim { " in the last 24 hours" } }
-        @if queries > 0 { div .compact { (day.queries_chart().render_figure()) } }
-    };
-    ui::card("Queries", html! { a href="charts" { "All charts" } }, body)
 }
 
 pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
@@ -215,45 +221,16 @@ fn render_charts(day: &LastDayStats, stats: &Stats, now: Timestamp) -> Html {
     });
     html! {
         (day.render_key_figures())
-        @if day.sum(&HourReport::count_queries) == 0 {
+        @if day.count_queries() == 0 {
             (ui::notice(StatusTone::Dim, "No queries yet", html! {
                 p { "Queries arrive once this machine or other devices use djdns as their resolver. " a href="./" { "Home" } " shows how." }
             }))
         }
-        (card("Queries by source", since, day.queries_chart()))
+        (card("Traffic with peers", peers, day.traffic_chart()))
         div .charts {
-            (card("Response time", String::new(), day.latency_chart()))
+            (card("Response time", since, day.latency_chart()))
             (card("Cache", cached, day.cache_chart()))
-            (card("Traffic with peers", peers, day.traffic_chart()))
-            (render_upstream_status(&stats.upstreams))
         }
         (equivalent_command(&["stats"]))
     }
-}
-
-fn render_upstream_status(upstreams: &[UpstreamReport]) -> Html {
-    let state = |upstream: &UpstreamReport| match (upstream.failures, upstream.round_trip_seconds) {
-        (0, Some(seconds)) => {
-            ui::status_dot(StatusTone::Good, &ChartUnit::Microseconds.format(seconds * 1e6))
-        }
-        (0, None) => ui::status_dot(StatusTone::Dim, "Not queried yet"),
-        (failures, _) => ui::status_dot(
-            StatusTone::Bad,
-            &format!("{} in a row", format_count(failures as usize, "failure")),
-        ),
-    };
-    let body = html! {
-        @if upstreams.is_empty() {
-            (ui::notice(StatusTone::Dim, "No upstream resolver is known", html! { p { "Names outside the pages do not resolve." } }))
-        } @else {
-            p .dim { "djdns forwards queries for internet names to these servers." }
-            ul .rows {
-                @for one in upstreams {
-                    @let error = html! { @if let Some(error) = one.last_error.as_ref().filter(|_| one.failures > 0) { (render_untrusted_text(error)) } };
-                    (ui::row(ui::icon_tile(Icon::Globe, StatusTone::Dim), render_untrusted_text(&one.upstream), error, state(one)))
-                }
-            }
-        }
-    };
-    ui::card("Upstream resolvers", html! {}, body)
 }

@@ -11,7 +11,7 @@ use super::{
     ui::{Icon, command_toggle, icon, notice},
 };
 
-/// The navigation. Six entries fit in one row on a phone.
+/// The navigation. Seven entries fit in one row on a phone.
 fn navigation_entries(
     features: FeatureList,
 ) -> Vec<(ConsoleRoute, &'static str, &'static str, Icon)> {
@@ -25,6 +25,7 @@ fn navigation_entries(
             sections.push((ConsoleRoute::Feature(view.path), view.path, title, symbol));
         }
     }
+    sections.push((ConsoleRoute::Dns, "dns", "DNS", Icon::Globe));
     sections.push((ConsoleRoute::Peers, "peers", "Network", Icon::Network));
     sections.push((ConsoleRoute::Why, "why", "Why?", Icon::Search));
     sections

@@ -1,4 +1,6 @@
 //! The home view: the sections of features, the votes that wait for the user, the clubs, and this machine.
+//!
+//! On a machine without a club, it begins with the resolver.
 
 use djdns_api::{
     problem::{Problem, ProblemKind, Severity},
@@ -9,7 +11,7 @@ use djdns_client::{Result, pages::lookup};
 use maud::{Html, html};
 
 use super::{
-    Console, ConsoleView, OwnKey, charts, founding, history, inbox, joining,
+    Console, ConsoleView, OwnKey, dns, founding, history, inbox, joining,
     machines::MachineOverview,
     markup::{
         StatusTone, build_url, format_count, is_blank, render_untrusted_text, strip_root_dot,
@@ -65,13 +67,19 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         && !report.problems.iter().any(is_missing);
     let has_seat = shown.iter().any(|(_, seats)| !seats.is_empty());
     let renewals = super::successors::render_undecided_cards(console);
+    let is_running = report.daemon.is_some();
+    let begins_with_dns = console.joins.is_empty()
+        && console.returns.is_empty()
+        && own.len() == shown.len()
+        && shown.iter().all(|(page, seats)| is_kept_alone(console, page, seats));
+    let dns_card = dns::overview::render_home_card(console, is_running, begins_with_dns);
     let main = html! {
-        @if is_new { (welcome::render_start_choices()) } @else {
-            (ui::page_header("Home", html! {}, html! {}))
-            @if report.daemon.is_none() { (welcome::render_daemon_stopped_warning(console)) }
-        }
+        (ui::page_header(if is_new { "Welcome to djdns" } else { "Home" }, html! {}, html! {}))
+        @if !is_new && !is_running { (welcome::render_daemon_stopped_warning(console)) }
         (this_machine::render_urgent_problems(console, &report, Severity::Error))
         (portal)
+        @if begins_with_dns { (dns_card) }
+        @if is_new { (welcome::render_start_choices()) }
         (joining::render_pending_joins_card(console)?)
         (returning::render_unfinished_returns_card(console))
         (renewals)
@@ -91,12 +99,20 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
         }
         div .home-last {
             (this_machine::render_machine_card(console, &report, example.as_deref()))
-            @if !is_new { (charts::render_queries_card(console)) }
+            @if !begins_with_dns { (dns_card) }
             (recovery::render_key_link_card(console))
             @if has_demonstration && !is_new { (console.render_dismissible("demonstration", welcome::demonstration_card())) }
         }
     };
     Ok(ConsoleView::new("Home", main))
+}
+
+/// Whether the user is the only member of a page, and waits for no friends.
+fn is_kept_alone(console: &mut Console<'_>, page: &PageSummary, seats: &[OwnKey]) -> bool {
+    page.participants == 1
+        && !seats.is_empty()
+        && founding::load_page_if_small(console, page)
+            .is_none_or(|info| info.find_founder().is_none())
 }
 
 /// The proposals that wait for the user's vote.

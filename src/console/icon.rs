@@ -18,6 +18,7 @@ pub enum Icon {
     Success,
     Warning,
     Error,
+    Block,
     Clock,
     People,
     Invite,
@@ -73,6 +74,7 @@ impl Icon {
             Icon::Success => circled!("M8 12.3l2.8 2.8L16 9.3"),
             Icon::Warning => "M12 3.5 21.5 20h-19zM12 10v4.3M12 17v.1",
             Icon::Error => circled!("M12 7.5V13M12 16.3v.1"),
+            Icon::Block => circled!("M5.7 5.7l12.6 12.6"),
             Icon::Clock => circled!("M12 7v5.3l3.3 2"),
             Icon::People => {
                 "M5.5 8.5a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0M2.5 20c1-6.5 12-6.5 13 0M16 5.2c3.5 1 3.5 5.6 0 6.6M18.3 15.5q2.7 1.3 3.2 4.5"

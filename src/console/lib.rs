@@ -18,6 +18,7 @@ mod applicants;
 pub mod assets;
 mod autostart;
 mod charts;
+mod dns;
 pub mod form;
 mod founding;
 mod frame;
@@ -229,6 +230,7 @@ pub enum ConsoleRoute {
     Demonstration,
     Pages,
     Page,
+    Dns,
     Why,
     Peers,
     Charts,
@@ -278,6 +280,7 @@ impl ConsoleRoute {
             "demonstration" => ConsoleRoute::Demonstration,
             "pages" => ConsoleRoute::Pages,
             "page" => ConsoleRoute::Page,
+            "dns" => ConsoleRoute::Dns,
             "why" => ConsoleRoute::Why,
             "peers" => ConsoleRoute::Peers,
             "charts" => ConsoleRoute::Charts,
@@ -365,6 +368,7 @@ impl<'s> Console<'s> {
             ConsoleRoute::Demonstration => welcome::demonstration_view(self),
             ConsoleRoute::Pages => pages::view(self, query),
             ConsoleRoute::Page => page::view(self, query),
+            ConsoleRoute::Dns => dns::view(self, query),
             ConsoleRoute::Why => why::view(self, query),
             ConsoleRoute::Peers => peers::view(self),
             ConsoleRoute::Charts => charts::view(self),

@@ -3,6 +3,9 @@
 //! The form has a row for each record that it shows, and rows for new records. The fields of a row share a prefix: `r0.` for the first
 //! shown record, and `n0.alias.` for the first new record if it is an alias. The hidden field `basis` has the state that the form showed.
 
+pub(crate) mod rows;
+pub(crate) mod ttls;
+
 use data_encoding::BASE64URL_NOPAD;
 use djdns_api::text::{record_kinds, record_kinds::RecordFormKind};
 use djdns_page::{

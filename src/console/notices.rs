@@ -6,6 +6,7 @@ use djdns_api::{
     problem::{
         DaemonProblem, InternalProblem, OtherProblem, PeerProblem, Problem, ProblemKind, Remedy,
         Severity,
+        block::BlockProblem,
         steps::{ProblemHelp, RemedyStep},
         stop::PageStall,
     },
@@ -97,7 +98,10 @@ pub(crate) fn tone_for_problem(problem: &Problem) -> StatusTone {
         _ if matches!(
             problem.as_internal(),
             Some(
-                InternalProblem::Stop(_) | InternalProblem::OldKey(_) | InternalProblem::Notices(_)
+                InternalProblem::Stop(_)
+                    | InternalProblem::Block(_)
+                    | InternalProblem::OldKey(_)
+                    | InternalProblem::Notices(_)
             )
         ) =>
         {
@@ -179,6 +183,11 @@ fn dismissal_key(kind: &ProblemKind) -> String {
         Peers(PeerProblem::SendsRefused { is_on_link, .. }) => {
             format!("sends refused {is_on_link}")
         }
+        Other(OtherProblem(InternalProblem::Block(BlockProblem::ListFailed {
+            list,
+            fault,
+            ..
+        }))) => format!("list failed {list} {:?}", fault.kind),
         LogLinesDropped { .. } => "log lines dropped".to_owned(),
         other => format!("{other:?}"),
     }

@@ -18,6 +18,7 @@ use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
+    dns::parts::DnsTab,
     markup::{build_url, render_untrusted_text},
     proposals::hidden_field,
 };
@@ -132,6 +133,8 @@ fn label_place(place: &RemedyPlace) -> &'static str {
         BackupFile => "Take it from a backup",
         Fork(_) => "Choose a history",
         Music => "Show the music",
+        Blocking => "Show what is blocked",
+        Upstreams => "Choose upstreams",
         Proposals(_) => "Show the proposals",
         People(_) => "Show the members",
         Lending(_) => "Change my loan",
@@ -159,6 +162,8 @@ fn place_url(place: &RemedyPlace) -> String {
         BackupFile => "import?from=backup".to_owned(),
         Fork(page) => build_url("fork", &[("id", &page.to_string())]),
         Music => "music".to_owned(),
+        Blocking => DnsTab::Blocking.url(&[]),
+        Upstreams => DnsTab::Upstreams.url(&[]),
         Proposals(page) => tab(page, "", "#proposals"),
         People(page) => tab(page, "people", ""),
         Lending(page) => tab(page, "people", "#lend"),

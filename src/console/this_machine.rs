@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use djdns_api::{
-    problem::{InternalProblem, Problem, ProblemKind, Severity},
+    problem::{InternalProblem, Problem, ProblemKind, Severity, block::BlockProblem},
     status::NodeStatus,
 };
 use djdns_base::{
@@ -47,6 +47,15 @@ fn list_problems<'r>(
     report.problems.iter().filter(move |problem| match &problem.kind {
         ProblemKind::NoDaemon => false,
         ProblemKind::PageMissing { page, is_out_of_space: false, .. } => !is_awaited(page),
+        // It names a list, and lists are private.
+        _ if console.keys.is_none()
+            && matches!(
+                problem.as_internal(),
+                Some(InternalProblem::Block(BlockProblem::ListFailed { .. }))
+            ) =>
+        {
+            false
+        }
         _ => problem.severity > Severity::Info,
     })
 }
@@ -109,7 +118,7 @@ pub(crate) fn render_machine_card(
     let body = html! {
         @match &console.machine {
             Some(machine) => (render_system_dns_setup(machine, example)),
-            None if report.daemon.is_none() => @if example.is_none() { p .dim { "djdns starts when you found or join a club." } },
+            None if report.daemon.is_none() => @if example.is_none() { p .dim { "djdns starts when you found or join a club. You can also start it under DNS." } },
             None => p .dim { "djdns answers DNS queries at " (join_displayed(&report.dns, " and ")) "." },
         }
         (super::autostart::render_notice_settings(console))

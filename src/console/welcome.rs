@@ -14,7 +14,7 @@ use super::{
 const DEMONSTRATION_PAGE: &str = "ff.ct.";
 const DEMONSTRATION_NAME: &str = "brickwindows.ff.ct";
 
-/// The top of the home view for a user without a page.
+/// The ways to a club, on the home view of a user without a page.
 pub(crate) fn render_start_choices() -> Html {
     let lead = html! {
         "Give your group its own names, such as www.ourclub, for its sites, services and music. "
@@ -24,13 +24,13 @@ pub(crate) fn render_start_choices() -> Html {
         html! {
             a .card .choice href=(href) {
                 (ui::icon_tile(symbol, StatusTone::Good))
-                div { h2 { (title) } p .dim { (text) } }
+                div { h3 { (title) } p .dim { (text) } }
                 (icon(Icon::Forward))
             }
         }
     };
     html! {
-        (ui::page_header("Welcome to djdns", lead, html! {}))
+        div { h2 { "Clubs" } p .lead { (lead) } }
         div .choices {
             (choice("found", Icon::People, "Found a club", "Choose a name, and get an invitation for your friends."))
             (choice("join", Icon::Invite, "Join a club", "Paste the invitation that a friend sent you."))
@@ -119,8 +119,13 @@ pub(crate) fn render_daemon_start_note(console: &mut Console<'_>) -> Html {
 
 /// The warning that no daemon runs, with the button that starts it.
 pub(crate) fn render_daemon_stopped_warning(console: &Console<'_>) -> Html {
+    render_start_offer(console, "Names do not resolve, and your friends cannot reach this machine.")
+}
+
+/// [`render_daemon_stopped_warning`] with another sentence about what does not work.
+pub(crate) fn render_start_offer(console: &Console<'_>, consequence: &str) -> Html {
     let body = html! {
-        p { "Names do not resolve, and your friends cannot reach this machine." }
+        p { (consequence) }
         @if console.keys.is_some() {
             form method="post" action="do" {
                 button .small name="act" value="start-daemon" { "Start djdns now and at each login" }

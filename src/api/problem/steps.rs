@@ -145,6 +145,9 @@ pub enum RemedyPlace {
     /// The choice between two histories of a page.
     Fork(Id),
     Music,
+    /// The lists and names that the resolver blocks.
+    Blocking,
+    Upstreams,
     Proposals(String),
     People(String),
     Lending(String),
@@ -323,16 +326,18 @@ fn help_for_kind(kind: &ProblemKind) -> ProblemHelp {
         | KeyRemoved { .. }
         | KeyNotHosted { .. } => WAITING,
 
-        AddressesOverridden { .. }
-        | NoUpstream { .. }
+        NoUpstream { .. }
         | UpstreamsDropped
         | UpstreamsDown { .. }
         | UpstreamDown { .. }
         | UpstreamLoop { .. }
-        | SignaturesStripped { .. }
-        | RootKeysRejected { .. }
-        | RuleDown { .. }
-        | QueryLogOn => change_settings(),
+        | SignaturesStripped { .. } => {
+            Administrator(vec![Open(RemedyPlace::Upstreams), RemedyStep::ReloadSettings])
+        }
+
+        AddressesOverridden { .. } | RootKeysRejected { .. } | RuleDown { .. } | QueryLogOn => {
+            change_settings()
+        }
 
         ReadOnly | NoGateway(_) => Administrator(vec![RemedyStep::RestartDaemon]),
         DiskFull
@@ -404,7 +409,7 @@ fn help_for_internal(problem: &InternalProblem) -> ProblemHelp {
         }
         NotCarriedOver(_) | OutdatedLink(_) | AwaitingNews { .. } => WAITING,
         RootNamesHidden { .. } | LastGoodSettings { .. } | HomeNetwork(_) => change_settings(),
-        Block(_) => change_settings(),
+        Block(_) => open(RemedyPlace::Blocking),
         // An agent is a program that its owner has set up with commands.
         AgentsPaused { .. }
         | AgentsClosed { .. }

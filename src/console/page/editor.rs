@@ -1,8 +1,5 @@
 //! The form that adds a name, or that changes a name with all its records. `console::name_form` describes its fields.
 
-mod rows;
-mod ttls;
-
 use djdns_api::text::{
     change::full_name, display_domain, record_kinds, record_kinds::RecordFormKind,
     spelling::to_unicode_name,
@@ -19,7 +16,6 @@ use djdns_client::{
 use djdns_page::{delta::find_record_set, name::Owner, record::RecordType};
 use maud::{Html, html};
 
-use self::rows::{FormRows, ROWS_SHOWN, RowRenderer};
 use super::DisplayedPage;
 use crate::{
     Console, ConsoleView, FormFields, OwnKey,
@@ -29,7 +25,11 @@ use crate::{
     },
     message::respell,
     name_form,
-    name_form::NameInput,
+    name_form::{
+        NameInput,
+        rows::{FormRows, RowPage, RowRenderer},
+        ttls,
+    },
     proposals::hidden_field,
     ui,
     ui::{Icon, equivalent_command, icon},
@@ -196,7 +196,14 @@ fn render_name_form(
     let input = form.input().and_then(NameInput::read);
     let shown = name.map_or(&[][..], |name| &name.state.basis.shown);
     let rows = FormRows::new(shown, input.as_ref());
-    let renderer = RowRenderer { page, form: &form, owner: name.map(|name| &name.owner) };
+    let row_page = RowPage {
+        title: page.title(),
+        site_form: page.can_propose().then(|| page.view_url("site")),
+        is_claimed: page.is_claimed,
+        club_above: page.club_above.as_ref(),
+    };
+    let renderer =
+        RowRenderer { page: Some(row_page), form: &form, owner: name.map(|name| &name.owner) };
 
     let owner = name.map_or_else(|| query.get("name").to_owned(), |name| name.owner.to_string());
     let kind = RecordFormKind::parse(query.get("kind")).unwrap_or(RecordFormKind::Address);
@@ -207,11 +214,7 @@ fn render_name_form(
             (form.render_form_name_field()) (hidden_field("page", page.id()))
             @if let Some(name) = name { (render_basis_fields(name)) }
             (name_field(page, &form, if owner == "@" { "" } else { &owner }))
-            @for row in rows.existing.iter().take(ROWS_SHOWN) { (renderer.render_existing_row(row)) }
-            @if rows.existing.len() > ROWS_SHOWN {
-                p .dim { "These are the first " (ROWS_SHOWN) " of " (rows.existing.len()) " records. The others stay as they are." }
-            }
-            (renderer.render_new_rows(&rows.new, kind))
+            (renderer.render_rows(&rows, kind))
             (ttls::render_ttl_fields(&form, shown, input.as_ref()))
             @if !page.is_claimed { (reason_field(&form, name.map_or("", |name| &name.state.reason))) }
             @if signers.is_empty() && !page.is_claimed { (render_new_key_fields(&form)) } @else { (form.render_signing_fields(signers)) }

@@ -1,8 +1,10 @@
 //! The actions of the console's buttons. Each part parses its own forms, and performs them with a client.
 
 mod autostart;
+mod dns;
 mod lending;
 mod links;
+mod local_names;
 mod machines;
 mod membership;
 mod names;
@@ -48,6 +50,7 @@ const FORM_PARSERS: &[fn(&mut FormSubmission<'_>) -> FormParseResult] = &[
     votes::parse,
     undo::parse,
     successors::parse,
+    dns::parse,
     dismissed::parse,
 ];
 

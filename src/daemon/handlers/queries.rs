@@ -23,6 +23,7 @@ use super::registry::{CallContext, Handlers};
 use crate::limits::LOG_WAIT;
 
 pub(super) fn register(handlers: &mut Handlers) {
+    handlers.add(|cx, calls::IsOperator| Ok(cx.session.may_read_queries));
     handlers.add(|cx, calls::ReadQueryLogState| {
         let is_on = cx.api.require_daemon()?.witness.is_logging();
         Ok(match (is_on, cx.session.may_read_queries) {

@@ -41,6 +41,8 @@ declare_calls! {
     ReadLastDay -> Vec<HourReport>;
     /// The daemon's log lines from number `from` on. With `wait`, it waits a while for the first line.
     ReadLog { from: u64, wait: bool } -> LogPart;
+    /// Whether this client is the daemon's account or root.
+    IsOperator -> bool;
     /// Whether the query log is on, and this client may read it.
     ReadQueryLogState -> QueryLogState;
     /// The newest queries that match.

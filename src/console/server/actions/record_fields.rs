@@ -111,7 +111,7 @@ pub(crate) fn parse_record(
             if !rtype.is_data() {
                 return Err(FormRefusal::for_field(
                     "type",
-                    format!("a page cannot have {rtype} records"),
+                    format!("a name cannot have {rtype} records"),
                 ));
             }
             let data = filled("data", "enter the record's data")?;

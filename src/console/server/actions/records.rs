@@ -113,13 +113,8 @@ fn revise_name(
     mut target: TargetName,
 ) -> Result<String, FormRefusal> {
     let mut input = NameInput::read(form.fields).ok_or_else(|| FormRefusal::new(DAMAGED_FORM))?;
-    if let Some(row) = input.new.first().filter(|row| !row.fields.get("protocol").is_empty()) {
-        let fields = FormSubmission::new(&row.fields, form.now);
-        target.owner = record_fields::prefix_service(&fields, &target.owner, &target.origin)
-            .map_err(|refusal| refusal.in_row(&row.prefix))?;
-        // The further rows are hidden then.
-        input.new.truncate(1);
-    }
+    target.owner =
+        wanted_records::apply_service_row(form, &mut input, target.owner, &target.origin)?;
     let typed = wanted_records::read_typed_records(client, form, &input, &target.origin)?;
 
     let mut plan = make_plan(client, form, &target)?;
@@ -208,6 +203,16 @@ pub fn confirm_addition(
     name: &str,
     present: &[RecordSet],
 ) -> Result<(), FormRefusal> {
+    confirm_change(client, name, "exists already, or waits for votes", present)
+}
+
+/// [`confirm_addition`] with the words for the state of the name.
+pub(super) fn confirm_change(
+    client: &Client,
+    name: &str,
+    state: &str,
+    present: &[RecordSet],
+) -> Result<(), FormRefusal> {
     if present.is_empty() {
         return Ok(());
     }
@@ -218,7 +223,7 @@ pub fn confirm_addition(
         records.map(|record| format!("{} {}", record.label, record.value)).collect();
 
     let facts = format!(
-        "the name {name} exists already, or waits for votes\nIt has: {}",
+        "the name {name} {state}\nIt has: {}",
         format_first_names(records.iter().map(String::as_str))
     );
     Ok(client.require_consent(&Risk::new(facts, format!("Change {name}?")), false)?)

@@ -129,6 +129,7 @@ fn parse_fields(form: &mut FormSubmission<'_>) -> FormParseResult {
         }
         "start-daemon" => {
             form.back = String::new();
+            form.stays_in_view = true;
             accept_with_action(|client, _| {
                 start_daemon(client).map(|()| "djdns is running.".to_owned())
             })

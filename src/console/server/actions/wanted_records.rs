@@ -21,7 +21,7 @@ pub(super) struct TypedRecord {
     /// Whether it is a new record, and no correction of an existing record.
     pub is_new: bool,
     /// The TTL that it has if it is the first record of its type.
-    ttl: Option<u32>,
+    pub ttl: Option<u32>,
     /// The row and the field at which errors about the record are shown.
     prefix: String,
     field: &'static str,
@@ -44,6 +44,25 @@ impl TypedRecord {
     pub(super) fn refusal(&self, message: impl std::fmt::Display) -> FormRefusal {
         FormRefusal::for_field(self.field, message).in_row(&self.prefix)
     }
+}
+
+/// The name that the records get. If a new name begins with a server, that is the name of its service.
+pub(super) fn apply_service_row(
+    form: &FormSubmission<'_>,
+    input: &mut NameInput,
+    owner: Owner,
+    page: &Name,
+) -> Result<Owner, FormRefusal> {
+    let Some(row) = input.new.first().filter(|row| !row.fields.get("protocol").is_empty()) else {
+        return Ok(owner);
+    };
+
+    let fields = FormSubmission::new(&row.fields, form.now);
+    let owner = record_fields::prefix_service(&fields, &owner, page)
+        .map_err(|refusal| refusal.in_row(&row.prefix))?;
+    // The further rows are hidden then.
+    input.new.truncate(1);
+    Ok(owner)
 }
 
 /// The records of the edited rows and of the new rows. The first row of a new name must not be blank.

@@ -14,7 +14,7 @@ use crate::{
 const TTL_CHOICES: [u32; 4] = [60, 300, TTL_DEFAULT, 86_400];
 
 /// The fields for the records `shown`. Of a refused form, only the times that the user has changed are kept.
-pub(super) fn render_ttl_fields(
+pub(crate) fn render_ttl_fields(
     form: &FormState,
     shown: &[RecordSet],
     input: Option<&NameInput>,

@@ -1,34 +1,38 @@
 //! The records in the form of a name: the rows of its existing records, and the rows for new records.
 
 use djdns_api::text::{display_domain, record_kinds, record_kinds::RecordFormKind};
-use djdns_page::{delta::find_record_set, entry::RecordSet, name::Owner, record::RecordType};
+use djdns_page::{
+    delta::find_record_set,
+    entry::RecordSet,
+    name::{Name, Owner},
+    record::RecordType,
+};
 use maud::{Html, html};
 
 use crate::{
     FormFields,
     form::FormState,
-    markup::{build_url, render_domain_name, render_untrusted_text},
+    markup::{render_domain_name, render_untrusted_text},
     name_form,
     name_form::{ExistingRow, NameInput, RecordRow},
-    page::DisplayedPage,
     ui,
     ui::{Icon, icon},
 };
 
 /// Existing records that have a row (choice: more are edited in a zone file). The other records stay as they are.
-pub(super) const ROWS_SHOWN: usize = 100;
+const ROWS_SHOWN: usize = 100;
 /// Rows for new records, of which all but the first are folded (choice: two addresses, two mail servers and a text).
 const NEW_ROWS: usize = 5;
 
 /// The rows of a form.
-pub(super) struct FormRows {
-    pub existing: Vec<ExistingRow>,
-    pub new: Vec<RecordRow>,
+pub(crate) struct FormRows {
+    existing: Vec<ExistingRow>,
+    new: Vec<RecordRow>,
 }
 
 impl FormRows {
     /// The rows for these records, with the input of a refused form. That form may have shown other records.
-    pub(super) fn new(shown: &[RecordSet], input: Option<&NameInput>) -> FormRows {
+    pub(crate) fn new(shown: &[RecordSet], input: Option<&NameInput>) -> FormRows {
         let mut existing = name_form::list_existing_rows(shown);
         let Some(input) = input else { return FormRows { existing, new: Vec::new() } };
 
@@ -60,17 +64,54 @@ impl FormRows {
     }
 }
 
+/// What the rows say about the page of their name.
+pub(crate) struct RowPage<'a> {
+    pub title: &'a str,
+    /// The address of the form that adds a site, if the user can propose sites and services.
+    pub site_form: Option<String>,
+    pub is_claimed: bool,
+    pub club_above: Option<&'a Name>,
+}
+
+impl RowPage<'_> {
+    /// Who can open an app that is shared in this page.
+    fn describe_audience(&self) -> String {
+        match (self.is_claimed, self.club_above) {
+            (true, Some(_)) => {
+                "Only this machine can open the app, unless you admit the club.".to_owned()
+            }
+            (true, None) => "Only this machine can open the app.".to_owned(),
+            (false, _) => format!(
+                "The machines of the members of {} can open the app.",
+                display_domain(self.title)
+            ),
+        }
+    }
+}
+
 /// What the rows of one form share.
-pub(super) struct RowRenderer<'a> {
-    pub page: &'a DisplayedPage,
+pub(crate) struct RowRenderer<'a> {
+    /// `None` for a local name.
+    pub page: Option<RowPage<'a>>,
     pub form: &'a FormState,
     /// `None` for a new name.
     pub owner: Option<&'a Owner>,
 }
 
 impl RowRenderer<'_> {
+    /// The existing records, and the rows for new records. The first of these begins with the kind `first_kind`.
+    pub(crate) fn render_rows(&self, rows: &FormRows, first_kind: RecordFormKind) -> Html {
+        html! {
+            @for row in rows.existing.iter().take(ROWS_SHOWN) { (self.render_existing_row(row)) }
+            @if rows.existing.len() > ROWS_SHOWN {
+                p .dim { "These are the first " (ROWS_SHOWN) " of " (rows.existing.len()) " records. The others stay as they are." }
+            }
+            (self.render_new_rows(&rows.new, first_kind))
+        }
+    }
+
     /// The fields of an existing record, or its description if another command makes such records.
-    pub(super) fn render_existing_row(&self, existing: &ExistingRow) -> Html {
+    fn render_existing_row(&self, existing: &ExistingRow) -> Html {
         let ExistingRow { rtype, data, row, is_removed, .. } = existing;
         let Some(description) = record_kinds::describe(*rtype, &data.0) else { return html! {} };
 
@@ -93,7 +134,7 @@ impl RowRenderer<'_> {
     }
 
     /// The rows for new records. Each is in a fold of the row before it.
-    pub(super) fn render_new_rows(&self, rows: &[RecordRow], first_kind: RecordFormKind) -> Html {
+    fn render_new_rows(&self, rows: &[RecordRow], first_kind: RecordFormKind) -> Html {
         let mut rest = html! {};
         for place in (0..NEW_ROWS.max(rows.len())).rev() {
             let typed = rows.get(place);
@@ -123,8 +164,10 @@ impl RowRenderer<'_> {
         // A service and a server get a name of their own, so they are added alone.
         let starts_name = place == 0 && self.owner.is_none();
         let is_service_name = self.owner.is_some_and(|owner| owner.to_string().starts_with('_'));
+        let site_form = self.page.as_ref().and_then(|page| page.site_form.as_ref());
+        let site_form = site_form.filter(|_| starts_name);
         let is_offered = |kind: &RecordFormKind| match kind {
-            RecordFormKind::Service => starts_name && self.page.can_propose(),
+            RecordFormKind::Service => site_form.is_some(),
             RecordFormKind::Server => starts_name || is_service_name || *kind == chosen,
             _ => true,
         };
@@ -150,8 +193,8 @@ impl RowRenderer<'_> {
                             (icon(symbol)) strong { (title) } " " span { (text) }
                         }
                     }
-                    @if starts_name && self.page.can_propose() {
-                        a href=(build_url("page", &[("id", self.page.id()), ("show", "site")])) data-carries-input {
+                    @if let Some(site_form) = site_form {
+                        a href=(site_form) data-carries-input {
                             (icon(Icon::Globe)) strong { "Site" } " " span { "A folder of web pages" }
                         }
                     }
@@ -188,17 +231,20 @@ impl RowRenderer<'_> {
         let input = |name: &str, label: &str, default: &str, hint: &str| {
             self.render_input(row, name, label, default, if has_hints { hint } else { "" })
         };
-        let host = format!(
-            "A name in {}, such as nas, or a full name, such as example.org.",
-            display_domain(self.page.title())
-        );
+        let host = match &self.page {
+            Some(page) => format!(
+                "A name in {}, such as nas, or a full name, such as example.org.",
+                display_domain(page.title)
+            ),
+            None => "A whole name, such as nas.lan or example.org.".to_owned(),
+        };
         html! {
             @match row.kind {
                 RecordFormKind::Address => (input("address", "IP address", "", "Such as 192.168.1.20 or 2001:db8::20.")),
                 RecordFormKind::Alias => (input("target", "Points to", "", &host)),
                 RecordFormKind::Service => {
-                    (input("port", "Port", "", &format!("If the app is at localhost:8096, its port is 8096. {}", self.describe_audience())))
-                    @if let Some(club) = &self.page.club_above {
+                    (input("port", "Port", "", &format!("If the app is at localhost:8096, its port is 8096. {}", self.page.as_ref().map_or_default(RowPage::describe_audience))))
+                    @if let Some(club) = self.page.as_ref().and_then(|page| page.club_above) {
                         label .check {
                             input type="checkbox" name={ (row.prefix) "club" } checked[row.fields.get("club") == "on"];
                             span { "Also let the members of " (render_domain_name(club)) " open it" }
@@ -221,20 +267,6 @@ impl RowRenderer<'_> {
                     (input("data", "Data", "", "As in a zone file, such as: 0 issue \"example.org\""))
                 },
             }
-        }
-    }
-
-    /// Who can open an app that is shared in this page.
-    fn describe_audience(&self) -> String {
-        match (self.page.is_claimed, &self.page.club_above) {
-            (true, Some(_)) => {
-                "Only this machine can open the app, unless you admit the club.".to_owned()
-            }
-            (true, None) => "Only this machine can open the app.".to_owned(),
-            (false, _) => format!(
-                "The machines of the members of {} can open the app.",
-                display_domain(self.page.title())
-            ),
         }
     }
 
