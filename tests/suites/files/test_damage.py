@@ -43,6 +43,7 @@ class Damage(lab.Test):
         bensclub.follow(ann)
         ann.run("name", "claim", "--page", "homelab")
         cls.secret = ann.json("name", "secret", "homelab")
+        ann.execute("sh", "-ec", "echo ads.example > list.txt; djdns block add list.txt; djdns block pause; djdns block resume")
         ann.execute("sh", "-ec", "mkdir site; echo hello > site/index.html; ffmpeg -v error -f lavfi -i sine=d=1 song.mp3")
         for words in ("site publish site www.ourclub", "share 9000 --at films.ourclub", "agent new helper --page ourclub",
                       "track add song.mp3 --page ourclub", "track keep ourclub --copies 2", "request bensclub set ann A 192.0.2.1",
