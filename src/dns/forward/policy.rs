@@ -17,8 +17,8 @@
 //! 9. A query that has probably reached a nearby upstream is not sent again from 1 s to 5 s, and no spare's denial ends it in that
 //!    time: see [`delivery`].
 //! 10. Time in which djdns has had no processor does not count against a server: see [`stalls`].
-//! 11. On a link that loses datagrams, the first sends follow each other after one pause each, whatever rules 2 and 3 say. They are no
-//!     more than rule 9 has ids for, and only come earlier.
+//! 11. On a link that loses datagrams, the first sends follow each other after one pause each, whatever rules 2 and 3 say. With light
+//!     loss they are no more than rule 9 has ids for. With heavy loss they are twelve, and rule 9 does not apply.
 //!
 //! RFC 9520 section 3.1 allows three sends to one server. Delegated servers belong to strangers, and get no more. An upstream is the
 //! user's own choice, and three sends cannot both repair a loss within 50 ms and outlast a gap of several seconds.
@@ -48,6 +48,7 @@ pub(super) use delivery::ping_question;
 use health::OpenQuery;
 pub(super) use health::ServerHealth;
 pub(super) use link::AnsweredSend;
+use link::LossLevel;
 use refusals::Postponement;
 
 /// Tries of a server that responds with an error (choice: a resolver's SERVFAIL is often gone at the next query).
@@ -591,10 +592,11 @@ impl<'a> RetryState<'a> {
 
             // The pause has grown all the same, so the sends after the quick ones keep their distance.
             let health = pool.health(*server);
-            let is_lossy = !is_delegated && health.is_losing_datagrams(now);
-            let is_quick = is_lossy && exchange.has_room_for_quick_sends(1, now);
-            if is_quick && exchange.has_room_for_quick_sends(2, now + health.first_retry_delay()) {
-                exchange.resend_at = exchange.resend_at.min(now + health.first_retry_delay());
+            let loss = if is_delegated { LossLevel::None } else { health.repairable_loss(now) };
+            let is_quick = exchange.quick_sends_left(loss, now) > 0;
+            let next_at = now + health.first_retry_delay();
+            if exchange.quick_sends_left(loss, next_at) > 1 {
+                exchange.resend_at = exchange.resend_at.min(next_at);
             }
 
             let is_owed = is_delegated || mem::take(&mut exchange.is_resend_owed);
@@ -678,11 +680,17 @@ impl<'a> RetryState<'a> {
 }
 
 impl ExchangeTimers {
-    /// Whether so many more sends up to this time leave an id each for a filter's last chance, and for the last early send.
-    fn has_room_for_quick_sends(&self, count: usize, until: Tick) -> bool {
-        let reserved = 1 + usize::from(self.last_chance_at != Tick::NEVER);
-        self.sends as usize + count + reserved <= QUERY_IDS_MAX
-            && until < self.started_at + LAST_EARLY_SEND_AFTER
+    /// How many more sends may follow each other after one pause each, if the last of them is made at `until`.
+    fn quick_sends_left(&self, loss: LossLevel, until: Tick) -> usize {
+        let sends_max = match loss {
+            LossLevel::Heavy => QUICK_SENDS_MAX,
+            // The last early send needs an id of its own, and so does a filter's last chance.
+            LossLevel::Light if until < self.started_at + LAST_EARLY_SEND_AFTER => {
+                QUERY_IDS_MAX - 1 - usize::from(self.last_chance_at != Tick::NEVER)
+            }
+            LossLevel::Light | LossLevel::None => 0,
+        };
+        sends_max.saturating_sub(self.sends as usize)
     }
 
     /// Puts off all resends until glibc would make its own.

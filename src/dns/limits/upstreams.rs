@@ -35,6 +35,8 @@ pub(crate) const FIRST_PING_AFTER: Duration = Duration::from_millis(400);
 pub(crate) const PING_INTERVAL: Duration = Duration::from_millis(200);
 /// Ids that one query to a nearby upstream may have (choice: the first second has up to seven sends).
 pub(crate) const QUERY_IDS_MAX: usize = 8;
+/// Sends of one query without longer pauses, on a link with heavy loss (choice: if it loses half, one query in 4,000 needs more).
+pub(crate) const QUICK_SENDS_MAX: usize = 12;
 /// Open queries up to which a lossy link gets quick resends (choice: a burst loses datagrams because the upstream is full).
 pub(crate) const QUICK_RESEND_QUERIES_MAX: usize = 16;
 /// TCP connections for the queries that a filter leaves unanswered (choice: dnsmasq has 20 places, and Unbound ten).

@@ -5,7 +5,8 @@
 //! query that has probably arrived is not sent from then until glibc would send it again.
 //!
 //! It has probably arrived if the link worked when it was last sent, and has lost too little to lose all its sends. A silent upstream
-//! gets a ping to show that: a query for `localhost`, which resolvers answer themselves (RFC 6761 section 6.3).
+//! gets a ping to show that: a query for `localhost`, which resolvers answer themselves (RFC 6761 section 6.3). On a link with heavy
+//! loss, no query is held.
 
 use std::{mem, time::Duration};
 

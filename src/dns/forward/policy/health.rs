@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use djdns_base::time::Tick;
 use djdns_page::record::RecordType;
 
-use super::link::{AnsweredSend, LinkQuality, is_within};
+use super::link::{AnsweredSend, LinkQuality, LossLevel, is_within};
 use crate::limits::*;
 
 /// The recent sends to a server, and its responses.
@@ -74,13 +74,11 @@ impl ServerHealth {
         is_due && !self.refuses_resends(now)
     }
 
-    /// Whether a query without a response has probably lost a datagram, and has met neither a gap nor a full server.
-    pub(super) fn is_losing_datagrams(&self, now: Tick) -> bool {
+    /// The loss that quick resends can repair. They do not help in a gap, or with a full server.
+    pub(super) fn repairable_loss(&self, now: Tick) -> LossLevel {
         let is_in_gap = self.unanswered_since.is_some_and(|since| now >= since + RETRY_PAUSE_MAX);
-        self.link.is_lossy(now)
-            && !is_in_gap
-            && self.open_queries() <= QUICK_RESEND_QUERIES_MAX
-            && !self.refuses_resends(now)
+        let is_full = self.open_queries() > QUICK_RESEND_QUERIES_MAX || self.refuses_resends(now);
+        if is_in_gap || is_full { LossLevel::None } else { self.link.loss_level(now) }
     }
 
     pub(super) fn open_query(&self) -> OpenQuery {

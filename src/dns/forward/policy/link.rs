@@ -10,8 +10,10 @@ use crate::limits::*;
 const WRONG_HOLD_CHANCE_MAX: f32 = 0.01;
 /// The weight of one answer in the share of losses (choice: a single loss changes no decision).
 const LOSS_WEIGHT: f32 = 1.0 / 16.0;
-/// The share of losses from which a link counts as lossy (choice: two recent losses reach it, and one does not).
-const LOSSY_SHARE_MIN: f32 = 1.25 * LOSS_WEIGHT;
+/// The share of losses from which [`LossLevel::Light`] begins (choice: two recent losses reach it, and one does not).
+const LIGHT_LOSS_MIN: f32 = 1.25 * LOSS_WEIGHT;
+/// The same for [`LossLevel::Heavy`] (choice: below it, eight sends are hardly ever all lost).
+const HEAVY_LOSS_MIN: f32 = 0.3;
 /// How long losses count (choice: longer than the pauses between the lookups for a web page).
 const LOSS_MEMORY: Duration = Duration::from_secs(10);
 
@@ -25,6 +27,15 @@ pub(crate) enum AnsweredSend {
     LaterDatagram,
     /// The one of `SendParams::adds_tcp`.
     AddedTcp,
+}
+
+/// How many datagrams a link has recently lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LossLevel {
+    None,
+    Light,
+    /// So many that a query without a response is rather lost than slow, however often it was sent.
+    Heavy,
 }
 
 /// What is known about the datagrams to and from one server.
@@ -56,8 +67,12 @@ impl LinkQuality {
         if is_within(self.lost_at, LOSS_MEMORY, now) { self.loss } else { 0.0 }
     }
 
-    pub(super) fn is_lossy(&self, now: Tick) -> bool {
-        self.recent_loss(now) >= LOSSY_SHARE_MIN
+    pub(super) fn loss_level(&self, now: Tick) -> LossLevel {
+        match self.recent_loss(now) {
+            HEAVY_LOSS_MIN.. => LossLevel::Heavy,
+            LIGHT_LOSS_MIN.. => LossLevel::Light,
+            _ => LossLevel::None,
+        }
     }
 
     /// Whether a ping is due. That counts as sent.
@@ -71,6 +86,10 @@ impl LinkQuality {
 
     /// Whether one of so many sends has probably arrived, if the first was made at `started_at` and the last is made now.
     pub(super) fn delivers(&self, sends: u32, started_at: Tick, now: Tick) -> bool {
+        if self.loss_level(now) == LossLevel::Heavy {
+            return false;
+        }
+
         let all_lost = self.recent_loss(now).powf(sends as f32);
         // Counted back from now, a late timer would make the response to the first ping too old.
         self.heard_at >= Some(started_at + FIRST_PING_AFTER) && all_lost < WRONG_HOLD_CHANCE_MAX
