@@ -142,6 +142,8 @@ struct WorkerSocket {
     /// Stopped while the socket is too busy for it or the worker has no tasks: for a socket in an epoll, the kernel
     /// takes a lock and calls the epoll after each answer that it has sent, which is a twentieth of the time per answer.
     watch: ReadWatch,
+    /// False on `0.0.0.0` and `[::]`, where each answer needs the address that was queried.
+    has_one_address: bool,
 }
 
 impl WorkerSocket {
@@ -149,6 +151,7 @@ impl WorkerSocket {
         let socket = Arc::new(socket);
         Ok(WorkerSocket {
             watch: ReadWatch::new(&socket)?,
+            has_one_address: !socket.local_addr()?.ip().to_canonical().is_unspecified(),
             outbox: Arc::new(DeferredResponseQueue::new(socket)),
         })
     }
@@ -245,14 +248,19 @@ impl UdpWorker {
     ) -> bool {
         let mut set = waiter.with(&mut sources.iter().map(|source| &*source.outbox.socket));
         let mut batch_size = BUFFERS_PER_DATAGRAM;
+        let mut singles_in_row = 0;
         while set.wait() {
             for (n, source) in sources.iter().enumerate() {
                 if !set.is_ready(n) {
                     continue;
                 }
                 for _ in 0..BATCHES_PER_SOCKET_MAX {
+                    // Queries that come one by one are cheaper to receive so. Some batches in between notice when that changes.
+                    let expects_one =
+                        source.has_one_address && singles_in_row >= SINGLES_BEFORE_SWITCH;
+                    let size = if expects_one { 1 } else { batch_size };
                     let Ok(received) =
-                        self.receive_and_answer_batch(&source.outbox, batch_size, buffers, alive)
+                        self.receive_and_answer_batch(&source.outbox, size, buffers, alive)
                     else {
                         break;
                     };
@@ -260,6 +268,8 @@ impl UdpWorker {
                         return true;
                     }
 
+                    singles_in_row =
+                        if received == 1 { (singles_in_row + 1) % SINGLES_CYCLE } else { 0 };
                     let is_drained = received < batch_size;
                     batch_size = (received * BUFFERS_PER_DATAGRAM)
                         .clamp(BUFFERS_PER_DATAGRAM, DNS_UDP_BATCH);
@@ -421,13 +431,18 @@ fn poll_readable_socket(
     ready.map_or(Poll::Pending, Poll::Ready)
 }
 
-/// Receives the waiting datagrams. After several errors their number is 0.
+/// Receives the waiting datagrams. After several errors their number is 0. A size of 1 is only for a socket with one address.
 ///
 /// # Errors
 /// `WouldBlock`, when there is none.
 fn receive_batch(socket: &UdpSocket, batch: &mut Batch, batch_size: usize) -> io::Result<usize> {
     for _ in 0..BATCHES_BEFORE_YIELD_MAX {
-        match batch.receive(socket, batch_size) {
+        let received = if batch_size == 1 {
+            batch.receive_one(socket)
+        } else {
+            batch.receive(socket, batch_size)
+        };
+        match received {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => {
                 // An ICMP error of an earlier answer. The next call returns the datagrams.
                 tracing::debug!(%error, "could not receive a datagram");
@@ -445,6 +460,11 @@ const BUSY_SOCKET_DATAGRAMS: usize = 16;
 /// Buffers that are prepared for a batch, per datagram of the last batch (choice: a burst gets full batches after two calls,
 /// and a single query touches little memory).
 const BUFFERS_PER_DATAGRAM: usize = 4;
+
+/// Batches of one datagram in a row after which datagrams are received one by one (choice: a single one may be the rest of a burst).
+const SINGLES_BEFORE_SWITCH: usize = 2;
+/// Single datagrams after which batches are tried again (choice: a burst is noticed within a tenth of a millisecond).
+const SINGLES_CYCLE: usize = 16;
 
 /// The pause before a retry when the system is short of buffers or descriptors.
 const RETRY_PAUSE: Duration = Duration::from_millis(1);

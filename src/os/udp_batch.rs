@@ -120,6 +120,26 @@ mod tests {
     }
 
     #[test]
+    fn datagrams_can_be_answered_one_by_one() {
+        let (server, client) = pair("127.0.0.1:0");
+        let mut batch = Batch::new();
+        assert_eq!(batch.receive_one(&server).unwrap_err().kind(), io::ErrorKind::WouldBlock);
+
+        // The second query gets no answer.
+        for (query_len, answer_len) in [(30, 50), (9000, 0), (1, 1232)] {
+            client.send(&vec![7; query_len]).unwrap();
+            while batch.receive_one(&server).is_err() {}
+            let mut datagram = batch.split().next().unwrap();
+            assert_eq!(datagram.query, vec![7; query_len.min(DNS_UDP_QUERY_BYTES_MAX)]);
+            assert_eq!(datagram.source(), Some(client.local_addr().unwrap()));
+            datagram.answer(answer_len);
+            assert_eq!(batch.send(&server), 0);
+        }
+        let lengths = [(); 2].map(|()| client.recv(&mut [0; 4096]).unwrap());
+        assert_eq!(lengths, [50, 1232]);
+    }
+
+    #[test]
     fn a_full_batch_or_a_lost_answer_loses_no_other() {
         let (server, client) = pair("127.0.0.1:0");
         let gone = UdpSocket::bind("127.0.0.1:0").unwrap();

@@ -10,7 +10,9 @@
 //! A single query finds the processor's caches cold, and each call into another part of the program then costs more than
 //! its work. So the loops use indices: builds without link-time optimisation do not inline nested `zip`s.
 //!
-//! The socket is polled. Blocking in `recvmmsg` would save about 4 % at low rates, but needs a thread for each socket.
+//! A single datagram takes recvfrom(2) and sendto(2) where it can, for which the kernel copies no lists of headers.
+//!
+//! The socket is polled. Blocking in `recvmmsg` would save some more at low rates, but needs a thread for each socket.
 //!
 //! No library offers these calls
 //! without copying addresses and building new lists for each batch. Every pointer that the kernel gets leads
@@ -176,6 +178,36 @@ impl Batch {
         Ok(count)
     }
 
+    /// Does the same as [`Batch::receive`] for one datagram. The socket must have only one address, because the datagram's destination
+    /// is not read.
+    ///
+    /// # Errors
+    /// The errors of recvfrom(2).
+    #[inline]
+    pub fn receive_one(&mut self, socket: &UdpSocket) -> io::Result<usize> {
+        self.received = 0;
+        let slot = &mut self.slots[0];
+        slot.from_len = ADDRESS_BYTES;
+        // SAFETY: the buffer and the address have at least these lengths, and this call has the only reference to them.
+        let len = unsafe {
+            libc::syscall(
+                libc::SYS_recvfrom,
+                socket.as_raw_fd(),
+                self.queries[0].as_mut_ptr(),
+                DNS_UDP_QUERY_BYTES_MAX,
+                libc::MSG_DONTWAIT,
+                &raw mut slot.from,
+                &raw mut slot.from_len,
+            )
+        };
+
+        slot.query_len = usize::try_from(len).map_err(|_| io::Error::last_os_error())?;
+        slot.control_len = 0;
+        slot.answer_len = 0;
+        self.received = 1;
+        Ok(1)
+    }
+
     /// The received datagrams, and the buffers for their answers.
     #[inline]
     pub fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
@@ -199,6 +231,10 @@ impl Batch {
     /// send buffer is full, that includes all remaining ones.
     #[inline]
     pub fn send(&mut self, socket: &UdpSocket) -> usize {
+        if self.received == 1 && self.slots[0].answer_len > 0 && self.slots[0].control_len == 0 {
+            return usize::from(!self.send_first(socket));
+        }
+
         let socket = socket.as_raw_fd();
         let mut total = 0;
         let mut first = 0;
@@ -247,6 +283,26 @@ impl Batch {
             }
         }
         lost
+    }
+
+    /// Sends the answer in the first slot, which needs no control message. Returns whether it has left.
+    #[inline]
+    fn send_first(&self, socket: &UdpSocket) -> bool {
+        let slot = &self.slots[0];
+        let answer = &self.answers[0][..slot.answer_len];
+        // SAFETY: the answer has this length, and the kernel has given the address with its length.
+        let sent = unsafe {
+            libc::syscall(
+                libc::SYS_sendto,
+                socket.as_raw_fd(),
+                answer.as_ptr(),
+                answer.len(),
+                libc::MSG_DONTWAIT,
+                &raw const slot.from,
+                slot.from_len,
+            )
+        };
+        sent >= 0
     }
 
     /// The slot after the answers that leave in one packet with the answer in `first`. Only the last of them may be shorter.

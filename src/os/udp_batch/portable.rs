@@ -79,6 +79,14 @@ impl Batch {
         Ok(self.slots.len())
     }
 
+    /// Does the same as [`Batch::receive`] for one datagram.
+    ///
+    /// # Errors
+    /// Those of [`Batch::receive`].
+    pub fn receive_one(&mut self, socket: &UdpSocket) -> io::Result<usize> {
+        self.receive(socket, 1)
+    }
+
     /// The received datagrams, and the buffers for their answers.
     pub fn split(&mut self) -> impl Iterator<Item = Datagram<'_>> {
         let all = self.slots.iter_mut().zip(&mut self.buffers);
