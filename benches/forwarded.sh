@@ -7,8 +7,9 @@
 #
 # djdns and Unbound forward to the same NSD with 10,000 names. First, each is asked once for all names to fill
 # its cache. Then dnsperf asks at random, with 200 unanswered queries. Every other round uses EDNS. dnsperf can
-# be slower than djdns, so the load generator of benches/answers.sh asks as well (`peak`). Finally, each round asks
-# once for 7,000 new names, 20 at a time. `bench.` is in no page and is not a special name.
+# be slower than djdns, so the load generator of benches/answers.sh asks as well (`peak`), and also asks its bare loop,
+# which shows what the system calls alone allow. Finally, each round asks once for 7,000 new names, 20 at a time.
+# `bench.` is in no page and is not a special name.
 #
 # The server has one core and everything else another. Everything uses loopback, high ports and a temporary
 # directory. Needs nsd, unbound and dnsperf (Debian packages of the same names), and bind9-utils and dig for DNSSEC.
@@ -126,6 +127,7 @@ done
 start_on "$server_core" "$scratch/unbound.log" unbound -d -c "$scratch/unbound.conf"
 serve_on "$server_core" "$scratch" --config "$scratch/djdns.toml" serve --listen off --http off \
     --dns "127.0.0.1:$((port + 2))" --upstream "127.0.0.1:$port"
+start_on "$server_core" "$scratch/bare.log" "$answers" bare "127.0.0.1:$((port + 3))"
 
 # Prints answers per second at the port $1 with the own load generator, for $2 seconds. One name in ten is absent.
 peak() {
@@ -159,6 +161,7 @@ for ((round = 1; round <= rounds; round++)); do
     [ $((round % 2)) -eq 0 ] || edns=(-e)
     compare cached measure "$scratch/queries" -l "$each" -q 200 "${edns[@]}"
     compare peak peak "$each"
+    peak "$((port + 3))" "$each" >> "$scratch/peak.bare"
     new_names "$round" > "$scratch/new"
     compare new measure "$scratch/new" -n 1 -q 20 -t 2
 done
@@ -166,3 +169,5 @@ for kind in cached peak new; do
     printf '%s, medians: unbound %.0f/s, djdns %.0f/s; djdns / unbound (more is better) %.2f\n' "$kind" \
         "$(median < "$scratch/$kind.unbound")" "$(median < "$scratch/$kind.djdns")" "$(median < "$scratch/$kind.ratios")"
 done
+printf 'bare loop, median: %.0f/s; djdns at its peak / bare (more is better) %.2f\n' "$(median < "$scratch/peak.bare")" \
+    "$(paste "$scratch/peak.djdns" "$scratch/peak.bare" | awk '{ print $1 / $2 }' | median)"
