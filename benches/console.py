@@ -129,7 +129,8 @@ def measure(home, names, participants):
         ("participants", "page?id=people&show=people", "ann"),
         ("History of participants", "page?id=people&show=history", "was founded"),
         ("Network", "peers", "Network"),
-        ("charts", "charts", "Queries by source"),
+        ("charts", "charts", "Traffic with peers"),
+        ("DNS", "dns", "The last 24 hours"),
     ]
     slow = []
     print(f"{names:,} names, {participants:,} participants\n{'view':24}{'first':>9}{'median':>9}")

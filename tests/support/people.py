@@ -69,6 +69,26 @@ PRESSED = """
     return target.matches(":active");
 """
 IS_IDLE = "return document.readyState === 'complete' && !document.querySelector('[aria-busy=true]')"
+# Visible text and controls that reach beyond the window, or beyond an element that hides or scrolls them.
+CUT = """
+    const cut = [];
+    for (const e of document.querySelectorAll("header *, main *")) {
+        const shows = e.matches("input, select, textarea, button, img, svg")
+            || [...e.childNodes].some(node => node.nodeType === Node.TEXT_NODE && node.data.trim());
+        if (!shows || !e.checkVisibility({visibilityProperty: true, opacityProperty: true})) continue;
+        const box = e.getBoundingClientRect();
+        let [left, right] = [0, document.documentElement.clientWidth], isForReaders = box.width <= 1;
+        for (let above = e.parentElement; above !== document.body; above = above.parentElement) {
+            if (getComputedStyle(above).overflowX === "visible") continue;
+            const frame = above.getBoundingClientRect();
+            isForReaders ||= frame.width <= 1;
+            [left, right] = [Math.max(left, frame.left), Math.min(right, frame.right)];
+        }
+        const isClipped = !e.matches("input, select, textarea") && getComputedStyle(e).overflowX !== "visible" && e.scrollWidth > e.clientWidth + 1;
+        if (!isForReaders && (isClipped || box.left < left - 1 || box.right > right + 1)) cut.push(e.outerHTML.slice(0, 160));
+    }
+    return cut;
+"""
 
 # The text of a view, also in closed folds. It leaves out the folds for commands and details, what is to be copied, and people's own words.
 OWN_WORDS = """

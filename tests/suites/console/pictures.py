@@ -1,4 +1,6 @@
-"""Writes docs/pictures: ann's console while she founds a club, and in the club of club.py. Needs root and Debian's apt.
+"""Writes docs/pictures: ann's console while she founds a club, in the club of club.py, and as a household's resolver.
+
+Needs root and Debian's apt.
 
     DJDNS=PROGRAM /usr/bin/python3 -B tests/suites/console/pictures.py
 
@@ -17,6 +19,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 import lab
 from club import LivedIn
 from people import HEIGHTS, Person
+from upstream import serve_upstream
 
 PICTURES = pathlib.Path(__file__).resolve().parents[3] / "docs/pictures"
 FONTS = """<fontconfig>
@@ -55,7 +58,7 @@ if "LAB_SCRATCH" not in os.environ:
 
 ann = user_of(lab.Home("ann", "open", serve=None))
 ann.sees("Found a club")
-save(ann, "welcome", 348)
+save(ann, "welcome", 600)
 
 ann.click("Found a club")
 for label, text in (("Name of the club", "ourclub"), ("Your name", "ann"), ("Number of friends", "4")):
@@ -69,6 +72,21 @@ ann.click("Home")
 ann.click("Invite")
 ann.sees("ben asks to join")
 save(ann, "invite", 680)
+ann.leave()
+
+home = lab.Home("resolver", serve=("--upstream", "127.0.0.1:5300"))
+serve_upstream(home, 5300, "198.51.100.1")
+(home.folder / "ads.txt").write_text("ads.example.com\ntracker.example.net\n")
+home.run("block", "add", "./ads.txt")
+home.run("set", "nas.lan", "192.168.1.5", "--local")
+home.run("config", "set", "query-log", "true")
+for device, name in ((23, "www.example.org"), (23, "ads.example.com"), (41, "nas.lan"), (41, "www.example.org"),
+                     (57, "tracker.example.net"), (57, "news.example.com")):
+    home.execute("ip", "address", "replace", f"192.168.1.{device}/32", "dev", "lo")
+    home.execute("dig", "-b", f"192.168.1.{device}", "@127.0.0.1", name)
+ann = user_of(home)
+ann.go("dns?show=queries")
+save(ann, "dns", 800)
 ann.leave()
 
 club = LivedIn()

@@ -1,37 +1,23 @@
 """The charts show what the daemon has counted, by mouse, by keyboard and without scripts."""
 
 import re
-import socket
-import threading
 
 import lab
 from people import Person
+from upstream import serve_upstream
 
 TIP = "return [...document.querySelectorAll('.tip')].find(tip => tip.checkVisibility())?.innerText.replace(/\\s+/g, ' ')"
-
-
-def answer(upstream):
-    """An upstream resolver that has the same address for every name."""
-    while True:
-        query, client = upstream.recvfrom(512)
-        question = query[12:query.index(0, 12) + 5]
-        record = bytes.fromhex("c00c 0001 0001 00000e10 0004 c6336401")
-        upstream.sendto(query[:2] + bytes.fromhex("8180 0001 0001 0000 0000") + question + record, client)
 
 
 class Charts(lab.Test):
     @classmethod
     def setUpClass(cls):
         cls.home, cls.ben = lab.Home("ann", serve=("--upstream", "127.0.0.1:5300")), lab.Home("ben")
-        with cls.home.network():
-            upstream = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        upstream.bind(("127.0.0.1", 5300))
-        threading.Thread(target=answer, args=[upstream], daemon=True).start()
+        serve_upstream(cls.home, 5300, "198.51.100.1")
         lab.Club("ourclub", cls.home, cls.ben).change("set", "www", "A", "192.0.2.1")
         cls.home.execute("dig", "@127.0.0.1", *["www.ourclub"] * 7, *["www.example.org"] * 4)
         cls.ann = Person(cls.home)
-        cls.ann.click("Network")
-        cls.ann.click("Charts")
+        cls.ann.click("DNS", selector="#sections a")
 
     def column(self, title, label):
         """The texts of a column in a chart's table."""
@@ -42,11 +28,13 @@ class Charts(lab.Test):
         """, title, label)
 
     def test_the_values_are_the_daemons(self):
-        self.ann.sees("Queries per hour", "Traffic with peers")
-        counts = [sum(map(int, self.column("Queries by source", label))) for label in ("Pages", "Cache", "Internet")]
+        self.ann.sees("Queries per hour")
+        counts = [sum(map(int, self.column("The last 24 hours", label))) for label in ("Pages", "Cache", "Internet")]
         sources = self.home.json("stats")["day_sources"]
         self.assertEqual(counts, [sources["page"], sources["cache"], sources["forwarded"]])
         self.assertEqual(counts[:2], [7, 3])
+        self.ann.click("Network")
+        self.ann.click("Charts")
         self.assertRegex(" ".join(self.column("Response time", "Internet")), r"\d (µs|ms)")
         self.assertRegex(" ".join(self.column("Cache", "From the cache")), r"[1-9]\d* %")
         for width in (390, 1280):
@@ -56,6 +44,7 @@ class Charts(lab.Test):
 
     def test_the_keyboard_moves_between_hours(self):
         ann = self.ann
+        ann.go("dns")
         ann.tab_to("", near="Queries per hour", selector=".slot:last-child")
         self.assertRegex(ann.js(TIP), r"^\d\d:\d\d–\d\d:\d\d, so far Pages \d+ Cache \d+ Internet \d+")
         ann.press("Home")

@@ -8,7 +8,7 @@ from people import Person
 
 AUDIO = "const audio = document.querySelector('#player audio');"
 PART = "return document.querySelector(`#player [data-part=${args[0]}]`).textContent"
-SECTIONS = ("Home", "Votes", "Clubs", "Music", "Network", "Why?")
+SECTIONS = ("Home", "Votes", "Clubs", "Music", "DNS", "Network", "Why?")
 
 
 class Frame(lab.Test):

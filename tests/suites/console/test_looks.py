@@ -8,34 +8,14 @@ import urllib.parse
 
 import lab
 from club import LivedIn
-from people import Person
+from people import CUT, Person
 
 LOOKS = ((1280, "light"), (1280, "dark"), (390, "dark"), (390, "light"))
 # The views of a first visit, to which a member's console has few links.
-FIRST_VISIT = ("", "found", "join", "inbox", "pages", "music", "peers")
+FIRST_VISIT = ("", "found", "join", "inbox", "pages", "music", "dns", "peers")
 # A download is no view.
 LINKS = """return [...document.querySelectorAll('a[href]:not([href^="site.zip"], [href^="page.bundle"])')]
     .map(a => a.href).filter(href => href.startsWith(args[0]))"""
-# Visible text and controls that reach beyond the window, or beyond an element that hides or scrolls them.
-CUT = """
-    const cut = [];
-    for (const e of document.querySelectorAll("header *, main *")) {
-        const shows = e.matches("input, select, textarea, button, img, svg")
-            || [...e.childNodes].some(node => node.nodeType === Node.TEXT_NODE && node.data.trim());
-        if (!shows || !e.checkVisibility({visibilityProperty: true, opacityProperty: true})) continue;
-        const box = e.getBoundingClientRect();
-        let [left, right] = [0, document.documentElement.clientWidth], isForReaders = box.width <= 1;
-        for (let above = e.parentElement; above !== document.body; above = above.parentElement) {
-            if (getComputedStyle(above).overflowX === "visible") continue;
-            const frame = above.getBoundingClientRect();
-            isForReaders ||= frame.width <= 1;
-            [left, right] = [Math.max(left, frame.left), Math.min(right, frame.right)];
-        }
-        const isClipped = !e.matches("input, select, textarea") && getComputedStyle(e).overflowX !== "visible" && e.scrollWidth > e.clientWidth + 1;
-        if (!isForReaders && (isClipped || box.left < left - 1 || box.right > right + 1)) cut.push(e.outerHTML.slice(0, 160));
-    }
-    return cut;
-"""
 NAVIGATION_ROWS = "return new Set([...document.querySelectorAll('#sections a')].map(a => a.getBoundingClientRect().top)).size"
 INLINE_CODE = """
     const page = new DOMParser().parseFromString(await (await fetch(location.href)).text(), "text/html");
@@ -90,7 +70,7 @@ class Looks(lab.Test):
                     known.add(kind(link))
                     waiting.append(link)
             self.check(ann, address)
-        self.assertLessEqual({"", "inbox", "pages", "page", "music", "peers", "charts", "why"}, {path for path, *_ in known})
+        self.assertLessEqual({"", "inbox", "pages", "page", "music", "dns", "peers", "charts", "why"}, {path for path, *_ in known})
 
     def test_every_view_reads_without_scripts(self):
         ann = self.ann
