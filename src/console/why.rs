@@ -110,7 +110,10 @@ fn render_explanation(console: &mut Console<'_>, name: Name, rtype: RecordType) 
 
 fn render_answer(resolved: &LookupResult, explanation: &NameExplanation) -> Html {
     let is_found = !resolved.records.is_empty();
+    let origin = resolved.forwarded.as_ref().map(|step| &step.origin);
     let (tone, state, meaning) = match explanation.status {
+        _ if matches!(origin, Some(AnswerOrigin::Blocked)) => (StatusTone::Bad, "blocked", ""),
+        _ if matches!(origin, Some(AnswerOrigin::Override)) => (StatusTone::Good, "local name", ""),
         AnswerStatus::Final if explanation.is_made_up() => {
             (StatusTone::Notice, "made up", "This answer comes from the demonstration.")
         }
@@ -193,16 +196,15 @@ fn render_resolution_path(
     explanation: &NameExplanation,
 ) -> Html {
     let sentences = explanation.sentences(console.people);
+    // Both the explanation and the answer say what blocks a name.
+    let mut notes = resolved.note_texts();
+    notes.retain(|note| !sentences.contains(note));
     let reasons = html! {
         @for line in sentences.iter().flat_map(|words| words.lines()) { p { (render_sentence(line)) } }
-        @for note in &resolved.note_texts() { p { (render_untrusted_text(note)) } }
+        @for note in &notes { p { (render_untrusted_text(note)) } }
     };
-    let plain = sentences
-        .iter()
-        .chain(&resolved.note_texts())
-        .map(ToString::to_string)
-        .collect::<Vec<_>>()
-        .join("\n");
+    let plain =
+        sentences.iter().chain(&notes).map(ToString::to_string).collect::<Vec<_>>().join("\n");
     let proofs = html! {
         @for step in &resolved.pages {
             p {

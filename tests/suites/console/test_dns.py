@@ -300,6 +300,7 @@ class Dns(lab.Test):
 
         ann.click("shop.example.org", selector="tbody th a")
         ann.sees("Blocked on this machine")
+        self.assertEqual(ann.text.count("your block of shop.example.org"), 1)
         ann.screenshot("dns-why")
 
     def test_the_counts_are_the_daemons(self):
