@@ -58,7 +58,7 @@ if "LAB_SCRATCH" not in os.environ:
 
 ann = user_of(lab.Home("ann", "open", serve=None))
 ann.sees("Found a club")
-save(ann, "welcome", 600)
+save(ann, "welcome", 560)
 
 ann.click("Found a club")
 for label, text in (("Name of the club", "ourclub"), ("Your name", "ann"), ("Number of friends", "4")):
@@ -79,14 +79,14 @@ serve_upstream(home, 5300, "198.51.100.1")
 (home.folder / "ads.txt").write_text("ads.example.com\ntracker.example.net\n")
 home.run("block", "add", "./ads.txt")
 home.run("set", "nas.lan", "192.168.1.5", "--local")
-home.run("config", "set", "query-log", "true")
+home.run("config", "set", "query-log=true", "allow=192.168.1.0/24")
 for device, name in ((23, "www.example.org"), (23, "ads.example.com"), (41, "nas.lan"), (41, "www.example.org"),
                      (57, "tracker.example.net"), (57, "news.example.com")):
     home.execute("ip", "address", "replace", f"192.168.1.{device}/32", "dev", "lo")
     home.execute("dig", "-b", f"192.168.1.{device}", "@127.0.0.1", name)
 ann = user_of(home)
 ann.go("dns?show=queries")
-save(ann, "dns", 800)
+save(ann, "dns", 772)
 ann.leave()
 
 club = LivedIn()
