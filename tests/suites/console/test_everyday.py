@@ -123,15 +123,15 @@ class Lived(Views):
         ann = self.ann
         ann.browser.command("Emulation.setScriptExecutionDisabled", value=True)
         ann.go()
-        ann.click("Dismiss this notice", near="A made-up club")
-        ann.no_longer_sees("A made-up club")
+        ann.click("Dismiss this notice", near="port 8097")
+        ann.no_longer_sees("port 8097")
         ann.sees("Sites and services")
 
     def test_a_damaged_list_shows_the_notices_again(self):
         ann = self.ann
         (ann.home.folder / ".config/djdns/keys/dismissed").write_bytes(b"\xff" * 100_000)
         ann.go()
-        ann.sees("A made-up club")
+        ann.sees("port 8097")
 
 
 lab.main()
