@@ -302,7 +302,11 @@ impl ReadBuffer {
             offset >= self.start && offset + length as u64 <= self.start + self.bytes.len() as u64;
         if !inside {
             let want = rest.min(length.max(self.chunk) as u64) as usize;
-            self.bytes.resize(want, 0);
+            // Optimised for size, `resize` writes each byte by itself.
+            if self.bytes.len() < want {
+                self.bytes = vec![0; want];
+            }
+            self.bytes.truncate(want);
             self.start = offset;
             let count = self.file.read_at(offset, &mut self.bytes);
             self.bytes.truncate(*count.as_ref().unwrap_or(&0));
