@@ -69,7 +69,7 @@ enum ConfigSubcommand {
     /// `rules.DOMAIN` forwards a domain to other servers. For local names see `djdns set --local`, and for blocked names `djdns block`.
     #[command(
         override_usage = "djdns config set [OPTIONS] <SETTING> <VALUE>...",
-        after_help = "EXAMPLE\n  djdns config set upstreams 192.0.2.53 198.51.100.53\n  djdns config set dnssec true\n  djdns config set overrides.printer.lan 192.168.1.9"
+        after_help = "EXAMPLE\n  djdns config set upstreams 192.0.2.53 198.51.100.53\n  djdns config set dnssec true\n  djdns config set rules.corp.example 10.0.0.1"
     )]
     #[command(add = prints::<edit::ConfigEditJson>())]
     Set {
