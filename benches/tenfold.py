@@ -120,4 +120,5 @@ def main() -> None:
         print(f"| {name} | {milliseconds:.0f} | {large[name]:.0f} | {large[name] / milliseconds:.1f} |")
 
 
-main()
+if __name__ == "__main__":
+    main()
