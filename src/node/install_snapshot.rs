@@ -4,7 +4,7 @@
 //! Such a download is not served. A last record ends the jump: before it is durable, the page has
 //! its old state, and afterwards the new one.
 
-use std::{collections::HashMap, mem::take, sync::Arc};
+use std::{mem::take, sync::Arc};
 
 use djdns_api::{failure::Failure, memory::estimate_for_leaves, report::history::Cause};
 use djdns_base::{
@@ -16,9 +16,8 @@ use djdns_governance::{
     chain::{ChainProof, ChainRefusal, certificate_chain::CertificateChain},
     forks::{Decision, Forks},
     limits::{PASSAGE_BYTES_MAX, SEAL_AHEAD},
-    seal::{Contents, Seal, SealRecord},
-    snapshot::{JumpRefusal, Snapshot, Trust, Window},
-    statement::Statement,
+    seal::Seal,
+    snapshot::{JumpRefusal, Snapshot, Trust},
 };
 use djdns_page::{
     Page, RawPage,
@@ -474,41 +473,6 @@ impl Node {
     /// The certificates that lead to a page's newest seal (T1).
     pub fn ladder(&self, id: &Id) -> Option<CertificateChain> {
         self.lock_state().pages.get(id)?.certificates.clone()
-    }
-
-    /// The newest seals of a page, for a peer that installs a snapshot of it (N5). They come from
-    /// the log, and from the snapshot that the log begins with.
-    pub fn window(&self, id: &Id) -> Option<Window> {
-        Some(self.window_at_page(self.page(id)?.page()))
-    }
-
-    /// [`Node::window`] at a seal that need not be the newest.
-    pub(super) fn window_at_page(&self, page: &Page) -> Window {
-        let earlier = self.lock_state().pages.get(&page.id()).and_then(|held| held.window.clone());
-        let earlier = earlier.unwrap_or_default();
-        let earlier_seals: HashMap<Id, &(Seal, Contents)> =
-            earlier.seals.iter().map(|found| (found.0.id(), found)).collect();
-        let orders = earlier.orders.iter().filter_map(|bytes| Statement::reopen(&bytes.0).ok());
-        let earlier_orders: HashMap<Id, Statement> =
-            orders.map(|order| (order.id(), order)).collect();
-        let found = |id: &Id| self.store.find(id).ok().flatten();
-        let seal = |id: &Id| -> Option<(Seal, Contents)> {
-            let stored = found(id).filter(|record| record.kind == Kind::Seal as u8);
-            if let Some(record) = stored.and_then(|record| SealRecord::decode(&record.bytes).ok()) {
-                return Some((record.seal, record.contents));
-            }
-            earlier_seals.get(id).map(|found| (*found).clone())
-        };
-        let statement = |id: &Id| -> Option<Statement> {
-            let stored = found(id).filter(|record| record.kind == Kind::Operation as u8);
-            if let Some(record) = stored {
-                return Statement::reopen(&record.bytes).ok();
-            }
-            earlier_orders.get(id).cloned()
-        };
-        // A single participant signs on the newest seal, so the shortest valid window loses nothing (N13).
-        let enough = if page.roster().len() == 1 { Window::SUFFICIENT_BYTES } else { usize::MAX };
-        Window::gather(page, enough, &seal, &statement)
     }
 }
 

@@ -124,6 +124,7 @@ mod unconfirmed;
 pub mod verify;
 pub mod visit;
 mod watchlists;
+mod window;
 
 pub(crate) use add_page::check_no_demonstration;
 pub use name_path::pages_towards;

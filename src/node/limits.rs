@@ -10,6 +10,8 @@ use djdns_sync::limits::WANTS_MAX;
 /// Seals that are checked from the same earlier one while a page is replayed, before the newest is
 /// checked and they are freed (choice: few enough to keep in memory).
 pub const CHAIN_WINDOW_SEALS: usize = 256;
+/// Bytes of a log that are read at once for the seals of a window (choice: a few hundred seals).
+pub(crate) const WINDOW_READ_BYTES: u64 = 256 * KIB as u64;
 /// Interval at which a host checks whether a page has something to seal, when no statement arrives
 /// (choice: windows close at most this late).
 pub const SEAL_LOOK_INTERVAL: Duration = Duration::from_secs(60);

@@ -21,6 +21,8 @@ pub const RESPONSE_BYTES_MAX: usize = 512 * 1024;
 pub(super) const STATE_BYTES_MAX: u32 = 2 * PIECE_BYTES_MAX;
 /// The names and participants of a small page (choice: about what fits in these bytes).
 const LEAVES_MAX: usize = 2048;
+/// A window with more seals cannot fit into the response, so it is not collected: a seal has more than 128 bytes.
+const SEALS_MAX: usize = RESPONSE_BYTES_MAX / 128;
 /// A page with more open statements is sent without them (choice: the proposals and votes of a busy club).
 const STATEMENTS_MAX: usize = 256;
 
@@ -70,6 +72,7 @@ pub(super) fn encode_response(
     let beginning = codec::encode(&small);
 
     if page.entry_count() + page.roster().len() > LEAVES_MAX
+        || held.governance.known_seals().nth(SEALS_MAX).is_some()
         || small.fill_from_local_page(&held, heights, replica).is_none()
     {
         return beginning;
